@@ -69,6 +69,7 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kImpostor, "impostor", 1},
     {KafkaFault::kStallLogins, "stall_logins", 1},
     {KafkaFault::kBreakLane, "break_lane", 2, kLaneWords},
+    {KafkaFault::kStaleLeader, "stale_leader", 0},
     {KafkaFault::kStopBalancer, "stop_balancer", 0},
     {KafkaFault::kThrottle, "throttle", 0},
     {KafkaFault::kCrowdDisk, "crowd_disk", 1},

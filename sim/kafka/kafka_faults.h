@@ -121,12 +121,16 @@ struct KafkaFault {
   /// The connections that one shard of a broker has dialled to another broker fail for `duration`,
   /// as its word `how` says. That is a lane, or with amount 1 the link of shard 0.
   static constexpr FaultKind kBreakLane = model_fault(41);
+
+  /// A follower of partition `amount` gets no metadata for `duration`. It is made the leader once
+  /// the configs of the queue of kSteadyGroup have changed there.
+  static constexpr FaultKind kStaleLeader = model_fault(42);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
   return (kind >= KafkaFault::kHarm && kind <= KafkaFault::kUpgrade) ||
-         kind == KafkaFault::kBreakLane;
+         kind == KafkaFault::kBreakLane || kind == KafkaFault::kStaleLeader;
 }
 /// Whether an Activity carries it out.
 inline bool is_request(FaultKind kind) { return kind >= KafkaFault::kRetain && !is_aimed(kind); }

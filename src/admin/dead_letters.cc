@@ -249,6 +249,8 @@ class Redrive {
       records.back().second.headers.push_back(
           {std::string(queue::kRedriveHeader), std::to_string(producer_.producer_id().value)});
     }
+    const bool bug_o92 = PLANT("O92 a redrive commits its copies before its progress");
+    if (bug_o92 && !records.empty()) TRY(transact(task, std::exchange(records, {})));
     for (const auto& [partition, next] : positions)
       records.push_back(
           {{letters_.progress_topic(), 0},

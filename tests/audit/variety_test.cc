@@ -243,7 +243,8 @@ TEST(Variety, EveryEffectiveConfigOfATopicOrGroupIsDrawnOrListed) {
   for (uint64_t seed = 0; seed < 200; ++seed) {
     const Scenario scenario = scenario_with_queues(seed);
     const QueueOptions options = draw_queues(scenario, RunSettings(scenario));
-    for (const auto& [name, value] : share_group_configs(options)) undrawn.erase(name);
+    for (const auto& [name, value] : share_group_configs(options.config))
+      if (value) undrawn.erase(name);
     // Other workloads have to draw the configs that do not concern queues.
     for (const client::NewTopic& topic : {jobs_topic(options), dead_jobs_topic(options)})
       for (const auto& [name, value] : topic.configs)

@@ -4,6 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/kafka/queues/queue_configs.h"
+#include "sim/kafka/queues/queue_redrives.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -51,6 +54,14 @@ struct QueueRules : testing::Test {
     h.drained[0] = Offset(below);
     h.drained_at = now + 1_s;
   }
+  /// The change is asked for now, and has reached the partition 10 ms later.
+  void change(const std::function<void(queue::Config&)>& edit) {
+    if (h.configs.empty()) h.configs.push_back({h.config, {}, {}});
+    h.configs.back().until[0] = now + 10_ms;
+    h.configs.push_back({h.configs.back().value, now, {}});
+    edit(h.configs.back().value);
+    now = now + 20_ms;
+  }
   /// The names of the violated invariants.
   std::string found() const {
     std::string names;
@@ -79,10 +90,13 @@ TEST_F(QueueRules, OnlyRecordsThatAreOwedCanBeLost) {
   drain(1);
   EXPECT_EQ(found(), "I-Q1");
   h.config.read_committed = true;
+  h.config.filter = "f";
+  h.obeys_headers[0].value = true;
   for (const QueueRecord& excused :
        {QueueRecord{.kind = QueueRecord::Kind::kAborted},
         QueueRecord{.kind = QueueRecord::Kind::kMarker}, QueueRecord{.deleted = Instant{}},
-        QueueRecord{.may_be_compacted = true}, QueueRecord{.is_skipped = true}}) {
+        QueueRecord{.may_be_compacted = true}, QueueRecord{.failed_filters = {"f"}},
+        QueueRecord{.names_other_group = true}}) {
     record(0) = excused;
     EXPECT_EQ(found(), "");
   }
@@ -187,19 +201,42 @@ TEST_F(QueueRules, ARenewalBeginsTheLockAgain) {
 
 TEST_F(QueueRules, ADeliveryMustFitTheLog) {
   h.config.read_committed = true;
+  h.config.filter = "f";
+  h.obeys_headers[0].value = true;
   deliver("a", 0, 1);
   EXPECT_EQ(found(), "");
   for (const QueueRecord& wrong :
        {QueueRecord{.kind = QueueRecord::Kind::kAborted, .value = "v"},
         QueueRecord{.kind = QueueRecord::Kind::kMarker, .value = "v"},
         QueueRecord{.value = "v", .decided = now + 1_ms},
-        QueueRecord{.value = "v", .is_skipped = true},
+        QueueRecord{.value = "v", .failed_filters = {"f"}},
+        QueueRecord{.value = "v", .names_other_group = true},
         QueueRecord{.value = "v", .deliver_at_ms = 100}, QueueRecord{.value = "other"}}) {
     record(0) = wrong;
     EXPECT_EQ(found(), "I-Q4");
   }
   h.records.clear();
   EXPECT_EQ(found(), "I-Q4");
+}
+
+TEST_F(QueueRules, AnOffsetWithoutARecordIsNeverAcquired) {
+  record(0).may_be_compacted = true;
+  deliver("a", 0, 1);
+  EXPECT_EQ(found(), "");
+  h.stories[at(0)].deliveries[0].value.reset();
+  EXPECT_EQ(found(), "I-Q4");
+}
+
+TEST_F(QueueRules, ADeposedLeaderConfirmsNoRenewal) {
+  deliver("a", 0, 1);
+  ack("a", 0, kRenew);
+  QueueHistory::Ack& renewal = h.stories[at(0)].acks[0];
+  renewal.term = renewal.committed_term = 1;
+  EXPECT_EQ(found(), "");
+  renewal.committed_term = 2;
+  EXPECT_EQ(found(), "I-Q3");
+  renewal.outcome = QueueOutcome::kUnknown;
+  EXPECT_EQ(found(), "");
 }
 
 TEST_F(QueueRules, ADelayIsJudgedUnlessAClockJumps) {
@@ -293,6 +330,78 @@ TEST_F(QueueRules, WithOrderPerKeyALockOutlastsItsLeaderButNotAClose) {
   EXPECT_EQ(found(), "I-Q6");
   h.calls[1].epoch = protocol::kCloseShareSession;
   EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueRules, ARemovedFilterExcusesOnlyTheRecordsThatItMayHaveMet) {
+  h.config.filter = "f";
+  record(0).failed_filters = {"f"};
+  change([](queue::Config& config) { config.filter.clear(); });
+  drain(1);
+  EXPECT_EQ(found(), "");
+  record(0).written = now;
+  EXPECT_EQ(found(), "I-Q1");
+  h.configs[0].until.clear();
+  EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueRules, DeadLettersAreOwedFromTheirSwitchOnUntilTheirSwitchOff) {
+  change([](queue::Config& config) { config.dead_letter_topic = "dlq.jobs"; });
+  deliver("a", 0, 1);
+  ack("a", 0, kReject);
+  drain(1);
+  EXPECT_EQ(found(), "I-Q5");
+  change([](queue::Config& config) { config.dead_letter_topic.clear(); });
+  EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueRules, ARecordIsGivenUpByTheLimitOfItsLastFailure) {
+  h.config.delivery_limit = 2;
+  deliver("a", 0, 1);
+  ack("a", 0, kRelease);
+  change([](queue::Config& config) { config.delivery_limit = 3; });
+  deliver("a", 0, 2);
+  ack("a", 0, kRelease);
+  drain(1);
+  EXPECT_EQ(found(), "I-Q1");
+  h.configs[0].until[0] = now;
+  EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueRules, OrderPerKeyHoldsForRecordsThatWereLockedBeforeIt) {
+  deliver("a", 0, 1);
+  change([](queue::Config& config) { config.orders_by_key = true; });
+  deliver("b", 1, 1);
+  EXPECT_EQ(found(), "I-Q6");
+  h.configs[0].until[0] = now;
+  EXPECT_EQ(found(), "");
+}
+
+TEST(QueueConfigTrack, GoesBackOnlyForANewLeaderAfterAChangeWasUndone) {
+  const Instant now = Instant{} + 1_s;
+  QueueConfigTrack<int> track;
+  for (const int value : {1, 2}) track.add(value, static_cast<uint64_t>(value), now);
+  EXPECT_TRUE(track.follow(0, 2, /*has_new_leader=*/true, now));
+  EXPECT_EQ(track.settings()[0].until.at(0), now);
+  EXPECT_FALSE(track.follow(0, 1, /*has_new_leader=*/true, now));
+  track.add(1, 1, now);
+  EXPECT_TRUE(track.follow(0, 1, /*has_new_leader=*/false, now));
+  EXPECT_FALSE(track.follow(0, 2, /*has_new_leader=*/false, now));
+  EXPECT_TRUE(track.follow(0, 2, /*has_new_leader=*/true, now));
+  EXPECT_FALSE(track.settings()[1].until.contains(0));
+}
+
+TEST_F(QueueRules, EachDeadLetterIsSentBackOnce) {
+  const auto is_wrong = [this] { return check_redrives(h).has_value(); };
+  EXPECT_TRUE(is_wrong()) << "Offset 1 is a copy without a letter.";
+  h.stories[at(0)].dead_letters = {{"v"}};
+  h.last_redrive = now + 1_s;
+  EXPECT_FALSE(is_wrong());
+  record(1).key = "other";
+  EXPECT_TRUE(is_wrong());
+  record(1) = {.kind = QueueRecord::Kind::kAborted, .key = "k", .value = "v"};
+  EXPECT_TRUE(is_wrong());
+  h.stories[at(0)].dead_letters[0].written_by = h.last_redrive;
+  EXPECT_FALSE(is_wrong());
 }
 
 }  // namespace

@@ -52,6 +52,28 @@ expect streams groups converged>0
   EXPECT_EQ(run_scenario(Scenario::parse(scenario->print()).value()).hash, report.hash);
 }
 
+TEST(QueueScenario, ConfigsChangeAndLettersAreRedrivenUnderAStaleLeader) {
+  const auto scenario = Scenario::parse(R"(taffrail scenario, format 2
+seed 1
+operations 20
+set queues.workers 3
+set queues.records 150
+set queues.start earliest
+set queues.lock 300ms
+set queues.dead_letters copied
+set queues.changes 20
+set queues.redrivers 2
+fault 1 stale_leader at=3s for=2s amount=-5
+fault 2 stale_leader at=6s for=2s amount=-5
+expect stale_leader>0
+expect queue configs changed>5
+expect letters redriven>0
+expect redrives interrupted>0
+expect queues drained>1
+)");
+  EXPECT_EQ(line_of(run_scenario(scenario.value()).violation), "");
+}
+
 void append_change(AppliedLog& log, const queue::Change& change, int64_t term = 1) {
   PartitionCommand command;
   command.kind = PartitionCommand::Kind::kQueue;
@@ -95,6 +117,17 @@ TEST(QueueReplay, AReplicaMustHaveTheQueuesOfItsEntries) {
   EXPECT_EQ(replay.compare(live, LogIndex(2), 0).value().invariant, "I-Q7");
   live.apply(wait);
   EXPECT_EQ(line_of(replay.compare(live, LogIndex(2), 0)), "");
+}
+
+TEST(QueueReplay, AQueueIsOpenedOnceWithEachSerial) {
+  AppliedLog log;
+  QueueReplay replay;
+  for (const int64_t serial : {1, 2, 2}) {
+    EXPECT_FALSE(replay.reopened());
+    append_change(log, {.kind = queue::Change::Kind::kOpen, .group = "g", .serial = serial});
+    replay.extend(log);
+  }
+  EXPECT_TRUE(replay.reopened());
 }
 
 TEST(StreamsHistory, ATaskMovesOnlyAfterItsMemberHasStoppedItOrIsGone) {

@@ -2,7 +2,9 @@
 
 #include "node/shard.h"
 #include "partition/partition.h"
+#include "partition/queues.h"
 #include "sim/faults/fault_notes.h"
+#include "sim/kafka/queues/queue_options.h"
 
 namespace taffrail::sim {
 namespace {
@@ -41,6 +43,14 @@ void move_leadership(Stage& stage, const PartitionKey& key, std::function<bool(u
       });
   stage.when(has_moved, 200_ms,
              [=, &stage] { move_leadership(stage, key, fit, attempts - 1, then); });
+}
+
+// Queue::configs, as the partition's leader has applied it.
+std::optional<uint64_t> configs_of_steady_queue(Stage& stage, const PartitionKey& key) {
+  const std::optional<uint32_t> leader = stage.cluster.leader_of(key);
+  const Partition* partition = leader ? stage.cluster.node(*leader)->find_partition(key) : nullptr;
+  const queue::Queue* queue = partition ? partition->queues().table().find(kSteadyGroup) : nullptr;
+  return queue ? std::optional(queue->configs) : std::nullopt;
 }
 
 // The values of most records are padded with this letter.
@@ -125,6 +135,34 @@ void lose_answers(Stage& stage, const Fault& fault) {
   stage.after(fault.duration, [=, &stage, let_go = stage.hold(*controller, asker)] {
     stage.sever(*controller, asker, stage.draws(fault))();
     let_go();
+  });
+}
+
+// The follower must still hear the partition's leader, so that cannot be the leader of group 0.
+void stale_leader(Stage& stage, const Fault& fault) {
+  constexpr int kAttempts = 3;
+  const std::optional<PartitionKey> key = stage.key_of(fault.amount);
+  const std::optional<uint32_t> controller = stage.cluster.leader_of(kMetadataPartition);
+  if (!key || !controller) return;
+  const auto is_apart = [=](uint32_t broker) { return broker != *controller; };
+  move_leadership(stage, *key, is_apart, kAttempts, [=, &stage] {
+    std::vector<uint32_t> followers;
+    for (uint32_t i = 0; i < stage.cluster.broker_count(); ++i)
+      if (is_apart(i) && i != stage.cluster.leader_of(*key) && stage.cluster.replica(i, *key))
+        followers.push_back(i);
+    if (followers.empty()) return;
+    const uint32_t heir = followers[stage.draws(fault).draw(followers.size(), "which follower")];
+    stage.after(fault.duration, stage.hold(*controller, heir));
+    const auto has_changed = [=, &stage, before = configs_of_steady_queue(stage, *key)] {
+      const std::optional<uint64_t> now = configs_of_steady_queue(stage, *key);
+      return before && now && now != before;
+    };
+    stage.when(has_changed, fault.duration * 3 / 4, [=, &stage] {
+      if (!has_changed()) return;
+      move_leadership(
+          stage, *key, [=](uint32_t broker) { return broker == heir; }, kAttempts,
+          [&stage] { stage.nemesis.took(KafkaFault::kStaleLeader); });
+    });
   });
 }
 

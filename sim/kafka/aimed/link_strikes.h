@@ -11,6 +11,7 @@ void depose(Stage& stage, const Fault& fault);
 void lend(Stage& stage, const Fault& fault);
 void cut_controller(Stage& stage, const Fault& fault);
 void lose_answers(Stage& stage, const Fault& fault);
+void stale_leader(Stage& stage, const Fault& fault);
 /// Strikes the lane of the shard with the lowest number among those that have a lane from nodes[0]
 /// to nodes[1], so that several faults meet on one lane.
 void break_lane(Stage& stage, const Fault& fault);

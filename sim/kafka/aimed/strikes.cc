@@ -35,6 +35,7 @@ void Strikes::begin(const Fault& fault) {
   if (kind == KafkaFault::kLend) return lend(stage_, fault);
   if (kind == KafkaFault::kCutController) return cut_controller(stage_, fault);
   if (kind == KafkaFault::kLoseAnswers) return lose_answers(stage_, fault);
+  if (kind == KafkaFault::kStaleLeader) return stale_leader(stage_, fault);
   if (kind == KafkaFault::kGarble) return garble(stage_, fault);
   if (kind == KafkaFault::kBreakLane) return break_lane(stage_, fault);
   if (kind == KafkaFault::kStop) return nodes_.stop(fault);

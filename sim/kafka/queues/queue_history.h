@@ -33,9 +33,19 @@ struct QueueRecord {
   Instant decided = {};  ///< When its transaction ended.
   Instant deleted = Instant::never();
   bool may_be_compacted = false;
-  bool is_skipped = false;    ///< The filter or the header taffrail-group keeps it from this group.
-  int64_t timestamp_ms = 0;   ///< The least of its batch.
-  int64_t deliver_at_ms = 0;  ///< From the header taffrail-deliver-at, if the topic obeys it.
+  std::set<std::string> failed_filters = {};  ///< Those that a run may set, and that exclude it.
+  bool names_other_group = false;             ///< In its header taffrail-group.
+  int64_t timestamp_ms = 0;                   ///< The least of its batch.
+  int64_t deliver_at_ms = 0;                  ///< From the header taffrail-deliver-at.
+};
+
+/// One of the values that some configs have had.
+template <class Value>
+struct QueueSetting {
+  Value value;
+  Instant since;
+  /// By partition: no leader decides by it after this. In other partitions it may act for good.
+  std::map<int32_t, Instant> until;
 };
 
 struct QueueHistory {
@@ -72,11 +82,16 @@ struct QueueHistory {
     size_t call = 0;
     protocol::AcknowledgeType type = protocol::AcknowledgeType::kAccept;
     Outcome outcome = Outcome::kUnknown;
+    /// The term of the broker's replica, if that was the same when the call was sent and answered;
+    /// otherwise -1.
+    int64_t term = -1;
+    int64_t committed_term = -1;  ///< That of the partition's last entry when the call was sent.
   };
 
   struct DeadLetter {
     std::optional<std::string> value = {};
     Instant written = {};
+    Instant written_by = {};  ///< An upper bound.
   };
 
   struct Story {
@@ -97,7 +112,11 @@ struct QueueHistory {
 
   std::string group = {};
   std::string topic = {};
-  queue::Config config = {};
+  queue::Config config = {};  ///< As at the beginning.
+  /// All configs that the group has had. If it is empty, `config` holds at all times.
+  std::vector<QueueSetting<queue::Config>> configs = {};
+  /// All values of the topic's taffrail.share.headers.
+  std::vector<QueueSetting<bool>> obeys_headers = {{false, {}, {}}};
   bool keeps_unfinished = false;  ///< Only retention by time deletes, and the topic has `retain`.
   int32_t batch_records_max = 1;
   bool clocks_jump = false;  ///< Then `latest_wall_ms` of the calls may be wrong.
@@ -111,6 +130,8 @@ struct QueueHistory {
   /// By partition: at the end the group reported that all records below this offset are finished.
   std::map<int32_t, Offset> drained = {};
   Instant drained_at = {};
+  /// A redrive that began at this time has passed all letters. Zero if none has.
+  Instant last_redrive = {};
 };
 
 }  // namespace taffrail::sim

@@ -30,9 +30,12 @@ std::vector<client::ConsumedRecord> jobs_in(const LedgerBatch& batch) {
   return client::read_fetched(batch.bytes, batch.base, {}).value_or(client::Fetched()).records;
 }
 
-bool passes_filter(QueueFilter filter, const client::ConsumedRecord& record) {
-  if (filter == QueueFilter::kHeader) return header_of(record, "parity") == "even";
-  return filter == QueueFilter::kNone || (record.key && (record.key->back() - '0') % 2 == 0);
+std::set<std::string> filters_failed_by(const client::ConsumedRecord& record) {
+  std::set<std::string> failed;
+  if (header_of(record, "parity") != "even") failed.insert(filter_text(QueueFilter::kHeader));
+  if (!record.key || (record.key->back() - '0') % 2 != 0)
+    failed.insert(filter_text(QueueFilter::kKey));
+  return failed;
 }
 
 }  // namespace
@@ -53,7 +56,7 @@ client::Record draw_job(Stream& draws, const QueueOptions& options, uint64_t num
     record.headers.push_back(
         {kDeliverAtHeader, std::to_string(now_ms + draws.draw_between(-100, 1'500, "due in"))});
   if (header == 4) record.headers.push_back({kDeliverAtHeader, "soon"});
-  if (header == 5) record.headers.push_back({kOnlyGroupHeader, "queue-steady"});
+  if (header == 5) record.headers.push_back({kOnlyGroupHeader, kSteadyGroup});
   if (header == 6) record.headers.push_back({kOnlyGroupHeader, "another"});
   return record;
 }
@@ -90,6 +93,12 @@ void QueueLogs::follow() {
 Offset QueueLogs::end_of(int32_t partition) const {
   const auto log = logs_.find({topic_, partition});
   return log == logs_.end() ? Offset(0) : log->second.end_at(Ledger::kEnd);
+}
+
+Term QueueLogs::term_of(int32_t partition) const {
+  const auto log = applied_.find({topic_, partition});
+  return log == applied_.end() || log->second.empty() ? Term{}
+                                                      : log->second.rbegin()->second.meta.term;
 }
 
 int64_t QueueLogs::true_wall_ms() const {
@@ -136,12 +145,11 @@ void QueueLogs::add_records(const Ledger& log, const LedgerBatch& batch,
       std::max(history.batch_records_max, static_cast<int32_t>(batch.next - batch.base));
   for (const client::ConsumedRecord& job : jobs) {
     QueueRecord& record = history.records[{partition, job.offset}];
-    record.is_skipped = !passes_filter(options_.filter, job);
+    record.failed_filters = filters_failed_by(job);
     record.timestamp_ms = jobs.front().timestamp_ms;
-    if (!options_.obeys_headers) continue;
     record.deliver_at_ms = number_in_header(job, kDeliverAtHeader);
-    if (header_of(job, kOnlyGroupHeader).value_or(history.group) != history.group)
-      record.is_skipped = true;
+    record.names_other_group =
+        header_of(job, kOnlyGroupHeader).value_or(history.group) != history.group;
   }
 }
 
@@ -152,7 +160,7 @@ void QueueLogs::add_dead_letters(const LedgerBatch& batch, QueueHistory& history
       continue;
     const QueuePlace at{static_cast<int32_t>(number_in_header(letter, "__dlq.errors.partition")),
                         Offset(number_in_header(letter, "__dlq.errors.offset"))};
-    history.stories[at].dead_letters.push_back({letter.value, batch.after});
+    history.stories[at].dead_letters.push_back({letter.value, batch.after, batch.by});
   }
 }
 

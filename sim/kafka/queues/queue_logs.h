@@ -31,6 +31,8 @@ class QueueLogs {
   const TopicId& topic() const { return topic_; }
   int32_t partitions() const { return partitions_; }
   Offset end_of(int32_t partition) const;
+  /// The term of the partition's last committed entry.
+  Term term_of(int32_t partition) const;
   /// No broker's wall clock has shown more, unless it has jumped.
   int64_t latest_wall_ms() const;
   /// The most that the brokers' wall clocks have differed from each other or from the true time.

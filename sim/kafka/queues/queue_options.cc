@@ -22,13 +22,17 @@ std::string filter_text(QueueFilter filter) {
   return filter == QueueFilter::kKey ? "key=^k[0-9]*[02468]$" : "header.parity=^even$";
 }
 
-std::map<std::string, std::optional<std::string>> share_group_configs(const QueueOptions& options) {
-  const queue::Config& config = options.config;
+void set_backoff(queue::Config& config, Duration first) {
+  config.backoff = first;
+  config.backoff_max = first > Duration{} ? first * 3 : queue::Config().backoff_max;
+}
+
+std::map<std::string, std::optional<std::string>> share_group_configs(const queue::Config& config) {
   const queue::Config defaults;
   std::map<std::string, std::optional<std::string>> configs{
       {"share.delivery.count.limit", std::to_string(config.delivery_limit)}};
   const auto set = [&](bool differs, const char* name, std::string value) {
-    if (differs) configs[name] = std::move(value);
+    configs[name] = differs ? std::optional(std::move(value)) : std::nullopt;
   };
   set(config.reset != defaults.reset, "share.auto.offset.reset",
       config.reset == queue::Config::Reset::kEarliest
@@ -55,7 +59,7 @@ client::NewTopic jobs_topic(const QueueOptions& options) {
   using enum QueueCleanup;
   client::NewTopic topic = lasting_topic(kJobsTopic, options.partitions, options.replicas);
   std::map<std::string, std::string>& configs = topic.configs;
-  if (options.obeys_headers) configs["taffrail.share.headers"] = "true";
+  if (options.obeys_headers) configs[kShareHeadersConfig] = "true";
   if (options.cleanup != kNone) configs["segment.ms"] = "100";
   if (options.cleanup == kTime || options.cleanup == kRetain) configs["retention.ms"] = "400";
   if (options.cleanup == kRetain) configs["taffrail.share.retain"] = "true";
@@ -71,6 +75,8 @@ client::NewTopic jobs_topic(const QueueOptions& options) {
 client::NewTopic dead_jobs_topic(const QueueOptions& options) {
   client::NewTopic topic = lasting_topic(kDeadJobsTopic, 2, options.replicas);
   topic.configs["errors.deadletterqueue.group.enable"] = "true";
+  if (options.strict_dead_letter_topic)
+    topic.configs["min.insync.replicas"] = std::to_string(options.replicas);
   return topic;
 }
 

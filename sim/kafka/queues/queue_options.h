@@ -12,6 +12,8 @@ namespace taffrail::sim {
 
 inline constexpr const char* kJobsTopic = "jobs";
 inline constexpr const char* kDeadJobsTopic = "dlq.jobs";
+inline constexpr const char* kSteadyGroup = "queue-steady";
+inline constexpr const char* kShareHeadersConfig = "taffrail.share.headers";
 /// The id of each share group and streams group of a run begins with this.
 inline constexpr std::string_view kQueueGroupPrefix = "queue-";
 
@@ -26,24 +28,33 @@ struct QueueOptions {
   uint32_t workers = 2;
   uint32_t records = 60;
   Duration length = 10_s;
-  /// What is in force for both groups. The lock's duration and the number of locks are the nodes'
+  /// What both groups begin with. The lock's duration and the number of locks are the nodes'
   /// settings, because a group cannot have such small values of its own.
   queue::Config config = {};
   QueueCleanup cleanup = QueueCleanup::kNone;
-  QueueFilter filter = QueueFilter::kNone;  ///< It takes the records with even keys.
   bool obeys_headers = false;
   bool late_dead_letter_topic = false;  ///< It is created only when the faults are over.
+  /// Until the faults are over, the dead-letter topic needs all of its replicas in sync.
+  bool strict_dead_letter_topic = false;
   bool transactions = false;
   bool grows = false;
+  bool has_absence = false;  ///< All workers of the first group stay away for a while.
   /// A second group is reset and deleted, and further groups come and go.
   bool resets = false;
+  /// The configs of the first group and the topic's taffrail.share.headers change about this often.
+  uint32_t changes = 0;
+  uint32_t redrivers = 0;  ///< So many operators redrive the letters of the first group.
   bool limits_sessions = false;
   bool clocks_jump = false;
+
+  bool has_dead_letter_topic() const { return !config.dead_letter_topic.empty() || changes > 0; }
 };
 
-/// The value of taffrail.share.filter.
+/// The value of taffrail.share.filter. Both filters take the records with even keys.
 std::string filter_text(QueueFilter filter);
-std::map<std::string, std::optional<std::string>> share_group_configs(const QueueOptions& options);
+void set_backoff(queue::Config& config, Duration first);
+/// All configs that a run may set, so that one request determines all. A default has no value.
+std::map<std::string, std::optional<std::string>> share_group_configs(const queue::Config& config);
 client::NewTopic jobs_topic(const QueueOptions& options);
 client::NewTopic dead_jobs_topic(const QueueOptions& options);
 

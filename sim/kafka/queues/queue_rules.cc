@@ -1,6 +1,7 @@
 #include "sim/kafka/queues/queue_rules.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "sim/kafka/audit/evidence.h"
 
@@ -9,16 +10,21 @@ namespace {
 
 class QueueJudge {
  public:
-  explicit QueueJudge(const QueueHistory& history) : h_(history), config_(history.config) {}
+  explicit QueueJudge(const QueueHistory& history)
+      : h_(history), config_(history.config), configs_(history.configs) {
+    if (configs_.empty()) configs_.push_back({config_, {}, {}});
+  }
 
   std::vector<Violation> all() && {
-    for (const auto& [at, story] : h_.stories)
+    for (const auto& [at, story] : h_.stories) {
       for (const Delivery& delivery : story.deliveries) check_delivery(at, delivery);
+      for (const Ack& ack : story.acks) check_renewal(at, ack);
+    }
     check_sizes();
     for (const Period& period : periods()) {
       period_ = period;
       for (const auto& [at, story] : h_.stories) check_story(at, story);
-      if (config_.orders_by_key) check_keys();
+      check_keys();
       if (period.until == Instant::never()) check_end();
     }
     if (std::ranges::all_of(h_.resets, is_refused)) check_dead_letters();
@@ -38,6 +44,33 @@ class QueueJudge {
     Instant until = Instant::never();
   };
 
+  /// The time in which a partition's leaders may have made a decision.
+  struct During {
+    int32_t partition = 0;
+    Instant from = {};
+    Instant to = Instant::never();
+
+    bool has(const auto& setting) const {
+      const auto until = setting.until.find(partition);
+      return setting.since <= to && (until == setting.until.end() || until->second >= from);
+    }
+  };
+
+  static During during(const QueuePlace& at, const Call& c) {
+    return {at.partition, c.sent, c.answered};
+  }
+  /// Whether `holds` is true of each config that may have acted.
+  bool always(const During& when, const auto& holds) const {
+    return std::ranges::all_of(configs_, [&](const auto& setting) {
+      return !when.has(setting) || std::invoke(holds, setting.value);
+    });
+  }
+  bool headers_may_be(bool obeyed, const During& when) const {
+    return std::ranges::any_of(h_.obeys_headers, [&](const auto& setting) {
+      return when.has(setting) && setting.value == obeyed;
+    });
+  }
+  Duration least_backoff(const During& when, int32_t failures) const;
   static bool is_refused(const QueueHistory::Reset& r) { return r.outcome == Outcome::kRefused; }
   std::vector<Period> periods() const;
   const Call& call(const auto& event) const { return h_.calls[event.call]; }
@@ -52,7 +85,7 @@ class QueueJudge {
     const auto story = h_.stories.find(at);
     return story == h_.stories.end() ? no_story_ : story->second;
   }
-  bool is_deliverable(const QueueRecord& record) const;
+  bool is_deliverable(const QueuePlace& at, const QueueRecord& record) const;
   std::optional<Offset> start_of(int32_t partition) const;
   bool may_have_sent(const QueuePlace& at, Type type, Instant by) const;
   bool may_be_given_up(const QueuePlace& at, Instant by) const;
@@ -61,6 +94,7 @@ class QueueJudge {
   bool lasts(const Delivery& held, const Delivery& next) const;
 
   void check_delivery(const QueuePlace& at, const Delivery& delivery);
+  void check_renewal(const QueuePlace& at, const Ack& ack);
   void check_sizes();
   void check_story(const QueuePlace& at, const Story& story);
   void check_after_acks(const QueuePlace& at, const Story& story, const Delivery& delivery);
@@ -79,7 +113,8 @@ class QueueJudge {
   void add_fact(Violation* to, const QueuePlace& at, const Ack& ack) const;
 
   const QueueHistory& h_;
-  const queue::Config& config_;
+  const queue::Config& config_;  ///< It is read only for the configs that no run changes.
+  std::vector<QueueSetting<queue::Config>> configs_;
   const Story no_story_;
   std::map<size_t, int32_t> acquired_;  ///< The number of records in each response.
   Period period_;
@@ -106,9 +141,27 @@ std::vector<QueueJudge::Period> QueueJudge::periods() const {
   return all;
 }
 
-bool QueueJudge::is_deliverable(const QueueRecord& record) const {
-  if (record.kind == QueueRecord::Kind::kMarker || record.is_skipped) return false;
-  return record.kind == QueueRecord::Kind::kCommitted || !config_.read_committed;
+// A change of the configs, like a new leader, computes the end of a back-off from a wall time.
+Duration QueueJudge::least_backoff(const During& when, int32_t failures) const {
+  const auto may_act = [&](const auto& setting) { return when.has(setting); };
+  if (std::ranges::count_if(configs_, may_act) != 1 ||
+      std::ranges::count_if(h_.obeys_headers, may_act) != 1)
+    return {};
+  const queue::Config& config = std::ranges::find_if(configs_, may_act)->value;
+  Duration backoff = config.backoff;
+  for (; failures > 1; --failures) backoff = std::min(backoff * 2, config.backoff_max);
+  return backoff;
+}
+
+bool QueueJudge::is_deliverable(const QueuePlace& at, const QueueRecord& record) const {
+  const During life{at.partition, record.written};
+  if (record.kind == QueueRecord::Kind::kMarker ||
+      (record.names_other_group && headers_may_be(true, life)))
+    return false;
+  return always(life, [&](const queue::Config& config) {
+    return !record.failed_filters.contains(config.filter) &&
+           (record.kind == QueueRecord::Kind::kCommitted || !config.read_committed);
+  });
 }
 
 // The queue began at this offset or before it.
@@ -148,7 +201,9 @@ bool QueueJudge::may_be_given_up(const QueuePlace& at, Instant by) const {
       return c.unseen.contains(at.partition) && may_have_acted(c, by) && c.answered >= since;
     });
   };
-  return std::min(seen + missed_since({}), highest + missed_since(last)) >= config_.delivery_limit;
+  const int64_t failures = std::min(seen + missed_since({}), highest + missed_since(last));
+  return !always({at.partition, std::min(last, by), by},
+                 [&](const queue::Config& config) { return failures < config.delivery_limit; });
 }
 
 // With `retain`, retention must spare each record that was written while the queue was open.
@@ -199,21 +254,36 @@ void QueueJudge::check_delivery(const QueuePlace& at, const Delivery& delivery) 
   if (known == h_.records.end()) return wrong("it is not committed");
   const QueueRecord& record = known->second;
   const Call& got = call(delivery);
-  if (!delivery.value && (record.may_be_compacted || record.deleted <= got.answered)) return;
   if (record.kind == Kind::kMarker) return wrong("it is a transaction's marker");
   if (!delivery.value) return wrong("the response lacks its record");
   if (*delivery.value != record.value) return wrong("the log has another value");
-  if (config_.read_committed && record.kind == Kind::kAborted) return wrong("it is aborted");
-  if (config_.read_committed && (record.kind == Kind::kOpen || record.decided > got.answered))
+  const bool reads_committed = always(during(at, got), &queue::Config::read_committed);
+  if (reads_committed && record.kind == Kind::kAborted) return wrong("it is aborted");
+  if (reads_committed && (record.kind == Kind::kOpen || record.decided > got.answered))
     return wrong("its transaction is open");
-  if (record.is_skipped) return wrong("it is not meant for this group");
+  // The queue may have looked at the record's key and headers long before this delivery.
+  const During examined{at.partition, record.written, got.answered};
+  const bool obeys_headers = !headers_may_be(false, examined);
+  const auto excludes = [&](const queue::Config& config) {
+    return record.failed_filters.contains(config.filter);
+  };
+  if ((obeys_headers && record.names_other_group) || always(examined, excludes))
+    return wrong("it is not meant for this group");
   if (h_.clocks_jump) return;
   // A delay also ends when it has passed since the batch arrived.
-  int64_t due_ms = record.deliver_at_ms;
+  int64_t due_ms = obeys_headers ? record.deliver_at_ms : 0;
   if (got.answered - record.written < at_least(config_.delay))
     due_ms = std::max(due_ms, record.timestamp_ms + config_.delay.ms());
   if (got.latest_wall_ms < due_ms)
     wrong(fmt::format("it is due {} ms later", due_ms - got.latest_wall_ms));
+}
+
+// The later leader knows nothing of the renewal, and ends the lock sooner than the worker expects.
+void QueueJudge::check_renewal(const QueuePlace& at, const Ack& ack) {
+  if (ack.type == Type::kRenew && ack.outcome == Outcome::kConfirmed && ack.term >= 0 &&
+      ack.term < ack.committed_term)
+    add_fact(report(kOneHolder, at, "has its lock renewed by a leader that was deposed before"), at,
+             ack);
 }
 
 // The default mode may go on to the end of one batch.
@@ -257,27 +327,30 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
            other.term_before == delivery.term_after;
   });
   int32_t failures = 0;
-  Duration backoff = config_.backoff;
+  const auto reaches_limit = [](int32_t attempts) {
+    return [attempts](const queue::Config& config) { return attempts >= config.delivery_limit; };
+  };
   for (const Ack& ack : story.acks) {
     if (ack.outcome != Outcome::kConfirmed || ack.type == Type::kRenew || !is_within(call(ack)) ||
         (call(ack).answered > got.sent && ack.call != delivery.call))
       continue;
     const Duration waited = got.answered - call(ack).sent;
+    const Duration backoff =
+        least_backoff({at.partition, call(ack).sent, got.answered}, ++failures);
     Violation* wrong = nullptr;
     if (ack.type != Type::kRelease)
       wrong = report(kAcceptanceIsFinal, at, "is acquired after its end was confirmed");
-    else if (++failures >= config_.delivery_limit)
+    else if (always(during(at, call(ack)), reaches_limit(failures)))
       wrong = report(kAcceptanceIsFinal, at,
                      fmt::format("is acquired after {} failures, which is the limit", failures));
     else if (has_same_leader && waited < at_least(backoff))
       wrong = report(kNothingTooSoon, at,
                      fmt::format("is acquired {} ms after a failure whose back-off is {} ms",
                                  waited.ms(), backoff.ms()));
-    else if (failures + 1 == config_.delivery_limit && acquired_[delivery.call] > 1)
+    else if (acquired_[delivery.call] > 1 && always(during(at, got), reaches_limit(failures + 1)))
       wrong = report(kNothingTooSoon, at, "has its last attempt together with other records");
     add_fact(wrong, at, ack);
     add_fact(wrong, at, delivery);
-    backoff = std::min(backoff * 2, config_.backoff_max);
   }
 }
 
@@ -304,7 +377,7 @@ void QueueJudge::check_pair(const QueuePlace& at, const Story& story, const Deli
                                        held.ms(), config_.lock_duration.ms());
   if (lasts(a, b))
     wrong(kOneHolder, what);
-  else if (config_.orders_by_key)
+  else if (always({at.partition, call(a).sent, call(b).answered}, &queue::Config::orders_by_key))
     wrong(kKeyOrder, what);
 }
 
@@ -314,10 +387,11 @@ void QueueJudge::check_keys() {
   for (const auto& [at, record] : h_.records) {
     if (!starts.contains(at.partition)) starts[at.partition] = start_of(at.partition);
     const std::optional<Offset> start = starts[at.partition];
-    if (!record.key || !is_deliverable(record) || !start || at.offset < *start) continue;
+    if (!record.key || !is_deliverable(at, record) || !start || at.offset < *start) continue;
     std::vector<QueuePlace>& of_key = earlier[{at.partition, *record.key}];
     for (const Delivery& delivery : story_of(at).deliveries)
-      if (delivery.value && is_within(call(delivery)))
+      if (is_within(call(delivery)) &&
+          always(during(at, call(delivery)), &queue::Config::orders_by_key))
         for (const QueuePlace& older : of_key) check_key_order(older, at, delivery);
     of_key.push_back(at);
   }
@@ -350,17 +424,21 @@ void QueueJudge::check_end() {
     const std::optional<Offset> start = start_of(partition);
     for (const auto& [at, record] : h_.records) {
       if (at.partition != partition || !start || at.offset < *start || at.offset >= below ||
-          !is_deliverable(record) || may_have_sent(at, Type::kAccept, end) ||
+          !is_deliverable(at, record) || may_have_sent(at, Type::kAccept, end) ||
           may_be_gone(at, record, end))
         continue;
       const Story& story = story_of(at);
+      During death{partition, record.written, end};
+      for (const Delivery& delivery : story.deliveries)
+        death.from = std::clamp(call(delivery).sent, death.from, end);
+      const auto has_letters = [](const queue::Config& c) { return !c.dead_letter_topic.empty(); };
       Violation* wrong = nullptr;
       if (!may_be_given_up(at, end))
         wrong = report(kAllFinish, at,
                        fmt::format("is finished after {} deliveries, although it was neither "
-                                   "accepted nor rejected and the limit is {}",
-                                   story.deliveries.size(), config_.delivery_limit));
-      else if (!config_.dead_letter_topic.empty() && story.dead_letters.empty())
+                                   "accepted nor rejected and has not reached the limit",
+                                   story.deliveries.size()));
+      else if (story.dead_letters.empty() && always(death, has_letters))
         wrong = report(kDeadLetters, at, "was given up, and has no dead letter");
       if (wrong == nullptr) continue;
       if (!story.deliveries.empty()) add_fact(wrong, at, story.deliveries.back());
@@ -389,7 +467,7 @@ void QueueJudge::check_dead_letters() {
         why = "without a copy of its value";
       if (why == nullptr) continue;
       if (Violation* wrong = report(kDeadLetters, at, fmt::format("has a dead letter {}", why)))
-        wrong->facts.push_back({config_.dead_letter_topic, "gets the dead letter", letter.written});
+        wrong->facts.push_back({"the dead-letter topic", "gets the dead letter", letter.written});
     }
 }
 

@@ -4,6 +4,9 @@
 // broken only by calls that lie wholly within one period, and every call that may have acted in the
 // period can excuse it. A reset without a response may act at any later time, so nothing that
 // follows it is compared. The rules for a single delivery hold at all times.
+//
+// A rule that depends on a config is broken only if it is broken under each value that may have
+// acted at the time.
 #pragma once
 
 #include <string_view>

@@ -32,6 +32,7 @@ void QueueReplay::extend(const AppliedLog& log) {
     last_ = entry->first;
     const std::optional<queue::Change> change = queue_change_in(entry->second);
     if (!change) continue;
+    if (change->kind == queue::Change::Kind::kOpen) follow_opening(last_, *change);
     tables_.emplace(last_, newest()).first->second.apply(*change);
     if (change->kind == queue::Change::Kind::kRestate) continue;
     if (change->is_order()) locks_.erase(change->group);
@@ -41,6 +42,17 @@ void QueueReplay::extend(const AppliedLog& log) {
         endings_[outcome.status.reason] += static_cast<uint64_t>(outcome.span.size());
     }
   }
+}
+
+void QueueReplay::follow_opening(LogIndex index, const queue::Change& change) {
+  opened_.insert(change.group);
+  const queue::Queue* open = newest().find(change.group);
+  if (open == nullptr || open->serial != change.serial || reopened_) return;
+  reopened_ = violated(kQueuesAgree, "entry {} opens the queue of group {} again with serial {}",
+                       index.value, change.group, change.serial)
+                  .about(entry_at(index.value))
+                  .about(subject::group(change.group))
+                  .seen("a replay", "gives " + queue_text(open) + " before that entry");
 }
 
 void QueueReplay::follow_locks(const EntryMeta& entry, const std::string& group,
@@ -98,7 +110,8 @@ void QueueWatch::follow() {
 std::optional<Violation> QueueWatch::check_now() {
   follow();
   for (const auto& [key, replay] : replays_)
-    if (replay.miscounted()) return in_partition(*replay.miscounted(), key.text());
+    if (const auto& wrong = replay.miscounted() ? replay.miscounted() : replay.reopened())
+      return in_partition(*wrong, key.text());
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;
     for (const Partition* partition : cluster_.node(i)->partitions()) {
@@ -128,6 +141,13 @@ std::optional<Violation> QueueWatch::find_queue_of(const std::string& group) {
                               .seen("a replay", "gives " + queue_text(left)),
                           key.text());
   return std::nullopt;
+}
+
+bool QueueWatch::has_ever_opened(const std::string& group, const PartitionKey& key) {
+  const auto log = applied_.find(key);
+  if (log == applied_.end()) return false;
+  replays_[key].extend(log->second);
+  return replays_[key].has_ever_opened(group);
 }
 
 void QueueWatch::count(std::map<std::string, uint64_t>& reached) const {

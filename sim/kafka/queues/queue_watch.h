@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "queue/table.h"
@@ -30,17 +31,23 @@ class QueueReplay {
   /// I-Q1: the first entry that counted a change of leader as a failure of a record, or did not
   /// count another release. The violation names no partition.
   const std::optional<Violation>& miscounted() const { return miscounted_; }
+  /// I-Q7: the first entry that opened a queue again with the serial that it had. Likewise.
+  const std::optional<Violation>& reopened() const { return reopened_; }
+  bool has_ever_opened(const std::string& group) const { return opened_.contains(group); }
 
  private:
   struct Lock {
     Term term;
     int16_t failures = 0;
   };
+  void follow_opening(LogIndex index, const queue::Change& change);
   void follow_locks(const EntryMeta& entry, const std::string& group,
                     const queue::Outcome& outcome);
 
   std::map<std::string, std::map<Offset, Lock>> locks_;  ///< By group.
   std::optional<Violation> miscounted_;
+  std::optional<Violation> reopened_;
+  std::set<std::string> opened_;
   LogIndex last_;
   std::map<LogIndex, queue::Table> tables_{{LogIndex{}, {}}};
   std::map<queue::Reason, uint64_t> endings_;
@@ -55,6 +62,8 @@ class QueueWatch {
   std::optional<Violation> check_now();
   /// Reports a queue that the deleted `group` still has.
   std::optional<Violation> find_queue_of(const std::string& group);
+  /// Whether the partition has committed an opening of the group's queue at any time.
+  bool has_ever_opened(const std::string& group, const PartitionKey& key);
   void count(std::map<std::string, uint64_t>& reached) const;
 
  private:

@@ -70,11 +70,24 @@ void QueueWorker::send_heartbeats(Task& task, const std::function<bool()>& goes_
     assigned_.clear();
     for (const protocol::AssignedTopic& topic : answer->assignment->topic_partitions)
       assigned_.insert(topic.partitions.begin(), topic.partitions.end());
+    check_assignment();
   } while (runtime_.sleep_for(task, assigned_.empty() ? 50_ms : 200_ms));
   request.member_epoch = request.kLeave;
   request.subscribed_topic_names.reset();
   if (!is_dead_ && link.dialled() > 0) (void)link.ask(task, request, runtime_.now() + 1_s);
   link.close(task);
+}
+
+void QueueWorker::check_assignment() {
+  for (const int32_t partition : assigned_)
+    if (!crew_.wrong &&
+        !crew_.watch.has_ever_opened(history_.group, {crew_.logs.topic(), partition}))
+      crew_.wrong =
+          violated("I-G10 open before assigned",
+                   "group {} assigns {}-{}, which has not committed the opening of its queue",
+                   history_.group, history_.topic, partition)
+              .about(subject::group(history_.group))
+              .seen(name_, fmt::format("is assigned partition {}", partition));
 }
 
 void QueueWorker::take_turn(Task& task) {
@@ -108,7 +121,7 @@ void QueueWorker::take_turn(Task& task) {
   }
   if (one_in(6, "the work takes long"))
     (void)runtime_.sleep_for(task, Duration{draws_.draw_between(1, lock.ns * 3 / 2, "how long")});
-  if (version_ >= 2 && one_in(6, "the locks are renewed")) renew(task, broker);
+  if (version_ >= 2 && one_in(6, "the locks are renewed")) work_long(task, broker);
   if (one_in(20, "a bad request")) send_bad_request(task, broker);
   decide(session);
   if (!session.decided.empty() && (is_calm_ || one_in(2, "without a fetch")))
@@ -247,17 +260,23 @@ void QueueWorker::decide(Session& session) {
   }
 }
 
-// The work then goes on beyond the time at which the first lock would have ended.
-void QueueWorker::renew(Task& task, uint32_t broker) {
+// The work goes on beyond the time at which the first lock would have ended. Frequent renewals
+// also meet a leader that is being deposed.
+void QueueWorker::work_long(Task& task, uint32_t broker) {
+  const Duration lock = history_.config.lock_duration;
+  const bool is_frequent = draws_.hits(1, 2, "frequent renewals");
+  const Duration pause = is_frequent ? std::min(lock / 4, 80_ms) : lock * 2 / 3;
+  for (int left = is_frequent ? 8 : 1; left > 0 && !sessions_[broker].held.empty(); --left)
+    renew(task, broker, pause);
+  if (!sessions_[broker].held.empty()) (void)runtime_.sleep_for(task, pause);
+}
+
+void QueueWorker::renew(Task& task, uint32_t broker, Duration pause) {
   Session& session = sessions_[broker];
-  const Duration part = history_.config.lock_duration * 2 / 3;
   Acks acks;
   for (const auto& [at, value] : session.held) acks[at] = AcknowledgeType::kRenew;
-  if (!runtime_.sleep_for(task, part)) return;
-  if (!draws_.hits(1, 3, "in a fetch")) {
-    if (acknowledge(task, broker, acks, session.epoch)) (void)runtime_.sleep_for(task, part);
-    return;
-  }
+  if (!runtime_.sleep_for(task, pause)) return;
+  if (!draws_.hits(1, 3, "in a fetch")) return void(acknowledge(task, broker, acks, session.epoch));
   protocol::ShareFetchRequest request{history_.group, name_, session.epoch};
   request.max_bytes = 0;
   request.is_renew_ack = true;
@@ -274,7 +293,6 @@ void QueueWorker::renew(Task& task, uint32_t broker) {
       settle(call, acks, told.partition_index, told.acknowledge_error_code);
       take(call, -1, told);
     }
-  (void)runtime_.sleep_for(task, part);
 }
 
 bool QueueWorker::acknowledge(Task& task, uint32_t broker, const Acks& acks, int32_t epoch) {
@@ -353,7 +371,14 @@ size_t QueueWorker::begin_call(uint32_t broker, int32_t epoch, const Acks& acks)
   const size_t call = history_.calls.size();
   history_.calls.push_back(
       {name_, broker, sessions_[broker].number, epoch, crew_.cluster.world().now()});
-  for (const auto& [at, type] : acks) history_.stories[at].acks.push_back({call, type});
+  for (const auto& [at, type] : acks) {
+    const int64_t term = term_at(broker, at.partition);
+    const int64_t committed = crew_.logs.term_of(at.partition).value;
+    history_.stories[at].acks.push_back(
+        {.call = call, .type = type, .term = term, .committed_term = committed});
+    if (type == AcknowledgeType::kRenew && term >= 0 && term < committed)
+      ++crew_.reached["renewals at deposed leaders"];
+  }
   return call;
 }
 
@@ -371,10 +396,12 @@ void QueueWorker::settle(size_t call, const Acks& acks, int32_t partition, Error
       code == ErrorCode::kInvalidRecordState || code == ErrorCode::kInvalidRequest;
   for (const auto& [at, type] : acks) {
     if (at.partition != partition) continue;
-    std::ranges::find(history_.stories[at].acks, call, &QueueHistory::Ack::call)->outcome =
-        code == ErrorCode::kNone ? Outcome::kConfirmed
-        : is_refused             ? Outcome::kRefused
-                                 : Outcome::kUnknown;
+    QueueHistory::Ack& ack =
+        *std::ranges::find(history_.stories[at].acks, call, &QueueHistory::Ack::call);
+    ack.outcome = code == ErrorCode::kNone ? Outcome::kConfirmed
+                  : is_refused             ? Outcome::kRefused
+                                           : Outcome::kUnknown;
+    if (ack.term != term_at(history_.calls[call].broker, partition)) ack.term = -1;
     if (is_refused) ++crew_.reached["acknowledgements refused"];
     if (code == ErrorCode::kNone && type == AcknowledgeType::kAccept)
       ++crew_.reached["records accepted"];

@@ -13,6 +13,7 @@
 #include "protocol/share_acknowledge.h"
 #include "protocol/share_fetch.h"
 #include "sim/kafka/queues/queue_logs.h"
+#include "sim/kafka/queues/queue_watch.h"
 
 namespace taffrail::sim {
 
@@ -20,13 +21,14 @@ namespace taffrail::sim {
 struct QueueCrew {
   SimCluster& cluster;
   QueueLogs& logs;
+  QueueWatch& watch;
   std::map<std::string, uint64_t>& reached;
   QueueHistory history;
-  bool is_away = false;  ///< The workers are to leave, so that the group can be reset.
+  bool is_away = false;  ///< The workers are to leave, and to return when it is false again.
   Instant last_delivery = {};
   Instant last_refused_session = {};
   uint32_t workers_named = 0;
-  std::optional<Violation> wrong = {};  ///< The first bad request that was not refused.
+  std::optional<Violation> wrong = {};  ///< The first wrong response that a worker has noticed.
 };
 
 class QueueWorker {
@@ -53,6 +55,7 @@ class QueueWorker {
   };
 
   void send_heartbeats(Task& task, const std::function<bool()>& goes_on);
+  void check_assignment();
   void take_turn(Task& task);
   std::set<int32_t> partitions_at(uint32_t broker) const;
   bool dial(Task& task, uint32_t broker, Link& link);
@@ -60,7 +63,8 @@ class QueueWorker {
   void fetch(Task& task, uint32_t broker, const std::set<int32_t>& wanted);
   void take(size_t call, int64_t term_before, const protocol::ShareFetchResponse::Partition& part);
   void decide(Session& session);
-  void renew(Task& task, uint32_t broker);
+  void work_long(Task& task, uint32_t broker);
+  void renew(Task& task, uint32_t broker, Duration pause);
   /// Returns whether the broker accepted the request as a whole.
   bool acknowledge(Task& task, uint32_t broker, const Acks& acks, int32_t epoch);
   void send_bad_request(Task& task, uint32_t broker);

@@ -12,6 +12,8 @@
 #include "protocol/describe_share_group_offsets.h"
 #include "protocol/share_group_heartbeat.h"
 #include "sim/kafka/queues/group_coordinator.h"
+#include "sim/kafka/queues/queue_configs.h"
+#include "sim/kafka/queues/queue_redrives.h"
 #include "sim/kafka/queues/queue_rules.h"
 #include "sim/kafka/queues/queue_watch.h"
 #include "sim/kafka/queues/queue_worker.h"
@@ -22,6 +24,23 @@ namespace taffrail::sim {
 namespace {
 
 const NoteKind kNoteClientReset("client.reset_group");
+const NoteKind kNoteClientAlter("client.alter_queue");
+
+// Changes one config, or none if it draws the present value.
+queue::Config draw_changed_config(Stream& draws, queue::Config config) {
+  const uint64_t which = draws.draw(8, "which config");
+  if (which < 2)
+    config.filter = config.filter.empty() || draws.hits(1, 4, "another filter")
+                        ? filter_text(static_cast<QueueFilter>(1 + draws.draw(2, "which filter")))
+                        : "";
+  if (which == 2) config.orders_by_key = !config.orders_by_key;
+  if (which == 3) config.delivery_limit = static_cast<int32_t>(draws.draw_between(2, 5, "limit"));
+  if (which == 4 || which == 5)
+    config.dead_letter_topic = config.dead_letter_topic.empty() ? kDeadJobsTopic : "";
+  if (which == 6) set_backoff(config, 100_ms * draws.draw_between(0, 3, "back-off"));
+  if (which == 7) config.read_committed = !config.read_committed;
+  return config;
+}
 
 class QueueWorkload final : public ClientActivity {
  public:
@@ -44,7 +63,7 @@ class QueueWorkload final : public ClientActivity {
   /// A queue that delivers nothing for this long after the heal is stuck.
   static constexpr Duration kTimeout = 45_s;
 
-  void add_crew(std::string_view name);
+  void add_crew(std::string group);
   void set_up(Client& c);
   bool await_topic(Client& c);
   client::ProducerOptions drawn_producer(Client& c) const;
@@ -52,6 +71,10 @@ class QueueWorkload final : public ClientActivity {
   void write(Client& c);
   void write_transactions(Client& c);
   void work(Client& c, QueueCrew& crew);
+  bool await_delivery(Client& c);
+  void stay_away(Client& c);
+  void change_configs(Client& c);
+  void redrive_often(Client& c);
   void grow(Client& c);
   void trim(Client& c);
   void reset_often(Client& c, QueueCrew& crew);
@@ -62,6 +85,8 @@ class QueueWorkload final : public ClientActivity {
   bool delete_group(Client& c, const std::string& group);
   Result<Connection> connect_to_group(Client& c, const std::string& group);
 
+  bool mend_dead_letter_topic(Client& c);
+  bool redrive_finally(Client& c);
   void drain(Client& c);
   std::optional<std::string> why_not_drained(Client& c, QueueCrew& crew);
   bool may_stay_undrained(const QueueCrew& crew, Instant since) const;
@@ -74,6 +99,7 @@ class QueueWorkload final : public ClientActivity {
   const QueueOptions options_;
   QueueLogs logs_;
   QueueWatch watch_;
+  QueueConfigWatch configs_;
   std::deque<QueueCrew> crews_;         ///< The first group is never reset.
   std::vector<std::string> to_delete_;  ///< These groups must leave nothing behind.
   Phase phase_ = Phase::kTrouble;
@@ -84,18 +110,20 @@ QueueWorkload::QueueWorkload(SimCluster& cluster, const AppliedLogs& applied, Qu
     : ClientActivity(cluster, kFirstQueueStream, options.length),
       options_(std::move(options)),
       logs_(cluster, applied, options_),
-      watch_(cluster, applied) {
-  add_crew("steady");
+      watch_(cluster, applied),
+      configs_(cluster, applied, options_) {
+  add_crew(kSteadyGroup);
   if (!options_.resets) return;
-  add_crew("reset");
+  add_crew(fmt::format("{}reset", kQueueGroupPrefix));
   to_delete_.push_back(crews_.back().history.group);
 }
 
-void QueueWorkload::add_crew(std::string_view name) {
+void QueueWorkload::add_crew(std::string group) {
   crews_.push_back({cluster_,
                     logs_,
+                    watch_,
                     reached_,
-                    {.group = fmt::format("{}{}", kQueueGroupPrefix, name),
+                    {.group = std::move(group),
                      .topic = kJobsTopic,
                      .config = options_.config,
                      .keeps_unfinished = options_.cleanup == QueueCleanup::kRetain}});
@@ -113,6 +141,10 @@ void QueueWorkload::start() {
   for (QueueCrew& crew : crews_)
     for (uint32_t i = 0; i < (&crew == &crews_[0] ? options_.workers : 2); ++i)
       spawn("queues/worker", [this, &crew](Client& c) { work(c, crew); });
+  if (options_.has_absence) spawn("queues/absence", [this](Client& c) { stay_away(c); });
+  if (options_.changes > 0) spawn("queues/configs", [this](Client& c) { change_configs(c); });
+  for (uint32_t i = 0; i < options_.redrivers; ++i)
+    spawn("queues/redriver", [this](Client& c) { redrive_often(c); });
   if (options_.grows) spawn("queues/grow", [this](Client& c) { grow(c); });
   if (options_.cleanup == QueueCleanup::kTrim) spawn("queues/trim", [this](Client& c) { trim(c); });
   if (!options_.resets) return;
@@ -126,11 +158,10 @@ void QueueWorkload::set_up(Client& c) {
     const client::ConfigResource group{protocol::ConfigResourceType::kGroup, crew.history.group};
     do {
       if (!rest(c, 30_ms)) return;
-    } while (!client::ConfigAdmin(c.view).alter(c.task, group, share_group_configs(options_),
+    } while (!client::ConfigAdmin(c.view).alter(c.task, group, share_group_configs(options_.config),
                                                 c.in(2_s)));
   }
-  const bool needs_letters =
-      !options_.config.dead_letter_topic.empty() && !options_.late_dead_letter_topic;
+  const bool needs_letters = options_.has_dead_letter_topic() && !options_.late_dead_letter_topic;
   if (!needs_letters || create(c, dead_jobs_topic(options_))) (void)create(c, jobs_topic(options_));
 }
 
@@ -197,8 +228,56 @@ void QueueWorkload::work(Client& c, QueueCrew& crew) {
     if (goes_on()) QueueWorker(crew, c.view, c.draws, /*is_calm=*/false).run(c.task, goes_on);
 }
 
+bool QueueWorkload::await_delivery(Client& c) {
+  while (crews_[0].last_delivery == Instant{})
+    if (!rest(c, 50_ms)) return false;
+  return true;
+}
+
+// Records gather meanwhile, so that compaction and retention meet them before any worker does.
+void QueueWorkload::stay_away(Client& c) {
+  if (!await_delivery(c) || !rest(c, options_.length / 10)) return;
+  crews_[0].is_away = true;
+  (void)rest(c, options_.length / 4);
+  crews_[0].is_away = false;
+}
+
+// The oracles learn from the metadata whether a request has acted.
+void QueueWorkload::change_configs(Client& c) {
+  queue::Config config = options_.config;
+  bool obeys_headers = options_.obeys_headers;
+  if (!await_delivery(c)) return;
+  while (rest(c, options_.length / int64_t{options_.changes})) {
+    const bool is_of_topic = c.draws.hits(1, 7, "the topic's config");
+    world_.note(kNoteClientAlter, std::nullopt, [&](Note& note) {
+      note.says("asks to change a config of {}", is_of_topic ? kJobsTopic : kSteadyGroup)
+          .about(subject::group(kSteadyGroup));
+    });
+    if (is_of_topic) {
+      obeys_headers = !obeys_headers;
+      (void)client::Admin(c.view).alter_topic(
+          c.task, kJobsTopic, {{kShareHeadersConfig, obeys_headers ? "true" : "false"}}, c.in(1_s));
+      continue;
+    }
+    config = draw_changed_config(c.draws, std::move(config));
+    configs_.expect(config);
+    (void)client::ConfigAdmin(c.view).alter(c.task,
+                                            {protocol::ConfigResourceType::kGroup, kSteadyGroup},
+                                            share_group_configs(config), c.in(1_s));
+  }
+}
+
+void QueueWorkload::redrive_often(Client& c) {
+  if (!await_delivery(c)) return;
+  while (rest(c, options_.length / 16)) redrive_roughly(c.task, c.view, c.draws, reached_);
+}
+
+// Without workers, an added partition gets records before its queue is open.
 void QueueWorkload::grow(Client& c) {
-  if (!await_topic(c) || !rest(c, options_.length / 4)) return;
+  if (!await_topic(c)) return;
+  do {
+    if (!rest(c, options_.has_absence ? 50_ms : options_.length / 4)) return;
+  } while (options_.has_absence && !crews_[0].is_away);
   const auto count = options_.partitions + static_cast<int32_t>(c.draws.draw_between(1, 2, "by"));
   for (QueueCrew& crew : crews_)
     for (int32_t p = options_.partitions; p < count && crew.last_delivery > Instant{}; ++p)
@@ -335,6 +414,10 @@ std::optional<std::string> QueueWorkload::why_not_drained(Client& c, QueueCrew& 
         counts.waiting_records, counts.dying_records, std::to_underlying(part.error_code),
         counts.stall_reason);
   }
+  blame(configs_.check_now());
+  for (const auto& [p, end] : ends)
+    if (crew.history.group == kSteadyGroup && !configs_.is_current(p))
+      return fmt::format("the log of {}-{} lacks the newest configs", kJobsTopic, p);
   crew.history.drained = std::move(ends);
   crew.history.drained_at = world_.now();
   return std::nullopt;
@@ -343,17 +426,49 @@ std::optional<std::string> QueueWorkload::why_not_drained(Client& c, QueueCrew& 
 // A delivery time goes by the leader's clock. A session whose connection was lost in silence keeps
 // its place until that connection is idle for too long.
 bool QueueWorkload::may_stay_undrained(const QueueCrew& crew, Instant since) const {
-  return (options_.obeys_headers && (options_.clocks_jump || logs_.clock_spread() > 5_s)) ||
+  const bool may_obey_headers = options_.obeys_headers || options_.changes > 0;
+  return (may_obey_headers && (options_.clocks_jump || logs_.clock_spread() > 5_s)) ||
          (options_.limits_sessions && crew.last_refused_session > since);
 }
 
-void QueueWorkload::drain(Client& c) {
-  for (int attempts = 0;
-       !options_.config.dead_letter_topic.empty() && id_of_topic(kDeadJobsTopic).is_zero();) {
-    // Too few brokers may be left for a new topic.
-    if (++attempts > 20 || !c.runtime.sleep_for(c.task, 500_ms)) return;
-    (void)client::Admin(c.view).create_topic(c.task, dead_jobs_topic(options_), c.in(5_s));
+// Too few brokers may be left for a new topic.
+bool QueueWorkload::mend_dead_letter_topic(Client& c) {
+  if (!options_.has_dead_letter_topic()) return true;
+  client::Admin admin(c.view);
+  for (int attempts = 0; attempts < 20; ++attempts) {
+    if (id_of_topic(kDeadJobsTopic).is_zero())
+      (void)admin.create_topic(c.task, dead_jobs_topic(options_), c.in(5_s));
+    else if (!options_.strict_dead_letter_topic ||
+             admin.alter_topic(c.task, kDeadJobsTopic, {{"min.insync.replicas", "1"}}, c.in(5_s)))
+      return true;
+    if (!c.runtime.sleep_for(c.task, 500_ms)) break;
   }
+  return false;
+}
+
+// It also ends the transaction of a redrive that was killed. Too few brokers may be left for the
+// topics that the first redrive creates.
+bool QueueWorkload::redrive_finally(Client& c) {
+  if (options_.redrivers == 0 || !options_.has_dead_letter_topic()) return true;
+  for (const Instant limit = world_.now() + kTimeout; phase_ == Phase::kDraining;) {
+    const Instant began = world_.now();
+    const Result<> done = redrive_calmly(c.task, c.view);
+    if (done) crews_[0].history.last_redrive = began;
+    if (done || id_of_topic(redrive_progress_topic()).is_zero() ||
+        id_of_topic(kTransactionsTopic).is_zero())
+      return true;
+    if (world_.now() > limit)
+      blame(violated("I-Q9 redriven once", "no redrive of group {} succeeds after the heal: {}",
+                     kSteadyGroup, done.error().text())
+                .about(subject::group(kSteadyGroup))
+                .seen("administrator", "is told: " + done.error().text()));
+    if (world_.now() > limit || !c.runtime.sleep_for(c.task, 500_ms)) break;
+  }
+  return false;
+}
+
+void QueueWorkload::drain(Client& c) {
+  if (!mend_dead_letter_topic(c) || !redrive_finally(c)) return;
   const Instant began = world_.now();
   for (QueueCrew& crew : crews_)
     while (const std::optional<std::string> why = why_not_drained(c, crew)) {
@@ -406,6 +521,7 @@ std::optional<Violation> QueueWorkload::look() {
   logs_.follow();
   for (const QueueCrew& crew : crews_) blame(crew.wrong);
   blame(watch_.check_now());
+  blame(configs_.check_now());
   return ClientActivity::look();
 }
 
@@ -413,14 +529,19 @@ std::vector<Violation> QueueWorkload::judge() {
   std::vector<Violation> found = ClientActivity::judge();
   for (QueueCrew& crew : crews_) {
     logs_.complete(crew.history);
+    configs_.complete(crew.history);
     for (Violation& wrong : check_queue_history(crew.history)) found.push_back(std::move(wrong));
   }
+  if (options_.redrivers > 0)
+    if (auto wrong = check_redrives(crews_[0].history)) found.push_back(*std::move(wrong));
   return found;
 }
 
 void QueueWorkload::count(std::map<std::string, uint64_t>& reached) const {
   ClientActivity::count(reached);
   watch_.count(reached);
+  reached["queue configs changed"] = configs_.changes();
+  reached["dead letters refused"] = world_.noted(*NoteKind::find("queue.letters_failed"));
   for (const QueueCrew& crew : crews_) reached["queues drained"] += crew.history.drained.size();
 }
 

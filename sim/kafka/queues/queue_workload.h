@@ -1,6 +1,7 @@
 // Queues in a scenario: writers of jobs, the workers of two share groups, and an administrator who
-// resets one group, lets further groups come and go, and grows and trims the topic. After the heal
-// calm workers finish every record, and the groups that were reset are deleted.
+// changes the configs of one group and redrives its dead letters, resets the other, lets further
+// groups come and go, and grows and trims the topic. After the heal calm workers finish every
+// record, and the groups that were reset are deleted.
 #pragma once
 
 #include <memory>

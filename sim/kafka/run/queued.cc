@@ -22,8 +22,7 @@ queue::Config draw_queue_config(const RunSettings& set) {
   const auto letters = set.get<QueueDeadLetters>("queues.dead_letters");
   if (letters != QueueDeadLetters::kOff) config.dead_letter_topic = kDeadJobsTopic;
   config.copies_dead_records = letters >= QueueDeadLetters::kCopied;
-  config.backoff = Duration::from_ms(set.get("queues.backoff_ms"));
-  if (config.backoff > Duration{}) config.backoff_max = config.backoff * 3;
+  set_backoff(config, Duration::from_ms(set.get("queues.backoff_ms")));
   config.delay = Duration::from_ms(set.get("queues.delay_ms"));
   config.orders_by_key = set.on("queues.key_order");
   config.filter = filter_text(set.get<QueueFilter>("queues.filter"));
@@ -40,14 +39,17 @@ QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set) {
           .length = scenario.length,
           .config = draw_queue_config(set),
           .cleanup = set.get<QueueCleanup>("queues.cleanup"),
-          .filter = set.get<QueueFilter>("queues.filter"),
           .obeys_headers = set.on("queues.headers"),
           .late_dead_letter_topic =
               set.get<QueueDeadLetters>("queues.dead_letters") == QueueDeadLetters::kLate &&
               scenario.run == RunKind::kSurvivable,
+          .strict_dead_letter_topic = set.on("queues.strict_letters"),
           .transactions = set.on("queues.transactions"),
           .grows = set.on("queues.growth"),
+          .has_absence = set.on("queues.absence"),
           .resets = set.on("queues.resets"),
+          .changes = set.get<uint32_t>("queues.changes"),
+          .redrivers = set.get<uint32_t>("queues.redrivers"),
           .limits_sessions = set.on("queues.max_sessions"),
           .clocks_jump = scenario.has(FaultKind::kClockJump)};
 }

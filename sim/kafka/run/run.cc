@@ -40,7 +40,7 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
                       : fault.amount == 1 ? "is asked to give up its leaderships"
                                           : "is asked to leave the cluster");
   if (kind >= KafkaFault::kPauseLeader && kind <= KafkaFault::kGarble) return;
-  if (kind == KafkaFault::kBreakLane) return;
+  if (kind == KafkaFault::kBreakLane || kind == KafkaFault::kStaleLeader) return;
   std::string targets;
   for (const uint32_t node : fault.nodes)
     targets += fmt::format("{}n{}", targets.empty() ? "" : ", ", node + 1);

@@ -248,6 +248,7 @@ constexpr RunSetting kRunSettings[] = {
                    }),
     switch_setting("queues.no_renewal", has_queues, now_and_then<10, 1, 1>),
     word_setting("queues.dead_letters", kDeadLetterWords, has_queues, now_and_then<2, 1, 3>),
+    switch_setting("queues.strict_letters", has_queues, now_and_then<2, 1, 1>),
     number_setting("queues.backoff_ms", 0, 0, 3'000, has_queues, now_and_then<3, 20, 400>),
     number_setting("queues.delay_ms", 0, 0, 10'000, has_queues, now_and_then<5, 50, 1'000>),
     switch_setting("queues.headers", has_queues, now_and_then<4, 1, 1>),
@@ -255,7 +256,10 @@ constexpr RunSetting kRunSettings[] = {
     word_setting("queues.filter", kQueueFilterWords, has_queues, now_and_then<6, 1, 2>),
     word_setting("queues.cleanup", kQueueCleanupWords, has_queues, now_and_then<2, 1, 5>),
     switch_setting("queues.growth", has_queues, now_and_then<4, 1, 1>),
+    switch_setting("queues.absence", has_queues, now_and_then<5, 1, 1>),
     switch_setting("queues.resets", has_queues, now_and_then<3, 1, 1>),
+    number_setting("queues.changes", 0, 0, 100, has_queues),
+    number_setting("queues.redrivers", 0, 0, 4, has_queues),
     number_setting("streams.members", 0, 0, 16),
     number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
 

@@ -1,7 +1,9 @@
 #include "sim/kafka/themes/queues.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
 
@@ -20,11 +22,28 @@ void postpone_faults(Scenario& s) {
   for (Fault& fault : s.faults) fault.at = fault.at + kSetUp;
 }
 
+// Some mistakes need several settings at once, which independent draws seldom give.
+void combine_queue_settings(Scenario& s, Stream& draws) {
+  const uint64_t which = draws.draw(10, "which settings go together");
+  if (which > 1) return;
+  s.stated["queues.absence"] = 1;
+  if (which == 0) {
+    s.stated["queues.growth"] = 1;
+    s.stated["queues.start"] = std::to_underlying(queue::Config::Reset::kLatest);
+  } else {
+    s.stated["queues.cleanup"] = std::to_underlying(QueueCleanup::kCompact);
+  }
+}
+
 }  // namespace
 
 bool has_queues(const Scenario& s) { return is_stated_on(s, "queues.workers"); }
 bool has_queue_transactions(const Scenario& s) {
-  return has_queues(s) && is_stated_on(s, "queues.transactions");
+  return has_queues(s) &&
+         (is_stated_on(s, "queues.transactions") || is_stated_on(s, "queues.redrivers"));
+}
+bool changes_queue_configs(const Scenario& s) {
+  return has_queues(s) && is_stated_on(s, "queues.changes");
 }
 bool has_streams_group(const Scenario& s) { return is_stated_on(s, "streams.members"); }
 
@@ -49,6 +68,15 @@ void add_queues(Scenario& s) {
     s.stated.erase("upgrade.from_level");
     std::erase_if(s.faults, [](const Fault& fault) { return fault.kind == KafkaFault::kUpgrade; });
   }
+  combine_queue_settings(s, draws);
+  if (draws.hits(1, 3, "configs change"))
+    s.stated["queues.changes"] = draws.draw_between(3, 15, "how often");
+  if (draws.hits(1, 4, "redrives")) {
+    s.stated["queues.redrivers"] = draws.draw_between(1, 2, "how many at once");
+    s.stated["queues.dead_letters"] = std::to_underlying(
+        draws.hits(1, 4, "without copies") ? QueueDeadLetters::kOn : QueueDeadLetters::kCopied);
+  }
+  add_queue_faults(s);
   add_step_faults(s, StepsOf::kGroups);
   add_step_faults(s, StepsOf::kQueues);
 }

@@ -12,6 +12,7 @@ inline constexpr uint32_t kSeedsPerQueues = 5;
 
 bool has_queues(const Scenario& scenario);
 bool has_queue_transactions(const Scenario& scenario);
+bool changes_queue_configs(const Scenario& scenario);
 bool has_streams_group(const Scenario& scenario);
 /// Whether only a run with share groups or streams groups can make the note.
 bool is_step_of_queues(std::string_view note);

@@ -18,6 +18,7 @@ constexpr uint32_t kStepFaultsOfPart = 100;
 constexpr uint32_t kFirstDeathAfterDamage = 6500;
 constexpr uint32_t kFirstUpgrade = 6600;
 constexpr uint32_t kFirstLaneFault = 6800;
+constexpr uint32_t kFirstQueueFault = 6900;
 
 // Adds faults with consecutive ids, and draws them from the stream of the first id. It sorts
 // the faults by time when it is destroyed.
@@ -201,6 +202,30 @@ void add_lane_faults(Scenario& scenario) {
     reset.nodes = stall.nodes;
     reset.at = stall.at + stall.duration / 2;
     reset.amount = stall.amount == 0 && draws.hits(1, 2, "the link") ? 1 : 0;
+  }
+}
+
+void add_queue_faults(Scenario& scenario) {
+  StepDraws plan(scenario, kFirstQueueFault);
+  Stream& draws = plan.draws();
+  if (draws.hits(1, 4, "a leader is deposed")) {
+    Fault& depose = plan.add(KafkaFault::kDepose);
+    depose.amount = kOfJobs;
+    depose.duration = Duration::from_ms(draws.draw_between(400, 1'000, "how long"));
+    depose.when = Trigger{"queue.renew", 2};
+  }
+  if (draws.hits(1, 4, "an order is repeated")) {
+    Fault& loan = plan.add(KafkaFault::kLend);
+    loan.at = Instant{};
+    loan.amount = kOfJobs;
+    loan.duration = plan.length();
+    loan.when = Trigger{"queue.order"};
+  }
+  if (!changes_queue_configs(scenario)) return;
+  for (int64_t left = draws.draw_between(0, 2, "how many stale leaders"); left > 0; --left) {
+    Fault& stale = plan.add(KafkaFault::kStaleLeader);
+    stale.amount = kOfJobs;
+    stale.duration = Duration::from_ms(draws.draw_between(1'000, 2'000, "how long"));
   }
 }
 

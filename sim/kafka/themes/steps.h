@@ -26,6 +26,10 @@ void add_death_after_damage(Scenario& scenario);
 /// In some runs, gives the brokers up to four shards each, and breaks single lanes and links.
 void add_lane_faults(Scenario& scenario);
 
+/// In some runs, deposes a leader of a queue during renewals, strikes between an order to a
+/// queue and its confirmation, or gives a queue a leader that has missed a change of its configs.
+void add_queue_faults(Scenario& scenario);
+
 /// In some runs, starts the brokers at an older level of formats and upgrades them.
 void add_upgrades(Scenario& scenario);
 

@@ -12,6 +12,7 @@
 #include "admin/scan.h"
 #include "base/plant.h"
 #include "client/transactional_producer.h"
+#include "protocol/metadata.h"
 #include "queue/headers.h"
 
 namespace taffrail::admin {
@@ -64,6 +65,24 @@ Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const Dea
              return ScanStep::kGoOn;
            }));
   return ranges;
+}
+
+// The greatest number of partitions that a broker within reach reports for the topic.
+int64_t most_partitions(Task& task, client::Cluster& cluster, const std::string& topic,
+                        Instant deadline) {
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().emplace_back().name = topic;
+  Inquiry inquiry(cluster, deadline, 1_s);
+  int64_t most = 0;
+  inquiry.ask(task, brokers_in(cluster.brokers()), [&](Task& inner, BrokerId broker) -> Result<> {
+    const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
+    const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
+    for (const auto& told : response.topics)
+      most = std::max<int64_t>(most, std::ssize(told.partitions));
+    return {};
+  });
+  return most;
 }
 
 // Whether a topic has refused a batch for its size or its content.
@@ -184,13 +203,24 @@ class Redrive {
         {letter.at.partition, letter.offset, {std::move(letter.source), std::move(copy)}});
   }
 
+  // A refused letter may be skipped for good, so one broker that has missed the growth of a topic
+  // must not decide. All letters are older than the first question, so that is asked once.
+  Result<bool> partition_exists(Task& task, const TopicPartition& source) {
+    if (source.partition < TRY(cluster_.partition_count(task, source.topic, deadline())))
+      return true;
+    if (!most_partitions_.contains(source.topic)) {
+      most_partitions_[source.topic] = most_partitions(task, cluster_, source.topic, deadline());
+      TRY(cluster_.refresh(task, {source.topic}, deadline()));
+    }
+    return source.partition < most_partitions_[source.topic];
+  }
+
   // Makes `letter.copy` the whole record. Returns why the letter is refused, or an empty text.
   Result<std::string> complete(Task& task, DeadLetter& letter) {
     const TopicPartition& source = letter.source;
     if (std::ranges::count(options_.sources, source.topic) == 0)
       return fmt::format("names topic {}, in which the group has no queue", source.topic);
-    const int32_t partitions = TRY(cluster_.partition_count(task, source.topic, deadline()));
-    if (source.partition >= partitions)
+    if (!TRY(partition_exists(task, source)))
       return fmt::format("names partition {}, which does not exist", source.text());
     if (letter.is_complete) return "";
     if (PLANT("O91 a redrive sends a letter that has no copy as an empty record")) return "";
@@ -287,6 +317,7 @@ class Redrive {
   client::TransactionalProducer producer_;
   client::TopicView topic_;
   std::set<int32_t> stopped_;  ///< The partitions with a letter whose copy a topic has refused.
+  std::map<std::string, int64_t> most_partitions_;
   // The next transaction.
   std::vector<Copy> copies_;
   Positions positions_;

@@ -70,6 +70,15 @@ void HeldWatch::look(const PartitionKey& key, const RaftSent* sent) {
   }
 }
 
+void HeldWatch::resolve_postponed() {
+  for (auto& [key, group] : groups_)
+    for (uint32_t i = 0; i < cluster_.broker_count() && !group.cached.empty(); ++i) {
+      const Partition* partition =
+          cluster_.serving(i) ? cluster_.node(i)->find_partition(key) : nullptr;
+      if (partition != nullptr && partition->group() != nullptr) resolve(group, *partition);
+    }
+}
+
 void HeldWatch::attach(Partition& partition) {
   partition.on_append = [self = self_, key = partition.key()](const Entry& entry) {
     if (*self != nullptr)

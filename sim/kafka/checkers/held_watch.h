@@ -31,6 +31,10 @@ class HeldWatch {
   /// Called with each batch that is acknowledged in a partition after such a loss.
   std::function<void(const Partition&, const Slice& batch)> on_later_acknowledgement;
 
+  /// Judges the losses that happened while no broker served. The verdict needs the metadata, and a
+  /// partition may take no further step once that is available. Call it often.
+  void resolve_postponed();
+
   /// The first violation.
   const std::optional<Violation>& found() const { return found_; }
   void count(std::map<std::string, uint64_t>& reached) const;

@@ -17,6 +17,7 @@ class CachingClients final : public ClientActivity {
 
   void start() override;
   std::optional<Violation> look() override {
+    watch_.resolve_postponed();
     return watch_.found() ? watch_.found() : ClientActivity::look();
   }
   void count(std::map<std::string, uint64_t>& reached) const override;

@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "node/identity.h"
+#include "node/shard.h"
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
@@ -16,6 +17,13 @@ std::string_view reason_of_last_stop(const World& world, NodeId broker) {
   const auto stops = world.stops() | std::views::reverse;
   const auto last = std::ranges::find(stops, broker, &Stop::node);
   return last == stops.end() ? std::string_view() : std::string_view(last->why);
+}
+
+bool asks_to_empty_a_directory(SimCluster& cluster, uint32_t broker) {
+  return cluster.serving(broker) &&
+         std::ranges::any_of(cluster.node(broker)->shards(), [](BrokerShard* shard) {
+           return shard->directory_failure().contains("empty the data directory");
+         });
 }
 
 }  // namespace
@@ -80,7 +88,10 @@ void Run::await_cluster() {
   }
   // The same holds for one of several data directories.
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    for (uint32_t d = 0; why && damaged_[i] && d < scenario_.directories; ++d) {
+    for (uint32_t d = 0; damaged_[i] && d < scenario_.directories; ++d) {
+      // The cluster settles without a directory that has no replicas. No restart brings that back,
+      // and the operator's endless attempts would keep the balancer paused.
+      if (!why && !(settings_.on("balance") && asks_to_empty_a_directory(cluster_, i))) break;
       // Its operator may have started it again just now.
       for (int k = 0; k < 50 && !cluster_.serving(i); ++k) world_.run_for(100_ms);
       const auto directory = cluster_.failed_directory(i);

@@ -128,7 +128,10 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
   const EntryId claimed = claim.entry;
   const auto broker = static_cast<uint32_t>(view.id.node.value) - 1;
   const Raft& raft = *view.raft;
-  const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed);
+  // A snapshot replaces the log on the disk before Raft lowers its claim. If the snapshot ends in a
+  // later term, then the claimed entry is either part of it or can never be committed.
+  const bool held = claimed.index <= raft.commit() || raft.log().contains(claimed) ||
+                    raft.log().prefix().term > claimed.term;
   // A faked sync cannot be detected if it was the last one before the crash.
   if (!never_lied(disk_of(broker, key))) {
     const auto promised = group.promised.find(view.id);

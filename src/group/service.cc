@@ -213,11 +213,22 @@ void Service::want_sweep() {
   sweep_wanted_ = true;
   if (std::exchange(sweeps_, true)) return;
   run("group/sweep", [this](Task& task) {
+    constexpr Duration kPauseMax = 1_min;
+    Duration pause = 1_s;
     while (std::exchange(sweep_wanted_, false) && coordinator_ != nullptr) {
-      // The record that opens a queue may have been refused.
-      if (sweep(task) && !lacks_queues()) continue;
+      if (!sweep(task))
+        sweep_wanted_ = true;
+      else if (!lacks_queues())
+        continue;
+      // The record that opens a queue may be refused for good, because it is too large. So that
+      // attempt is repeated ever more seldom, while a sweep that is wanted waits only a second.
+      const Instant due = runtime().now() + pause;
+      pause = std::min(pause * 2, kPauseMax);
+      bool has_slept = true;
+      do has_slept = runtime().sleep_for(task, 1_s).has_value();
+      while (has_slept && !sweep_wanted_ && runtime().now() < due);
       sweep_wanted_ = true;
-      if (!runtime().sleep_for(task, 1_s)) break;
+      if (!has_slept) break;
     }
     sweeps_ = false;
   });

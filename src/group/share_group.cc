@@ -274,7 +274,8 @@ std::vector<std::pair<Topic, int32_t>> ShareGroup::added_partitions() const {
   std::vector<std::pair<Topic, int32_t>> added;
   for (const auto& [id, known] : queues_.topics()) {
     const auto topic = context_.topics.find(id);
-    if (!topic || !known.keeps_any()) continue;
+    // Every change of any topic asks this of every group, so the usual case visits no partition.
+    if (!topic || std::ssize(known.partitions) == topic->partitions || !known.keeps_any()) continue;
     for (int32_t index = known.first_partition_count; index < topic->partitions; ++index)
       if (!known.keeps(index)) added.emplace_back(*topic, index);
   }

@@ -405,6 +405,15 @@ Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Clus
   return queue;
 }
 
+Result<std::vector<std::string>> lasting_topics(Session& session, const admin::QueueReport& queue) {
+  std::vector<std::string> topics = queue.topics();
+  for (const admin::QueuePartition& p : queue.partitions)
+    if (admin::stall_name_in(p.state) == "deleting") std::erase(topics, p.at.topic);
+  if (!topics.empty() || queue.partitions.empty()) return topics;
+  session.out.suggest(queue_command("show", queue.listing.group) + " says why the deletion waits");
+  return fail(Errc::kInvalid, fmt::format("queue {} is being deleted", queue.listing.group));
+}
+
 void add_queue(Subcommand root) {
   const Subcommand queue =
       root.add_group("queue", "Create and inspect queues, take records, and redrive dead letters");

@@ -24,6 +24,9 @@ void suggest_for_queue(Session& session, const Error& error);
 /// admin::read_queue() with such a suggestion.
 Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Cluster& cluster,
                                       const std::string& name);
+/// The queue's topics, without those in which a deletion waits for dead letters. It fails if only
+/// such topics are left.
+Result<std::vector<std::string>> lasting_topics(Session& session, const admin::QueueReport& queue);
 /// "`taffrail queue VERB NAME REST`", for advice.
 std::string queue_command(std::string_view verb, const std::string& name,
                           std::string_view rest = "");

@@ -138,6 +138,7 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                        std::optional<admin::RedriveCounts>& counts) {
   using security::Operation;
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+  const std::vector<std::string> topics = TRY(lasting_topics(session, queue));
   const admin::DeadLetters letters = TRY(letters_of_queue(session, queue, needs));
   if (!queue.config("share.isolation.level").contains("read_committed") &&
       !options.allows_duplicates) {
@@ -154,16 +155,15 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
         task, printable(fmt::format(
                   "note: the queue delivers only the copies that match its filter {}", filter))));
   needs = needs + needs_on_txn(Operation::kWrite, letters.transactional_id()) +
-          needs_on_topics(Operation::kWrite, queue.topics());
+          needs_on_topics(Operation::kWrite, topics);
   for (const Operation operation :
        {Operation::kCreate, Operation::kWrite, Operation::kDescribeConfigs})
     needs = needs + needs_on_topics(operation, {letters.progress_topic()});
-  const admin::RedriveOptions redrive{queue.topics(),
-                                      options.count == 0 ? UINT64_MAX : options.count,
+  const admin::RedriveOptions redrive{topics, options.count == 0 ? UINT64_MAX : options.count,
                                       options.skips_refused, &session.stop};
   TRY(admin::redrive(task, cluster, letters, redrive, counts.emplace()));
   if (counts->redriven == 0) return {};
-  for (const std::string& topic : queue.topics())
+  for (const std::string& topic : topics)
     TRY(note_ignored_group_header(task, session, cluster, topic));
   return {};
 }

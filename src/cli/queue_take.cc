@@ -185,7 +185,7 @@ Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& optio
                                     "its records",
                                     options.name));
           }
-          const std::vector<std::string> topics = queue.topics();
+          const std::vector<std::string> topics = TRY(lasting_topics(session, queue));
           if (topics.empty()) {
             session.out.suggest(queue_command("seek", options.name, "--topic TOPIC --to start") +
                                 " adds a topic");

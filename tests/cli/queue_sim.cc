@@ -382,6 +382,18 @@ TEST(Queue, IsShownWhileItsDeletionWaitsAndEndsWhenItsLettersAreGivenUp) {
   EXPECT_EQ(t.ok({"consume", "jobs", "-e"}), "");
 }
 
+TEST(Queue, IsNeitherTakenFromNorRedrivenWhileItsDeletionWaits) {
+  Terminal t(29);
+  block_a_dead_letter(t);
+  delete_jobs_in_vain(t);
+  EXPECT_THAT(t.type({"queue", "take", "jobs", "--idle", "1"}).error,
+              HasSubstr("is being deleted"));
+  EXPECT_THAT(t.type({"queue", "redrive", "jobs"}).error, HasSubstr("is being deleted"));
+  t.ok({"queue", "alter", "jobs", "--no-dead-letters"});
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
+}
+
 TEST(Queue, IsDeletedOnceItsLettersCanBeWritten) {
   Terminal t(27);
   block_a_dead_letter(t);

@@ -205,7 +205,11 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
                      queue.dead_letter_topic(), kDeadLetterEnableConfig),
          {},
          totals.dying.value_or(0) > 0});
-  if (queue.description && queue.description->members.empty() &&
+  // A worker would create a deleted queue again.
+  const bool is_deleted = std::ranges::any_of(queue.partitions, [](const QueuePartition& p) {
+    return stall_name_in(p.state) == "deleting";
+  });
+  if (queue.description && queue.description->members.empty() && !is_deleted &&
       totals.lag.value_or(0) > totals.dying.value_or(0))
     add({QueueStall::kNoMembers,
          "The queue has unfinished records, but no members.",

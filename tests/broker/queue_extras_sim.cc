@@ -1,5 +1,7 @@
 // Goal: dead letters, back-off, kept work and delays act as their configs say, also over failures.
 // Method: workers send single requests to simulated brokers, and the test reads the clock.
+#include "admin/queues.h"
+#include "base/internal_topics.h"
 #include "broker/support/queue_world.h"
 
 namespace taffrail::test {
@@ -108,6 +110,62 @@ TEST(QueueExtras, NoDeadLetterGoesIntoTheTopicOfItsRecord) {
     w.pause(10_s);
     EXPECT_EQ(w.lag(), 0);
     EXPECT_EQ(dead_letters(w).size(), 1u);
+  });
+}
+
+TEST(QueueExtras, ADeletionThatWaitsForALetterAsksForNoWorker) {
+  QueueCluster w({.brokers = 1});
+  w.play([&] {
+    w.configure({{"errors.deadletterqueue.topic.name", "dlq.missing"}});
+    w.produce(batch_of({"rejected", "new"}));
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(1), "0:1");
+    EXPECT_EQ(a.close({rejects(0, 0)}), kNone);
+    Wire wire = w.wire_to(0);
+    EXPECT_EQ(wire.ask(DeleteGroupsRequest{{"g"}}, 2).results.at(0).error_code,
+              kCoordinatorNotAvailable);
+    client::Cluster cluster(wire.runtime(), w.cluster.bootstrap());
+    const auto read = [&] {
+      return admin::read_queue(wire.task(), cluster, "g", wire.runtime().now() + 10_s);
+    };
+    const admin::QueueReport queue = read().value_or(admin::QueueReport());
+    EXPECT_EQ(admin::totals_of(queue.partitions).lag, 2);
+    for (const admin::QueuePartition& p : queue.partitions)
+      EXPECT_EQ(admin::stall_name_in(p.state), "deleting");
+    for (const admin::QueueStall& stall : admin::stalls_of(queue))
+      EXPECT_NE(stall.cause, admin::QueueStall::kNoMembers);
+    EXPECT_EQ(w.lag(), -1) << "Kafka's tools are shown a queue that is being dropped";
+    w.configure({{"errors.deadletterqueue.topic.name", ""}});
+    w.pause(10_s);
+    const auto gone = read();
+    EXPECT_TRUE(!gone && gone.error().code == Errc::kNotFound);
+    cluster.close(wire.task());
+  });
+}
+
+TEST(QueueExtras, AnOpeningThatCannotBeStoredIsRepeatedSeldom) {
+  QueueCluster w({.brokers = 1});
+  w.play([&] {
+    const auto limit_records = [&](const std::string& bytes) {
+      IncrementalAlterConfigsRequest request;
+      request.resources.push_back({ConfigResourceType::kTopic, std::string(kOffsetsTopic)});
+      request.resources[0].configs.push_back({"max.message.bytes", AlterConfigOp::kSet, bytes});
+      EXPECT_EQ(w.wire_to(0).ask(request, 1).responses.at(0).error_code, kNone);
+      w.pause(2_s);
+    };
+    limit_records("100");
+    CreatePartitionsRequest grow;
+    grow.timeout_ms = 5000;
+    grow.topics.push_back({.name = "t", .count = 2, .assignments = std::nullopt});
+    EXPECT_EQ(w.wire_to(0).ask(grow, 3).results.at(0).error_code, kNone);
+    w.produce(3, 1);
+    w.pause(320_s);
+    EXPECT_EQ(w.lag(1), -1);
+    const size_t attempts = w.log_lines("cannot store a record").size();
+    EXPECT_GE(attempts, 5u);
+    EXPECT_LE(attempts, 15u);
+    limit_records("1000000");
+    EXPECT_EQ(w.lag(1), 3);
   });
 }
 

@@ -193,6 +193,33 @@ TEST_F(ShareGroupTest, IsListedAndKeepsItsIdUntilItsQueuesAreDropped) {
   EXPECT_EQ(Consumer{"c"}.beat(bench), ErrorCode::kNone);
 }
 
+TEST_F(ShareGroupTest, BeginsAnewIfAWorkerJoinsDuringItsDeletion) {
+  bench.reset(0, 5);
+  bench.confirm_all();
+  bench.delete_group();
+  // The confirmation of the drop is recorded only after the join.
+  bench.links.confirm(bench.links.sent.begin()->first);
+  ASSERT_EQ(a.beat(bench), ErrorCode::kNone);
+  bench.pass(2_s);
+  a.beat(bench);
+  EXPECT_EQ(a.text(bench), "");
+  EXPECT_EQ(bench.orders_text(), "open t0, open t1");
+  bench.confirm_all();
+  a.beat(bench);
+  EXPECT_EQ(a.text(bench), "t0 t1");
+}
+
+TEST_F(ShareGroupTest, IsFreedIfItsTopicIsDeletedDuringItsDeletion) {
+  bench.reset(0, 5);
+  bench.delete_group();
+  bench.topics.drop("t");
+  const std::set<TopicId> unknown = bench.shares().unknown_topics();
+  bench.carry([&](const Call&) { return bench.shares().forget_topics(unknown).at(0); }, 0);
+  EXPECT_TRUE(bench.coordinator->list().empty());
+  EXPECT_EQ(bench.table, Table());
+  EXPECT_EQ(bench.orders_text(), "");
+}
+
 // Version 0.4.0 gave the id away while the queues were still being dropped.
 TEST_F(ShareGroupTest, LeavesItsIdToAGroupThatHasTakenItAfterItsDeletion) {
   bench.reset(0, 5);

@@ -33,9 +33,11 @@ bool Filter::passes(const RecordView& record, int64_t& work) const {
   if (cost > kWorkMax) return true;
   work += cost;
   const std::string_view text = as_text(*subject);
-  if (json::is_utf8(text)) return spec_.expression.matches(text);
+  // The bytes themselves come first, because \C matches one of them, and not a character.
+  if (spec_.expression.matches(text)) return true;
+  if (json::is_utf8(text)) return false;
   // No dot would match an invalid byte, so each byte stands for the character of its number.
-  work += cost;
+  work += 2 * cost;
   return spec_.expression.matches(latin1_as_utf8(text));
 }
 

@@ -209,6 +209,15 @@ TEST(Filters, ADotMatchesAnyByte) {
   }
 }
 
+TEST(Filters, AnExpressionOverBytesMatchesAKeyThatIsNotText) {
+  for (const auto& [filter, expected] :
+       {std::pair("key=\\C{3}", "0..2"), {"key=\xc3\xa9\\C*", "1..2"}}) {
+    QueueWorld w({.filter = filter});
+    w.produce({{"\x01\x02\xff"}, {"\xc3\xa9\xff"}, {"\xc3\xa9\x01"}, {"\xff"}});
+    EXPECT_EQ(w.take("a"), expected) << filter;
+  }
+}
+
 TEST(Filters, AnInvalidOneStopsTheQueueAndDropsNothing) {
   for (const char* filter : {"key=(", "value=x", "header.=x", "key"}) {
     QueueWorld w({.filter = filter});

@@ -252,8 +252,13 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   if (offsets.empty())
     return fail(Errc::kInvalid,
                 fmt::format("queue {} has no topics; name them with --topic", options.name));
-  for (const admin::QueuePartition& partition : queue.partitions)
-    if (offsets.contains(partition.at)) TRY(check_no_stuck_letters(options.name, partition));
+  for (const admin::QueuePartition& partition : queue.partitions) {
+    // A seek of another partition would revive the queue, and this one would open at its end.
+    const bool is_left_out = request.topics.contains(partition.at.topic) &&
+                             admin::stall_name_in(partition.state) == "deleting";
+    if (offsets.contains(partition.at) || is_left_out)
+      TRY(check_no_stuck_letters(options.name, partition));
+  }
   if (!options.dry_run)
     TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets,
                                                 step_deadline(session)));

@@ -394,6 +394,17 @@ TEST(Queue, IsNeitherTakenFromNorRedrivenWhileItsDeletionWaits) {
   EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
 }
 
+TEST(Queue, IsNotRevivedByASeekOfOnePartitionWhileItsDeletionWaits) {
+  Terminal t(29);
+  block_a_dead_letter(t);
+  delete_jobs_in_vain(t);
+  EXPECT_THAT(t.type({"queue", "seek", "jobs", "-t", "jobs", "-p", "1", "--to", "start"}).error,
+              HasSubstr("of jobs-0, so nothing was changed"));
+  t.ok({"queue", "alter", "jobs", "--no-dead-letters"});
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"queue", "ls"}).error, HasSubstr("no queues yet"));
+}
+
 TEST(Queue, IsDeletedOnceItsLettersCanBeWritten) {
   Terminal t(27);
   block_a_dead_letter(t);

@@ -209,8 +209,10 @@ class Redrive {
     if (source.partition < TRY(cluster_.partition_count(task, source.topic, deadline())))
       return true;
     if (!most_partitions_.contains(source.topic)) {
-      most_partitions_[source.topic] = most_partitions(task, cluster_, source.topic, deadline());
+      const int64_t reported = most_partitions(task, cluster_, source.topic, deadline());
       TRY(cluster_.refresh(task, {source.topic}, deadline()));
+      const int64_t refreshed = TRY(cluster_.partition_count(task, source.topic, deadline()));
+      most_partitions_[source.topic] = std::max(reported, refreshed);
     }
     return source.partition < most_partitions_[source.topic];
   }

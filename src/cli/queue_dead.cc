@@ -24,6 +24,7 @@ struct QueueRedrive {
   uint64_t count = 0;  ///< 0: no limit.
   bool skips_refused = false;
   bool allows_duplicates = false;
+  bool allows_compacted = false;
 };
 
 Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::QueueReport& queue,
@@ -133,6 +134,19 @@ Result<> note_ignored_group_header(Task& task, Session& session, client::Cluster
                                       printable(topic)));
 }
 
+Result<> check_not_compacted(Task& task, Session& session, client::Cluster& cluster,
+                             const std::string& topic) {
+  for (const client::ConfigEntry& config :
+       TRY(client::Admin(cluster).describe_topic(task, topic, step_deadline(session)))) {
+    if (config.name != "cleanup.policy" || !config.value.value_or("").contains("compact")) continue;
+    session.out.suggest("--allow-compacted sends the letters back nevertheless");
+    return fail(Errc::kInvalid, fmt::format("topic {} is compacted, so a copy would replace the "
+                                            "newer records of its key",
+                                            topic));
+  }
+  return {};
+}
+
 Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                        const QueueRedrive& options, Needs& needs,
                        std::optional<admin::RedriveCounts>& counts) {
@@ -149,6 +163,10 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                 fmt::format("queue {} delivers the records of aborted transactions, so an "
                             "interrupted redrive would deliver dead letters twice",
                             options.name));
+  }
+  if (!options.allows_compacted) {
+    needs = needs + needs_on_topics(Operation::kDescribeConfigs, topics);
+    for (const std::string& topic : topics) TRY(check_not_compacted(task, session, cluster, topic));
   }
   if (const std::string filter = queue.config(kShareFilterConfig); !filter.empty())
     TRY(session.out.note(
@@ -222,6 +240,8 @@ void add_queue_dead(Subcommand queue) {
          "topic refuses it");
   c.flag("--allow-duplicates", o.allows_duplicates,
          "Redrive although the queue delivers the records of aborted transactions");
+  c.flag("--allow-compacted", o.allows_compacted,
+         "Redrive into compacted topics, where a copy replaces the newer records of its key");
   c.after_parsing([](Parsed& parsed) -> Result<> {
     // After Ctrl-C the open transaction still has to end.
     parsed.invocation.winds_down = true;

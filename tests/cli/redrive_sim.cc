@@ -202,6 +202,18 @@ TEST(Redrive, BeginsAgainInANewDeadLetterTopic) {
   EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +1"));
 }
 
+TEST(Redrive, ReplacesNewerRecordsOfACompactedTopicOnlyIfAllowed) {
+  Terminal t(33);
+  t.ok({"topic", "create", "jobs", "-p", "1", "-C", "cleanup.policy=compact"});
+  t.ok({"queue", "create", "jobs"});
+  t.ok({"produce", "jobs", "-k", "key", "-v", "old"});
+  reject_jobs(t, "jobs", 1);
+  EXPECT_THAT(t.type({"queue", "redrive", "jobs"}).error, HasSubstr("--allow-compacted"));
+  EXPECT_EQ(take_all(t, "jobs"), "");
+  t.ok({"queue", "redrive", "jobs", "--allow-compacted"});
+  EXPECT_EQ(take_all(t, "jobs"), "old\n");
+}
+
 TEST(Redrive, RefusesConfigsUnderWhichLettersCouldDouble) {
   Terminal t(10);
   queue_with_letters(t, 1, {"-C", "share.isolation.level=read_uncommitted"});

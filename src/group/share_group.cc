@@ -289,7 +289,9 @@ void ShareGroup::open_added_partitions(Effects& out) {
   if (added.empty()) return;
   ShareQueues queues = queues_;
   queues.take_serial(context_.applied);
-  for (const auto& [topic, index] : added) queues.open(topic, index, QueueStart::kEarliest);
+  const bool bug_o31 = PLANT("O31 partitions that are added later begin at their end");
+  for (const auto& [topic, index] : added)
+    queues.open(topic, index, bug_o31 ? QueueStart::kByPolicy : QueueStart::kEarliest);
   store(queues, out);
 }
 

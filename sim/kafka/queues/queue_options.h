@@ -34,7 +34,7 @@ struct QueueOptions {
   QueueCleanup cleanup = QueueCleanup::kNone;
   bool obeys_headers = false;
   bool late_dead_letter_topic = false;  ///< It is created only when the faults are over.
-  /// Until the faults are over, the dead-letter topic needs all of its replicas in sync.
+  /// Until the faults are over, the dead-letter topic refuses nearly all letters.
   bool strict_dead_letter_topic = false;
   bool transactions = false;
   bool grows = false;

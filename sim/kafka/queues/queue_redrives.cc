@@ -1,5 +1,6 @@
 #include "sim/kafka/queues/queue_redrives.h"
 
+#include "client/transactional_producer.h"
 #include "sim/kafka/queues/queue_options.h"
 
 namespace taffrail::sim {
@@ -51,10 +52,22 @@ void redrive_roughly(Task& task, client::Cluster& like, Stream& draws,
   if (!outcome && outcome.error().code == Errc::kFenced) ++reached["redrives taken over"];
 }
 
-Result<> redrive_calmly(Task& task, client::Cluster& view) {
+Result<> redrive_calmly(Task& task, client::Cluster& like) {
+  client::Cluster view(like.runtime(), like.options());
   admin::RedriveCounts counts;
-  return admin::redrive(task, view, steady_letters(10_s),
-                        {.sources = {kJobsTopic}, .skips_refused = true}, counts);
+  const Result<> done = admin::redrive(task, view, steady_letters(10_s),
+                                       {.sources = {kJobsTopic}, .skips_refused = true}, counts);
+  view.close(task);
+  return done;
+}
+
+Result<> end_redrives(Task& task, client::Cluster& like) {
+  client::Cluster view(like.runtime(), like.options());
+  client::TransactionalProducer producer(view, {.id = steady_letters({}).transactional_id()});
+  const Result<> done = producer.init(task, like.runtime().now() + 3_s);
+  producer.close(task);
+  view.close(task);
+  return done;
 }
 
 std::string redrive_progress_topic() { return steady_letters({}).progress_topic(); }

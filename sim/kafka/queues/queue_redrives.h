@@ -12,12 +12,18 @@
 
 namespace taffrail::sim {
 
-/// Redrives some of the letters of kSteadyGroup on connections of its own, and may be stopped or
-/// killed at any step. Adds what happened to `reached`.
+// Each of the next three calls is a new client with the options of `like`, because an earlier one
+// may rely on a broker that is cut off for good.
+
+/// Redrives some of the letters of kSteadyGroup, and may be stopped or killed at any step. Adds
+/// what happened to `reached`.
 void redrive_roughly(Task& task, client::Cluster& like, Stream& draws,
                      std::map<std::string, uint64_t>& reached);
 /// Redrives all of them, and passes over those that are refused. Errors: as admin::redrive().
-Result<> redrive_calmly(Task& task, client::Cluster& view);
+Result<> redrive_calmly(Task& task, client::Cluster& like);
+/// Takes their transactional id over, which aborts what a killed redrive has left open. Errors: as
+/// TransactionalProducer::init().
+Result<> end_redrives(Task& task, client::Cluster& like);
 /// The topic that keeps the progress of those redrives.
 std::string redrive_progress_topic();
 

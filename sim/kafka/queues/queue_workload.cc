@@ -11,6 +11,7 @@
 #include "protocol/delete_share_group_offsets.h"
 #include "protocol/describe_share_group_offsets.h"
 #include "protocol/share_group_heartbeat.h"
+#include "record/builder.h"
 #include "sim/kafka/queues/group_coordinator.h"
 #include "sim/kafka/queues/queue_configs.h"
 #include "sim/kafka/queues/queue_redrives.h"
@@ -75,6 +76,7 @@ class QueueWorkload final : public ClientActivity {
   void stay_away(Client& c);
   void change_configs(Client& c);
   void redrive_often(Client& c);
+  void write_first_record(Client& c, int32_t partition);
   void grow(Client& c);
   void trim(Client& c);
   void reset_often(Client& c, QueueCrew& crew);
@@ -270,9 +272,30 @@ void QueueWorkload::change_configs(Client& c) {
 void QueueWorkload::redrive_often(Client& c) {
   if (!await_delivery(c)) return;
   while (rest(c, options_.length / 16)) redrive_roughly(c.task, c.view, c.draws, reached_);
+  // Other oracles do not wait as long as the transaction of a killed redrive may stay open.
+  const Instant limit = world_.now() + kTimeout;
+  while (phase_ == Phase::kTrouble && world_.now() < limit &&
+         !id_of_topic(kTransactionsTopic).is_zero() && !end_redrives(c.task, c.view))
+    if (!c.runtime.sleep_for(c.task, 200_ms)) return;
 }
 
-// Without workers, an added partition gets records before its queue is open.
+// The writer sees the first leader before any other client could, so that a record may be committed
+// before the queue is open. It sends no record twice.
+void QueueWorkload::write_first_record(Client& c, int32_t partition) {
+  for (uint32_t broker = 0; broker < cluster_.broker_count(); ++broker) (void)connect(c, broker);
+  while (rest(c, 1_ms)) {
+    const std::optional<uint32_t> leader = cluster_.leader_of({logs_.topic(), partition});
+    const auto connection = leader ? connect(c, *leader) : fail(Errc::kUnavailable);
+    if (!connection) continue;
+    BatchBuilder batch;
+    batch.add(logs_.true_wall_ms(), "k0", std::to_string(next_job_++));
+    (void)(*connection)
+        ->call(c.task, produce_request({kJobsTopic, partition}, batch.finish()), c.in(1_s));
+    return;
+  }
+}
+
+// Without workers, the coordinator has to open the queues of the added partitions by itself.
 void QueueWorkload::grow(Client& c) {
   if (!await_topic(c)) return;
   do {
@@ -282,6 +305,8 @@ void QueueWorkload::grow(Client& c) {
   for (QueueCrew& crew : crews_)
     for (int32_t p = options_.partitions; p < count && crew.last_delivery > Instant{}; ++p)
       crew.history.added.insert(p);
+  for (int32_t p = options_.partitions; p < count; ++p)
+    spawn("queues/first-record", [this, p](Client& own) { write_first_record(own, p); });
   do {
     if (client::Admin(c.view).grow_topic(c.task, kJobsTopic, count, c.in(2_s)))
       ++reached_["queue topics grown"];
@@ -439,15 +464,15 @@ bool QueueWorkload::mend_dead_letter_topic(Client& c) {
     if (id_of_topic(kDeadJobsTopic).is_zero())
       (void)admin.create_topic(c.task, dead_jobs_topic(options_), c.in(5_s));
     else if (!options_.strict_dead_letter_topic ||
-             admin.alter_topic(c.task, kDeadJobsTopic, {{"min.insync.replicas", "1"}}, c.in(5_s)))
+             admin.alter_topic(c.task, kDeadJobsTopic, {{"taffrail.check.offsets", "false"}},
+                               c.in(5_s)))
       return true;
     if (!c.runtime.sleep_for(c.task, 500_ms)) break;
   }
   return false;
 }
 
-// It also ends the transaction of a redrive that was killed. Too few brokers may be left for the
-// topics that the first redrive creates.
+// Too few brokers may be left for the topics that the first redrive creates.
 bool QueueWorkload::redrive_finally(Client& c) {
   if (options_.redrivers == 0 || !options_.has_dead_letter_topic()) return true;
   for (const Instant limit = world_.now() + kTimeout; phase_ == Phase::kDraining;) {

@@ -248,7 +248,7 @@ constexpr RunSetting kRunSettings[] = {
                    }),
     switch_setting("queues.no_renewal", has_queues, now_and_then<10, 1, 1>),
     word_setting("queues.dead_letters", kDeadLetterWords, has_queues, now_and_then<2, 1, 3>),
-    switch_setting("queues.strict_letters", has_queues, now_and_then<2, 1, 1>),
+    switch_setting("queues.strict_letters", has_queues, now_and_then<4, 1, 1>),
     number_setting("queues.backoff_ms", 0, 0, 3'000, has_queues, now_and_then<3, 20, 400>),
     number_setting("queues.delay_ms", 0, 0, 10'000, has_queues, now_and_then<5, 50, 1'000>),
     switch_setting("queues.headers", has_queues, now_and_then<4, 1, 1>),

@@ -28,7 +28,8 @@ void combine_queue_settings(Scenario& s, Stream& draws) {
   if (which > 1) return;
   s.stated["queues.absence"] = 1;
   if (which == 0) {
-    s.stated["queues.growth"] = 1;
+    s.stated["queues.growth"] = s.stated["queues.partitions"] = 1;
+    s.stated["queues.resets"] = 0;
     s.stated["queues.start"] = std::to_underlying(queue::Config::Reset::kLatest);
   } else {
     s.stated["queues.cleanup"] = std::to_underlying(QueueCleanup::kCompact);

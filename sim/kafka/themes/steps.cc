@@ -208,11 +208,12 @@ void add_lane_faults(Scenario& scenario) {
 void add_queue_faults(Scenario& scenario) {
   StepDraws plan(scenario, kFirstQueueFault);
   Stream& draws = plan.draws();
-  if (draws.hits(1, 4, "a leader is deposed")) {
+  if (draws.hits(1, 2, "a leader is deposed")) {
     Fault& depose = plan.add(KafkaFault::kDepose);
+    depose.at = Instant{};
     depose.amount = kOfJobs;
-    depose.duration = Duration::from_ms(draws.draw_between(400, 1'000, "how long"));
-    depose.when = Trigger{"queue.renew", 2};
+    depose.duration = Duration::from_ms(draws.draw_between(700, 1'200, "how long"));
+    depose.when = Trigger{"queue.renew", 2 + static_cast<uint32_t>(draws.draw(4, "which note"))};
   }
   if (draws.hits(1, 4, "an order is repeated")) {
     Fault& loan = plan.add(KafkaFault::kLend);
@@ -220,6 +221,14 @@ void add_queue_faults(Scenario& scenario) {
     loan.amount = kOfJobs;
     loan.duration = plan.length();
     loan.when = Trigger{"queue.order"};
+  }
+  // With one group and one partition, the coordinator's third record of queues is for the growth.
+  if (scenario.stated.contains("queues.growth")) {
+    Fault& cut = plan.add(FaultKind::kIsolate);
+    cut.at = Instant{};
+    cut.amount = 1;
+    cut.duration = 500_ms;
+    cut.when = Trigger{"group.queues", 3};
   }
   if (!changes_queue_configs(scenario)) return;
   for (int64_t left = draws.draw_between(0, 2, "how many stale leaders"); left > 0; --left) {

@@ -100,6 +100,10 @@ Result<> Promises::start(Task& task, std::map<PartitionKey, Promise> logs,
   for (size_t copy = 0; copy < copies_.size(); ++copy)
     copies_[copy] =
         TRY(disk.open(task, in_shard(options_, kPromiseFiles[copy]), OpenMode::kOpenOrCreate));
+  // The believed copy must last while the other is overwritten, and a killed process may have left
+  // it in the page cache only.
+  const bool bug_s56 = PLANT("S56 a start overwrites a journal copy before the other is synced");
+  if (found.complete && !bug_s56) TRY(copies_[found.best]->sync(task));
   TRY(write_anew(task, wal_.synced(), 1 - found.best));
   TRY(disk.open(task, in_shard(options_, kJournaledFile), OpenMode::kOpenOrCreate));
   TRY(disk.sync_directory(task, options_.directory));

@@ -181,6 +181,11 @@ Result<> Recovery::run(Task& task) {
   std::map<PartitionKey, Replay> replays;
   for (auto& [key, frames] : by_log) replays.emplace(key, TRY(replay(key, frames)));
   list_logs(replays);
+  // An earlier start may have been killed after it set a file aside. If a power cut undid that, a
+  // start that no longer finds the damage would remove the file.
+  const bool bug_s54 = PLANT("S54 a file that a killed start has set aside is not synced");
+  if (doubtful() && !report_.fresh && !bug_s54)
+    TRY(disk.sync_directory(task, directory + "/damaged"));
 
   store_.create_writers(scan_.next, scan_.next_segment);
   TRY(store_.data_files().load(task, scan_.next_segment));
@@ -458,7 +463,7 @@ void Recovery::find_lost_segments(const Log& log, const LogState& state, Recover
 // Patches are copies of peers' data, so damaged or unneeded ones are simply removed.
 Result<> Recovery::open_patches(Task& task, const Log& log, const LogState& state,
                                 const std::vector<LogIndex>& patches, RecoveredFiles& files) {
-  bool removed = false;
+  const bool bug_s55 = PLANT("S55 a start accepts a patch without syncing it");
   for (const LogIndex first : patches) {
     std::vector<Damage> damage;
     Result<std::unique_ptr<Segment>> patch = Segment::open(
@@ -468,14 +473,15 @@ Result<> Recovery::open_patches(Task& task, const Log& log, const LogState& stat
         patch && damage.empty() && (*patch)->next() > std::max(first, state.prefix.index + 1) &&
         (*patch)->next() <= state.flushed.index + 1 && TRY((*patch)->scrub(task)).empty();
     if (useful) {
+      // The process that wrote the patch may have been killed before it synced it.
+      if (!bug_s55) TRY((*patch)->file()->sync(task));
       files.patches.push_back(*std::move(patch));
       continue;
     }
     TRY(runtime_.disk().remove(
         task, log.directory() + "/" + Segment::file_name(first, Segment::Kind::kPatch)));
-    removed = true;
   }
-  if (removed) TRY(runtime_.disk().sync_directory(task, log.directory()));
+  if (!patches.empty()) TRY(runtime_.disk().sync_directory(task, log.directory()));
   return {};
 }
 

@@ -67,8 +67,13 @@ Result<> Segment::write_index(Task& task, bool durably) {
   indexed_ = chunks_.size();
   if (durably) return replace_file(task, disk_, index_path(), out.view());
   const std::string temporary = index_path() + ".new";
+  // A killed process may have left the index of other chunks under this name. Nothing is synced
+  // here, so a power cut could keep the rename and bring those bytes back.
+  if (!PLANT("S52 an index is written over the temporary file of a killed process")) {
+    const Result<> gone = disk_.remove(task, temporary);
+    if (!gone && gone.error().code != Errc::kNotFound) return gone;
+  }
   const auto file = TRY(disk_.open(task, temporary, OpenMode::kOpenOrCreate));
-  TRY(file->truncate(task, 0));
   TRY(file->write_at(task, 0, out.view()));
   return disk_.rename(task, temporary, index_path());
 }

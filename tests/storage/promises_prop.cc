@@ -352,5 +352,28 @@ TEST_F(Promised, InspectShowsTheVoteAndAnyDamage) {
   }
 }
 
+// The first start is killed, and the second loses power, each within its last few steps.
+TEST(Promises, OneCopyStaysWholeWhenAStartFollowsAKilledOne) {
+  for (uint64_t seed = 0; seed < 1000; ++seed) {
+    TestWorld world(seed);
+    uint64_t steps = 0;
+    for (int start = 0; start < 2; ++start) {
+      const uint64_t before = world.disk.steps;
+      ASSERT_TRUE(world.open(tiny_options()));
+      steps = world.disk.steps - before;
+      world.crash(false);
+    }
+    for (const bool power_cut : {false, true}) {
+      world.disk.stop_at = world.disk.steps + steps - world.random.below(6);
+      world.open(tiny_options());
+      world.crash(power_cut);
+    }
+    bool complete = false;
+    ASSERT_TRUE(world.run(
+        [&](Task& task) { complete = read_promises(task, world.disk, tiny_options())->complete; }));
+    ASSERT_TRUE(complete) << "seed " << seed;
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

@@ -118,6 +118,25 @@ TEST(Repair, FillsAHoleInPiecesAndKeepsItOverAPowerCut) {
   }
 }
 
+TEST(Repair, APatchThatAStartAcceptsSurvivesAPowerCut) {
+  int accepted = 0;
+  for (uint64_t seed = 0; seed < 40; ++seed) {
+    TestWorld world(seed);
+    std::pair<LogIndex, LogIndex> hole;
+    Log* log = open_with_a_hole(world, hole);
+    world.disk.stop_at = world.disk.steps + 1 + seed % 8;
+    world.run([&](Task& task) { (void)log->fill_hole(task, entries(hole.first, hole.second)); });
+    world.crash(false);
+    ASSERT_TRUE(world.open(small()));
+    if (!world.store->find_log(test_key(0))->holes().empty()) continue;
+    ++accepted;
+    world.crash(true);
+    ASSERT_TRUE(world.open(small()));
+    ASSERT_TRUE(world.store->find_log(test_key(0))->holes().empty()) << "seed " << seed;
+  }
+  EXPECT_GT(accepted, 0);
+}
+
 // Its term would be guessed, and who compares it see another history (S86).
 TEST(Repair, ALogDoesNotStartBehindAnEntryThatDoesNotRead) {
   TestWorld world;

@@ -66,12 +66,13 @@ TEST(Segments, ABadBatchIsAnErrorThatNamesItAndTheRestIsServed) {
   }));
 }
 
-// Entries 1 to 3 and 4 to 6 are two chunks of one segment. The write-ahead log is then put back to
-// where it knew only the first, and the segment's file is returned.
-std::string lose_the_frames_of_a_chunk(TestWorld& world) {
+// Entries 1 to 3 and 4 to 6 are two chunks of one segment, unless the later entries are too large
+// for it. The write-ahead log is then put back to where it knew only the first chunk, and the
+// segment's file is returned.
+std::string lose_the_frames_of_a_chunk(TestWorld& world, size_t later_size = 100) {
   const auto add_chunk = [&](Task& task) {
     Log* log = world.store->find_log(test_key(0));
-    append_batches(*log, Term(1), 3, 100);
+    append_batches(*log, Term(1), 3, log->last_index() == LogIndex(0) ? 100 : later_size);
     ASSERT_TRUE(world.store->wal().wait_durable(task, log->last_sequence()));
     log->set_committed(log->last_index());
     ASSERT_TRUE(world.store->checkpoint(task));
@@ -160,6 +161,92 @@ TEST(Segments, ATruncationIsSyncedAlthoughTheStartThatMadeItIsKilled) {
       ASSERT_TRUE(segment.synced() || segment.sync(task));
     });
     EXPECT_EQ(world.disk.contents("log/" + Segment::file_name(LogIndex(1))).size(), end);
+  }
+}
+
+// Appends one chunk of `count` batches of `size` bytes each.
+void append_test_chunk(Task& task, Segment& segment, int count, size_t size) {
+  std::vector<Entry> batches;
+  std::vector<uint32_t> crcs;
+  for (int i = 0; i < count; ++i) {
+    const LogIndex index = segment.next() + i;
+    batches.push_back(batch_entry(index, Term(1), Offset(index.value - 1), 1, size));
+    crcs.push_back(crc32c(batches.back().payload.view()));
+  }
+  ASSERT_TRUE(segment.append(task, batches, crcs));
+}
+
+TEST(Segments, TheTemporaryIndexOfAKilledProcessIsNeverBelieved) {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    TestWorld world(seed);
+    uint64_t end = 0;
+    std::vector<Damage> damage;
+    const auto open = [&](Task& task) {
+      return *Segment::open(task, world.disk, test_key(0), "log", LogIndex(1), end, damage);
+    };
+    ASSERT_TRUE(world.run([&](Task& task) {
+      ASSERT_TRUE(world.disk.make_directory(task, "log"));
+      auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), Offset(0));
+      append_test_chunk(task, *segment, 3, 100);
+      ASSERT_TRUE(segment->sync(task));
+      end = segment->end();
+      append_test_chunk(task, *segment, 1, 100);
+      // The process is killed before the index gets its name.
+      ASSERT_TRUE(segment->write_index(task));
+      const std::string index = "log/00000000000000000001.idx";
+      ASSERT_TRUE(world.disk.rename(task, index, index + ".new"));
+
+      segment = open(task);
+      append_test_chunk(task, *segment, 3, 100);
+      ASSERT_TRUE(segment->sync(task) && segment->write_index(task, /*durably=*/false));
+      end = segment->end();
+    }));
+    world.crash(true);
+    ASSERT_TRUE(world.run([&](Task& task) { EXPECT_TRUE(open(task)->scrub(task)->empty()); }));
+    ASSERT_TRUE(damage.empty()) << "seed " << seed << ": " << damage.front().text();
+  }
+}
+
+TEST(Segments, AStaleIndexStaysAwayFromChunksThatWereSalvaged) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    TestWorld world(seed);
+    const std::string file = lose_the_frames_of_a_chunk(world);
+    // The process that wrote the second chunk had removed the index of another second chunk.
+    ASSERT_TRUE(world.run([&](Task& task) {
+      ASSERT_TRUE(world.disk.make_directory(task, "log"));
+      const auto earlier =
+          *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), Offset(0));
+      append_test_chunk(task, *earlier, 3, 100);
+      append_test_chunk(task, *earlier, 1, 100);
+      ASSERT_TRUE(earlier->write_index(task));
+      const std::string index = file.substr(0, file.size() - 4) + ".idx";
+      const std::string stale = world.disk.contents("log/00000000000000000001.idx");
+      ASSERT_TRUE(replace_file(task, world.disk, index, as_bytes(stale)));
+      ASSERT_TRUE(world.disk.remove(task, index));
+    }));
+    ASSERT_TRUE(world.open(ample()));
+    world.crash(true);
+    ASSERT_TRUE(world.open(ample()));
+    Log* log = world.store->find_log(test_key(0));
+    ASSERT_EQ(log->last_index(), LogIndex(6));
+    ASSERT_TRUE(log->holes().empty()) << "seed " << seed;
+    EXPECT_TRUE(world.store->recovery().damage.empty());
+  }
+}
+
+TEST(Segments, ASegmentStaysSetAsideAlthoughTheStartThatMovedItIsKilled) {
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    TestWorld world(seed);
+    lose_the_frames_of_a_chunk(world, 4000);
+    const size_t segments = segment_files(world, 0).size();
+    ASSERT_GT(segments, 1u);
+    world.disk.stop_at = world.disk.steps + 1 + seed % 20;
+    world.open(ample());
+    world.crash(false);
+    ASSERT_TRUE(world.open(ample()));
+    world.crash(true);
+    ASSERT_TRUE(world.open(ample()));
+    ASSERT_EQ(segment_files(world, 0).size(), segments) << "seed " << seed;
   }
 }
 

@@ -69,6 +69,20 @@ void make_space_for_descriptors(int any) {
   const Fd last(fcntl(any, F_DUPFD_CLOEXEC, static_cast<int>(std::min(limit.rlim_cur, kMost) - 1)));
 }
 
+// Makes the names that lead to a new directory durable. A directory that the node may not read, or
+// that cannot be synced, has no name that the node has made.
+Result<> sync_ancestors(const std::string& path) {
+  std::error_code error;
+  for (std::filesystem::path at = std::filesystem::canonical(path, error);
+       at.has_relative_path();) {
+    at = at.parent_path();
+    const Fd above(open(at.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (above.valid() && fsync(above.get()) != 0 && errno == EIO)
+      return file_failure(EIO, "sync", at.string());
+  }
+  return {};
+}
+
 Result<Fd> open_directory(const std::string& path) {
   std::error_code error;
   // An unmounted disk would look empty, and the node would start as a new one.
@@ -86,6 +100,7 @@ Result<Fd> open_directory(const std::string& path) {
     return file_failure(error.value() == EEXIST ? ENOTDIR : error.value(), "make directory", path);
   Fd opened(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!opened.valid()) return file_failure(errno, "open", path);
+  if (std::filesystem::is_empty(path, error)) TRY(sync_ancestors(path));
   return opened;
 }
 

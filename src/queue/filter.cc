@@ -37,6 +37,7 @@ bool Filter::passes(const RecordView& record, int64_t& work) const {
   if (spec_.expression.matches(text)) return true;
   if (json::is_utf8(text)) return false;
   // No dot would match an invalid byte, so each byte stands for the character of its number.
+  if (3 * cost > kWorkMax) return true;
   work += 2 * cost;
   return spec_.expression.matches(latin1_as_utf8(text));
 }

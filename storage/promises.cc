@@ -104,6 +104,8 @@ Result<> Promises::start(Task& task, std::map<PartitionKey, Promise> logs,
   // it in the page cache only.
   const bool bug_s56 = PLANT("S56 a start overwrites a journal copy before the other is synced");
   if (found.complete && !bug_s56) TRY(copies_[found.best]->sync(task));
+  // A copy that was missing must have a durable name before the other is overwritten.
+  if (!found.flaws.empty()) TRY(disk.sync_directory(task, options_.directory));
   TRY(write_anew(task, wal_.synced(), 1 - found.best));
   TRY(disk.open(task, in_shard(options_, kJournaledFile), OpenMode::kOpenOrCreate));
   TRY(disk.sync_directory(task, options_.directory));

@@ -28,9 +28,9 @@ void redrive_roughly(Task& task, client::Cluster& like, Stream& draws,
   admin::RedriveOptions options{.sources = {kJobsTopic}, .stop = &stop};
   if (draws.hits(1, 4, "only a few letters")) options.count_max = 1 + draws.draw(3, "how many");
   options.skips_refused = draws.hits(1, 2, "refused letters are skipped");
-  const Duration patience = draws.hits(1, 2, "it is interrupted")
-                                ? 1_ms * draws.draw_between(1, 400, "after how long")
-                                : 5_s;
+  const Duration timeout = draws.hits(1, 2, "it is interrupted")
+                               ? 1_ms * draws.draw_between(1, 400, "after how long")
+                               : 5_s;
   const bool is_killed = draws.hits(3, 4, "by a kill");
   client::Cluster view(runtime, like.options());
   admin::RedriveCounts counts;
@@ -41,7 +41,7 @@ void redrive_roughly(Task& task, client::Cluster& like, Stream& draws,
     outcome = admin::redrive(own, view, steady_letters(2_s), options, counts);
     ended.set();
   });
-  if (!ended.wait(task, runtime.now() + patience)) {
+  if (!ended.wait(task, runtime.now() + timeout)) {
     ++reached["redrives interrupted"];
     stop.set();
     if (is_killed || !ended.wait(task, runtime.now() + 2_s)) process.cancel();

@@ -215,6 +215,8 @@ uint32_t one_in_with(const LeastRate& rate, const Choices& choices) {
   if ((groups || queues) && rate.among == Among::kThemes) return 0;
   // Three in four scenarios with queues lose their upgrade.
   if (queues && rate.counter == "upgrade") return 0;
+  // The configs of a long scenario seldom change while this fault lasts.
+  if ((groups || choices.contains("--large")) && rate.counter == "stale_leader") return 0;
   // This fault deletes the topic that transactional programs need, so it is skipped beside them.
   if (choices.contains("--transactions") && rate.counter == "orphan") return 0;
   // TLS sends nothing from files, and hides the records that this fault looks for.

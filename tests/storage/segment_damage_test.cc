@@ -151,6 +151,17 @@ TEST(Segments, AStaleIndexStaysAwayAfterTheStartThatRemovedItIsKilled) {
   }
 }
 
+TEST(Segments, ANewOneRemovesTheIndexOfAnEarlierOneOfItsName) {
+  TestWorld world;
+  start_three_times(world, [&](Task& task, Segment& earlier) {
+    ASSERT_TRUE(earlier.write_index(task));
+    const auto again =
+        Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), Offset(0));
+    ASSERT_TRUE(again && (*again)->sync(task));
+  });
+  EXPECT_EQ(world.disk.paths(), std::vector{"log/" + Segment::file_name(LogIndex(1))});
+}
+
 TEST(Segments, ATruncationIsSyncedAlthoughTheStartThatMadeItIsKilled) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     TestWorld world(seed);

@@ -13,6 +13,13 @@ namespace {
 // The file's kind, from its name. All log segments are one kind.
 std::string_view kind_of(std::string_view path) { return path.substr(path.find_last_of("./") + 1); }
 
+// How much arrives of a write that does not finish. The kernel stops at the end of a page, either
+// of the file or of the caller's buffer, so it does not split the words of an aligned buffer.
+uint64_t draw_arrived(Stream& draws, uint64_t total, const char* label) {
+  const uint64_t count = draws.draw(total + 1, label);
+  return count == total ? total : count - count % sizeof(uint64_t);
+}
+
 }  // namespace
 
 // One call under way. Lives on the waiting fiber's stack, so its buffers are there until it is
@@ -376,8 +383,7 @@ Result<> SimDisk::SimFile::write_at(Task& task, uint64_t position,
         if (disk_.failing_writes_ > 0) {
           --disk_.failing_writes_;
           ++disk_.fault_stats_.failed_writes;
-          const uint64_t arrived = disk_.draws_.draw(total + 1, "of a failed write");
-          put(position, parts, arrived);
+          put(position, parts, draw_arrived(disk_.draws_, total, "of a failed write"));
           disk_.report("gets an I/O error when it writes", *inode_, position, total);
           got = fail(Errc::kIo, fmt::format("writing {}: input/output error", path_));
           return;
@@ -393,7 +399,7 @@ Result<> SimDisk::SimFile::write_at(Task& task, uint64_t position,
       [&] {
         // Killed in the middle of the call: the kernel had copied so much.
         if (!disk_.space_for(*inode_, position + total)) return;
-        put(position, parts, disk_.draws_.draw(total + 1, "of an interrupted write"));
+        put(position, parts, draw_arrived(disk_.draws_, total, "of an interrupted write"));
       });
   return got;
 }

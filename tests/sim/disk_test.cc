@@ -351,6 +351,7 @@ TEST_F(SimDiskTest, AKillDuringAWriteLeavesABeginningOfIt) {
     run([&](Task& task, Disk& disk) {
       const std::string got = read_whole(task, disk, "f");
       EXPECT_EQ(got, block('x', got.size()));
+      EXPECT_EQ(got.size() % 8, 0u) << "a word was split";
       ++whole[got.size() == 10'000];
     });
   }

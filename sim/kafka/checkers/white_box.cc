@@ -425,7 +425,8 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
 }
 
 // I-L3: a leader that is cut off from a quorum, and not otherwise busy, steps down within two
-// election timeouts plus the delay of messages in flight.
+// election timeouts plus the delay of messages in flight. The time counts anew for each term,
+// because an election may succeed on links that are up only between two checks.
 std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
   if (!prompt_) return std::nullopt;
   World& world = cluster_.world();
@@ -443,14 +444,13 @@ std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
     cut_off_.erase(broker);
     return std::nullopt;
   }
-  const uint64_t incarnation = world.incarnation(me);
-  auto& [seen, since] = cut_off_.try_emplace(broker, incarnation, world.now()).first->second;
-  if (seen != incarnation) std::tie(seen, since) = std::pair(incarnation, world.now());
   for (const Partition* partition : cluster_.node(broker)->partitions()) {
     const RaftGroup* group = partition->group();
     if (group == nullptr || group->raft().role() != Role::kLeader) continue;
     // The only voter needs nobody, even if it has learners.
     if (std::ranges::count(group->members(), true, &RaftGroup::MemberView::voter) == 1) continue;
+    const std::pair leadership(partition->key(), group->raft().term());
+    const Instant since = cut_off_[broker].try_emplace(leadership, world.now()).first->second;
     const Delay& latency = world.knobs().net.latency;
     const Duration allowed = group->raft().options().election_timeout_max * 2 +
                              (latency.base + latency.jitter) * 4 + 1_s;

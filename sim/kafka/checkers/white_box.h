@@ -133,8 +133,8 @@ class WhiteBox {
   const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
   bool prompt_;
   bool lied_unnoticed_ = false;
-  /// By broker that reaches no quorum: incarnation, since when.
-  std::map<uint32_t, std::pair<uint64_t, Instant>> cut_off_;
+  /// By broker that reaches no quorum, and by each of its leaderships: since when.
+  std::map<uint32_t, std::map<std::pair<PartitionKey, Term>, Instant>> cut_off_;
   /// By broker and shard whose directory failed, with replicas: since when.
   std::map<std::pair<uint32_t, uint32_t>, Instant> failing_;
   size_t stops_seen_ = 0;

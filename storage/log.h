@@ -36,6 +36,7 @@
 namespace taffrail {
 
 class CompactedFile;
+struct ChunkRef;
 class Segment;
 class Store;
 struct Envelope;
@@ -69,6 +70,7 @@ struct LogPiece {
   ByteCount size_bytes = 0;    ///< Its batches.
   int64_t max_timestamp = -1;  ///< Over its batches; -1 if none has one.
   ByteCount other_bytes = 0;   ///< What it takes on the disk besides: envelopes and commands.
+  bool lost = false;           ///< It lies in a hole, and its size and timestamps are unknown.
 };
 
 /// A batch that may hold the first record at or after some time.
@@ -221,7 +223,7 @@ class Log {
   /// Shows the committed pieces from the log's start on, oldest first, until `visit` returns false.
   void for_pieces(const std::function<bool(const LogPiece&)>& visit) const;
   /// The entry that the log can begin at if reading starts at `start`: the one that holds it, or
-  /// the first one of its chunk. At most committed() + 1.
+  /// the first one of its chunk or of the lost entries around it. At most committed() + 1.
   LogIndex first_needed(Offset start) const;
   /// The revision of the assignment that brought this replica to a log that was there before; 0: it
   /// was there from the log's beginning.
@@ -462,6 +464,8 @@ class Log {
   bool in_hole(LogIndex index) const;
   Place place(WalPosition at) const;
   std::shared_ptr<Segment> patch_of(LogIndex index) const;
+  /// The repaired entries from the log's start on that no chunk of a segment describes, ascending.
+  std::vector<ChunkRef> patched_chunks() const;
   void record_damage(Segment& segment, LogIndex index);
   Result<> check_fits(std::span<const Entry> entries, LogIndex hole_end) const;
   void adopt_patch(std::shared_ptr<Segment> patch);

@@ -7,10 +7,62 @@
 #include "storage/store.h"
 
 namespace taffrail {
+namespace {
+
+// The first chunk that ends after entry `index`. Null if there is none.
+const ChunkRef* chunk_from(const std::vector<std::shared_ptr<Segment>>& segments, LogIndex index) {
+  auto segment =
+      std::ranges::partition_point(segments, [&](const auto& s) { return s->next() <= index; });
+  for (; segment != segments.end(); ++segment) {
+    const std::vector<ChunkRef>& chunks = (*segment)->chunks();
+    const auto chunk = std::ranges::upper_bound(chunks, index, {}, &ChunkRef::next_index);
+    if (chunk != chunks.end()) return &*chunk;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+// Segments still describe a chunk whose payloads are damaged, but not one whose header or file is
+// lost. Its patch then gives its size and age. A patch may overlap chunks and other patches. Its
+// remainder then counts no bytes, because a size that is too high would delete records early.
+std::vector<ChunkRef> Log::patched_chunks() const {
+  std::vector<ChunkRef> parts;
+  if (PLANT("S57 repaired entries have no size and no age")) return parts;
+  LogIndex at;  // Entries below it are accounted for, and so are offsets below `offset`.
+  Offset offset;
+  for (const auto& patch : patches_) {
+    for (const ChunkRef& chunk : patch->chunks()) {
+      at = std::max(at, chunk.first_index);
+      offset = std::max(offset, chunk.base_offset);
+      while (at < chunk.next_index) {
+        const ChunkRef* known = chunk_from(segments_, at);
+        if (known != nullptr && known->first_index <= at) {
+          at = known->next_index;
+          offset = known->next_offset;
+          continue;
+        }
+        ChunkRef part = chunk;
+        part.first_index = at;
+        part.base_offset = offset;
+        if (known != nullptr && known->first_index < chunk.next_index) {
+          part.next_index = known->first_index;
+          part.next_offset = known->base_offset;
+        }
+        if (part != chunk) part.data_bytes = part.header_bytes = 0;
+        if (part.next_index > first_index()) parts.push_back(part);
+        at = part.next_index;
+        offset = part.next_offset;
+      }
+    }
+  }
+  return parts;
+}
 
 int64_t Log::max_timestamp() const {
   int64_t newest = tail_max_timestamp_;
   for (const auto& segment : segments_) newest = std::max(newest, segment->max_timestamp());
+  for (const auto& patch : patches_) newest = std::max(newest, patch->max_timestamp());
   if (compacted_)
     for (const ChunkRef& chunk : compacted_->chunks())
       newest = std::max(newest, chunk.max_timestamp);
@@ -20,6 +72,7 @@ int64_t Log::max_timestamp() const {
 ByteCount Log::size_bytes() const {
   ByteCount size = unflushed_batch_bytes_;
   if (compacted_) size += compacted_->size_bytes(start_offset_);
+  for (const ChunkRef& chunk : patched_chunks()) size += chunk.data_bytes;
   for (const auto& segment : segments_) {
     if (segment->next() <= first_index()) continue;
     size += segment->batch_bytes();
@@ -67,13 +120,34 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
                   .other_bytes = chunk.header_bytes});
   };
   if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), visit_chunk)) return;
+  LogIndex next = first_index();
+  Offset next_offset = prefix_offset_;
+  const auto visit_lost_below = [&](LogIndex index, Offset offset) {
+    if (index <= next || PLANT("S59 lost entries are passed over in silence")) return true;
+    return visit({.next_index = index,
+                  .base_offset = std::min(next_offset, offset),
+                  .next_offset = offset,
+                  .lost = true});
+  };
+  const auto visit_next = [&](const ChunkRef& chunk) {
+    if (!visit_lost_below(chunk.first_index, chunk.base_offset)) return false;
+    next = chunk.next_index;
+    next_offset = chunk.next_offset;
+    return visit_chunk(chunk);
+  };
+  const std::vector<ChunkRef> patched = patched_chunks();
+  auto patch = patched.begin();
   for (const auto& segment : segments_) {
     const std::vector<ChunkRef>& chunks = segment->chunks();
-    auto chunk = std::partition_point(chunks.begin(), chunks.end(), [this](const ChunkRef& c) {
-      return c.next_index <= first_index();
-    });
-    if (!std::all_of(chunk, chunks.end(), visit_chunk)) return;
+    auto chunk = std::ranges::upper_bound(chunks, first_index(), {}, &ChunkRef::next_index);
+    for (; chunk != chunks.end(); ++chunk) {
+      for (; patch != patched.end() && patch->first_index < chunk->first_index; ++patch)
+        if (!visit_next(*patch)) return;
+      if (!visit_next(*chunk)) return;
+    }
   }
+  if (!std::all_of(patch, patched.end(), visit_next)) return;
+  if (!visit_lost_below(flushed_.last.index + 1, flushed_.next_offset)) return;
   for (LogIndex i = std::max(flushed_.last, prefix_).index + 1; i <= committed_; ++i) {
     const Tail& t = *tail_at(i);
     if (!visit({.next_index = i + 1,

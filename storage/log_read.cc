@@ -212,15 +212,24 @@ LogIndex Log::find_index(Offset offset) const {
   const auto segment = std::partition_point(segments_.begin(), segments_.end(), [&](const auto& s) {
     return s->next_offset() <= offset;
   });
-  // The position falls in a hole, which a read there reports.
-  if (segment == segments_.end())
-    return tail_.empty() ? last_.index + 1 : tail_.front().meta.index - 1;
-  const auto& chunks = (*segment)->chunks();
-  const auto chunk = std::partition_point(
-      chunks.begin(), chunks.end(), [&](const ChunkRef& c) { return c.next_offset <= offset; });
-  if (chunk == chunks.end()) return (*segment)->next() - 1;  // A hole at the segment's end.
-  if (chunk->base_offset > offset) return chunk->first_index - 1;
-  return chunk->first_index;
+  if (segment != segments_.end()) {
+    const std::vector<ChunkRef>& chunks = (*segment)->chunks();
+    const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
+    if (chunk != chunks.end() && chunk->base_offset <= offset) return chunk->first_index;
+    if (chunk != chunks.end() && PLANT("S58 an offset in a hole is taken for its last entry"))
+      return chunk->first_index - 1;
+  }
+  if (offset >= next_offset_) return last_.index + 1;
+  // The offset lies in a hole. Only the first of the lost entries is sure not to come after it. A
+  // read there reports the hole, and a log that begins there keeps the offset.
+  LogIndex first = first_index();
+  for (const auto* files : {&segments_, &patches_})
+    for (const auto& file : *files) {
+      const std::vector<ChunkRef>& chunks = file->chunks();
+      const auto after = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
+      if (after != chunks.begin()) first = std::max(first, std::prev(after)->next_index);
+    }
+  return first;
 }
 
 Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end, ByteCount max) {
@@ -287,6 +296,14 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
         begin = t.meta.index;
         break;
       }
+    // Lost records may have any time, so the read has to meet their hole.
+    if (!holes().empty())
+      for_pieces([&](const LogPiece& piece) {
+        const Offset first = std::max(least, piece.base_offset);
+        if (!piece.lost || first >= std::min(piece.next_offset, end)) return true;
+        begin = std::min(begin.value_or(piece.next_index), find_index(first));
+        return false;
+      });
     if (!begin) return std::nullopt;
     std::vector<Entry> found;
     bool taken = false;

@@ -196,6 +196,9 @@ Result<> Compaction::check(Task& task) {
       });
   }
   if (!is_due(cleared)) return {};
+  // The plan would outlive the repair, although the records of the hole may be too young.
+  if (!p_.log.holes().empty() && !PLANT("S59 lost entries are passed over in silence"))
+    return fail(Errc::kBusy);
   planned_ = std::max(scan_log(cleared).through(), p_.log.prefix().index);
   p_.runtime.note(kNotePlanCompaction, [&](Note& note) {
     const std::optional<Offset> open = p_.producers.oldest_open();

@@ -42,7 +42,7 @@ void Retention::stand_by_for_time() {
   if (p_.options.clearances->ceiling()) return;
   bool untimed = false;
   p_.log.for_pieces([&](const LogPiece& piece) {
-    untimed = piece.max_timestamp < 0 && piece.next_offset > piece.base_offset;
+    untimed = piece.max_timestamp < 0 && piece.next_offset > piece.base_offset && !piece.lost;
     return !untimed;
   });
   if (!untimed) return;
@@ -112,6 +112,9 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time) {
       to_the_end = piece.next_offset <= open && piece.next_index - 1 <= p_.applied.index;
       if (!to_the_end) return false;
       int64_t time_ms = piece.max_timestamp;
+      // Lost records do not expire while another replica may have them. Otherwise they age as
+      // records without a timestamp do.
+      if (piece.lost && p_.group->members().size() > 1) time_ms = INT64_MAX;
       if (time_ms < 0 && piece.next_offset > piece.base_offset) {
         untimed = !arrivals_;
         if (untimed) return false;

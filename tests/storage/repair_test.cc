@@ -78,8 +78,26 @@ std::vector<Entry> entries(LogIndex first, LogIndex end) {
   return out;
 }
 
+// Retention goes by these pieces, so each entry has to be in exactly one. Returns their size.
+ByteCount expect_pieces_without_gaps(const Log& log) {
+  Offset next;
+  ByteCount size = 0;
+  log.for_pieces([&](const LogPiece& piece) {
+    EXPECT_EQ(piece.base_offset, next);
+    EXPECT_EQ(piece.next_index.value, piece.next_offset.value + 1);
+    EXPECT_GE(piece.max_timestamp, 1000 + piece.next_offset.value - 1);
+    next = piece.next_offset;
+    size += piece.size_bytes;
+    return true;
+  });
+  EXPECT_EQ(next, Offset(kEntries));
+  EXPECT_EQ(log.size_bytes(), size);
+  return size;
+}
+
 void expect_whole(TestWorld& world, Log* log) {
   EXPECT_TRUE(log->holes().empty());
+  EXPECT_EQ(expect_pieces_without_gaps(*log), kEntries * entry_at(1).payload.size());
   ASSERT_TRUE(world.run([&](Task& task) {
     for (int64_t i = 1; i <= kEntries; ++i) {
       const auto read = log->read_entries(task, LogIndex(i), 1, 1);
@@ -116,6 +134,57 @@ TEST(Repair, FillsAHoleInPiecesAndKeepsItOverAPowerCut) {
     ASSERT_TRUE(world.open(small()));
     expect_whole(world, world.store->find_log(test_key(0)));
   }
+}
+
+TEST(Repair, EntriesOfOverlappingPatchesCountOnce) {
+  TestWorld world;
+  std::pair<LogIndex, LogIndex> hole;
+  Log* log = open_with_a_hole(world, hole);
+  ASSERT_GT(hole.second - hole.first, 3);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    ASSERT_TRUE(log->fill_hole(task, entries(hole.first, hole.first + 2)));
+    ASSERT_TRUE(log->fill_hole(task, entries(hole.first + 2, hole.second)));
+  }));
+  const std::string first = files_of_log(world, ".patch").at(0);
+  world.disk.spoil(first, world.disk.contents(first).size() - 3);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    ASSERT_FALSE(log->read_entries(task, hole.first + 1, 1, 1));
+    ASSERT_TRUE(log->fill_hole(task, entries(hole.first, hole.first + 3)));
+  }));
+  EXPECT_TRUE(log->holes().empty());
+  EXPECT_LE(expect_pieces_without_gaps(*log), kEntries * entry_at(1).payload.size());
+}
+
+TEST(Repair, AReadDoesNotSkipFromALostPatchToTheNext) {
+  TestWorld world;
+  std::pair<LogIndex, LogIndex> hole;
+  Log* log = open_with_a_hole(world, hole);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    ASSERT_TRUE(log->fill_hole(task, entries(hole.first, hole.first + 2)));
+    ASSERT_TRUE(log->fill_hole(task, entries(hole.first + 2, hole.second)));
+  }));
+  const std::string first = files_of_log(world, ".patch").at(0);
+  world.disk.spoil(first, world.disk.contents(first).size() - 3);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    // The first attempt drops the patch.
+    for (int attempt = 0; attempt < 2; ++attempt)
+      EXPECT_FALSE(log->read_batches(task, Offset(hole.first.value), Offset(kEntries), 1));
+  }));
+}
+
+TEST(Repair, ALookupByTimeFailsOnlyIfItsAnswerMayBeLost) {
+  TestWorld world;
+  std::pair<LogIndex, LogIndex> hole;
+  Log* log = open_with_a_hole(world, hole);
+  const Offset first(hole.first.value - 1);
+  const Offset end(hole.second.value - 1);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    EXPECT_TRUE(log->find_batch_by_time(task, 1000 + first.value - 1, Offset(kEntries)));
+    EXPECT_FALSE(log->find_batch_by_time(task, 1000 + first.value, Offset(kEntries)));
+    EXPECT_FALSE(log->find_batch_by_time(task, INT64_MAX, Offset(kEntries)));
+    EXPECT_TRUE(log->find_batch_by_time(task, INT64_MAX, first));
+    EXPECT_TRUE(log->find_batch_by_time(task, 0, Offset(kEntries), end));
+  }));
 }
 
 TEST(Repair, APatchThatAStartAcceptsSurvivesAPowerCut) {

@@ -70,6 +70,11 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
 }  // namespace
 
 std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
+  if (const Log& log = partition.log();
+      !log.compacted() && log.prefix_offset() > log.start_offset())
+    return violated("early-delete", "{} starts at offset {} on broker {}, but its entries at {}",
+                    partition.key().text(), log.start_offset().value, broker + 1,
+                    log.prefix_offset().value);
   const ReadView view = partition.view();
   // Damage may cut the log below its start. The leader refills it.
   if (view.log_end < view.log_start && !partition.is_leader() &&

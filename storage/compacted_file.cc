@@ -35,7 +35,6 @@ ByteCount CompactedFile::size_bytes(Offset start) const {
 }
 
 // Gaps in indexes are normal here, so a lost chunk shows only as bytes that no chunk accounts for.
-// `chunk` may be one past the last.
 Result<> CompactedFile::check_nothing_lost_before(size_t chunk) const {
   if (!segment_)
     return fail(Errc::kCorrupt,

@@ -62,9 +62,10 @@ class CompactedFile {
     on_damage_ = std::move(on_damage);
   }
   bool installed() const { return installed_; }
+  /// Errors: kCorrupt if chunks are lost directly before this one, which may be one past the last.
+  Result<> check_nothing_lost_before(size_t chunk) const;
 
  private:
-  Result<> check_nothing_lost_before(size_t chunk) const;
   Result<> read_run(Task& task, const ChunkDirectory& chunk, size_t from, size_t to,
                     std::vector<Entry>& out);
   Result<> collect(Task& task, const Wanted& wanted, ByteCount max, std::vector<Entry>& out);

@@ -70,7 +70,7 @@ struct LogPiece {
   ByteCount size_bytes = 0;    ///< Its batches.
   int64_t max_timestamp = -1;  ///< Over its batches; -1 if none has one.
   ByteCount other_bytes = 0;   ///< What it takes on the disk besides: envelopes and commands.
-  bool lost = false;           ///< It lies in a hole, and its size and timestamps are unknown.
+  bool lost = false;           ///< It is damaged, and its size and timestamps are unknown.
 };
 
 /// A batch that may hold the first record at or after some time.

@@ -111,7 +111,9 @@ std::vector<SegmentInfo> Log::segments() const {
 }
 
 void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
+  Offset next_offset = start_offset_;
   const auto visit_chunk = [&](const ChunkRef& chunk) {
+    next_offset = std::max(next_offset, chunk.next_offset);
     return visit({.next_index = chunk.next_index,
                   .base_offset = chunk.base_offset,
                   .next_offset = chunk.next_offset,
@@ -119,21 +121,29 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
                   .max_timestamp = chunk.max_timestamp,
                   .other_bytes = chunk.header_bytes});
   };
-  if (compacted_ && !std::ranges::all_of(compacted_->chunks(start_offset_), visit_chunk)) return;
-  LogIndex next = first_index();
-  Offset next_offset = prefix_offset_;
+  // Lost records below the log's start are deleted already, and hold nothing up.
   const auto visit_lost_below = [&](LogIndex index, Offset offset) {
-    if (index <= next || PLANT("S59 lost entries are passed over in silence")) return true;
-    return visit({.next_index = index,
-                  .base_offset = std::min(next_offset, offset),
-                  .next_offset = offset,
-                  .lost = true});
+    if (offset <= next_offset || PLANT("S59 lost entries are passed over in silence")) return true;
+    return visit(
+        {.next_index = index, .base_offset = next_offset, .next_offset = offset, .lost = true});
   };
+  if (compacted_) {
+    const std::span<const ChunkRef> chunks = compacted_->chunks();
+    const auto follows_loss = [&](size_t i) {
+      return compacted_->damaged() && !compacted_->check_nothing_lost_before(i);
+    };
+    for (size_t i = chunks.size() - compacted_->chunks(start_offset_).size(); i < chunks.size();
+         ++i) {
+      if (follows_loss(i) && !visit_lost_below(chunks[i].first_index, chunks[i].base_offset))
+        return;
+      if (!visit_chunk(chunks[i])) return;
+    }
+    if (follows_loss(chunks.size()) && !visit_lost_below(first_index(), prefix_offset_)) return;
+  }
+  // From here on offsets have no gaps.
+  next_offset = std::max(next_offset, prefix_offset_);
   const auto visit_next = [&](const ChunkRef& chunk) {
-    if (!visit_lost_below(chunk.first_index, chunk.base_offset)) return false;
-    next = chunk.next_index;
-    next_offset = chunk.next_offset;
-    return visit_chunk(chunk);
+    return visit_lost_below(chunk.first_index, chunk.base_offset) && visit_chunk(chunk);
   };
   const std::vector<ChunkRef> patched = patched_chunks();
   auto patch = patched.begin();

@@ -400,9 +400,13 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
               key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
     if (missing) add_config(config);
     set_committed(snapshot.last.index);
+    // In a hole only the snapshot tells at which offset the next entry begins.
+    std::optional<Offset> first_offset = snapshot.next_offset;
+    if (PLANT("S65 entries that begin in a hole are taken to begin at the log start"))
+      first_offset.reset();
     return store_.wal().wait_durable(
         task, compacted ? install_compacted(snapshot.last, std::move(compacted), start)
-                        : begin_at(start, snapshot.last, {}));
+                        : begin_at(start, snapshot.last, first_offset));
   }
   store_.runtime().note(kNoteLogReset, [&](Note& note) {
     note.says("discards its log of {}, which ends at {}, for a snapshot up to {}", key_.text(),

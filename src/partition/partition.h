@@ -241,6 +241,7 @@ class Partition {
   struct EpochEnd {
     int32_t epoch = -1;
     Offset end = kNoOffset;
+    bool awaits_repair = false;  ///< Lost entries precede `end`, so the epoch may end earlier.
   };
   /// OffsetForLeaderEpoch: the largest epoch not above `epoch`, and where it ends.
   EpochEnd epoch_end(int32_t epoch) const;

@@ -128,7 +128,16 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
     return {epoch, runs.empty() ? s.log.next_offset()
                                 : std::max(runs.front().start, s.log.start_offset())};
   }
-  return {static_cast<int32_t>(end->first.value), std::max(end->second, s.log.start_offset())};
+  EpochEnd answer{static_cast<int32_t>(end->first.value),
+                  std::max(end->second, s.log.start_offset())};
+  // Only a partition with several replicas has repairs, and histories that diverge.
+  if (epoch < s.term.value && !s.log.holes().empty() && s.group != nullptr &&
+      s.group->members().size() > 1)
+    s.log.for_pieces([&](const LogPiece& piece) {
+      answer.awaits_repair = piece.lost && piece.next_offset == answer.end;
+      return !answer.awaits_repair;
+    });
+  return answer;
 }
 
 // Decompressed records take memory, so only one fiber of the shard searches them at a time.

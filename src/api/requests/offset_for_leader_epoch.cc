@@ -20,6 +20,10 @@ Outcome<protocol::OffsetForLeaderEpochResponse> offset_for_leader_epoch(
         continue;
       }
       const Partition::EpochEnd end = (*leader)->epoch_end(partition.leader_epoch);
+      if (end.awaits_repair) {
+        out.error_code = protocol::ErrorCode::kKafkaStorageError;
+        continue;
+      }
       out.leader_epoch = end.epoch;
       out.end_offset = end.end;
     }

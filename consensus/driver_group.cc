@@ -33,12 +33,14 @@ Result<LogView> view_of(const Log& log, const Configuration& bootstrap) {
     const LogIndex end = i + 1 < runs.size() ? runs[i + 1].first : log.last_index() + 1;
     // Where a hole hides the beginning, its entries count to the first term that is known.
     const LogIndex from = i == 0 ? log.first_index() : std::max(runs[i].first, log.first_index());
+    // The last run before a hole may be older than a prefix that lies in the hole.
+    const Term term = std::max(runs[i].term, log.prefix().term);
     for (LogIndex index = from; index < end; ++index) {
       const auto it = later.find(index);
       if (it == later.end()) {
-        view.append({index, runs[i].term});
+        view.append({index, term});
       } else {
-        view.append({index, runs[i].term}, it->second);
+        view.append({index, term}, it->second);
       }
     }
   }

@@ -157,6 +157,23 @@ std::optional<SnapshotOffer> Raft::snapshot_offer(ReplicaId to, EntryId last,
     return std::nullopt;
   }
   SnapshotOffer offer{.term = term_, .last = last, .configuration = configuration};
+  // If the prefix has passed lost entries, this log may have missed changes of the voters, and the
+  // receiver could win an election among voters that were long replaced. Voters change only through
+  // a joint membership, so the next known membership names those that were in force before it. If
+  // they differ, the receiver needs a majority of them too. That is safe, because a membership is
+  // appended only once its predecessor is committed, and it lasts until the next one arrives.
+  const auto later = log_.memberships().subspan(1);
+  const auto next = std::ranges::upper_bound(later, last.index, {}, &LogView::Membership::index);
+  // An unclean election changes the voters in one step, which counts only once it is committed.
+  if (next != later.end() && (next->value.joint() || next->index <= commit_)) {
+    const auto& voters = next->value.joint() ? next->value.old_voters : next->value.voters;
+    if (voters != configuration.voters) {
+      offer.configuration.old_voters = configuration.voters;
+      offer.configuration.voters = voters;
+      std::erase_if(offer.configuration.learners,
+                    [&](const ReplicaId& learner) { return holds(voters, learner); });
+    }
+  }
   if (PLANT("R19 a snapshot omits the old half of a joint membership"))
     offer.configuration.old_voters.clear();
   return offer;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/plant.h"
 #include "partition/partition_state.h"
+#include "storage/compacted_file.h"
 
 namespace taffrail {
 namespace {
@@ -121,18 +122,16 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
   const State& s = *state_;
   if (epoch < 0 || epoch > s.term.value) return {};
   const auto end = s.log.epoch_end_offset(Term(epoch));
-  if (!end) {
-    // All records of that epoch are deleted, so the remaining ones begin at its end or later. With
-    // this answer, a reader at the end of the deleted records continues (KIP-320).
-    const auto runs = s.log.epochs();
-    return {epoch, runs.empty() ? s.log.next_offset()
-                                : std::max(runs.front().start, s.log.start_offset())};
-  }
-  EpochEnd answer{static_cast<int32_t>(end->first.value),
-                  std::max(end->second, s.log.start_offset())};
+  // If all records of that epoch are deleted, the remaining ones begin at its end or later. With
+  // this answer, a reader at the end of the deleted records continues (KIP-320).
+  EpochEnd answer{epoch, s.log.next_offset()};
+  if (end)
+    answer = {static_cast<int32_t>(end->first.value), std::max(end->second, s.log.start_offset())};
+  else if (const auto runs = s.log.epochs(); !runs.empty())
+    answer.end = std::max(runs.front().start, s.log.start_offset());
   // Only a partition with several replicas has repairs, and histories that diverge.
-  if (epoch < s.term.value && !s.log.holes().empty() && s.group != nullptr &&
-      s.group->members().size() > 1)
+  if (epoch < s.term.value && s.group != nullptr && s.group->members().size() > 1 &&
+      (!s.log.holes().empty() || (s.log.compacted() && s.log.compacted()->damaged())))
     s.log.for_pieces([&](const LogPiece& piece) {
       answer.awaits_repair = piece.lost && piece.next_offset == answer.end;
       return !answer.awaits_repair;

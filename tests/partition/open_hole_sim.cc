@@ -19,13 +19,13 @@ constexpr size_t kLarge = 600'000;
 class OpenHole : public ::testing::Test, public PartitionWorld {
  protected:
   // A snapshot after every entry lets the damaged replica serve without reading the hole.
-  OpenHole()
+  explicit OpenHole(int16_t replicas = 3)
       : PartitionWorld(7,
                        {{"retention.ms", "-1"},
                         {"segment.ms", "60000"},
                         {"max.message.bytes", "8000000"},
                         {"min.cleanable.dirty.ratio", "0"}},
-                       1, 4_MiB, 1_GiB),
+                       1, 4_MiB, 1_GiB, 86'400_s, replicas),
         damaged((*leader() + 1) % 3),
         young_ms(wall_ms(0) - 120'000),
         old_ms(young_ms - 4 * kHourMs) {}
@@ -40,15 +40,39 @@ class OpenHole : public ::testing::Test, public PartitionWorld {
     }
   }
 
-  void put_segment(int batches, int64_t time_ms, size_t size = 100, int records = 1) {
-    put(batches, time_ms, size, records);
+  void flush(bool end_segment = false) {
     world.run_for(1_s);
-    for (uint32_t i = 0; i < 3; ++i)
+    for (uint32_t i = 0; i < 3; ++i) {
+      if (replica(i) == nullptr) continue;
       on(i, [&](Task& task, Runtime&) {
         Log& log = const_cast<Log&>(replica(i)->log());
         EXPECT_TRUE(log.store().checkpoint(task));
-        log.end_segment();
+        if (end_segment) log.end_segment();
       });
+    }
+  }
+
+  void put_segment(int batches, int64_t time_ms, size_t size = 100, int records = 1) {
+    put(batches, time_ms, size, records);
+    flush(true);
+  }
+
+  void await_leader() {
+    ASSERT_TRUE(world.run_until(
+        [&] { return leader() && replica(*leader())->log_start_is_current(); }, 60_s));
+  }
+
+  void move_to(const std::vector<uint32_t>& brokers) {
+    std::vector<BrokerId> ids;
+    for (const uint32_t broker : brokers) ids.emplace_back(static_cast<int32_t>(broker) + 1);
+    const uint32_t via = *leader();
+    on(via, [&](Task& task, Runtime& runtime) {
+      MovePartitionsCommand command;
+      command.partitions.push_back({"t", 0, ids});
+      const auto reply =
+          cluster.node(via)->context().controller().submit(task, command, runtime.now() + 10_s);
+      ASSERT_TRUE(reply && reply->items[0].error == protocol::ErrorCode::kNone);
+    });
   }
 
   void put_old_then_young() {
@@ -201,8 +225,7 @@ TEST_F(OpenHole, RetentionGoesOnAfterATrimIfNoReplicaCanRepairIt) {
   for (int i = 0; i < 4; ++i) put_segment(kFew, old_ms);
   for (uint32_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(spoil(i, ".log", 2));
   for (uint32_t i = 0; i < 3; ++i) world.restart(cluster.broker(i));
-  ASSERT_TRUE(world.run_until(
-      [&] { return leader() && replica(*leader())->log_start_is_current(); }, 60_s));
+  ASSERT_NO_FATAL_FAILURE(await_leader());
   world.run_for(5_s);
   set("retention.ms", "3600000");
   world.run_for(20_s);
@@ -221,17 +244,82 @@ TEST_F(OpenHole, CompactionLeavesYoungRecordsAlone) {
 }
 
 TEST_F(OpenHole, AnEpochThatEndsInItAwaitsTheRepair) {
-  put_segment(kFew, young_ms);
   const auto epoch = static_cast<int32_t>(replica(*leader())->epoch().value);
   put(kFew, young_ms);
   ASSERT_NO_FATAL_FAILURE(hand_over_to((damaged + 1) % 3));
   put_segment(kMany, young_ms, kLarge);
   put_segment(kFew, young_ms);
-  ASSERT_NO_FATAL_FAILURE(restart_damaged(".log", 2));
+  ASSERT_NO_FATAL_FAILURE(lead_damaged(".log", 1));
   EXPECT_TRUE(replica(damaged)->epoch_end(epoch).awaits_repair);
   world.run_for(20_s);
   EXPECT_FALSE(replica(damaged)->epoch_end(epoch).awaits_repair);
-  EXPECT_EQ(replica(damaged)->epoch_end(epoch).end, Offset(2 * kFew));
+  EXPECT_EQ(replica(damaged)->epoch_end(epoch).end, Offset(kFew));
+}
+
+TEST_F(OpenHole, ABrokerStartsIfItHidesTheTermOfThePrefix) {
+  put(kFew, young_ms);
+  flush();
+  uint64_t position = 0;  // Of the second chunk.
+  for (const auto& [path, file] : world.disk(cluster.broker(damaged)).image().files())
+    if (path.ends_with(".log") && path.contains(replica(damaged)->key().text()))
+      position = file->size();
+  put(3, young_ms);
+  ASSERT_NO_FATAL_FAILURE(hand_over_to((damaged + 1) % 3));
+  put(3, young_ms);
+  flush();
+  trim(10);
+  put(3, young_ms);
+  flush();
+  ASSERT_NO_FATAL_FAILURE(restart_damaged(".log", 1, position));
+  expect_every_replica_to_start_at(10);
+  EXPECT_TRUE(replica(damaged)->log().holes().empty());
+}
+
+class OpenHoleOfAGrownPartition : public OpenHole {
+ protected:
+  OpenHoleOfAGrownPartition() : OpenHole(1) {}
+};
+
+TEST_F(OpenHoleOfAGrownPartition, TheFounderDoesNotBecomeTheOnlyVoterAgain) {
+  const uint32_t founder = *leader();
+  const uint32_t third = (damaged + 1) % 3;
+  put(2 * kMany, young_ms, kLarge);
+  move_to({founder, damaged, third});
+  settle();
+  put(3, young_ms);
+  world.run_for(1_s);
+  world.kill(cluster.broker(founder));
+  world.run_for(5_s);
+  ASSERT_NO_FATAL_FAILURE(await_leader());
+  put_segment(kFew, young_ms);
+  put(kFew, young_ms);
+  flush();
+  const int64_t start = keys;
+  put(60, young_ms, kLarge);
+  flush();
+  move_to({damaged, third, founder});
+  world.run_for(10_s);
+  ASSERT_NO_FATAL_FAILURE(await_leader());
+  put(1, young_ms);
+  flush();
+  ASSERT_NO_FATAL_FAILURE(hand_over_to(third));
+  put(1, young_ms);
+  flush();
+  ASSERT_NO_FATAL_FAILURE(restart_damaged(".log", 1));
+  ASSERT_NO_FATAL_FAILURE(await_leader());
+  trim(start);
+  world.run_for(20_s);
+  ASSERT_NO_FATAL_FAILURE(hand_over_to(damaged));
+  const LogView& view = replica(damaged)->group()->raft().log();
+  ASSERT_EQ(view.configuration_at(view.prefix().index).voters.size(), 1U);
+  world.restart(cluster.broker(founder));
+  const auto alone = [&] {
+    Partition* partition = replica(founder);
+    return partition != nullptr && partition->group() != nullptr &&
+           partition->group()->configuration().all_voters().size() == 1;
+  };
+  EXPECT_FALSE(world.run_until(alone, 30_s));
+  EXPECT_EQ(replica(founder)->log().next_offset(), Offset(keys));
 }
 
 }  // namespace

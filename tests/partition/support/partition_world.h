@@ -17,7 +17,8 @@ class PartitionWorld {
  public:
   explicit PartitionWorld(uint64_t seed, const ConfigMap& configs = {},
                           uint64_t snapshot_entries = 10'000, ByteCount wal_segment = 64_KiB,
-                          ByteCount segment = 8_KiB, Duration expiration = 86'400_s)
+                          ByteCount segment = 8_KiB, Duration expiration = 86'400_s,
+                          int16_t replicas = 3)
       : world(seed),
         cluster((world.trace().keep_time_line(true), world),
                 {.brokers = 3,
@@ -29,7 +30,7 @@ class PartitionWorld {
       NewTopic topic;
       topic.name = "t";
       topic.partition_count = 1;
-      topic.replication_factor = 3;
+      topic.replication_factor = replicas;
       topic.configs = configs;
       command.topics.push_back(topic);
       const auto made =

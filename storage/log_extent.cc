@@ -123,7 +123,8 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
   };
   // Lost records below the log's start are deleted already, and hold nothing up.
   const auto visit_lost_below = [&](LogIndex index, Offset offset) {
-    if (offset <= next_offset || PLANT("S59 lost entries are passed over in silence")) return true;
+    if (PLANT("S59 lost entries are passed over in silence")) return true;
+    if (offset <= next_offset) return true;
     return visit(
         {.next_index = index, .base_offset = next_offset, .next_offset = offset, .lost = true});
   };

@@ -216,8 +216,8 @@ LogIndex Log::find_index(Offset offset) const {
     const std::vector<ChunkRef>& chunks = (*segment)->chunks();
     const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
     if (chunk != chunks.end() && chunk->base_offset <= offset) return chunk->first_index;
-    if (chunk != chunks.end() && PLANT("S58 an offset in a hole is taken for its last entry"))
-      return chunk->first_index - 1;
+    const bool bug_s58 = PLANT("S58 an offset in a hole is taken for its last entry");
+    if (bug_s58 && chunk != chunks.end()) return chunk->first_index - 1;
   }
   if (offset >= next_offset_) return last_.index + 1;
   // The offset lies in a hole. Only the first of the lost entries is sure not to come after it. A

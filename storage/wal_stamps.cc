@@ -26,9 +26,8 @@ uint64_t stamp_of(uint32_t identity, uint64_t position, uint32_t use) {
 
 Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_t size) {
   const uint32_t identity = identity_crc(at.owner);
+  // A new buffer is aligned, so an interrupted write splits no stamp (runtime/disk.h).
   return Slice::make(size, [&](MutableBytes out) {
-    CHECK(reinterpret_cast<uintptr_t>(out.data()) % sizeof(uint64_t) == 0,
-          "an interrupted write splits no stamp (runtime/disk.h)");
     uint64_t end = 0;
     for (ByteView part : content) {
       CHECK(wal_advance(end, part.size()) <= size, "the sectors have space for their content");

@@ -196,9 +196,9 @@ Result<> Compaction::check(Task& task) {
       });
   }
   if (!is_due(cleared)) return {};
+  const bool bug_s59 = PLANT("S59 lost entries are passed over in silence");
   // The plan would outlive the repair, although the records of the hole may be too young.
-  if (!p_.log.holes().empty() && !PLANT("S59 lost entries are passed over in silence"))
-    return fail(Errc::kBusy);
+  if (!p_.log.holes().empty() && !bug_s59) return fail(Errc::kBusy);
   planned_ = std::max(scan_log(cleared).through(), p_.log.prefix().index);
   p_.runtime.note(kNotePlanCompaction, [&](Note& note) {
     const std::optional<Offset> open = p_.producers.oldest_open();

@@ -88,9 +88,9 @@ Result<> LogStart::try_move(Task& task) {
   if (first > p_.log.first_index() && first <= p_.log.last_index() && !bug_s84) {
     const Result<EntryMeta> meta = p_.log.read_meta(task, first);
     const bool bug_s86 = PLANT("S86 the log start passes an entry whose term is unreadable");
+    const bool bug_s58 = PLANT("S58 an offset in a hole is taken for its last entry");
     // A damaged leader of an earlier version may name an entry that begins after the start.
-    const bool keeps_start = meta && (meta->base_offset <= command.start ||
-                                      PLANT("S58 an offset in a hole is taken for its last entry"));
+    const bool keeps_start = meta && (meta->base_offset <= command.start || bug_s58);
     if (keeps_start && (p_.log.term_at(first - 1) || bug_s86))
       first_offset = meta->base_offset;
     else if (!meta && meta.error().code == Errc::kCancelled)

@@ -259,7 +259,7 @@ TEST_F(OpenHole, AnEpochThatEndsInItAwaitsTheRepair) {
 TEST_F(OpenHole, ABrokerStartsIfItHidesTheTermOfThePrefix) {
   put(kFew, young_ms);
   flush();
-  uint64_t position = 0;  // Of the second chunk.
+  uint64_t position = 0;  // The second chunk begins here.
   for (const auto& [path, file] : world.disk(cluster.broker(damaged)).image().files())
     if (path.ends_with(".log") && path.contains(replica(damaged)->key().text()))
       position = file->size();

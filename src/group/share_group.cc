@@ -282,8 +282,7 @@ std::vector<std::pair<Topic, int32_t>> ShareGroup::added_partitions() const {
   return added;
 }
 
-// A heartbeat does this too. But until the queue is open, taffrail.share.retain may keep none of
-// the partition's records for it, and the group's lag omits them.
+// A heartbeat does this too. But until the queue is open, the group's lag omits the partition.
 void ShareGroup::open_added_partitions(Effects& out) {
   const auto added = added_partitions();
   if (added.empty()) return;

@@ -126,6 +126,14 @@ bool ShareQueues::lacks_queues(const Topic& topic) const {
   return false;
 }
 
+bool ShareQueues::reads(const PartitionKey& key) const {
+  const auto found = topics_.find(key.topic);
+  if (found == topics_.end()) return false;
+  const OfTopic& known = found->second;
+  return known.keeps(key.partition) ||
+         (key.partition >= known.first_partition_count && known.keeps_any());
+}
+
 std::vector<int32_t> ShareQueues::open_partitions(const TopicId& topic) const {
   std::vector<int32_t> open;
   const bool bug_o34 = PLANT("O34 a partition is assigned before its queue is open");

@@ -66,6 +66,9 @@ class ShareQueues {
 
   const std::map<TopicId, OfTopic>& topics() const { return topics_; }
   bool lacks_queues(const Topic& topic) const;
+  /// Whether the partition has a queue, or is to get one because it was added to its topic. This
+  /// holds even before the coordinator has learned of the partition.
+  bool reads(const PartitionKey& key) const;
   /// The partitions of the topic whose queues are open, in order.
   std::vector<int32_t> open_partitions(const TopicId& topic) const;
   std::map<PartitionKey, QueueOrder> orders() const;

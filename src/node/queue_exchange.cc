@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/internal_topics.h"
 #include "node/queue_requests.h"
 #include "runtime/log.h"
 
@@ -49,28 +50,48 @@ void QueueExchange::describe_queue(const std::string& group, const PartitionKey&
        .give_up = broker_.runtime().now() + kQueueQuestionTimeout});
 }
 
+Result<std::vector<QueueVerdict>> QueueExchange::await_verdicts(Task& task,
+                                                                std::vector<Request> asked,
+                                                                Duration timeout) {
+  const Instant deadline = broker_.runtime().now() + timeout;
+  std::vector<QueueVerdict> verdicts(asked.size());
+  std::vector<uint64_t> tickets;
+  size_t missing = asked.size();
+  Event known;
+  for (size_t i = 0; i < asked.size(); ++i) {
+    asked[i].give_up = deadline;
+    asked[i].waiter.decided = [&, i](const QueueVerdict& verdict) {
+      verdicts[i] = verdict;
+      if (--missing == 0) known.set();
+    };
+    tickets.push_back(add(std::move(asked[i])));
+  }
+  // The second deadline acts only if the exchange has stopped.
+  const Result<> waited = known.wait(task, deadline + 1_s);
+  for (const uint64_t ticket : tickets) take(ticket);
+  TRY(waited);
+  return verdicts;
+}
+
 Result<> QueueExchange::send_dead_letters(Task& task, const PartitionKey& key, Slice batch) {
   TRY(await_space(task, key));
-  const Instant deadline = broker_.runtime().now() + kDeadLettersTimeout;
-  struct Outcome {
-    Event known;
-    QueueVerdict verdict;
-  };
-  const auto outcome = std::make_shared<Outcome>();
-  const auto decided = [outcome](const QueueVerdict& verdict) {
-    outcome->verdict = verdict;
-    outcome->known.set();
-  };
-  const uint64_t ticket = add({.to = key,
-                               .message = {0, DeadLettersMessage{key, std::move(batch)}},
-                               .waiter = {.decided = decided},
-                               .give_up = deadline});
-  // The second deadline acts only if the exchange has stopped.
-  const Result<> waited = outcome->known.wait(task, deadline + 1_s);
-  take(ticket);
-  TRY(waited);
-  if (outcome->verdict.kind == QueueVerdict::Kind::kCommitted) return {};
-  return fail(Errc::kUnavailable, outcome->verdict.why);
+  std::vector<Request> asked;
+  asked.push_back({key, {0, DeadLettersMessage{key, std::move(batch)}}, {}});
+  const auto verdicts = TRY(await_verdicts(task, std::move(asked), kDeadLettersTimeout));
+  if (verdicts[0].kind == QueueVerdict::Kind::kCommitted) return {};
+  return fail(Errc::kUnavailable, verdicts[0].why);
+}
+
+Result<> QueueExchange::take_census(Task& task, TopicId coordinators, int32_t count,
+                                    PartitionKey partition, const std::vector<uint64_t>& groups) {
+  std::vector<Request> asked;
+  for (PartitionKey key{coordinators, 0}; key.partition < count; ++key.partition)
+    asked.push_back({key, {0, QueueCensus{key, partition, groups}}, {}});
+  const auto verdicts = TRY(await_verdicts(task, std::move(asked), kQueueQuestionTimeout));
+  for (size_t i = 0; i < verdicts.size(); ++i)
+    if (verdicts[i].kind != QueueVerdict::Kind::kCommitted)
+      return fail(Errc::kUnavailable, fmt::format("{}-{}: {}", kOffsetsTopic, i, verdicts[i].why));
+  return {};
 }
 
 void QueueExchange::prepare(Request& request) {
@@ -116,11 +137,13 @@ void QueueExchange::on_reply(QueueMessage reply) {
 
 // --- Answering.
 
-// The orders of one round share a fiber, and so do its questions.
+// The orders of one round share a fiber, and so do its questions, and its censuses for one
+// coordinator.
 void QueueExchange::serve(std::vector<Received> round) {
   std::vector<Asker> askers;
   std::vector<QueueOrderMessage> orders;
   std::vector<std::pair<Asker, QueueQuestion>> questions;
+  std::map<PartitionKey, std::pair<std::vector<Asker>, std::vector<QueueCensus>>> censuses;
   for (auto& [from, message] : round) {
     const Asker asker{from, message.ticket};
     if (auto* order = std::get_if<QueueOrderMessage>(&message.body)) {
@@ -129,6 +152,11 @@ void QueueExchange::serve(std::vector<Received> round) {
       orders.push_back(std::move(*order));
     } else if (auto* question = std::get_if<QueueQuestion>(&message.body)) {
       if (serving_.insert(asker).second) questions.emplace_back(asker, std::move(*question));
+    } else if (auto* census = std::get_if<QueueCensus>(&message.body)) {
+      if (!serving_.insert(asker).second) continue;
+      auto& [its_askers, its] = censuses[census->coordinator];
+      its_askers.push_back(asker);
+      its.push_back(std::move(*census));
     } else if (const auto* letters = std::get_if<DeadLettersMessage>(&message.body)) {
       if (!serving_.insert(asker).second) continue;
       broker_.run("queue/dead-letters", [this, asker, own = *letters](Task& task) {
@@ -140,6 +168,7 @@ void QueueExchange::serve(std::vector<Received> round) {
   }
   if (!orders.empty()) serve_orders(std::move(askers), std::move(orders));
   if (!questions.empty()) serve_questions(std::move(questions));
+  for (auto& [key, its] : censuses) serve_censuses(std::move(its.first), std::move(its.second));
 }
 
 void QueueExchange::serve_orders(std::vector<Asker> askers, std::vector<QueueOrderMessage> orders) {
@@ -161,6 +190,15 @@ void QueueExchange::serve_questions(std::vector<std::pair<Asker, QueueQuestion>>
                                    "the partition has no leader that is ready"});
     }
   });
+}
+
+void QueueExchange::serve_censuses(std::vector<Asker> askers, std::vector<QueueCensus> censuses) {
+  broker_.run("queue/censuses",
+              [this, askers = std::move(askers), censuses = std::move(censuses)](Task& task) {
+                auto verdicts = answer_censuses(task, broker_, censuses[0].coordinator, censuses);
+                for (size_t i = 0; i < askers.size(); ++i)
+                  answer(askers[i], std::move(verdicts[i]));
+              });
 }
 
 void QueueExchange::answer(const Asker& asker, decltype(QueueMessage::body) body) {

@@ -1,5 +1,6 @@
 // Carries node/queue_messages.h between this shard and the leaders of partitions (node/exchange.h):
-// the orders and questions of share groups' coordinators, and the dead letters of queues.
+// the orders and questions of share groups' coordinators, and the dead letters and censuses of
+// queues.
 #pragma once
 
 #include <functional>
@@ -15,7 +16,7 @@ namespace taffrail {
 
 struct QueueWaiter {
   group::QueueLinks::Source source = {};                  ///< An order has this,
-  std::function<void(const QueueVerdict&)> decided = {};  ///< orders and dead letters have this,
+  std::function<void(const QueueVerdict&)> decided = {};  ///< all but a question have this,
   std::function<void(group::QueueReport)> reported = {};  ///< and a question has this.
   std::string why = {};                                   ///< The last reason for a retry.
 };
@@ -40,11 +41,18 @@ class QueueExchange final : public Exchange<QueueEnvelope, QueueWaiter>, public 
   /// few seconds. Errors: kUnavailable, with the reason; kCancelled. The batch may be committed
   /// even so.
   Result<> send_dead_letters(Task& task, const PartitionKey& key, Slice batch);
+  /// QueueHost::take_census(), among the `count` partitions of the coordinators' topic.
+  Result<> take_census(Task& task, TopicId coordinators, int32_t count, PartitionKey partition,
+                       const std::vector<uint64_t>& groups);
 
  private:
   using Asker = std::pair<Address, uint64_t>;  ///< With the ticket.
 
   // Asking.
+  /// Sends the requests, and returns their verdicts in order. Errors: kCancelled; kTimedOut if the
+  /// exchange has stopped.
+  Result<std::vector<QueueVerdict>> await_verdicts(Task& task, std::vector<Request> asked,
+                                                   Duration timeout);
   void prepare(Request& request) override;
   void on_given_up(Request request) override;
   bool is_large(const QueueMessage& message) const override {
@@ -56,6 +64,7 @@ class QueueExchange final : public Exchange<QueueEnvelope, QueueWaiter>, public 
   void serve(std::vector<Received> round) override;
   void serve_orders(std::vector<Asker> askers, std::vector<QueueOrderMessage> orders);
   void serve_questions(std::vector<std::pair<Asker, QueueQuestion>> questions);
+  void serve_censuses(std::vector<Asker> askers, std::vector<QueueCensus> censuses);
   void answer(const Asker& asker, decltype(QueueMessage::body) body);
 
   QueueHost& host_;

@@ -15,6 +15,7 @@ enum class QueueMessageKind : uint8_t {
   kDeadLetters = 3,
   kVerdict = 4,
   kReport = 5,
+  kCensus = 6,
 };
 
 void write_queue_body(ByteWriter& out, const QueueOrderMessage& message) {
@@ -63,6 +64,14 @@ void write_queue_body(ByteWriter& out, const group::QueueReport& report) {
         report.queue->new_records, report.queue->oldest_age_ms})
     out.i64(number);
   out.sized(report.queue->stall_reason);
+}
+
+void write_queue_body(ByteWriter& out, const QueueCensus& census) {
+  out.u8(static_cast<uint8_t>(QueueMessageKind::kCensus));
+  write_key(out, census.coordinator);
+  write_key(out, census.partition);
+  out.u32(static_cast<uint32_t>(census.groups.size()));
+  for (const uint64_t group : census.groups) out.u64(group);
 }
 
 // Each of these fails `in` if a field is out of its range.
@@ -128,6 +137,12 @@ void read_queue_body(ByteReader& in, group::QueueReport& report) {
   counts.stall_reason = read_queue_text(in);
 }
 
+void read_queue_body(ByteReader& in, QueueCensus& census) {
+  census.coordinator = read_key(in);
+  census.partition = read_key(in);
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) census.groups.push_back(in.u64());
+}
+
 void read_queue_message(ByteReader& in, QueueMessage& message) {
   message.ticket = in.u64();
   switch (static_cast<QueueMessageKind>(in.u8())) {
@@ -141,6 +156,8 @@ void read_queue_message(ByteReader& in, QueueMessage& message) {
       return read_queue_body(in, message.body.emplace<QueueVerdict>());
     case QueueMessageKind::kReport:
       return read_queue_body(in, message.body.emplace<group::QueueReport>());
+    case QueueMessageKind::kCensus:
+      return read_queue_body(in, message.body.emplace<QueueCensus>());
   }
   in.fail();
 }

@@ -37,7 +37,16 @@ struct DeadLettersMessage {
   Slice batch;
 };
 
-/// The reply to an order or to dead letters, or to a question that this replica cannot answer.
+/// A partition's leader asks a coordinator whether it lacks the queue of a group. The verdict is
+/// kCommitted if it lacks none, and kRefused names one.
+struct QueueCensus {
+  PartitionKey coordinator;
+  PartitionKey partition;
+  std::vector<uint64_t> groups;  ///< queue::group_hash() of the groups whose queues it has.
+};
+
+/// The reply to an order, dead letters or a census, or to a question that this replica cannot
+/// answer.
 struct QueueVerdict {
   enum class Kind : uint8_t {
     kCommitted = 0,
@@ -51,7 +60,7 @@ struct QueueVerdict {
 struct QueueMessage {
   uint64_t ticket = 0;
   std::variant<QueueOrderMessage, QueueQuestion, DeadLettersMessage, QueueVerdict,
-               group::QueueReport>
+               group::QueueReport, QueueCensus>
       body;
 };
 

@@ -6,6 +6,8 @@
 
 #include "api/topic_checks.h"
 #include "base/internal_topics.h"
+#include "coordinator/kinds.h"
+#include "group/service.h"
 #include "partition/queues.h"
 
 namespace taffrail {
@@ -163,6 +165,29 @@ QueueVerdict append_dead_letters(Task& task, BrokerContext& broker,
   appended->cacheable = false;
   const auto fault = partition->wait_acknowledged(task, *appended, Acks::kAll, deadline);
   return fault ? verdict_on(*fault) : QueueVerdict{QueueVerdict::Kind::kCommitted};
+}
+
+// The committed table decides, because a drop that is only appended may yet be undone.
+std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
+                                          const PartitionKey& coordinator,
+                                          std::span<const QueueCensus> censuses) {
+  const auto for_all = [&](QueueVerdict verdict) { return std::vector(censuses.size(), verdict); };
+  const QueueVerdict not_ready{QueueVerdict::Kind::kRetry, "its coordinator is not ready"};
+  group::Service* service = broker.coordinators().find<group::Service>(coordinator);
+  if (service == nullptr || service->coordinator() == nullptr) return for_all(not_ready);
+  std::vector<QueueVerdict> verdicts = for_all({QueueVerdict::Kind::kCommitted});
+  for (const auto& [id, state] : service->table().shares()) {
+    const group::ShareQueues queues(state.queues);
+    for (size_t i = 0; i < censuses.size(); ++i)
+      if (queues.reads(censuses[i].partition) &&
+          std::ranges::count(censuses[i].groups, queue::group_hash(id)) == 0)
+        verdicts[i] = {
+            QueueVerdict::Kind::kRefused,
+            fmt::format("the queue of its group {} is not open; see `taffrail queue show`",
+                        escaped(id))};
+  }
+  // A deposed coordinator may have missed a group.
+  return service->confirm(task, broker.runtime().now() + 1_s) ? verdicts : for_all(not_ready);
 }
 
 }  // namespace taffrail

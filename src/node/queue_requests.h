@@ -25,4 +25,9 @@ std::optional<group::QueueReport> report_on_queue(Task& task, BrokerContext& bro
 QueueVerdict append_dead_letters(Task& task, BrokerContext& broker,
                                  const DeadLettersMessage& letters);
 
+/// Returns a verdict for each of `censuses`, which all ask `coordinator`.
+std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
+                                          const PartitionKey& coordinator,
+                                          std::span<const QueueCensus> censuses);
+
 }  // namespace taffrail

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/internal_topics.h"
 #include "controller/config_layers.h"
 #include "controller/group_configs.h"
 #include "partition/queues.h"
@@ -77,6 +78,15 @@ Result<> ShardQueues::write_dead_letters(Task& task, DeadLetters letters) {
   if (sent) return {};
   return fail(sent.error().code,
               fmt::format("{}-{}: {}", letters.topic, key.partition, sent.error().message));
+}
+
+Result<> ShardQueues::take_census(Task& task, PartitionKey partition,
+                                  std::vector<uint64_t> groups) {
+  const TopicRecord* topic = broker_.controller().image().find_topic(kOffsetsTopic);
+  if (topic == nullptr)
+    return fail(Errc::kUnavailable, fmt::format("there is no topic {}", kOffsetsTopic));
+  return exchange_.take_census(task, topic->id, static_cast<int32_t>(topic->partitions.size()),
+                               partition, groups);
 }
 
 }  // namespace taffrail

@@ -1,5 +1,5 @@
 // Gives the queues of a shard's partitions what they need from their node: the configs of share
-// groups, the shard's budget, and the way to dead-letter topics.
+// groups, the shard's budget, and the way to coordinators and dead-letter topics.
 #pragma once
 
 #include <map>
@@ -24,6 +24,7 @@ class ShardQueues final : public QueueHost {
   /// It begins to create a missing topic if the brokers' configs ask for that.
   Result<ByteCount> dead_letter_bytes_max(std::string_view topic) override;
   Result<> write_dead_letters(Task& task, DeadLetters letters) override;
+  Result<> take_census(Task& task, PartitionKey partition, std::vector<uint64_t> groups) override;
 
  private:
   /// The result is valid until the next wait. Errors: kUnavailable, with the reason.

@@ -1,9 +1,10 @@
 // What the queues of a shard's partitions need from their node: the configs of share groups, a way
-// to dead-letter topics, and limits that they share.
+// to coordinators and dead-letter topics, and limits that they share.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -59,6 +60,11 @@ class QueueHost {
   /// makes a new batch under the configs of that time, and calls again, for as long as it leads. A
   /// batch that was committed despite an error is doubled.
   virtual Result<> write_dead_letters(Task& task, DeadLetters letters) = 0;
+
+  /// Asks all coordinators whether a share group reads `partition` although its queue::group_hash()
+  /// is not among `groups`. It succeeds only if all deny that, and returns within some seconds.
+  virtual Result<> take_census(Task& task, PartitionKey partition,
+                               std::vector<uint64_t> groups) = 0;
 
   QueueBudget budget;
 };

@@ -11,6 +11,7 @@ namespace {
 const NoteKind kNoteLeadQueues("queue.lead");
 const NoteKind kNoteQueueOrder("queue.order");
 const NoteKind kNoteQueueAppend("queue.append");
+const NoteKind kNoteCensus("queue.census");
 
 /// Raft takes no entries while it transfers the leadership, and may then keep it after all.
 constexpr Duration kAppendRetry = 10_ms;
@@ -22,6 +23,7 @@ constexpr size_t kRefusalsMax = 16;
 /// A queue counts as idle when it has not moved for this long.
 constexpr Duration kIdlePoll = 1_s;
 constexpr Duration kIdleReadRetry = 1_min;
+constexpr Duration kCensusWarningPause = 10_min;
 
 // The topic's taffrail.share.headers also decides which records a queue skips.
 uint64_t queue_configs_digest(const queue::Config& config, bool obeys_headers) {
@@ -432,6 +434,26 @@ Offset QueueLeader::oldest_needed() const {
   for (const auto& [group, led] : queues_)
     oldest = std::min(oldest, led->decider.queue().first_unfinished());
   return oldest;
+}
+
+// One confirmation lasts for the leadership. The table forgets a queue only by an order, and a
+// group that comes to the topic later is promised no record until its queue is open.
+void QueueLeader::take_census(Task& task) {
+  std::vector<uint64_t> groups;
+  for (const auto& [group, queue] : p_.queues.table().queues())
+    groups.push_back(queue::group_hash(group));
+  const Result<> confirmed = host_->take_census(task, p_.key, groups);
+  if (has_ended_ || task.cancelled()) return;
+  knows_all_queues_ = confirmed.has_value();
+  p_.runtime.note(kNoteCensus, [&](Note& note) {
+    note.says("has asked the coordinators whether {} has only its {} queues: {}", p_.key.text(),
+              groups.size(), confirmed ? "it has" : confirmed.error().text())
+        .about(subject::log(p_.key.text()));
+  });
+  if (confirmed || p_.runtime.now() < census_warning_due_) return;
+  census_warning_due_ = p_.runtime.now() + kCensusWarningPause;
+  p_.runtime.log().warn("partition", "{}: taffrail.share.retain keeps all records: {}", p_.name(),
+                        confirmed.error().message);
 }
 
 }  // namespace taffrail

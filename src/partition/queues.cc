@@ -181,6 +181,13 @@ Offset Queues::oldest_needed() const {
   return oldest;
 }
 
+bool Queues::knows_all_queues() const { return leader_ && leader_->knows_all_queues(); }
+
+void Queues::take_census(Task& task) {
+  if (const std::shared_ptr<QueueLeader> leader = leader_; leader && !leader->knows_all_queues())
+    leader->take_census(task);
+}
+
 // --- Requests. ---
 
 Queued<QueueOrdered> Queues::order(Task& task, const QueueOrder& order) {

@@ -37,8 +37,9 @@ class Retention {
   void stand_by_for_time();
 
  private:
-  /// Returns nothing if the leadership has ended, or if the config deletes nothing.
-  std::optional<RetentionScan> scan_log(Task& task, WallTime time);
+  /// Returns nothing if the leadership has ended, or if the config deletes nothing. A scan that is
+  /// not final assumes that the partition knows all of its queues.
+  std::optional<RetentionScan> scan_log(Task& task, WallTime time, bool is_final);
   ByteCount committed_record_bytes() const;
   void propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared);
 

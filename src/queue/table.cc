@@ -59,6 +59,8 @@ uint64_t digest_of(const Config& config) {
   return XXH3_64bits(config.filter.data(), config.filter.size()) << 22 | limit << 6 | 16u | flags;
 }
 
+uint64_t group_hash(std::string_view group) { return XXH3_64bits(group.data(), group.size()); }
+
 Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs) {
   Change change{.kind = Change::Kind::kRestate,
                 .group = group,

@@ -37,6 +37,8 @@ struct Queue {
 /// A hash of the configs under which a wrong decision cannot be undone: dead letters, the filter,
 /// order, isolation and the delivery limit. It is 0 for their defaults. Bit 5 is left to the topic.
 uint64_t digest_of(const Config& config);
+/// Stands for a group's id in messages between brokers.
+uint64_t group_hash(std::string_view group);
 /// The change of the kind kRestate that makes `queue`, which is not lost, with the given `configs`.
 Change restatement_of(const std::string& group, const Queue& queue, uint64_t configs);
 

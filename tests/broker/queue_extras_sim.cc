@@ -3,6 +3,7 @@
 #include "admin/queues.h"
 #include "base/internal_topics.h"
 #include "broker/support/queue_world.h"
+#include "partition/queues.h"
 
 namespace taffrail::test {
 namespace queue_extras {
@@ -250,6 +251,61 @@ TEST(QueueExtras, RetentionStopsAtUnfinishedWorkOnlyIfTheTopicKeepsIt) {
       EXPECT_EQ(w.lag(), 0);
     });
   }
+}
+
+const QueueSetup::Configs kRetaining{
+    {"retention.ms", "10000"}, {"segment.ms", "1000"}, {"taffrail.share.retain", "true"}};
+
+/// Gives a partition of "t" an order of which the coordinator knows nothing.
+void order_directly(QueueCluster& w, int32_t partition, const QueueOrder& order) {
+  const PartitionKey key{w.id, partition};
+  BrokerContext& first = w.cluster.node(w.leader(partition))->context();
+  first.post(shard_of(key, first.runtime().shape()), [key, order](BrokerContext& there) {
+    there.run("order", [&there, key, order](Task& task) {
+      EXPECT_TRUE(there.find_partition(key)->queues().order(task, order));
+    });
+  });
+}
+
+TEST(QueueExtras, AnAddedPartitionKeepsItsRecordsBehindABrokenLink) {
+  QueueCluster w({.topic = kRetaining});
+  w.play([&] {
+    const uint32_t coordinator = w.leader(0, std::string(kOffsetsTopic));
+    const uint32_t leader = (coordinator + 1) % 3;
+    const uint32_t third = (coordinator + 2) % 3;
+    const auto id = [&](uint32_t broker) { return w.cluster.node(broker)->context().id(); };
+    w.world.block(w.cluster.broker(coordinator), w.cluster.broker(leader));
+    w.world.block(w.cluster.broker(leader), w.cluster.broker(coordinator));
+    w.pause(20_s);
+    CreatePartitionsRequest grow;
+    grow.timeout_ms = 5000;
+    grow.topics.push_back({.name = "t", .count = 2});
+    grow.topics[0].assignments.emplace().push_back({{id(leader), id(third), id(coordinator)}});
+    EXPECT_EQ(w.wire_to(third).ask(grow, 3).results.at(0).error_code, kNone);
+    w.produce(3, 1);
+    // This stands for the queue of another coordinator, which has finished the records.
+    order_directly(w, 1, {.group = "fast", .serial = 1});
+    w.pause(180_s);
+    ASSERT_EQ(w.replica(leader, "t", 1)->queues().table().find("g"), nullptr);
+    w.world.heal();
+    w.pause(30_s);
+    EXPECT_EQ(w.lag(1), 3);
+  });
+}
+
+TEST(QueueExtras, APartitionKeepsItsRecordsForAnErasedQueueUntilTheGroupIsDeleted) {
+  QueueCluster w({.brokers = 1, .topic = kRetaining});
+  w.play([&] {
+    const auto log_start = [&] { return w.replica(0, "t")->view().log_start.value; };
+    w.produce(3);
+    order_directly(w, 0, {.kind = QueueOrder::Kind::kDrop, .group = "g"});
+    w.pause(120_s);
+    EXPECT_EQ(log_start(), 0);
+    EXPECT_EQ(w.log_lines("the queue of its group g is not open").size(), 1u);
+    EXPECT_EQ(w.wire_to(0).ask(DeleteGroupsRequest{{"g"}}, 2).results.at(0).error_code, kNone);
+    w.pause(120_s);
+    EXPECT_EQ(log_start(), 3);
+  });
 }
 
 }  // namespace queue_extras

@@ -18,7 +18,8 @@ Slice every_queue_message() {
                        {2, QueueQuestion{key, "g", true}},
                        {3, DeadLettersMessage{key, Slice("batch")}},
                        {4, QueueVerdict{QueueVerdict::Kind::kRefused, "full"}},
-                       {5, report}};
+                       {5, report},
+                       {6, QueueCensus{key, {{4, 5}, 6}, {7, 8}}}};
   return encode_envelope(envelope);
 }
 

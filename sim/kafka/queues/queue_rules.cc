@@ -206,11 +206,13 @@ bool QueueJudge::may_be_given_up(const QueuePlace& at, Instant by) const {
                  [&](const queue::Config& config) { return failures < config.delivery_limit; });
 }
 
-// With `retain`, retention must spare each record that was written while the queue was open.
+// With `retain`, retention must spare each record that was written while the queue was open, or
+// to a partition that was added meanwhile.
 bool QueueJudge::may_be_gone(const QueuePlace& at, const QueueRecord& record, Instant by) const {
   if (record.may_be_compacted) return true;
   if (record.deleted == Instant::never() || record.deleted > by) return false;
   if (!h_.keeps_unfinished || period_.reset != nullptr) return true;
+  if (h_.added.contains(at.partition)) return false;
   for (const auto& [other, story] : h_.stories)
     for (const Delivery& delivery : story.deliveries)
       if (other.partition == at.partition && call(delivery).answered < record.written) return false;

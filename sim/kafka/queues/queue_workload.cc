@@ -567,6 +567,7 @@ void QueueWorkload::count(std::map<std::string, uint64_t>& reached) const {
   watch_.count(reached);
   reached["queue configs changed"] = configs_.changes();
   reached["dead letters refused"] = world_.noted(*NoteKind::find("queue.letters_failed"));
+  reached["censuses of queues"] = world_.noted(*NoteKind::find("queue.census"));
   for (const QueueCrew& crew : crews_) reached["queues drained"] += crew.history.drained.size();
 }
 

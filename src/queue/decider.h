@@ -178,6 +178,7 @@ class Decider {
   Duration delay_left(const Conditions& at) const;
   bool may_examine(const Conditions& at) const;
   void examine(const BatchFacts& facts, const Conditions& at);
+  void skip_waiting(const Run& run, const Conditions& at);
   bool examine_unfinished(const Run& run);
   bool admit(const Run& run, int64_t timestamp_ms, const Conditions& at);
   bool is_last_attempt(const Status& status) const;

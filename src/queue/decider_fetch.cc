@@ -1,6 +1,7 @@
 // What a fetch gets. A batch is examined once: its records become waiting, or are skipped. Fetches
 // then select from the waiting records that are ready.
 #include <algorithm>
+#include <utility>
 
 #include "base/plant.h"
 #include "queue/decider.h"
@@ -144,10 +145,26 @@ bool Decider::admit(const Run& run, int64_t timestamp_ms, const Conditions& at) 
   return span.end == run.span.end;
 }
 
+// Millions of records with one due time are one range, which a new filter or compaction would
+// split. So beyond half the limit such records stay. The read for their delivery skips those that
+// are gone.
+void Decider::skip_waiting(const Run& run, const Conditions& at) {
+  const bool bug_o51 = PLANT("O51 a new filter splits a waiting range without a limit");
+  const bool may_split =
+      at.has_memory && std::cmp_less(queue_.waiting.ranges() * 2, config_.waiting_max);
+  Span rest = run.span;
+  if (!may_split && !bug_o51)
+    while (const auto early = not_due_.first_in(rest)) {
+      finish_waiting({rest.first, early->span.first}, run.skip);
+      rest.first = early->span.end;
+    }
+  finish_waiting(rest, run.skip);
+}
+
 void Decider::examine(const BatchFacts& facts, const Conditions& at) {
   bool goes_on = facts.span().first <= examined_ && rules_->filter_error.empty();
   for (const Run& run : facts.runs) {
-    if (run.skip != Reason::kNone) finish_waiting(run.span, run.skip);
+    if (run.skip != Reason::kNone) skip_waiting(run, at);
     goes_on = goes_on && examine_unfinished(run) && admit(run, facts.timestamp_ms, at);
     if (!goes_on && run.span.first >= queue_.next) break;
   }

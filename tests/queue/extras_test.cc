@@ -239,6 +239,23 @@ TEST(Filters, ANewOneActsOnWaitingRecordsAndAHugeKeyPassesUntested) {
   EXPECT_EQ(w.take("a"), "2..3");
 }
 
+TEST(Filters, ANewOneSplitsAWaitingRangeOnlyWithinTheLimit) {
+  QueueWorld w({.waiting_max = 10}, /*headers=*/true);
+  std::vector<Sent> records;
+  for (int i = 0; i < 100; ++i)
+    records.push_back(due_at(std::to_string(w.at.wall.ms + 1000), i % 2 == 0 ? "a" : "b"));
+  w.produce(records);
+  EXPECT_EQ(w.take("x"), "");
+  w.compact(50);
+  w.config.filter = "key=a";
+  w.reconfigure();
+  w.produce_keys("a");
+  EXPECT_EQ(w.take("x"), "100");
+  EXPECT_EQ(w.queue().waiting.ranges(), 5u);
+  w.pass(1_s);
+  EXPECT_EQ(w.take("x"), "0 2 4 6 8..49 51..99");
+}
+
 TEST(Filters, OneFetchPassesOverABoundedAmount) {
   QueueWorld w({.filter = "key=x"});
   for (int i = 0; i < 100; ++i) w.produce({{"a", {}, std::string(100_KiB, 'v')}});

@@ -283,7 +283,7 @@ Queued<> Queues::wait(Task& task, const QueueTicket& ticket, Instant deadline) {
   if (ticket.kind == QueueTicket::Kind::kAcknowledgement && bug_o02) return {};
   if (ticket.kind == QueueTicket::Kind::kDelivery && bug_o03) return {};
   TRY(leader->wait_for_round(task, ticket.round, deadline));
-  // A renewal writes nothing, so no commit shows that a new leader has not freed the lock.
+  // A renewal seldom writes, so no commit shows that a new leader has not freed the lock.
   const bool bug_o16 = PLANT("O16 a deposed leader confirms a renewal");
   if (!ticket.renewed_at || bug_o16) return {};
   if (leader != leader_) return std::unexpected(queue_error_of(p_.not_leader()));

@@ -165,6 +165,7 @@ class Decider {
   bool holds(Member member, Span span) const;
   std::optional<Refusal> check_held(Member member, std::span<const Acknowledgement> all,
                                     const Conditions& at) const;
+  void renew(Span span, const Lock& lock, const Conditions& at);
   void settle(Span span, const Lock& lock, AcknowledgeType type, const Conditions& at);
   void release(Span span, bool is_failure, const Conditions& at);
   void give_up(Span span, Status status, Reason reason);

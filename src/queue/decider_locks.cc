@@ -202,9 +202,20 @@ std::optional<Refusal> Decider::check_held(Member member, std::span<const Acknow
   return refusal;
 }
 
+// I-Q6: the next leader may have a shorter duration in its configs, and then goes by the stored
+// one.
+void Decider::renew(Span span, const Lock& lock, const Conditions& at) {
+  set_lock(span, {lock.owner, lock.acquisition, at.now + config_.lock_duration});
+  if (PLANT("O52 a renewal for a longer time than its lock's is not stored")) return;
+  queue_.locked.for_each(span, [&](Span locked, Status status) {
+    if (status.time_ms >= config_.lock_duration.ms()) return;
+    status.time_ms = config_.lock_duration.ms();
+    record(locked, status);
+  });
+}
+
 void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Conditions& at) {
-  if (type == AcknowledgeType::kRenew)
-    return set_lock(span, {lock.owner, lock.acquisition, at.now + config_.lock_duration});
+  if (type == AcknowledgeType::kRenew) return renew(span, lock, at);
   if (type == AcknowledgeType::kRelease) {
     counters_.releases += static_cast<uint64_t>(span.size());
     return release(span, /*is_failure=*/true, at);

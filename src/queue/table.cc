@@ -53,10 +53,13 @@ Offset Queue::first_unfinished(Offset from) const {
 uint64_t digest_of(const Config& config) {
   const bool has_letters = !config.dead_letter_topic.empty();
   const unsigned flags = (has_letters ? 1u : 0u) | (config.copies_dead_records ? 2u : 0u) |
-                         (config.orders_by_key ? 4u : 0u) | (config.read_committed ? 8u : 0u);
+                         (config.orders_by_key ? 4u : 0u) | (config.read_committed ? 8u : 0u) |
+                         (config.filter.empty() ? 0u : 16u);
   const uint64_t limit = static_cast<uint16_t>(config.delivery_limit ^ 5);
-  if (config.filter.empty()) return limit << 6 | flags;
-  return XXH3_64bits(config.filter.data(), config.filter.size()) << 22 | limit << 6 | 16u | flags;
+  const auto hash = [](const std::string& text) -> uint64_t {
+    return text.empty() ? 0 : XXH3_64bits(text.data(), text.size());
+  };
+  return (hash(config.filter) ^ hash(config.dead_letter_topic)) << 22 | limit << 6 | flags;
 }
 
 uint64_t group_hash(std::string_view group) { return XXH3_64bits(group.data(), group.size()); }

@@ -267,6 +267,21 @@ TEST(Filters, OneFetchPassesOverABoundedAmount) {
   EXPECT_EQ(got, "100");
 }
 
+TEST(KeyOrder, ANewLeaderHonoursARenewalForALongerTime) {
+  QueueWorld w({.lock_duration = 15_s, .orders_by_key = true});
+  w.produce_keys("aa");
+  EXPECT_EQ(w.take("x"), "0");
+  w.config.lock_duration = 60_s;
+  w.reconfigure();
+  EXPECT_EQ(w.acknowledge("x", 0, 0, kRenew), "ok");
+  w.config.lock_duration = 15_s;
+  w.fail_over();
+  w.pass(59_s);
+  EXPECT_EQ(w.take("y"), "");
+  w.pass(1_s);
+  EXPECT_EQ(w.take("y"), "0x2");
+}
+
 TEST(KeyOrder, OnlyTheOldestUnfinishedRecordOfAKeyIsHandedOut) {
   QueueWorld w({.dead_letter_topic = "dead", .orders_by_key = true});
   w.produce_keys("aaba");

@@ -116,6 +116,7 @@ TEST(QueueTable, ARestatementReplacesWhateverAReplicaHas) {
     EXPECT_TRUE(*Table::decode(table.encode()).value().find("g") == leaders);
   }
   EXPECT_NE(leaders.configs, digest_of({.filter = "key=b"}));
+  EXPECT_NE(digest_of({.dead_letter_topic = "old"}), digest_of({.dead_letter_topic = "new"}));
 }
 
 TEST(QueueTable, OffsetsThatAreAssignedAgainAreLookedAtAgain) {

@@ -52,16 +52,21 @@ Faulty<QueueReader::Window> QueueReader::read_window(Task& task, Offset from, By
 Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batch,
                                                const std::shared_ptr<const queue::Rules>& rules,
                                                const queue::Inspection& how) {
+  const std::pair attempt(batch.base_offset(), p_.unpacked_max());
+  if (rules->orders_by_key && oversized_ == attempt) return fail(Errc::kTooLarge);
   Mutex::Lock turn;
   if (batch.codec() != Codec::kNone && p_.options.heavy != nullptr)
     turn = TRY(p_.options.heavy->lock(task));
-  return queue::inspect(batch, rules, how, while_others_run(task, p_.unpacked_max()));
+  auto facts = queue::inspect(batch, rules, how, while_others_run(task, attempt.second));
+  if (!facts && facts.error().code == Errc::kTooLarge) oversized_ = attempt;
+  return facts;
 }
 
 Faulty<QueueReader::Read> QueueReader::read(Task& task, queue::Span wanted,
                                             const queue::Decider& decider) {
   const std::shared_ptr<const queue::Rules> rules = decider.rules();
   const Offset from = wanted.first;
+  failed_by_size_ = false;
   auto window = std::ranges::find_if(windows_, [&](const Window& kept) {
     return kept.span.first <= from && from < kept.span.end &&
            kept.read_committed == rules->read_committed;
@@ -89,6 +94,7 @@ Faulty<QueueReader::Read> QueueReader::read(Task& task, queue::Span wanted,
                         from < unpacked_->span().end;
   if (!is_known) {
     Result<queue::BatchFacts> facts = inspect(task, batch, rules, how);
+    failed_by_size_ = !facts && facts.error().code == Errc::kTooLarge;
     if (!facts) return std::unexpected(unreadable_records());
     unpacked_ = *std::move(facts);
     unpacked_examines_ = how.examines;

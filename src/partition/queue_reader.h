@@ -27,6 +27,11 @@ class QueueReader {
   /// Faults: kOutOfRange if the log's start has moved past it; kStorage, also for a cancelled task.
   Faulty<Read> read(Task& task, queue::Span wanted, const queue::Decider& decider);
 
+  /// The base offset of the batch at which the last read has failed because of its size.
+  std::optional<Offset> oversized() const {
+    return failed_by_size_ ? std::optional(oversized_.first) : std::nullopt;
+  }
+
   ByteCount kept_bytes() const;
   /// When the first of the kept batches are too old; never() if there are none.
   Instant expires_at() const;
@@ -61,6 +66,9 @@ class QueueReader {
   std::optional<queue::BatchFacts> unpacked_;
   bool unpacked_examines_ = false;
   std::optional<queue::BatchFacts> plain_;
+  /// A batch, and the limit that it exceeds. Otherwise every fetch would decompress it again.
+  std::pair<Offset, size_t> oversized_{kNoOffset, 0};
+  bool failed_by_size_ = false;
 };
 
 }  // namespace taffrail

@@ -59,6 +59,11 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
       return fmt::format("taffrail.share.filter is invalid: {}",
                          led->decider.rules()->filter_error);
     case Stall::kUnreadable:
+      if (const std::optional<Offset> batch = led->reader.oversized())
+        return fmt::format(
+            "order per key needs the keys of the batch at offset {}; raise the topic's "
+            "max.message.bytes above its decompressed size, which exceeds {} MiB",
+            batch->value, kUnpackedMax >> 20);
       return "the leader cannot read the next records; they are delivered once they are repaired";
     case Stall::kDiskFull:
       return "the leader's disk is full; free some space";

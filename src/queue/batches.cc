@@ -100,6 +100,9 @@ Result<BatchFacts> inspect(const BatchView& batch, std::shared_ptr<const Rules> 
   if (must_unpack(batch, *facts.rules, how)) {
     Result<std::vector<Run>> runs = runs_of_records(batch, *facts.rules, how, limits);
     if (!runs && runs.error().code == Errc::kCancelled) return std::unexpected(runs.error());
+    const bool bug_o53 = PLANT("O53 a batch that is too large to decompress has no keys");
+    if (!runs && runs.error().code == Errc::kTooLarge && facts.rules->orders_by_key && !bug_o53)
+      return std::unexpected(runs.error());
     if (runs) {
       facts.runs = *std::move(runs);
       return facts;

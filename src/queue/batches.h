@@ -64,7 +64,8 @@ bool must_unpack(const BatchView& batch, const Rules& rules, const Inspection& h
 /// Offsets without a record are skipped, so members never get gaps: Java's client forgets a
 /// delivery that has only gaps, and franz-go acknowledges gaps out of order. Records that cannot be
 /// decoded are all delivered, as if they had no keys or headers; the members give them up.
-/// Errors: kCancelled, if `limits.keep_going` says so.
+/// Errors: kCancelled, if `limits.keep_going` says so. With order per key, kTooLarge beyond
+/// `limits.max_bytes`, because members can read those records and rely on their order (I-Q6).
 Result<BatchFacts> inspect(const BatchView& batch, std::shared_ptr<const Rules> rules,
                            const Inspection& how, const CodecLimits& limits = {});
 

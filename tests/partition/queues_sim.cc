@@ -14,6 +14,27 @@ namespace {
 using enum queue::AcknowledgeType;
 using queue::Stall;
 
+TEST(Queues, OrderPerKeyWaitsAtABatchThatIsTooLargeToDecompress) {
+  QueueWorld w(340, {{"max.message.bytes", "50000000"}});
+  w.group_config.orders_by_key = true;
+  w.reconfigure();
+  w.produce("a");
+  BatchBuilder builder({.codec = Codec::kZstd});
+  builder.add(w.wall_ms(0), "a", std::string(33_MiB, 'v'));
+  ASSERT_FALSE(w.write(*w.leader(), builder.finish()));
+  w.set("max.message.bytes", std::nullopt);
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.take("x"), "0");
+  EXPECT_EQ(w.take("y"), "fault");
+  EXPECT_THAT(w.describe().why,
+              testing::HasSubstr("offset 1; raise the topic's max.message.bytes"));
+  w.set("max.message.bytes", "50000000");
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.take("y"), "");
+  ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
+  EXPECT_EQ(w.take("y"), "1");
+}
+
 TEST(Queues, AFailoverRedeliversOnlyTheLockedRecords) {
   QueueWorld w(301);
   w.produce("abcdef");

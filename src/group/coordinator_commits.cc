@@ -26,7 +26,8 @@ ErrorCode Coordinator::check_committer(Instant now, int16_t version, const Commi
   std::vector<TopicPartition> of;
   for (const CommitRequest::Item& item : request.items) of.push_back(item.at);
   if (live->streams() != nullptr)
-    return live->streams()->check_commit(version, request.generation, request.member, of);
+    return live->streams()->check_commit(version, request.generation, request.member, of,
+                                         request.transaction.has_value());
   return live->consumer->check_commit(version, request.generation, request.member, of);
 }
 

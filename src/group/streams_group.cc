@@ -158,9 +158,11 @@ void StreamsGroup::remove(Effects& out) {
 //
 // Kafka accepts any partition in the current epoch. But a member may report that it lacks a task
 // which it is just starting, and then that task goes to another member at once. Both would commit
-// its offsets, so a task that another member holds is refused here in every epoch.
+// its offsets, so a task that another member holds is refused here in every epoch. The other member
+// may have left again, so a transaction also needs the task if nobody holds it.
 ErrorCode StreamsGroup::check_commit(int16_t version, int32_t epoch, const std::string& member,
-                                     const std::vector<TopicPartition>& of) const {
+                                     const std::vector<TopicPartition>& of,
+                                     bool in_transaction) const {
   if (epoch < 0 && state_.members.empty()) return ErrorCode::kNone;
   if (!state_.members.contains(member)) return ErrorCode::kUnknownMemberId;
   if (version < 9) return ErrorCode::kUnsupportedVersion;
@@ -177,7 +179,9 @@ ErrorCode StreamsGroup::check_commit(int16_t version, int32_t epoch, const std::
   const auto may_commit = [&](const StreamsTask& task) {
     if (lags) return held_since.contains(task);
     const auto it = holders_.find(task);
-    return it == holders_.end() || it->second.active.empty() || it->second.active.contains(member);
+    const bool bug_o54 = PLANT("O54 a transaction may commit for a task that nobody holds");
+    if (it == holders_.end() || it->second.active.empty()) return !in_transaction || bug_o54;
+    return it->second.active.contains(member);
   };
   for (const TopicPartition& at : of) {
     const auto [first, end] = readers_.equal_range(at.topic);

@@ -60,7 +60,8 @@ class StreamsGroup {
   /// Whether a member of that epoch may commit offsets of these partitions (I-G3). A negative epoch
   /// stands for an administrator, who may commit while the group is empty.
   protocol::ErrorCode check_commit(int16_t version, int32_t epoch, const std::string& member,
-                                   const std::vector<TopicPartition>& of) const;
+                                   const std::vector<TopicPartition>& of,
+                                   bool in_transaction) const;
   /// Whether it may fetch offsets. Anybody may who names no member and a negative epoch.
   protocol::ErrorCode check_fetch(const std::optional<std::string>& member, int32_t epoch) const;
 

@@ -144,6 +144,7 @@ TEST_F(StreamsGroups, FenceOffsetsByTheEpochOfTheirTask) {
   EXPECT_EQ(commit("a", a.epoch + 1, 0), ErrorCode::kStaleMemberEpoch);
   EXPECT_EQ(commit("", -1, 0), ErrorCode::kUnknownMemberId);
   b.leave(bench);
+  EXPECT_EQ(stage("a", a.epoch, 1), ErrorCode::kIllegalGeneration) << "the task is nobody's";
   ASSERT_TRUE(stabilize(bench, {&a}));
   bench.fail_over();
   EXPECT_EQ(stage("b", a.epoch, 1), ErrorCode::kUnknownMemberId);

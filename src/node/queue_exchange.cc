@@ -14,8 +14,10 @@ const NoteKind kNoteSendQueueOrder("queue.send_order");
 /// These two are long enough for an election.
 constexpr Duration kQueueQuestionTimeout = 3_s;
 constexpr Duration kDeadLettersTimeout = 5_s;
-/// An order that was refused is repeated this seldom.
-constexpr Duration kRefusedOrderPause = 2_s;
+/// The pause after a refused order doubles between these bounds. A partition reports a refusal for
+/// a minute.
+constexpr Duration kRefusedOrderPauseMin = 2_s;
+constexpr Duration kRefusedOrderPauseMax = 45_s;
 
 void note_queue_order(Runtime& runtime, const QueueOrderMessage& message, BrokerId to) {
   runtime.note(kNoteSendQueueOrder, [&](Note& note) {
@@ -129,7 +131,8 @@ void QueueExchange::on_reply(QueueMessage reply) {
     request->waiter.why = verdict.why;
     on_refused(*request);
   } else if (verdict.kind == QueueVerdict::Kind::kRefused && request->waiter.source) {
-    schedule(*request, broker_.runtime().now() + kRefusedOrderPause);
+    request->pause = std::clamp(request->pause * 2, kRefusedOrderPauseMin, kRefusedOrderPauseMax);
+    schedule(*request, broker_.runtime().now() + request->pause);
   } else {
     take(reply.ticket)->waiter.decided(verdict);
   }

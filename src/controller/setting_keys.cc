@@ -23,7 +23,8 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"background.threads", kInt, "10", "", false, "Number of threads for background tasks.", 1},
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
     {kDeadLetterCreationConfig, kBoolean, "false", "", true,
-     "Whether a dead-letter topic that does not exist is created for its first dead letter."},
+     "Whether a dead-letter topic that does not exist is created for its first dead letter. Such a "
+     "topic keeps its letters without a limit."},
     {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
      "The prefix that the name of a dead-letter topic must have when it is set for a group. If it "
      "is empty, any name is allowed."},

@@ -42,8 +42,11 @@ void ShardQueues::create_dead_letter_topic(const std::string& name) {
   if (!broker_.topics_underway().insert(name).second) return;
   broker_.run("queue/dead-letter-topic", [this, name](Task& task) {
     CreateTopicsCommand command;
-    command.topics.push_back(
-        {.name = name, .configs = {{std::string(kDeadLetterEnableConfig), "true"}}});
+    command.topics.push_back({.name = name,
+                              .configs = {{std::string(kDeadLetterEnableConfig), "true"},
+                                          {"cleanup.policy", "delete"},
+                                          {"retention.bytes", "-1"},
+                                          {"retention.ms", "-1"}}});
     const auto reply = broker_.controller().submit(task, command, broker_.runtime().now() + 5_s);
     broker_.topics_underway().erase(name);
     if (!reply) return;

@@ -253,6 +253,28 @@ TEST(QueueExtras, RetentionStopsAtUnfinishedWorkOnlyIfTheTopicKeepsIt) {
   }
 }
 
+TEST(QueueExtras, ADeadLetterTopicThatABrokerCreatesInheritsNoDeletion) {
+  QueueCluster w({.brokers = 1});
+  w.play([&] {
+    w.produce(1);
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0:1");
+    IncrementalAlterConfigsRequest request;
+    request.resources.push_back({ConfigResourceType::kBroker, ""});
+    for (const auto& [name, value] :
+         QueueSetup::Configs{{"errors.deadletterqueue.auto.create.topics.enable", "true"},
+                             {"log.cleanup.policy", "compact,delete"},
+                             {"log.retention.bytes", "0"},
+                             {"log.retention.ms", "1000"}})
+      request.resources[0].configs.push_back({name, AlterConfigOp::kSet, value});
+    EXPECT_EQ(w.wire_to(0).ask(request, 1).responses.at(0).error_code, kNone);
+    w.configure({{"errors.deadletterqueue.topic.name", "dlq.t"}});
+    EXPECT_EQ(a.acknowledge({rejects(0, 0)}), kNone);
+    w.pause(120_s);
+    EXPECT_EQ(dead_letters(w).size(), 1u);
+  });
+}
+
 const QueueSetup::Configs kRetaining{
     {"retention.ms", "10000"}, {"segment.ms", "1000"}, {"taffrail.share.retain", "true"}};
 

@@ -62,10 +62,17 @@ ShareSessions::Turn ShareSessions::begin(Step step) {
 ShareSessions::Turn ShareSessions::turn_in(Session& session, const Step& step) {
   if (!PLANT("O45 a share fetch always begins with the same partition"))
     session.fetches += step.fetches ? 1 : 0;
-  return {.owner = session.owner,
-          .partitions = session.partitions,
-          .rotation = session.owner + session.fetches,
-          .life = session.life};
+  Turn turn{.owner = session.owner,
+            .partitions = session.partitions,
+            .rotation = session.owner + session.fetches,
+            .life = session.life};
+  if (!step.fetches || session.partitions->size() <= kOwnPartitions) return turn;
+  const bool bug_o55 = PLANT("O55 a large share session may have any number of fetches at once");
+  if (session.fetching.expired() || bug_o55)
+    session.fetching = turn.fetching = std::make_shared<const bool>();
+  else
+    turn.partitions = std::make_shared<const PartitionList>();
+  return turn;
 }
 
 ShareSessions::Turn ShareSessions::open(Step& step) {
@@ -83,6 +90,7 @@ ShareSessions::Turn ShareSessions::open(Step& step) {
   by_opener_.emplace(std::pair(session.opener, session.owner), place);
   session.next_epoch = 1;
   session.life = std::make_shared<const bool>();
+  session.fetching.reset();
   Turn turn = turn_in(session, step);
   turn.is_new = is_new;
   return turn;

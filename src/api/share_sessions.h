@@ -64,6 +64,9 @@ class ShareSessions {
     uint64_t rotation = 0;
     /// Expires when the session ends or is replaced. Any shard may test it.
     std::weak_ptr<const void> life = {};
+    /// A fetch holds this until it ends. Meanwhile other fetches of a session with more than
+    /// kOwnPartitions get no partitions, because a few bytes would take memory for all of them.
+    std::shared_ptr<const void> fetching = {};
   };
 
   /// A session whose locks must be released.
@@ -100,6 +103,7 @@ class ShareSessions {
     /// The last kOwnPartitions partitions that left the session. Their locks stay until it ends.
     std::vector<PartitionKey> former;
     std::shared_ptr<const void> life;
+    std::weak_ptr<const void> fetching;
   };
   using Table = std::map<Key, Session>;
 

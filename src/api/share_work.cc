@@ -183,6 +183,7 @@ class ShareRounds {
   const Access access_;
   const ShardId here_;
   const ShareMember member_;
+  const std::shared_ptr<const void> fetching_;
   ShareLimits limits_;
   Instant wait_until_;
   Duration retry_ = kShareRetryMin;
@@ -196,6 +197,7 @@ ShareRounds::ShareRounds(const Request& request, std::string_view api, ShareWork
       access_(broker_, connection_, api),
       here_(broker_.runtime().shard()),
       member_(std::move(work.member)),
+      fetching_(std::move(work.fetching)),
       limits_(work.limits),
       wait_until_(work.wait_until) {
   limits_.takes_answers = connection_.takes_answers;

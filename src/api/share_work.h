@@ -20,6 +20,7 @@ struct ShareWork {
   uint64_t rotation = 0;    ///< ShareSessions::Turn::rotation.
   ShareLimits limits = {};  ///< By default, nothing is acquired.
   Instant wait_until = {};
+  std::shared_ptr<const void> fetching = {};  ///< ShareSessions::Turn::fetching.
 };
 
 /// Checks the client's right to each topic, and does the work. The response has the partitions that

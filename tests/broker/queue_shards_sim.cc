@@ -182,14 +182,12 @@ TEST(QueuesOnShards, WaitingFetchesOfALargeSessionStayWithinTheMemory) {
   setup.config.server.memory = 32_MiB;
   QueueCluster w(setup);
   w.play([&] {
-    QueueWorker opener(w, "a", ShareSessions::kPartitionsMax);
-    const auto opened = opener.ask(opener.next_fetch(1));
-    ASSERT_EQ(opened.responses.size(), 1u);
-    EXPECT_EQ(opened.responses[0].partitions.size(), ShareSessions::kPartitionsMax);
     std::deque<QueueWorker> others;
-    for (int32_t epoch = 1; epoch <= 12; ++epoch) {
-      QueueWorker& same = others.emplace_back(w, "a");
-      same.epoch = epoch;
+    for (int i = 0; i < 12; ++i) {
+      QueueWorker& same = others.emplace_back(w, "a", ShareSessions::kPartitionsMax);
+      const auto opened = same.ask(same.next_fetch(1));
+      ASSERT_EQ(opened.responses.size(), 1u);
+      EXPECT_EQ(opened.responses[0].partitions.size(), ShareSessions::kPartitionsMax);
       same.begin(same.next_fetch(1, 100_s));
       w.pause(100_ms);
     }
@@ -197,6 +195,26 @@ TEST(QueuesOnShards, WaitingFetchesOfALargeSessionStayWithinTheMemory) {
     for (QueueWorker& same : others) waiting += same.wire.receive(2_s) ? 0 : 1;
     EXPECT_GE(waiting, 1);
     EXPECT_LE(waiting, 6);
+  });
+}
+
+TEST(QueuesOnShards, ALargeSessionFetchesInOneRequestAtATime) {
+  constexpr size_t kLarge = ShareSessions::kOwnPartitions + 1;
+  QueueCluster w({.brokers = 1});
+  w.play([&] {
+    // Each partition that does not exist has an error in the response.
+    const auto listed = [](const auto& got) { return got.responses.at(0).partitions.size(); };
+    w.produce(1);
+    QueueWorker first(w, "a", kLarge);
+    EXPECT_EQ(listed(first.ask(first.next_fetch(1))), kLarge);
+    first.begin(first.next_fetch(1, 5_s));
+    w.pause(100_ms);
+    QueueWorker second(w, "a");
+    second.epoch = 2;
+    EXPECT_EQ(listed(second.ask(second.next_fetch(1, {}, {accepts(0, 0)}))), 1u);
+    EXPECT_EQ(w.lag(), 0);
+    EXPECT_EQ(listed(first.finish()), kLarge - 1);
+    EXPECT_EQ(listed(second.ask(second.next_fetch(1))), kLarge - 1);
   });
 }
 

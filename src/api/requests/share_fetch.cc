@@ -91,6 +91,7 @@ Outcome<ShareFetchResponse> share_fetch(Task& task, const Request& request,
   work.member.may_renew = message.is_renew_ack;
   work.member.arrived = broker.runtime().now();
   work.wait_until = deadline;
+  work.fetching = turn->fetching;
   if (message.share_session_epoch != protocol::kCloseShareSession)
     work.limits = share_limits_of(request, message);
   return Outcome<ShareFetchResponse>::later(do_share_work(request, "ShareFetch", std::move(work)));

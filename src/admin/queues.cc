@@ -201,7 +201,8 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
          fmt::format("The dead-letter topic {} does not exist, so records that are given up stay "
                      "unfinished.",
                      queue.dead_letter_topic()),
-         fmt::format("Run `taffrail topic create {} -C {}=true -C retention.ms=-1`.",
+         fmt::format("Run `taffrail topic create {} -C {}=true -C cleanup.policy=delete "
+                     "-C retention.bytes=-1 -C retention.ms=-1`.",
                      queue.dead_letter_topic(), kDeadLetterEnableConfig),
          {},
          totals.dying.value_or(0) > 0});

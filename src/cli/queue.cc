@@ -389,6 +389,14 @@ Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& clust
                              name)));
     if (values["cleanup.policy"].contains("compact"))
       TRY(note("is compacted, so a newer record of a key can delete an unfinished one"));
+    // A limit that is set on the topic itself was chosen for it.
+    for (const client::ConfigEntry& config : *configs)
+      if (config.name == "retention.bytes" && !config.value.value_or("-1").starts_with('-') &&
+          config.source != protocol::ConfigSource::kTopicConfig)
+        TRY(
+            note(fmt::format("inherits retention.bytes={}, which can delete unfinished records; "
+                             "`taffrail topic alter {} -C retention.bytes=-1` changes that",
+                             *config.value, topic)));
   }
   return {};
 }

@@ -124,9 +124,14 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
         task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
   }
   if (existing.error().code != Errc::kNotFound) return std::unexpected(existing.error());
-  TRY(admin.create_topic(
-      task, {.name = name, .partitions = 1, .configs = {{enable, "true"}, {"retention.ms", "-1"}}},
-      step_deadline(session)));
+  TRY(admin.create_topic(task,
+                         {.name = name,
+                          .partitions = 1,
+                          .configs = {{enable, "true"},
+                                      {"cleanup.policy", "delete"},
+                                      {"retention.bytes", "-1"},
+                                      {"retention.ms", "-1"}}},
+                         step_deadline(session)));
   return admin::await_topic(task, cluster, name, step_deadline(session));
 }
 
@@ -208,12 +213,13 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
   TRY(apply_queue_changes(task, session, cluster, name, changes, topics));
   if (makes_topic) {
-    TRY(client::Admin(cluster).create_topic(
-        task,
-        {.name = name,
-         .partitions = options.partitions.value_or(-1),
-         .configs = {{"taffrail.share.headers", "true"}, {"taffrail.share.retain", "true"}}},
-        step_deadline(session)));
+    TRY(client::Admin(cluster).create_topic(task,
+                                            {.name = name,
+                                             .partitions = options.partitions.value_or(-1),
+                                             .configs = {{"cleanup.policy", "delete"},
+                                                         {"taffrail.share.headers", "true"},
+                                                         {"taffrail.share.retain", "true"}}},
+                                            step_deadline(session)));
     TRY(admin::await_topic(task, cluster, name, step_deadline(session)));
   }
   if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
@@ -245,7 +251,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   if (const ConfigChanges given = TRY(queue_changes(options)); !given.empty())
     fields.emplace_back("configs", texts_of_changes(given));
   TRY(session.out.fields(task, fields));
-  if (!makes_topic) TRY(note_unsafe_topics(task, session, cluster, topics));
+  TRY(note_unsafe_topics(task, session, cluster, topics));
   if (skipped > 0 && from.kind == Place::kEnd)
     TRY(session.out.note(task, "note: the queue begins after the existing records; " +
                                    queue_command("seek", name, "--to start") + " includes them"));

@@ -133,6 +133,20 @@ TEST(Queue, CreateNamesWhatItInheritsAndWhatItMoves) {
               AllOf(HasSubstr("taffrail.share.filter=key=a"), HasSubstr("7 is out of range")));
 }
 
+TEST(Queue, KeepsDeadLettersWhateverTheClustersDefaults) {
+  Terminal t(33);
+  t.ok({"cluster", "config", "-C", "log.retention.bytes=1000", "-C", "log.segment.bytes=1MiB", "-C",
+        "log.cleanup.policy=compact"});
+  EXPECT_THAT(t.type({"queue", "create", "jobs", "-p", "1"}).error,
+              AllOf(HasSubstr("jobs inherits retention.bytes=1000"), Not(HasSubstr("compacted"))));
+  t.ok({"topic", "alter", "jobs", "-C", "retention.bytes=1GiB"});
+  EXPECT_EQ(t.type({"queue", "show", "jobs"}).error, "");
+  for (int i = 0; i < 6; ++i) t.ok({"produce", "jobs"}, std::string(500'000, 'x'));
+  reject_jobs(t, "jobs", 6);
+  t.world.run_for(600_s);
+  EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +6"));
+}
+
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
   t.ok({"queue", "create", "jobs", "-p", "1"});

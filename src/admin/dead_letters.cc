@@ -12,7 +12,6 @@
 #include "admin/scan.h"
 #include "base/plant.h"
 #include "client/transactional_producer.h"
-#include "protocol/metadata.h"
 #include "queue/headers.h"
 
 namespace taffrail::admin {
@@ -65,24 +64,6 @@ Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const Dea
              return ScanStep::kGoOn;
            }));
   return ranges;
-}
-
-// The greatest number of partitions that a broker within reach reports for the topic.
-int64_t most_partitions(Task& task, client::Cluster& cluster, const std::string& topic,
-                        Instant deadline) {
-  protocol::MetadataRequest request;
-  request.allow_auto_topic_creation = false;
-  request.topics.emplace().emplace_back().name = topic;
-  Inquiry inquiry(cluster, deadline, 1_s);
-  int64_t most = 0;
-  inquiry.ask(task, brokers_in(cluster.brokers()), [&](Task& inner, BrokerId broker) -> Result<> {
-    const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
-    const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
-    for (const auto& told : response.topics)
-      most = std::max<int64_t>(most, std::ssize(told.partitions));
-    return {};
-  });
-  return most;
 }
 
 // Whether a topic has refused a batch for its size or its content.

@@ -93,6 +93,23 @@ Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& na
   return {};
 }
 
+int64_t most_partitions(Task& task, client::Cluster& cluster, const std::string& topic,
+                        Instant deadline) {
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().emplace_back().name = topic;
+  Inquiry inquiry(cluster, deadline, 1_s);
+  int64_t most = 0;
+  inquiry.ask(task, brokers_in(cluster.brokers()), [&](Task& inner, BrokerId broker) -> Result<> {
+    const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
+    const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
+    for (const auto& told : response.topics)
+      most = std::max<int64_t>(most, std::ssize(told.partitions));
+    return {};
+  });
+  return most;
+}
+
 Instant Inquiry::request_deadline() const {
   return std::min(deadline_, cluster_.runtime().now() + request_time_);
 }

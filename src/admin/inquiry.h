@@ -78,6 +78,10 @@ bool is_temporary(const Error& error);
 Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& name,
                      Instant deadline);
 
+/// The greatest number of partitions that a broker reports for the topic within a second, or 0.
+int64_t most_partitions(Task& task, client::Cluster& cluster, const std::string& topic,
+                        Instant deadline);
+
 template <class T>
 std::set<BrokerId> brokers_in(const std::map<BrokerId, T>& by_broker) {
   std::set<BrokerId> brokers;

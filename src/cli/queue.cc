@@ -192,7 +192,7 @@ Result<ExitCode> queue_show(Task& task, Session& session, const QueueShow& optio
 // The brokers refuse a change while the group has members.
 Result<ExitCode> with_hint_at_members(Session& session, const std::string& name,
                                       Result<ExitCode> outcome) {
-  if (!outcome && outcome.error().code == Errc::kBusy)
+  if (!outcome && outcome.error().code == Errc::kBusy && session.out.suggestion().empty())
     session.out.suggest(queue_command("show", name, "--members") +
                         " lists the members. A worker that has crashed is "
                         "removed after its session timeout, by default 45 s");
@@ -259,9 +259,16 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
     if (offsets.contains(partition.at) || is_left_out)
       TRY(check_no_stuck_letters(options.name, partition));
   }
-  if (!options.dry_run)
+  if (!options.dry_run) {
     TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets,
                                                 step_deadline(session)));
+    // The coordinator itself opens the new partitions of the queue's earlier topics.
+    std::vector<std::string> added = options.topics;
+    for (const std::string& topic : queue.topics()) std::erase(added, topic);
+    for (const auto& [at, start] :
+         TRY(open_missed_partitions(task, session, cluster, options.name, added, offsets)))
+      table.rows.push_back({at.topic, int64_t{at.partition}, Value(), start.value});
+  }
   TRY(session.out.table(task, table));
   if (options.dry_run) TRY(session.out.note(task, "dry run: nothing was changed"));
   return ExitCode::kOk;
@@ -366,6 +373,31 @@ Instant step_deadline(const Session& session) {
 std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
   return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, admin::shell_word(name),
                                rest.empty() ? "" : " ", rest));
+}
+
+Result<std::map<client::TopicPartition, Offset>> open_missed_partitions(
+    Task& task, Session& session, client::Cluster& cluster, const std::string& name,
+    const std::vector<std::string>& topics,
+    const std::map<client::TopicPartition, Offset>& opened) {
+  std::map<client::TopicPartition, Offset> missed;
+  const auto open = [&]() -> Result<> {
+    for (const std::string& topic : topics) {
+      const int64_t reported = admin::most_partitions(task, cluster, topic, step_deadline(session));
+      // This waits longer, and fails if no broker responds.
+      TRY(cluster.refresh(task, {topic}, step_deadline(session)));
+      const int64_t refreshed = TRY(cluster.partition_count(task, topic, step_deadline(session)));
+      for (int32_t index = 0; index < std::max(reported, refreshed); ++index)
+        if (!opened.contains({topic, index})) missed[{topic, index}] = Offset(0);
+    }
+    if (missed.empty()) return {};
+    return client::QueueAdmin(cluster).set_offsets(task, name, missed, step_deadline(session));
+  };
+  const Result<> done = open();
+  if (done) return missed;
+  session.out.suggest("stop the workers, and run " +
+                      queue_command("seek", name, "--topic TOPIC --partition N --to start") +
+                      " for each new partition");
+  return fail(done.error(), "the queue is open, but may skip records of newly added partitions");
 }
 
 Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,

@@ -1,6 +1,7 @@
 // What the files of `taffrail queue` share.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -27,6 +28,13 @@ Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Clus
 /// The queue's topics, without those in which a deletion waits for dead letters. It fails if only
 /// such topics are left.
 Result<std::vector<std::string>> lasting_topics(Session& session, const admin::QueueReport& queue);
+/// Opens the queue at the start of each partition of `topics` that `opened` lacks, and returns
+/// those partitions. Call it after adding the topics to the queue: a partition that was added
+/// meanwhile, or that a broker did not know yet, would otherwise open at its end when the first
+/// worker joins.
+Result<std::map<client::TopicPartition, Offset>> open_missed_partitions(
+    Task& task, Session& session, client::Cluster& cluster, const std::string& name,
+    const std::vector<std::string>& topics, const std::map<client::TopicPartition, Offset>& opened);
 /// "`taffrail queue VERB NAME REST`", for advice.
 std::string queue_command(std::string_view verb, const std::string& name,
                           std::string_view rest = "");

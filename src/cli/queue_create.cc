@@ -243,6 +243,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   if (!opened && admin::is_temporary(opened.error()))
     session.out.suggest(queue_command("show", name) + " shows whether the queue has opened since");
   TRY(opened);
+  offsets.merge(TRY(open_missed_partitions(task, session, cluster, name, topics, offsets)));
   const std::string letters = dead_letters_of(changes);
   Fields fields{{"queue", name},
                 {"topics", fmt::format("{}", fmt::join(topics, ","))},

@@ -147,6 +147,43 @@ TEST(Queue, KeepsDeadLettersWhateverTheClustersDefaults) {
   EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +6"));
 }
 
+/// Runs `step` between the plan and the change of a command whose offset is out of range. The
+/// command writes its note about that offset there.
+Said type_with_step_after_plan(Terminal& t, const std::vector<std::string>& words,
+                               const std::function<void(Task&, client::Cluster&, Instant)>& step) {
+  t.meanwhile = [&](Task&, Runtime& runtime) {
+    t.host.before_next_note = [&](Task& task) {
+      client::Cluster cluster(runtime, t.cluster.bootstrap());
+      step(task, cluster, runtime.now() + 10_s);
+      cluster.close(task);
+      EXPECT_TRUE(runtime.sleep_for(task, 1_s));
+    };
+  };
+  const Said said = t.type(words);
+  t.meanwhile = nullptr;
+  t.host.before_next_note = nullptr;
+  return said;
+}
+
+TEST(Queue, OpensAPartitionThatIsAddedWhileItsTopicJoins) {
+  Terminal t(34, 3);
+  const std::vector<std::string> commands[] = {
+      {"queue", "create", "jobs", "--from", "7", "-t", "first"},
+      {"queue", "seek", "jobs", "--to", "7", "-t", "second"}};
+  for (const auto& words : commands) {
+    const std::string& topic = words.back();
+    t.ok({"topic", "create", topic, "-p", "1"});
+    t.world.run_for(1_s);
+    const auto grow = [&](Task& task, client::Cluster& cluster, Instant deadline) {
+      EXPECT_TRUE(client::Admin(cluster).grow_topic(task, topic, 2, deadline));
+    };
+    const Said said = type_with_step_after_plan(t, words, grow);
+    EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
+    t.ok({"produce", topic, "-p", "1", "-v", "a"});
+    EXPECT_EQ(t.ok({"queue", "take", "jobs", "--idle", "12"}), "a\n") << topic;
+  }
+}
+
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
   t.ok({"queue", "create", "jobs", "-p", "1"});

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "cli/app.h"
 
@@ -39,6 +40,7 @@ Result<std::string> TestHost::read_password(Task&, std::string_view prompt) {
 }
 
 Result<> TestHost::write(Task& task, Stream stream, std::string_view text) {
+  if (stream != Stream::kOutput && before_next_note) std::exchange(before_next_note, {})(task);
   if (stream == Stream::kOutput && before_output) TRY(before_output(task));
   if (stream == Stream::kOutput && broken_output) return std::unexpected(*broken_output);
   (stream == Stream::kOutput ? output : error) += text;

@@ -26,6 +26,7 @@ class TestHost final : public Host {
   std::map<std::string, std::string> set_variables;
   std::optional<Error> broken_output;            ///< Why standard output takes nothing.
   std::function<Result<>(Task&)> before_output;  ///< If set, each write there waits for it.
+  std::function<void(Task&)> before_next_note;   ///< Runs once, before a write to standard error.
   std::vector<Instance> instances;
   std::vector<int64_t> terminated;  ///< Their pids.
   bool on_terminal = false;

@@ -194,10 +194,8 @@ Texts texts_of_changes(const ConfigChanges& changes) {
   return texts;
 }
 
-Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
-                              const QueueCreate& options, const ConfigChanges& changes,
-                              const Place& from) {
-  const std::string& name = options.name;
+Result<> check_name_is_free(Task& task, Session& session, client::Cluster& cluster,
+                            const std::string& name) {
   const auto existing = admin::describe_queue(task, cluster, name, step_deadline(session));
   if (existing) {
     session.out.suggest(
@@ -208,6 +206,14 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
     suggest_for_queue(session, existing.error());
     return std::unexpected(existing.error());
   }
+  return {};
+}
+
+Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
+                              const QueueCreate& options, const ConfigChanges& changes,
+                              const Place& from) {
+  const std::string& name = options.name;
+  TRY(check_name_is_free(task, session, cluster, name));
   const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
   const std::set<std::string> named(options.topics.begin(), options.topics.end());
   const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
@@ -237,6 +243,10 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
           task, fmt::format("note: offset {} is out of range for {}; using {}", change.asked->value,
                             change.at.text(), change.to.value)));
   }
+  // If another `create` has opened the queue before this plan was made, the plan would skip the
+  // records in between. An opening after this check is later than the plan, which then skips none.
+  if (const Result<> is_free = check_name_is_free(task, session, cluster, name); !is_free)
+    return fail(is_free.error(), "the configs were set, but not the position");
   const Result<> opened =
       client::QueueAdmin(cluster).set_offsets(task, name, offsets, step_deadline(session));
   // The coordinator goes on opening the queue after it has responded.

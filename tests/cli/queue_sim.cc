@@ -184,6 +184,19 @@ TEST(Queue, OpensAPartitionThatIsAddedWhileItsTopicJoins) {
   }
 }
 
+TEST(Queue, CreateDoesNotResetAQueueThatWasCreatedMeanwhile) {
+  Terminal t(35);
+  t.ok({"topic", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  const auto open = [](Task& task, client::Cluster& cluster, Instant deadline) {
+    EXPECT_TRUE(client::QueueAdmin(cluster).set_offsets(task, "jobs", {{{"jobs", 0}, Offset(0)}},
+                                                        deadline));
+  };
+  EXPECT_EQ(type_with_step_after_plan(t, {"queue", "create", "jobs", "--from", "7"}, open).code,
+            ExitCode::kExists);
+  EXPECT_EQ(take_all(t, "jobs"), "a\n");
+}
+
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
   t.ok({"queue", "create", "jobs", "-p", "1"});

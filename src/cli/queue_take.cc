@@ -176,7 +176,12 @@ Result<ExitCode> queue_take(Task& task, Session& session, const QueueTake& optio
         std::optional<Taker> taker;
         const auto take = [&](Task& t) -> Result<> {
           const admin::QueueReport queue = TRY(find_queue(t, session, cluster, options.name));
-          if (options.rejects && queue.configs && queue.dead_letter_topic().empty()) {
+          if (options.rejects && !queue.configs) {
+            needs = needs + needs_on_groups(security::Operation::kDescribeConfigs, {options.name});
+            return fail(queue.configs.error(),
+                        "--reject cannot check that the queue keeps dead letters");
+          }
+          if (options.rejects && queue.dead_letter_topic().empty()) {
             session.out.suggest(
                 queue_command("alter", options.name, "--dead-letters dlq." + options.name) +
                 " turns them on");

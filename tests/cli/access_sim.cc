@@ -122,6 +122,18 @@ TEST_F(AccessCommands, AUserLogsInWithBothHashesUntilItIsChangedOrRemoved) {
   EXPECT_THAT(as("admin", {"user", "add", "admin"}).error, HasSubstr("security.users_file"));
 }
 
+TEST_F(AccessCommands, TakeRejectsNothingIfItMayNotReadTheQueuesConfigs) {
+  start();
+  add_user("ann");
+  admin({"queue", "create", "orders", "--no-dead-letters"});
+  admin({"produce", "orders", "-v", "a"});
+  admin({"acl", "grant", "ann", "--consumer-of", "orders", "--group", "orders"});
+  const Said said = as("ann", {"queue", "take", "orders", "-n", "1", "--reject"});
+  EXPECT_EQ(said.code, ExitCode::kNotAllowed);
+  EXPECT_THAT(said.error, HasSubstr("DescribeConfigs"));
+  EXPECT_EQ(as("ann", {"queue", "take", "orders", "--idle", "3"}).out, "a\n");
+}
+
 TEST_F(AccessCommands, TheWrittenFileIsPrivateAndHoldsOnlyTheNewUsersLogin) {
   start();
   files()["secret"] = "a \"b\" \\c; \xc3\xa4\xf0\x9f\x94\x91\r\n";

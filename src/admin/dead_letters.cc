@@ -12,6 +12,7 @@
 #include "admin/scan.h"
 #include "base/plant.h"
 #include "client/transactional_producer.h"
+#include "controller/commands.h"
 #include "queue/headers.h"
 
 namespace taffrail::admin {
@@ -198,11 +199,28 @@ class Redrive {
     return source.partition < most_partitions_[source.topic];
   }
 
+  // Brokers leave the topics that the caller may not describe out of the group's queues. The
+  // letters of such a topic may be good, so they must not be refused.
+  Result<> check_not_hidden(Task& task, const std::string& name) {
+    if (name == last_visible_ || bad_topic_name(name)) return {};
+    const auto topic = cluster_.topic(task, name, deadline());
+    if (!topic && topic.error().code == Errc::kRefused)
+      return fail(Errc::kRefused,
+                  fmt::format("a dead letter names topic {}; the redrive needs Describe on that "
+                              "topic to tell whether the queue reads it",
+                              name));
+    if (!topic && topic.error().code != Errc::kNotFound) return std::unexpected(topic.error());
+    last_visible_ = name;
+    return {};
+  }
+
   // Makes `letter.copy` the whole record. Returns why the letter is refused, or an empty text.
   Result<std::string> complete(Task& task, DeadLetter& letter) {
     const TopicPartition& source = letter.source;
-    if (std::ranges::count(options_.sources, source.topic) == 0)
+    if (std::ranges::count(options_.sources, source.topic) == 0) {
+      TRY(check_not_hidden(task, source.topic));
       return fmt::format("names topic {}, in which the group has no queue", source.topic);
+    }
     if (!TRY(partition_exists(task, source)))
       return fmt::format("names partition {}, which does not exist", source.text());
     if (letter.is_complete) return "";
@@ -301,6 +319,7 @@ class Redrive {
   client::TopicView topic_;
   std::set<int32_t> stopped_;  ///< The partitions with a letter whose copy a topic has refused.
   std::map<std::string, int64_t> most_partitions_;
+  std::string last_visible_;  ///< The last topic that has passed check_not_hidden().
   // The next transaction.
   std::vector<Copy> copies_;
   Positions positions_;

@@ -134,6 +134,22 @@ TEST_F(AccessCommands, TakeRejectsNothingIfItMayNotReadTheQueuesConfigs) {
   EXPECT_EQ(as("ann", {"queue", "take", "orders", "--idle", "3"}).out, "a\n");
 }
 
+TEST_F(AccessCommands, ARedriveSkipsNoLetterOfATopicThatItMayNotSee) {
+  start();
+  add_user("ann");
+  admin({"queue", "create", "jobs", "-p", "1"});
+  admin({"queue", "seek", "jobs", "-t", "orders", "--to", "start"});
+  admin({"produce", "orders", "-v", "a"});
+  admin({"queue", "take", "jobs", "-n", "1", "--reject"});
+  admin({"acl", "grant", "ann", "--operation", "all", "--topic", "jobs", "--topic", "dlq.jobs*",
+         "--group", "jobs", "--txn", "taffrail-redrive-jobs"});
+  terminal->world.run_for(3_s);
+  const Said said = as("ann", {"queue", "redrive", "jobs", "--skip-refused"});
+  EXPECT_EQ(said.code, ExitCode::kNotAllowed);
+  EXPECT_THAT(said.error, AllOf(HasSubstr("topic orders"), HasSubstr("needs Describe")));
+  EXPECT_THAT(admin({"queue", "redrive", "jobs"}).out, ContainsRegex("redriven +1"));
+}
+
 TEST_F(AccessCommands, TheWrittenFileIsPrivateAndHoldsOnlyTheNewUsersLogin) {
   start();
   files()["secret"] = "a \"b\" \\c; \xc3\xa4\xf0\x9f\x94\x91\r\n";

@@ -126,6 +126,13 @@ Result<> print_queue_progress(Task& task, Session& session, const admin::QueueRe
     TRY(session.out.say(task,
                         fmt::format("filter: {}; other records are finished without a delivery",
                                     printable(filter))));
+  if (const int64_t delay_ms = config_number(queue.config("taffrail.share.delay.ms")); delay_ms > 0)
+    TRY(session.out.say(
+        task, fmt::format("delay: {} ms; records count as new while they wait for it", delay_ms)));
+  // A count would need a scan, because other queues may share the topic.
+  if (!queue.dead_letter_topic().empty() && !queue.lacks_dead_letter_topic)
+    TRY(session.out.say(task, "dead letters: not part of the lag; " +
+                                  queue_command("dead", queue.listing.group) + " lists them"));
   if (queue.partitions.empty())
     TRY(session.out.say(
         task,
@@ -213,6 +220,19 @@ Result<> check_no_stuck_letters(const std::string& name, const admin::QueueParti
                                           queue_command("alter", name, "--no-dead-letters")));
 }
 
+// Brokers report how many records are unfinished, but not which, so the number is an upper bound.
+uint64_t most_skipped(const admin::QueueReport& queue,
+                      const std::map<client::TopicPartition, Offset>& offsets) {
+  uint64_t skipped = 0;
+  for (const admin::QueuePartition& p : queue.partitions) {
+    const auto to = offsets.find(p.at);
+    if (to == offsets.end() || !p.state || p.state->start == kNoOffset) continue;
+    const int64_t count = std::min(to->second - p.state->start, p.state->lag.value_or(INT64_MAX));
+    if (count > 0) skipped += static_cast<uint64_t>(count);
+  }
+  return skipped;
+}
+
 Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& cluster,
                             const QueueSeek& options, const Place& to, Needs& needs) {
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
@@ -270,6 +290,8 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
       table.rows.push_back({at.topic, int64_t{at.partition}, Value(), start.value});
   }
   TRY(session.out.table(task, table));
+  if (const uint64_t skipped = most_skipped(queue, offsets); skipped > 0)
+    TRY(session.out.note(task, "note: this skips up to " + count_of(skipped, "unfinished record")));
   if (options.dry_run) TRY(session.out.note(task, "dry run: nothing was changed"));
   return ExitCode::kOk;
 }

@@ -197,6 +197,17 @@ TEST(Queue, CreateDoesNotResetAQueueThatWasCreatedMeanwhile) {
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
 }
 
+TEST(Queue, NamesItsDelayAndTheRecordsThatASeekSkips) {
+  Terminal t(36);
+  t.ok({"queue", "create", "jobs", "-p", "1", "--delay", "90"});
+  t.ok({"produce", "jobs"}, job_lines(5));
+  EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+              AllOf(HasSubstr("delay: 90000 ms"), HasSubstr("taffrail queue dead jobs")));
+  EXPECT_THAT(t.type({"queue", "seek", "jobs", "--to", "2"}).error, HasSubstr("2 unfinished"));
+  EXPECT_THAT(t.type({"queue", "seek", "jobs", "--to", "end"}).error, HasSubstr("3 unfinished"));
+  EXPECT_EQ(t.type({"queue", "seek", "jobs", "--to", "start"}).error, "");
+}
+
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
   t.ok({"queue", "create", "jobs", "-p", "1"});

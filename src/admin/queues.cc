@@ -27,8 +27,9 @@ constexpr KnownStall kKnownStalls[] = {
     {"locks", false, "The members hold as many records as share.partition.max.record.locks allows.",
      "Check that the workers acknowledge their records, or raise that config."},
     {"waiting", false, "As many records wait as taffrail.share.max.waiting allows.",
-     "New records follow when waiting ones are finished. Look for failing records or a busy key, "
-     "or raise that config."},
+     "New records follow when waiting ones are finished. Look for failing records, a busy key, "
+     "or records that are scheduled with taffrail-deliver-at, which need a topic of their own. You "
+     "can also raise that config."},
     {"transaction", false, "The queue has reached an open transaction.",
      "If this lasts, `taffrail txn ls --open` shows the transaction."},
     {"unknown_key", false, "A locked record was deleted, so its key is unknown.",

@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/place.h"
+#include "cli/queue.h"
 #include "cli/record_format.h"
 #include "cli/schema/record_coding.h"
 #include "cli/until_stopped.h"
@@ -366,6 +367,15 @@ std::string waits_for(const client::GroupMember& member, const std::string& grou
   return {};
 }
 
+// Brokers give the same error for every group that a consumer cannot join.
+void suggest_if_queue(Task& task, Session& session, client::Cluster& cluster,
+                      const std::string& group, const Error& error) {
+  if (error.message.contains("INCONSISTENT_GROUP_PROTOCOL") &&
+      admin::describe_queue(task, cluster, group, step_deadline(session)))
+    session.out.suggest("this group is a queue; read it with " + queue_command("take", group) +
+                        ", or name another group");
+}
+
 Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& options,
                                   const Shown& shown) {
   if (options.from != "start" && options.from != "end")
@@ -395,8 +405,9 @@ Result<ExitCode> consume_in_group(Task& task, Session& session, const Consume& o
                         member.before_giving_back = nullptr;
                         (void)member.leave(task, session.runtime.now() + 1_s);
                         member.close(task);
-                        if (!read) return std::unexpected(read.error());
-                        return ExitCode::kOk;
+                        if (read) return ExitCode::kOk;
+                        suggest_if_queue(task, session, cluster, options.group, read.error());
+                        return std::unexpected(read.error());
                       });
 }
 

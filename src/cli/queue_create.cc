@@ -135,6 +135,22 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
   return admin::await_topic(task, cluster, name, step_deadline(session));
 }
 
+// The brokers' error for a value out of range names the broker configs that bound it.
+void suggest_wider_bound(Session& session, const ConfigChanges& changes, const Error& error) {
+  constexpr std::string_view kPrefix = "share.";
+  for (const auto& [name, value] : changes) {
+    const TopicConfigKey* key = find_setting(group_config_keys(), name);
+    if (!value || key == nullptr || !name.starts_with(kPrefix)) continue;
+    const bool is_high = config_number(*value) > config_number(key->default_value);
+    const TopicConfigKey* bound = find_setting(
+        broker_config_keys(),
+        fmt::format("group.share.{}.{}", is_high ? "max" : "min", name.substr(kPrefix.size())));
+    if (bound != nullptr && error.message.contains(bound->name) && check_config(*bound, *value))
+      session.out.suggest(fmt::format("`taffrail cluster config -C {}={}` allows this value",
+                                      bound->name, config_number(*value)));
+  }
+}
+
 // The configs come first, so that a value which the brokers refuse leaves no topic behind.
 Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& cluster,
                              const std::string& name, const ConfigChanges& changes,
@@ -153,6 +169,7 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
       task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
   if (!altered && altered.error().message.contains(kDeadLetterTopicConfig))
     session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
+  if (!altered) suggest_wider_bound(session, changes, altered.error());
   TRY(altered);
   return letters.empty() ? Result<>() : prepare_dead_letter_topic(task, session, cluster, letters);
 }

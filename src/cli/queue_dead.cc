@@ -215,6 +215,11 @@ Result<ExitCode> queue_redrive(Task& task, Session& session, const QueueRedrive&
         if (counts->refusals.front().ends_with("which does not exist"))
           advice =
               "`taffrail topic alter TOPIC --partitions N` adds partitions. Otherwise " + advice;
+        if (counts->refusals.front().contains("MESSAGE_TOO_LARGE"))
+          advice =
+              "raise the limit with `taffrail topic alter TOPIC -C max.message.bytes=N`, and "
+              "redrive again. Otherwise " +
+              advice;
         session.out.suggest(advice);
         return fail(Errc::kInvalid, counts->refusals.front());
       });

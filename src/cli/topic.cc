@@ -14,6 +14,7 @@
 #include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
+#include "controller/setting_keys.h"
 #include "partition/topic_config.h"
 
 namespace taffrail::cli {
@@ -73,6 +74,10 @@ std::vector<std::string> topic_config_names() {
 /// The brokers' error, or a suggestion for the unknown config `name`, which may be empty.
 Error with_config_meant(const Error& error, const std::string& name) {
   if (error.code != Errc::kInvalid || name.empty()) return error;
+  if (find_setting(group_config_keys(), name) != nullptr && !name.starts_with("consumer.") &&
+      !name.starts_with("streams."))
+    return {error.code,
+            fmt::format("{} is a config of queues; set it with `taffrail queue alter`", name)};
   return {error.code,
           fmt::format("there is no config {}{}", name, did_you_mean(name, topic_config_names()))};
 }

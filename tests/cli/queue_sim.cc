@@ -208,6 +208,19 @@ TEST(Queue, NamesItsDelayAndTheRecordsThatASeekSkips) {
   EXPECT_EQ(t.type({"queue", "seek", "jobs", "--to", "start"}).error, "");
 }
 
+TEST(Queue, GivesTheCommandThatAllowsALockOutOfRange) {
+  Terminal t(37);
+  t.ok({"queue", "create", "jobs"});
+  for (const auto& [lock, bound] :
+       {std::pair("5m", "group.share.max.record.lock.duration.ms=300000"),
+        std::pair("2s", "group.share.min.record.lock.duration.ms=2000")}) {
+    EXPECT_THAT(t.type({"queue", "alter", "jobs", "--lock", lock}).error, HasSubstr(bound));
+    t.ok({"cluster", "config", "-C", bound});
+    t.ok({"queue", "alter", "jobs", "--lock", lock});
+  }
+  EXPECT_THAT(t.type({"queue", "alter", "jobs", "--lock", "2h"}).error, Not(HasSubstr("allows")));
+}
+
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
   t.ok({"queue", "create", "jobs", "-p", "1"});
@@ -294,6 +307,8 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
       {{"queue", "seek", "jobs", "-t", "other", "-p", "0", "--to", "start"}, "whole topic"},
       {{"queue", "create", std::string(240, 'q')}, "too long"},
       {{"queue", "create", "q", "-C", "share.auto.offset.reset=earliest"}, "--from start"},
+      {{"topic", "alter", "jobs", "-C", "taffrail.share.order=key"}, "taffrail queue alter"},
+      {{"consume", "jobs", "-g", "jobs"}, "taffrail queue take jobs"},
       {{"queue", "ls", "--json"}, "-o json"},
       {{"queue", "take", "job"}, "taffrail queue create"},
       {{"queue", "take", "jobs", "--reject"}, "need --count"},

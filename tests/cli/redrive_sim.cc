@@ -154,6 +154,7 @@ TEST(Redrive, RefusesOnlyTheLetterThatItsTopicRefuses) {
   const Said said = t.type({"queue", "redrive", "jobs"});
   EXPECT_EQ(said.code, ExitCode::kFailed);
   EXPECT_THAT(said.error, HasSubstr("offset 1 of dlq.jobs-0 is refused by topic jobs"));
+  EXPECT_THAT(said.error, ContainsRegex("-C max.message.bytes=.*--skip-refused"));
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
   EXPECT_THAT(t.ok({"queue", "redrive", "jobs", "--skip-refused"}),
               ContainsRegex("redriven +1\nskipped +1"));

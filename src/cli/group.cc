@@ -147,11 +147,14 @@ Result<ExitCode> group_show(Task& task, Session& session, const GroupShow& optio
         const client::GroupDescription& group = *measured.description;
         const Table table = options.partitions ? partitions_table(measured, /*explains=*/true)
                                                : members_table(measured);
-        TRY(session.out.say(task,
-                            fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}",
-                                        printable(name), group.type, group.state,
-                                        group.protocol.empty() ? "-" : printable(group.protocol),
-                                        group.coordinator.value)));
+        // A streams group has no assignor to name.
+        const std::string& protocol =
+            group.type == "streams" ? group.protocol_type : group.protocol;
+        TRY(session.out.say(
+            task,
+            fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}", printable(name),
+                        group.type, group.state, protocol.empty() ? "-" : printable(protocol),
+                        group.coordinator.value)));
         if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
         TRY(print_progress(task, session, measured));
         if (group.type == "share")

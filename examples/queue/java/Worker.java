@@ -2,8 +2,10 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 public final class Worker {
@@ -15,7 +17,13 @@ public final class Worker {
     config.put("share.acquire.mode", "record_limit");
     config.put("max.poll.records", "1");  // The lock of every fetched job begins at the fetch.
     var text = new StringDeserializer();
+    var closed = new CompletableFuture<Void>();
     try (var consumer = new KafkaShareConsumer<>(config, text, text)) {
+      // At SIGTERM or Ctrl-C, the worker finishes its job and leaves the group.
+      Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+        consumer.wakeup();
+        closed.join();
+      }));
       consumer.subscribe(List.of(args[2]));
       while (true) {
         for (var job : consumer.poll(Duration.ofSeconds(1))) {
@@ -27,6 +35,10 @@ public final class Worker {
         consumer.commitSync().forEach((partition, error) ->
             error.ifPresent(e -> System.err.println(partition + ": " + e)));
       }
+    } catch (WakeupException e) {
+      // Closing the consumer has sent the last acknowledgement.
+    } finally {
+      closed.complete(null);
     }
   }
 

@@ -25,6 +25,10 @@ void postpone_faults(Scenario& s) {
 // Some mistakes need several settings at once, which independent draws seldom give.
 void combine_queue_settings(Scenario& s, Stream& draws) {
   const uint64_t which = draws.draw(10, "which settings go together");
+  if (which == 2) {
+    s.stated["queues.growth"] = s.stated["queues.resets"] = 1;
+    s.stated["queues.cleanup"] = std::to_underlying(QueueCleanup::kRetain);
+  }
   if (which > 1) return;
   s.stated["queues.absence"] = 1;
   if (which == 0) {

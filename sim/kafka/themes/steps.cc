@@ -222,8 +222,16 @@ void add_queue_faults(Scenario& scenario) {
     loan.duration = plan.length();
     loan.when = Trigger{"queue.order"};
   }
-  // With one group and one partition, the coordinator's third record of queues is for the growth.
-  if (scenario.stated.contains("queues.growth")) {
+  const bool grows = scenario.stated.contains("queues.growth");
+  if (grows && scenario.stated.contains("queues.cleanup") && scenario.brokers > 2) {
+    // One coordinator's orders then miss an added partition, while another's reach it.
+    Fault& link = plan.add(FaultKind::kOneWay);
+    const uint32_t from = plan.broker();
+    link.nodes = {from, (from + 1) % scenario.brokers};
+    link.at = Instant{} + scenario.length / 4;
+    link.duration = scenario.length * 2 / 3;
+  } else if (grows) {
+    // With one group and one partition, the coordinator's third record of queues is for the growth.
     Fault& cut = plan.add(FaultKind::kIsolate);
     cut.at = Instant{};
     cut.amount = 1;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "api/topic_checks.h"
 #include "base/internal_topics.h"
@@ -176,7 +177,13 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
   group::Service* service = broker.coordinators().find<group::Service>(coordinator);
   if (service == nullptr || service->coordinator() == nullptr) return for_all(not_ready);
   std::vector<QueueVerdict> verdicts = for_all({QueueVerdict::Kind::kCommitted});
+  std::set<TopicId> topics;
+  for (const QueueCensus& census : censuses) topics.insert(census.partition.topic);
+  const auto is_asked = [&](const auto& topic) { return topics.contains(topic.topic_id); };
   for (const auto& [id, state] : service->table().shares()) {
+    if (!state.queues || (std::ranges::none_of(state.queues->initialized_topics, is_asked) &&
+                          std::ranges::none_of(state.queues->initializing_topics, is_asked)))
+      continue;
     const group::ShareQueues queues(state.queues);
     for (size_t i = 0; i < censuses.size(); ++i)
       if (queues.reads(censuses[i].partition) &&

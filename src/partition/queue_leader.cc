@@ -436,24 +436,22 @@ Offset QueueLeader::oldest_needed() const {
   return oldest;
 }
 
-// One confirmation lasts for the leadership. The table forgets a queue only by an order, and a
-// group that comes to the topic later is promised no record until its queue is open.
-void QueueLeader::take_census(Task& task) {
+bool QueueLeader::take_census(Task& task) {
   std::vector<uint64_t> groups;
   for (const auto& [group, queue] : p_.queues.table().queues())
     groups.push_back(queue::group_hash(group));
   const Result<> confirmed = host_->take_census(task, p_.key, groups);
-  if (has_ended_ || task.cancelled()) return;
-  knows_all_queues_ = confirmed.has_value();
+  if (has_ended_ || task.cancelled()) return false;
   p_.runtime.note(kNoteCensus, [&](Note& note) {
     note.says("has asked the coordinators whether {} has only its {} queues: {}", p_.key.text(),
               groups.size(), confirmed ? "it has" : confirmed.error().text())
         .about(subject::log(p_.key.text()));
   });
-  if (confirmed || p_.runtime.now() < census_warning_due_) return;
+  if (confirmed || p_.runtime.now() < census_warning_due_) return confirmed.has_value();
   census_warning_due_ = p_.runtime.now() + kCensusWarningPause;
   p_.runtime.log().warn("partition", "{}: taffrail.share.retain keeps all records: {}", p_.name(),
                         confirmed.error().message);
+  return false;
 }
 
 }  // namespace taffrail

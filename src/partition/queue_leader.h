@@ -86,8 +86,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   std::vector<std::string> refused_groups() const;
   /// The lowest start offset of all queues, with the decisions that are not committed.
   Offset oldest_needed() const;
-  bool knows_all_queues() const { return knows_all_queues_; }
-  void take_census(Task& task);
+  bool take_census(Task& task);
 
   // queue_fetch.cc
   /// Gives nothing if the queue was closed meanwhile.
@@ -133,7 +132,6 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   const Term term_;
   bool has_ended_ = false;
   bool polls_idle_ = false;  ///< A fiber runs poll_idle_queues().
-  bool knows_all_queues_ = false;
   Instant census_warning_due_;
   queue::OrderBook orders_;
   std::map<std::string, Led, std::less<>> queues_;

@@ -186,11 +186,9 @@ Offset Queues::oldest_needed() const {
   return oldest;
 }
 
-bool Queues::knows_all_queues() const { return leader_ && leader_->knows_all_queues(); }
-
-void Queues::take_census(Task& task) {
-  if (const std::shared_ptr<QueueLeader> leader = leader_; leader && !leader->knows_all_queues())
-    leader->take_census(task);
+bool Queues::take_census(Task& task) {
+  const std::shared_ptr<QueueLeader> leader = leader_;
+  return leader && leader->take_census(task);
 }
 
 // --- Requests. ---

@@ -229,12 +229,10 @@ class Queues {
   void end_leadership();
   /// Under taffrail.share.retain, retention by time keeps the records from this offset on.
   Offset oldest_needed() const;
-  /// Whether the coordinators have confirmed, during this leadership, that no queue is missing from
-  /// the table. Until then oldest_needed() may be too high: the opening of a queue in an added
-  /// partition may be on its way, or damage may have erased a queue.
-  bool knows_all_queues() const;
-  /// Asks for that confirmation, unless it was given.
-  void take_census(Task& task);
+  /// Returns whether all coordinators confirm that no queue is missing from the table. Otherwise
+  /// oldest_needed() may be too high: an opening may be late or refused, or damage may have erased
+  /// a queue. It waits for a few seconds at most.
+  bool take_census(Task& task);
 
  private:
   std::optional<QueueError> refuse_reading() const;

@@ -87,7 +87,7 @@ ByteCount Retention::committed_record_bytes() const {
   return bytes;
 }
 
-std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool is_final) {
+std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool has_all_queues) {
   while (p_.owner.is_leader() && p_.config.deleted && !p_.log_start.is_pending() &&
          !task.cancelled()) {
     const int64_t now_ms = p_.options.clearances->stamp().ms;
@@ -104,9 +104,8 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool
     const bool bug_o15 =
         PLANT("O15 retention by time deletes unfinished records that it should keep");
     const bool bug_o50 = PLANT("O50 retention keeps records only for the queues that it knows");
-    const bool may_lack_queues = is_final && !p_.queues.knows_all_queues() && !bug_o50;
     if (p_.config.keeps_unfinished && !bug_o15)
-      scan.keep_from(may_lack_queues ? Offset(0) : p_.queues.oldest_needed());
+      scan.keep_from(has_all_queues || bug_o50 ? p_.queues.oldest_needed() : Offset(0));
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
@@ -140,7 +139,7 @@ void Retention::check(Task& task) {
   checked_at_ = runtime.now();
   due_at_ = Instant::never();
   space_bytes_ = UINT64_MAX;
-  std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now(), /*is_final=*/false);
+  std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now(), /*has_all_queues=*/true);
   if (!scan) return;
   space_bytes_ = scan->space_bytes();
   // Each move of the start costs a snapshot and some syncs on every replica. A log that always has
@@ -157,11 +156,18 @@ void Retention::check(Task& task) {
            proposed_ < std::pair(p_.term, scan->cut()->start);
   };
   if (!has_new_cut()) return;
-  if (p_.config.keeps_unfinished) p_.queues.take_census(task);
+  const Term term = p_.term;
+  bool has_all_queues = false;
+  if (p_.config.keeps_unfinished) {
+    has_all_queues = p_.queues.take_census(task);
+    // A census can outlast the pause, and the rest of housekeeping must still get its turn.
+    due_at_ = std::max(due_at_, runtime.now() + kLeastPause);
+  }
   std::optional<WallTime> cleared_at;
   if (!PLANT("E04 retention acts without a clearance")) {
     const Result<Clearance> cleared = p_.options.clearances->obtain(task);
-    const auto again = cleared ? scan_log(task, cleared->time, /*is_final=*/true) : std::nullopt;
+    const auto again =
+        cleared ? scan_log(task, cleared->time, has_all_queues && p_.term == term) : std::nullopt;
     if (!again || !again->cut() || again->cut()->start < scan->cut()->start) {
       scan = again;
       due_at_ = std::min(due_at_, runtime.now() + (cleared ? pause : kLeastPause));

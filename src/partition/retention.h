@@ -37,9 +37,9 @@ class Retention {
   void stand_by_for_time();
 
  private:
-  /// Returns nothing if the leadership has ended, or if the config deletes nothing. A scan that is
-  /// not final assumes that the partition knows all of its queues.
-  std::optional<RetentionScan> scan_log(Task& task, WallTime time, bool is_final);
+  /// Returns nothing if the leadership has ended, or if the config deletes nothing. Unless the
+  /// partition `has_all_queues`, taffrail.share.retain keeps all records.
+  std::optional<RetentionScan> scan_log(Task& task, WallTime time, bool has_all_queues);
   ByteCount committed_record_bytes() const;
   void propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared);
 

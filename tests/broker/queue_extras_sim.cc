@@ -319,10 +319,16 @@ TEST(QueueExtras, APartitionKeepsItsRecordsForAnErasedQueueUntilTheGroupIsDelete
   QueueCluster w({.brokers = 1, .topic = kRetaining});
   w.play([&] {
     const auto log_start = [&] { return w.replica(0, "t")->view().log_start.value; };
-    w.produce(3);
+    w.produce(1);
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0:1");
+    EXPECT_EQ(a.close({accepts(0, 0)}), kNone);
+    w.pause(120_s);
+    EXPECT_EQ(log_start(), 1);
+    w.produce(2);
     order_directly(w, 0, {.kind = QueueOrder::Kind::kDrop, .group = "g"});
     w.pause(120_s);
-    EXPECT_EQ(log_start(), 0);
+    EXPECT_EQ(log_start(), 1) << "the earlier census does not count";
     EXPECT_EQ(w.log_lines("the queue of its group g is not open").size(), 1u);
     EXPECT_EQ(w.wire_to(0).ask(DeleteGroupsRequest{{"g"}}, 2).results.at(0).error_code, kNone);
     w.pause(120_s);

@@ -7,6 +7,7 @@
 
 #include "api/topic_checks.h"
 #include "base/internal_topics.h"
+#include "base/plant.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
 #include "partition/queues.h"
@@ -185,13 +186,17 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
                           std::ranges::none_of(state.queues->initializing_topics, is_asked)))
       continue;
     const group::ShareQueues queues(state.queues);
+    // A reset that is still on its way may need older records than the queue that it replaces.
+    auto orders = queues.orders();
+    if (PLANT("O56 retention deletes the records that a waiting reset needs")) orders.clear();
     for (size_t i = 0; i < censuses.size(); ++i)
       if (queues.reads(censuses[i].partition) &&
-          std::ranges::count(censuses[i].groups, queue::group_hash(id)) == 0)
-        verdicts[i] = {
-            QueueVerdict::Kind::kRefused,
-            fmt::format("the queue of its group {} is not open; see `taffrail queue show`",
-                        escaped(id))};
+          (orders.contains(censuses[i].partition) ||
+           std::ranges::count(censuses[i].groups, queue::group_hash(id)) == 0))
+        verdicts[i] = {QueueVerdict::Kind::kRefused,
+                       fmt::format("the queue of its group {} is not open, or is being reset; see "
+                                   "`taffrail queue show`",
+                                   escaped(id))};
   }
   // A deposed coordinator may have missed a group.
   return service->confirm(task, broker.runtime().now() + 1_s) ? verdicts : for_all(not_ready);

@@ -16,6 +16,7 @@ const NoteKind kNoteDropCommands("partition.drop_commands");
 
 /// The minimum pause between two checks outside housekeeping.
 constexpr Duration kLeastPause = 1_s;
+constexpr Duration kFailedCensusPause = 10_s;
 constexpr Offset kOffsetMax{INT64_MAX};
 
 }  // namespace
@@ -144,8 +145,8 @@ void Retention::check(Task& task) {
   space_bytes_ = scan->space_bytes();
   // Each move of the start costs a snapshot and some syncs on every replica. A log that always has
   // something to delete therefore moves only a few times within retention.ms.
-  const Duration pause = std::clamp(Duration::from_ms(p_.config.retention_ms / 16), kLeastPause,
-                                    std::max(kLeastPause, p_.options.housekeeping_interval));
+  Duration pause = std::clamp(Duration::from_ms(p_.config.retention_ms / 16), kLeastPause,
+                              std::max(kLeastPause, p_.options.housekeeping_interval));
   if (scan->due_ms() != INT64_MAX) {
     const Duration wait = Duration::from_ms(scan->due_ms() - runtime.wall_now().ms);
     due_at_ = runtime.now() + std::max(pause, wait);
@@ -157,9 +158,14 @@ void Retention::check(Task& task) {
   };
   if (!has_new_cut()) return;
   const Term term = p_.term;
+  const auto needs_census = [&] {
+    const auto by_size = scan_log(task, runtime.wall_now(), /*has_all_queues=*/false);
+    return !by_size || !by_size->cut() || by_size->cut()->start < scan->cut()->start;
+  };
   bool has_all_queues = false;
-  if (p_.config.keeps_unfinished) {
+  if (p_.config.keeps_unfinished && needs_census()) {
     has_all_queues = p_.queues.take_census(task);
+    if (!has_all_queues) pause = std::max(pause, kFailedCensusPause);
     // A census can outlast the pause, and the rest of housekeeping must still get its turn.
     due_at_ = std::max(due_at_, runtime.now() + kLeastPause);
   }

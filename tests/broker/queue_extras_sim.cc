@@ -336,5 +336,23 @@ TEST(QueueExtras, APartitionKeepsItsRecordsForAnErasedQueueUntilTheGroupIsDelete
   });
 }
 
+TEST(QueueExtras, APartitionKeepsItsRecordsForAResetThatWaitsForDeadLetters) {
+  QueueCluster w({.brokers = 1,
+                  .group = {{"errors.deadletterqueue.topic.name", "dlq.t"}},
+                  .topic = kRetaining});
+  w.play([&] {
+    for (int i = 0; i < 2; ++i, w.pause(2_s)) w.produce(1);
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0-1:1");
+    EXPECT_EQ(a.close({accepts(0, 0), rejects(1, 1)}), kNone);
+    (void)w.wire_to(0).ask(AlterShareGroupOffsetsRequest{"g", {{"t", {{0, Offset(0)}}}}}, 0);
+    w.pause(120_s);
+    EXPECT_EQ(w.lag(), -1) << "the reset has not acted yet";
+    w.configure({{"errors.deadletterqueue.topic.name", ""}});
+    w.pause(10_s);
+    EXPECT_EQ(QueueWorker(w, "b").take(), "0-1:1");
+  });
+}
+
 }  // namespace queue_extras
 }  // namespace taffrail::test

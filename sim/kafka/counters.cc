@@ -113,7 +113,7 @@ constexpr LeastRate kLeastRates[] = {
     {"workers died", 10, Among::kQueues},
     {"records given up", 11, Among::kQueues},
     {"dead letters written", 10, Among::kQueues},
-    {"censuses of queues", 3, Among::kQueues},
+    {"censuses of queues", 25, Among::kQueues},
     {"dead letters refused", 35, Among::kQueues},
     {"renewals at deposed leaders", 120, Among::kQueues},
     {"queue configs changed", 15, Among::kQueues},

@@ -34,7 +34,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "consensus/quorum.h"
 #include "consensus/raft.h"
 
@@ -49,16 +48,15 @@ constexpr EntryId end_of_term(Term term) { return {LogIndex(INT64_MAX), term}; }
 std::vector<ReplicaId> voters_to_poll(const Configuration& members, const Assignment& assignment) {
   std::vector<ReplicaId> voters = members.all_voters();
   if (assignment.revision < members.revision) return voters;
-  const bool bug_d11 = PLANT("D11 a replica in doubt waits for voters that a move has removed");
   const bool is_current = !assignment.moving.empty() && assignment.revision == members.revision;
   // During a move it is not known whether `members` is older than the finished one or newer, so
   // both are asked. More answers never lower the claim further.
-  if (!assignment.finished.empty() && !is_current && !bug_d11) {
+  if (!assignment.finished.empty() && !is_current) {
     std::erase_if(voters, [&](const ReplicaId& voter) { return !holds(assignment.moving, voter); });
     voters.insert(voters.end(), assignment.finished.begin(), assignment.finished.end());
   }
-  if (!PLANT("R52 a replica in doubt waits for a voter whose disk is gone"))
-    std::erase_if(voters, [&](const ReplicaId& voter) { return holds(assignment.lost, voter); });
+  // A voter whose disk is gone never answers.
+  std::erase_if(voters, [&](const ReplicaId& voter) { return holds(assignment.lost, voter); });
   return sorted_replicas(std::move(voters));
 }
 
@@ -71,8 +69,6 @@ std::vector<ReplicaId> Doubt::silent() const {
 
 void Raft::begin_doubt(std::optional<StoredMembers> stored, bool term_lost, Instant now,
                        Effects& out) {
-  if (PLANT("R51 a vote that damage may have erased is not doubted")) term_lost = false;
-  if (PLANT("D01 a replica in doubt polls the voters of its damaged log")) stored.reset();
   doubt_ = Doubt{.since = term_,
                  .claim = end_of_term(term_lost ? Term(INT64_MAX) : term_),
                  .term_lost = term_lost,
@@ -154,8 +150,7 @@ void Raft::on_tail_query(ReplicaId from, const TailQuery& query, Effects& out) {
 void Raft::refill(ReplicaId replica, EntryId last, Effects& out) {
   Progress* progress =
       role_ == Role::kLeader && term_start_ > LogIndex{} ? find_progress(replica) : nullptr;
-  const bool bug_r75 = PLANT("R75 a follower in doubt is refilled only after a timeout");
-  if (progress == nullptr || bug_r75) return;
+  if (progress == nullptr) return;
   const LogIndex agreed = log_.shared_below(last).value_or(log_.prefix().index - 1);
   if (agreed >= progress->match && progress->state == Progress::State::kStream) return;
   progress->refilled_at = log_.last().index;
@@ -172,21 +167,19 @@ void Raft::on_poll_answer(ReplicaId from, const PollAnswer& answer, Instant now,
   }
   const auto voter = std::ranges::find(doubt.voters, from, &Doubt::Voter::replica);
   if (voter == doubt.voters.end() || voter->answered) return;
-  const bool bug_d04 = PLANT("D04 a voter that restarted between the two rounds still counts");
-  if (doubt.round == Doubt::Round::kSecond && voter->run != answer.run && !bug_d04)
+  // A voter that restarted between the two rounds no longer counts for the first.
+  if (doubt.round == Doubt::Round::kSecond && voter->run != answer.run)
     return begin_round(Doubt::Round::kFirst, now, out);
   voter->answered = true;
   voter->run = answer.run;
   if (reaches(answer.last, doubt.furthest)) doubt.furthest = answer.last;
-  const bool bug_r70 = PLANT("R70 a replica in doubt asks only the voters it remembers");
   // A replica that lost its term may have lost memberships too. Further logs know them.
   if (doubt.term_lost && !reaches(log_.last(), answer.last) &&
-      !reaches(doubt.named_by, answer.last) && !bug_r70) {
+      !reaches(doubt.named_by, answer.last)) {
     doubt.named = answer.voters;
     doubt.named_by = answer.last;
   }
-  const bool bug_d07 = PLANT("D07 a poll ends when a majority has answered");
-  if (doubt.silent().size() <= (bug_d07 ? doubt.voters.size() / 2 : 0)) finish_round(now, out);
+  if (doubt.silent().empty()) finish_round(now, out);
 }
 
 void Raft::finish_round(Instant now, Effects& out) {
@@ -203,8 +196,7 @@ void Raft::finish_round(Instant now, Effects& out) {
   }
   // A live leader refills this replica, and a new term would only depose it.
   if (doubt.leader_answered || protects_leader(now)) return;
-  const bool bug_d03 = PLANT("D03 the second round of a poll stays in the old term");
-  if (term_ == doubt.since && !bug_d03) become_follower(term_ + 1, std::nullopt, now, out);
+  if (term_ == doubt.since) become_follower(term_ + 1, std::nullopt, now, out);
   begin_round(Doubt::Round::kSecond, now, out);
 }
 
@@ -227,11 +219,9 @@ void Raft::lower_claim(EntryId to, Effects& out) {
 
 void Raft::end_doubt_if_reached(Effects& out) {
   if (!doubt_) return;
-  const bool bug_d06 = PLANT("D06 one entry of the present term ends a doubt");
-  const bool planted = bug_d06 && leader_ && log_.last().term == term_;
-  if (!reaches(log_.last(), doubt_->claim) && !planted) return;
-  const bool bug_d14 = PLANT("D14 the end of a doubt brings back an older membership");
-  if (doubt_->stored && !reaches(log_.last(), doubt_->stored->entry) && !bug_d14) return;
+  if (!reaches(log_.last(), doubt_->claim)) return;
+  // Ending the doubt any earlier would bring back an older membership.
+  if (doubt_->stored && !reaches(log_.last(), doubt_->stored->entry)) return;
   doubt_.reset();
   out.doubt_ended();
 }
@@ -239,7 +229,6 @@ void Raft::end_doubt_if_reached(Effects& out) {
 Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer, Instant now,
                                 Effects& out) {
   if (!doubt_) return fail(Errc::kInvalid, "the replica has no sign of lost entries");
-  const bool bug_r77 = PLANT("R77 an unclean election ignores voters that may still answer");
   const auto runs = [&](const ReplicaId& voter) {
     return voter == options_.self || may_answer(voter.node);
   };
@@ -250,7 +239,7 @@ Result<> Raft::leave_out_voters(const std::function<bool(BrokerId)>& may_answer,
         "a majority of its voters must be running, or be replaced by nodes with empty disks");
   const size_t before = doubt_->left_out.size();
   for (const ReplicaId& voter : polled_voters())
-    if (!may_answer(voter.node) || bug_r77) doubt_->left_out.push_back(voter);
+    if (!may_answer(voter.node)) doubt_->left_out.push_back(voter);
   if (doubt_->left_out.size() == before) {
     const std::vector<ReplicaId> silent = doubt_->silent();
     if (silent.empty())

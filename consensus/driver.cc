@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_transfer.h"
@@ -31,7 +30,6 @@ void note_early_retry(const RaftGroupState& g, const ReplicaId& refuser) {
 // I-R17: TCP's checksum is weak, and the log would seal whatever arrived with a checksum of its
 // own. The fields that a batch's checksum does not cover must agree with its entry.
 Result<> verify_batches(const AppendRequest& request, std::span<const Slice> payloads) {
-  if (PLANT("D09 a follower stores a batch without verifying it")) return {};
   for (size_t i = 0; i < payloads.size(); ++i) {
     const EntryMeta& meta = request.entries[i];
     if (meta.kind != EntryKind::kBatch) continue;
@@ -105,9 +103,8 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   const uint64_t seed = d.runtime.random().next();
   Raft raft(options, log.hard_state(), std::move(view),
             std::max(log.committed(), log.prefix().index), seed, now);
-  const bool bug_r68 = PLANT("R68 a reopened replica counts pending writes as durable");
   // A replica removed and re-added within one process may still have writes in flight.
-  const bool durable = log.durable_index() >= log.last_index() || bug_r68;
+  const bool durable = log.durable_index() >= log.last_index();
   if (!durable) raft.set_durable(log.durable_index());
 
   auto state = std::make_unique<RaftGroupState>(d, key, log, std::move(raft), events);
@@ -148,8 +145,7 @@ void RaftDriver::remove(Task& task, const PartitionKey& key) {
   const std::unique_ptr<RaftGroup> gone = state_->take_out(key);
   if (gone == nullptr) return;
   const GroupUses& uses = *gone->state_->uses;
-  const bool bug_r72 = PLANT("R72 a group is destroyed while fibers still use its log");
-  while (uses.count > 0 && !bug_r72) gone->state_->uses->none.wait_through(task);
+  while (uses.count > 0) gone->state_->uses->none.wait_through(task);
   CHECK(uses.count == 0, "I-N4 a log and its events outlive whoever is in them");
 }
 
@@ -219,7 +215,6 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   DriverState& d = *state_;
   if (d.stopping) return;
   if (up) {
-    if (PLANT("R55 a leader is not told that a link is up again")) return;
     d.doubts.forget_version(node);
     d.heartbeats.on_link_up(node);
   }
@@ -309,9 +304,8 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   // A vote depends on the last leader contact, so report heartbeats to Raft first.
   if (std::holds_alternative<VoteRequest>(envelope->message)) heartbeats.report_contacts(*g, now);
   if (!g->quarantine.empty()) return;
-  const bool bug_r69 = PLANT("R69 appends are accepted while a snapshot is installed");
   // Entries for the old log must not be appended during a snapshot install. The leader retries.
-  if (request != nullptr && g->installing_snapshot && !bug_r69) return;
+  if (request != nullptr && g->installing_snapshot) return;
   // Raft's window is per replica, so many replicas together could fill the memory of a follower
   // whose disk is slow or full. The leader sends dropped entries again.
   if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition &&

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_throttle.h"
 
@@ -66,7 +65,6 @@ void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sen
     } else if (ByteCount budget = UINT64_MAX; send_next(task, key, to, kind, budget)) {
       want(key, to);
     }
-    if (PLANT("N10 entries are queued without regard to the link")) continue;
     if (!driver_.peers.await_space(task, node, window)) return;
   }
 }
@@ -78,7 +76,6 @@ std::optional<ByteCount> AppendSenders::throttled_rate(const PartitionKey& key,
   if (g == nullptr || g->raft.configuration().is_voter(to)) return std::nullopt;
   const auto plan = g->raft.next_append(to);
   if (!plan || plan->first > g->raft.commit()) return std::nullopt;
-  if (PLANT("B08 a new replica is filled without regard to the throttle")) return std::nullopt;
   const auto limit = driver_.owner.throttle->limit_of({key, driver_.self.node, to.node});
   if (!limit || (limit->spares_new_entries && plan->first >= g->raft.log().configuration_index()))
     return std::nullopt;
@@ -120,8 +117,8 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
   if (!plan) return false;
   std::vector<Entry> entries;
   if (plan->last >= plan->first) {
-    const bool bug_n11 = PLANT("N11 one fiber sends live entries and reads old ones");
-    if (kind == Kind::kLive && plan->first <= g->raft.commit() && !bug_n11) {
+    // Reading old entries must not hold up the fiber that sends live ones.
+    if (kind == Kind::kLive && plan->first <= g->raft.commit()) {
       enqueue(key, to, Kind::kCatchUp);
       return false;
     }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -31,13 +30,11 @@ void CachingLimits::on_queued(const Log& log, Instant now) {
 
 bool CachingLimits::check(const Log& log, Instant now) const {
   const Wal& wal = log.store().wal();
-  const bool bug_w01 = PLANT("W01 a replica is counted before its caching flag is durable");
-  if (!log.caching_is_durable() && !bug_w01) return false;
+  if (!log.caching_is_durable()) return false;
   // The sync may never end, and then even a clean stop loses the entry.
   if (wal.failed() || wal.disk_full()) return false;
   // Producers that do not wait for syncs could otherwise fill the queue that all topics share.
   if (wal.queued_bytes() > log.store().options().wal_group_bytes_max) return false;
-  if (PLANT("W05 a replica is counted whatever the age of its unsynced entries")) return true;
   const auto oldest = oldest_unsynced(log);
   return oldest == queued_.end() || now - oldest->at < age_max_;
 }

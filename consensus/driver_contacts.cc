@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 void ReplicaContacts::learn_disks(const PeerIdentity& from) {
@@ -17,7 +15,6 @@ void ReplicaContacts::learn_disks(const PeerIdentity& from) {
 }
 
 bool ReplicaContacts::is_replaced(const ReplicaId& replica) const {
-  if (PLANT("R64 a new disk answers for the disk it replaced")) return false;
   const auto known = disks_.find(replica.node);
   return known != disks_.end() &&
          std::find(known->second.begin(), known->second.end(), replica.disk) == known->second.end();

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/driver_state.h"
-#include "consensus/driver_unclean.h"
 #include "storage/notes.h"
 
 namespace taffrail {
@@ -145,11 +143,8 @@ void RaftDoubts::run(Task& task) {
   while (doubtful_.empty())
     if (!wake_.wait(task)) return;
   if (!driver_.runtime.sleep_for(task, kOthersStartWithin)) return;
-  const bool bug_d10 = PLANT("D10 an unclean start gives up the records of every partition");
   std::vector<RaftGroupState*> waiting;
   for (const PartitionKey& key : std::set(doubtful_)) {
-    if (bug_d10 && driver_.options.unclean)
-      (void)elect_uncleanly(task, driver_, key, driver_.heartbeats.connected_nodes());
     RaftGroupState* g = driver_.find(key);
     if (g != nullptr && key != kMetadataPartition && g->quarantine.empty() && !g->raft.leader())
       waiting.push_back(g);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 
@@ -24,7 +23,6 @@ void EarlyPreVotes::drop_expired() {
 void EarlyPreVotes::keep(const RaftEnvelope& envelope) {
   const auto* request = std::get_if<VoteRequest>(&envelope.message);
   if (request == nullptr || !request->pre || request->term != Term(1)) return;
-  if (PLANT("L05 a pre-vote that arrives before its partition is dropped")) return;
   drop_expired();
   if (kept_.size() < kEarlyPreVotesMax)
     kept_.push_back({envelope.group, envelope.from, *request, driver_.runtime.now()});

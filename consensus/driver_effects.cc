@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "record/batch.h"
@@ -93,12 +92,9 @@ void accept_entries(RaftGroupState& g, const effect::Accept& accept, const Appen
   std::vector<Entry> entries;
   for (LogIndex index = accept.first; index <= accept.last; ++index) {
     const auto at = static_cast<size_t>(index - request.prev.index - 1);
-    const bool bug_r54 = PLANT("R54 an overlapping append pairs entries with wrong payloads");
-    const size_t of = bug_r54 ? static_cast<size_t>(index - accept.first) : at;
-    entries.push_back({request.entries[at], payloads[of]});
-    const bool bug_d09 = PLANT("D09 a follower stores a batch without verifying it");
-    if (entries.back().meta.kind == EntryKind::kBatch && !bug_d09)
-      if (const Result<BatchView> batch = BatchView::parse(payloads[of]))
+    entries.push_back({request.entries[at], payloads[at]});
+    if (entries.back().meta.kind == EntryKind::kBatch)
+      if (const Result<BatchView> batch = BatchView::parse(payloads[at]))
         entries.back().crc = batch->crc_of_all();
     // Offsets are dense at append: an entry that says otherwise comes from a history that is not
     // ours.

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/driver_state.h"
 #include "consensus/membership.h"
 #include "consensus/quorum.h"
@@ -94,8 +93,6 @@ BrokerId RaftGroup::leader() const {
 }
 
 bool RaftGroup::commit_is_current() const {
-  if (PLANT("X04 a commit of an earlier term makes the commit index current"))
-    return state_->raft.role() == Role::kLeader && state_->opened_term > Term{};
   return state_->raft.role() == Role::kLeader && state_->opened_term == state_->raft.term();
 }
 
@@ -156,8 +153,8 @@ Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {
   const auto follows = [&](const ReplicaId& voter) {
     if (voter == g.raft.self()) return true;
     const auto* answer = d.heartbeats.answer_of(g.key, voter);
-    const bool bug_r26 = PLANT("R26 heartbeats from before a read confirm the leader");
-    return answer != nullptr && answer->whole && (answer->sent >= asked || bug_r26);
+    // A heartbeat from before the question does not prove that this replica still leads.
+    return answer != nullptr && answer->whole && answer->sent >= asked;
   };
   for (bool first = true;; first = false) {
     if (!g.quarantine.empty() || g.raft.role() != Role::kLeader || g.raft.term() != term)
@@ -208,15 +205,14 @@ std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)
   RaftGroupState& g = *state_;
   const Instant now = g.driver.runtime.now();
   const Duration timeout = g.raft.options().election_timeout_max;
-  const bool bug_m62 = PLANT("M62 a hand-over keeps choosing a member whose disk is gone");
-  if (g.raft.transferring_to() || (now < g.ask_next && !bug_m62)) return std::nullopt;
+  if (g.raft.transferring_to() || now < g.ask_next) return std::nullopt;
   const auto rank = [&](const MemberView& member) {
-    return std::pair(bug_m62 || member.replica != g.asked_to_lead, member.match);
+    return std::pair(member.replica != g.asked_to_lead, member.match);
   };
   std::optional<MemberView> best;
   for (const MemberView& member : members()) {
     if (!member.voter || member.replica == g.raft.self()) continue;
-    if ((member.replaced || member.last_contact + timeout < now) && !bug_m62) continue;
+    if (member.replaced || member.last_contact + timeout < now) continue;
     if (fit(member.replica.node) && (!best || rank(*best) < rank(member))) best = member;
   }
   if (!best) return std::nullopt;

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "consensus/driver_state.h"
 
 namespace taffrail {
@@ -16,8 +15,8 @@ const RaftHeartbeats::Answered* RaftHeartbeats::answer_of(const PartitionKey& gr
                                                           const ReplicaId& replica) const {
   const PeerShard place = place_of(group, replica.node);
   const auto answer = answered_.find(place);
-  const bool bug_r64 = PLANT("R64 a new disk answers for the disk it replaced");
-  if (answer == answered_.end() || (answer->second.by != replica && !bug_r64)) return nullptr;
+  // A new disk does not answer for the disk that it replaced.
+  if (answer == answered_.end() || answer->second.by != replica) return nullptr;
   const auto groups_refused = refused_.find(place);
   return groups_refused != refused_.end() && groups_refused->second.contains(group)
              ? nullptr
@@ -50,10 +49,9 @@ void RaftHeartbeats::relist(const PartitionKey& key) {
 // The group was refused while it had no replica here. Clear that, or its leader is refused until
 // its list changes. A leader of an older term stays refused.
 void RaftHeartbeats::on_group_added(const RaftGroupState& g) {
-  const bool bug_d08 = PLANT("D08 a listing of an older term is not refused");
   for (auto& [place, receiver] : receivers_)
     if (const Listing* listing = receiver.find(g.key);
-        listing != nullptr && (listing->term >= g.raft.term() || bug_d08))
+        listing != nullptr && listing->term >= g.raft.term())
       receiver.follow(g.key);
 }
 
@@ -104,8 +102,7 @@ void RaftHeartbeats::report_contacts(RaftGroupState& g, Instant now) {
     return;
   }
   const auto leader = g.raft.leader();
-  const bool bug_r62 = PLANT("R62 a replica that lost its leader never looks for one");
-  if (!leader) return bug_r62 ? void() : find_leader(g, now);
+  if (!leader) return find_leader(g, now);
   const auto it = receivers_.find(place_of(g.key, leader->node));
   if (it == receivers_.end()) return;
   const auto at = it->second.heard(g.key, g.raft.term());
@@ -137,8 +134,7 @@ void RaftHeartbeats::run(Task& task) {
   while (!task.cancelled()) {
     const bool relisted = !changed_.empty();
     update_lists();
-    const bool bug_u03 = PLANT("U03 a change of role sends heartbeats to all peers");
-    if (driver_.runtime.now() >= next || bug_u03) {
+    if (driver_.runtime.now() >= next) {
       for (auto& [place, sender] : senders_) send_heartbeat(place, sender);
       next = driver_.runtime.now() + driver_.options.heartbeat_interval;
     } else {
@@ -154,11 +150,6 @@ void RaftHeartbeats::run(Task& task) {
     if (relisted && pause > Duration{} &&
         !driver_.runtime.sleep_until(task, std::min(next, driver_.runtime.now() + pause)))
       return;
-    if (PLANT("K02 heartbeats are timed by the wall clock")) {
-      const WallTime due{driver_.runtime.wall_now().ms + driver_.options.heartbeat_interval.ms()};
-      while (driver_.runtime.wall_now() < due)
-        if (!driver_.runtime.sleep_for(task, driver_.options.heartbeat_interval)) return;
-    }
     while (!due_ && driver_.runtime.now() < next) {
       const Result<> waited = wake_.wait(task, next);
       if (!waited && waited.error().code == Errc::kCancelled) return;
@@ -279,8 +270,7 @@ void RaftHeartbeats::on_message(const PeerIdentity& from, const Slice& body) {
     driver_.carry_out(*g, effects);
     // The reply with the newer term may be lost, and an answer that does not refuse would confirm a
     // deposed leader.
-    const bool bug_d08 = PLANT("D08 a listing of an older term is not refused");
-    if (listing.term < g->raft.term() && !bug_d08) receiver.refuse(listing.group);
+    if (listing.term < g->raft.term()) receiver.refuse(listing.group);
   }
   if (!heard_now.fresh.empty()) heard_now.answer.refused = receiver.refused();
   if (heartbeat->digest.count == 0 && !heard_now.answer.need_list) return;

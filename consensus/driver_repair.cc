@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "storage/notes.h"
@@ -39,8 +38,6 @@ Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
 Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched) {
   const LogView& view = g.raft.log();
   std::optional<Term> own = g.log.term_at(last.index);
-  const bool bug_z03 = PLANT("Z03 a repair trusts any replica with the entries of a hole");
-  if (!own && bug_z03) return {};
   if (!own) own = view.term_at(last.index);
   if (own && *own != last.term)
     return fail(Errc::kInvalid,
@@ -142,10 +139,8 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   if (!answer) {
     if (answer.error().code == Errc::kFenced)
       return driver_.snapshots.skip_to_start(task, *g, member, first);
-    if (PLANT("R66 a hole below the leader's log start is asked for without end")) return false;
     if (answer.error().code != Errc::kOutOfRange) return false;
     if (g->raft.leader() == member) return driver_.snapshots.skip_to_start(task, *g, member);
-    if (PLANT("Z01 a leader waits for entries that its followers have deleted")) return false;
     // A leader that cannot apply the entries never deletes them itself, while its followers apply
     // what it commits and delete them. A follower deletes only committed entries that its snapshot
     // covers, so that snapshot is as good as a leader's.
@@ -192,7 +187,6 @@ void LogRepairs::resume(RaftGroupState& g) {
   // A follower that could not be sent what was missing here was given up until now.
   if (g.raft.role() == Role::kLeader)
     for (const Progress& p : g.raft.progress()) driver_.senders.want(g.key, p.replica);
-  if (PLANT("R74 readers are not woken after a repair")) return;
   // Wake readers now: the next damaged piece is found only when somebody reads it.
   g.events.on_commit(g.raft.commit(), g.commit_offset);
 }

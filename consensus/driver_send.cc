@@ -1,6 +1,5 @@
 #include "consensus/driver_send.h"
 
-#include "base/plant.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 
@@ -26,9 +25,7 @@ void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Mess
   parts.push_back(Slice(head.view()));
   for (const Entry& entry : entries)
     if (!entry.payload.empty()) parts.push_back(entry.payload);
-  const bool bug_n10 = PLANT("N10 entries are queued without regard to the link");
-  if (entries.empty() || bug_n10)
-    return driver_.peers.send(to.node, PeerKind::kRaft, std::move(parts));
+  if (entries.empty()) return driver_.peers.send(to.node, PeerKind::kRaft, std::move(parts));
   // Only AppendSenders sends entries, and it waits for space.
   driver_.peers.send_paced(to.node, PeerKind::kRaft, std::move(parts));
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_throttle.h"
 #include "record/batch.h"
@@ -208,9 +207,7 @@ Result<std::shared_ptr<CompactedFile>> SnapshotExchange::copy_compacted(
         before = entry.meta;
         TRY(writer.add(task, std::move(entry)));
       }
-      bool whole = entries.empty();
-      if (PLANT("C23 the first chunk of a compacted file passes for all of it")) whole = true;
-      if (whole) file = TRY(writer.finish(task, state));
+      if (entries.empty()) file = TRY(writer.finish(task, state));
       return {};
     }));
   }
@@ -278,8 +275,6 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
   RaftGroupState* g = driver_.find(group.key, group.incarnation);
   if (g == nullptr) return;
   g->installing_snapshot = g->fetching_snapshot = false;
-  if (PLANT("Y02 a failed fetch of a snapshot still counts as running"))
-    g->fetching_snapshot = !installed;
   if (!installed) {
     if (installed.error().code != Errc::kBusy)
       driver_.runtime.log().warn("raft", "{}: cannot install a snapshot from broker {}: {}",

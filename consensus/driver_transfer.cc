@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "consensus/driver_state.h"
 
 namespace taffrail {
@@ -16,7 +15,6 @@ namespace {
 // the present end of the log while appends go on, in half the time that a transfer may take.
 Result<> await_keeping_up(Task& task, DriverState& driver, const RaftGroupState& group,
                           ReplicaId heir) {
-  if (PLANT("R79 a transfer blocks appends for a replica that lags")) return {};
   constexpr Duration kPollInterval = 2_ms;
   const PartitionKey key = group.key;
   const uint64_t incarnation = group.incarnation;

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/quorum.h"
 #include "consensus/raft.h"
 
@@ -19,9 +18,7 @@ void insert(std::vector<ReplicaId>& sorted, const ReplicaId& replica) {
 Configuration last_known_members(const Raft& raft) {
   const Configuration& members = raft.promised_members();
   const Assignment& assignment = raft.assignment();
-  const bool bug_d15 = PLANT("D15 a new replica takes the founders for the lost voters");
-  if (members.revision >= raft.options().joined || assignment.finished.empty() || bug_d15)
-    return members;
+  if (members.revision >= raft.options().joined || assignment.finished.empty()) return members;
   return {.voters = sorted_replicas(assignment.finished), .revision = members.revision};
 }
 
@@ -48,9 +45,7 @@ bool Raft::may_campaign() const {
   if (standby_ || (doubt_ && !reaches(log_.last(), doubt_->claim))) return false;
   if (forced_) return true;
   if (doubt_) return has_joined();  // Only its membership is missing (doubt.cc).
-  const bool bug_d05 = PLANT("D05 a learner with the furthest log never campaigns");
-  return has_joined() &&
-         (log_.is_voter_since(commit_, options_.self) || (asked_as_voter_ && !bug_d05));
+  return has_joined() && (log_.is_voter_since(commit_, options_.self) || asked_as_voter_);
 }
 
 const Configuration& Raft::electorate() const { return forced_ ? *forced_ : promised_members(); }
@@ -74,14 +69,9 @@ void Raft::start_pre_vote(Instant now, Effects& out) {
 
 void Raft::start_election(bool transfer, Instant now, Effects& out) {
   draw_timeout(now);
-  const bool bug_r05 = PLANT("R05 a replica that voted for itself reuses that term");
-  const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
-  // R05: a vote for itself that the disk remembers is taken up again, as if nothing had been led
-  // with it.
-  if (!(bug_r05 && vote_ == options_.self && role_ != Role::kCandidate))
-    set_term(term_ + 1, bug_r04 && vote_ ? vote_ : options_.self, out);
+  set_term(term_ + 1, options_.self, out);
   set_role(Role::kCandidate, std::nullopt, out);
-  if (!PLANT("R29 pre-votes count as votes")) granted_.clear();
+  granted_.clear();
   refused_.clear();
   // The self-vote counts only once it is durable. Otherwise a group of one could lead the same term
   // twice, with two histories, after a crash at the wrong moment.
@@ -103,17 +93,14 @@ bool Raft::protects_leader(Instant now) const {
 // A replica that was removed and added again has lost its log and votes. Until its log reaches the
 // membership that added it, its vote could elect a leader that lacks entries it once acknowledged.
 bool Raft::has_joined() const {
-  const bool bug_r57 = PLANT("R57 a returning replica votes before its log shows its return");
   // If damage has cut that membership off again, the claim of the doubt stands in for it.
-  const bool bug_d13 = PLANT("D13 a damaged replica forgets that it has joined");
-  const Configuration& members = bug_d13 ? configuration() : promised_members();
-  return options_.joined == 0 || bug_r57 || members.revision >= options_.joined;
+  return options_.joined == 0 || promised_members().revision >= options_.joined;
 }
 
 bool Raft::may_vote_for(EntryId last) const {
   if (!has_joined()) return false;
-  const bool bug_d12 = PLANT("D12 a replica in doubt votes by the log that it still holds");
-  if (doubt_ && !reaches(last, doubt_->claim) && !bug_d12) return false;
+  // A replica in doubt may have acknowledged more than its log still holds.
+  if (doubt_ && !reaches(last, doubt_->claim)) return false;
   return reaches(last, log_.last());
 }
 
@@ -121,8 +108,6 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
   if (request.pre) {
     const bool granted =
         request.term > term_ && !protects_leader(now) && may_vote_for(request.last);
-    const bool bug_r28 = PLANT("R28 granting a pre-vote resets the election timer");
-    if (granted && bug_r28) draw_timeout(now);
     // Two that ask each other at the same moment would both stand, and split the vote. One gives
     // way until its next timeout, which is always safe.
     if (granted && role_ == Role::kPreCandidate && from < options_.self)
@@ -133,23 +118,17 @@ void Raft::on_vote_request(ReplicaId from, const VoteRequest& request, Instant n
         from, VoteReply{.term = granted ? request.term : term_, .pre = true, .granted = granted});
   }
   // Refuse if this term already has a leader.
-  const bool bug_x03 = PLANT("X03 the target of a transfer gets votes whatever its log holds");
   const bool granted = role_ == Role::kFollower && !leader_ && (!vote_ || *vote_ == from) &&
-                       (may_vote_for(request.last) || (bug_x03 && request.transfer));
-  const bool bug_r04 = PLANT("R04 a candidate keeps an old vote for its new term");
-  const bool planted = bug_r04 && vote_ && *vote_ == from && may_vote_for(request.last);
-  if (!granted && !planted) return out.send(from, VoteReply{.term = term_});
+                       may_vote_for(request.last);
+  if (!granted) return out.send(from, VoteReply{.term = term_});
   if (!vote_) {
     vote_ = from;
-    const bool bug_y01 = PLANT("Y01 a vote for another replica is not stored");
-    if (!bug_y01) out.persist({term_, vote_});
+    out.persist({term_, vote_});
   }
   // Reset the timer, so that voters do not interrupt their own candidate.
   draw_timeout(now);
   // A repeated request waits too: the first vote may not be durable yet.
-  const VoteReply reply{.term = term_, .granted = true};
-  const bool bug_r02 = PLANT("R02 a vote is granted before it is durable");
-  bug_r02 ? out.send(from, reply) : out.send_once_durable(from, reply);
+  out.send_once_durable(from, VoteReply{.term = term_, .granted = true});
 }
 
 // Without the dead leader's vote, a split vote or one voter that has not yet noticed the death ends
@@ -159,14 +138,12 @@ void Raft::on_refusal(ReplicaId from, const VoteReply& reply, Instant now) {
   if (role_ != (reply.pre ? Role::kPreCandidate : Role::kCandidate)) return;
   if (from.node == lost_leader_) retry_early_until_ = Instant{};
   // The limit ends the retries of a follower that has only lost its link to a live leader.
-  const bool bug_u06 = PLANT("U06 a follower that is cut off from its leader retries for ever");
-  if (now >= retry_early_until_ && !(bug_u06 && retry_early_until_ != Instant{})) return;
+  if (now >= retry_early_until_) return;
   insert(refused_, from);
   const bool can_win = quorum_of(electorate(), [this](const ReplicaId& voter) {
     return voter.node != lost_leader_ && !holds(refused_, voter);
   });
-  const bool bug_u05 = PLANT("U05 a split vote waits for a whole election timeout");
-  if (can_win || bug_u05) return;
+  if (can_win) return;
   const int64_t longest_ns = options_.election_timeout_min.ns / 4;
   const int64_t ns = random_.between(longest_ns / 4, longest_ns);
   deadline_ = std::min(deadline_, now + Duration{ns});

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/raft.h"
 
 namespace taffrail {
@@ -60,22 +59,14 @@ void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, 
                                       .serial = request.serial,
                                       .hint = log_.hint_for(request.prev, commit_)});
   }
-  if (PLANT("P05 the commit index advances before the tail is truncated"))
-    advance_commit(std::min(request.commit, log_.last().index),
-                   out);  // May lie in a tail that is about to be cut.
   if (!accept_entries(from, request, out)) return;
 
   const LogIndex last_new = request.last();
   advance_commit(std::min(request.commit, last_new), out);  // Rule 5.
-  const bool bug_r07 = PLANT("R07 a follower acknowledges more than the leader sent");
   // Acknowledge last_new, not the log's end: later entries may be from an earlier leader and
   // unknown to this one.
-  const AppendReply reply{.term = term_,
-                          .serial = request.serial,
-                          .ok = true,
-                          .match = bug_r07 ? log_.last().index : last_new};
-  const bool bug_r06 = PLANT("R06 a follower acknowledges before its sync");
-  bug_r06 ? out.send(from, reply) : out.send_once_durable(from, reply);
+  const AppendReply reply{.term = term_, .serial = request.serial, .ok = true, .match = last_new};
+  out.send_once_durable(from, reply);
 }
 
 // Rules 3 and 4. Only a real conflict cuts the log: the network may deliver an old request after a
@@ -103,8 +94,7 @@ bool Raft::accept_entries(ReplicaId from, const AppendRequest& request, Effects&
   if (fresh <= log_.last().index) {
     log_.truncate_from(fresh);
     ++cuts_;
-    const bool bug_x01 = PLANT("X01 a truncation does not lower the durable index");
-    if (!bug_x01) durable_ = std::min(durable_, fresh - 1);
+    durable_ = std::min(durable_, fresh - 1);
     out.truncate_from(fresh);
   }
   for (size_t i = skip; i < entries.size(); ++i) {
@@ -137,18 +127,15 @@ void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant
                              Effects& out) {
   if (!follow(from, now, now, out)) return;
   // The leader offers only applied state, so a log that contains it needs only the commit index.
-  const bool bug_x02 = PLANT("X02 a snapshot offer is matched by its index alone");
-  if (bug_x02 ? offer.last.index <= log_.last().index : log_.contains(offer.last))
-    advance_commit(offer.last.index, out);
+  if (log_.contains(offer.last)) advance_commit(offer.last.index, out);
   if (offer.last.index > commit_) return out.fetch_snapshot(from, offer);
   out.send_once_durable(from, SnapshotReply{.term = term_, .match = commit_});
 }
 
 bool Raft::on_snapshot_installed(EntryId last, const Configuration& configuration, Instant now,
                                  Effects& out) {
-  const bool bug_r21 = PLANT("R21 an older snapshot replaces a newer state");
   // The log overtook the snapshot during its download.
-  if (last.index <= commit_ && !bug_r21) return false;
+  if (last.index <= commit_) return false;
   if (log_.contains(last)) {
     log_.drop_prefix(last.index);
     durable_ = std::max(durable_, last.index);

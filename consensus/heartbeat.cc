@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "consensus/wire.h"
 
 namespace taffrail {
@@ -181,7 +180,6 @@ std::optional<Instant> HeartbeatSender::on_answer(const HeartbeatAnswer& answer)
   const Instant sent = at->second;
   sent_.erase(sent_.begin(), std::next(at));
   if (answer.need_list) {
-    if (PLANT("U02 a peer that has lost the list is sent only differences")) return sent;
     start_over();
     return sent;
   }
@@ -227,8 +225,7 @@ void HeartbeatReceiver::take_difference(const ListDifference& difference,
     if (const Listing* old = find(listing.group)) digest.remove(*old);
     digest.add(listing);
   }
-  const bool bug_u01 = PLANT("U01 a difference is applied to any list");
-  if (digest != expected && !bug_u01) return;
+  if (digest != expected) return;
   for (const PartitionKey& group : difference.dropped) {
     listings_.erase(group);
     refused_.erase(group);

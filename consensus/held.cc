@@ -33,7 +33,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/raft.h"
 
 namespace taffrail {
@@ -75,11 +74,9 @@ LogIndex Raft::held_by(const ReplicaId& replica) const {
 
 std::optional<LogIndex> Raft::held(size_t copies) const {
   if (!members_settled() || term_start_ == LogIndex{}) return std::nullopt;
-  const bool bug_w04 = PLANT("W04 entries of an older term are held by counting replicas");
-  if (commit_ < term_start_ && !bug_w04) return std::nullopt;
+  if (commit_ < term_start_) return std::nullopt;
   const std::vector<ReplicaId>& voters = configuration().voters;
-  const bool bug_w06 = PLANT("W06 half of the voters, rounded down, hold an entry for all");
-  const size_t needed = std::max(copies, voters.size() / 2 + (bug_w06 ? 0 : 1));
+  const size_t needed = std::max(copies, voters.size() / 2 + 1);
   LogIndex reached;
   for (const ReplicaId& voter : voters) {
     const LogIndex index = held_by(voter);

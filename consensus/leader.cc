@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "consensus/quorum.h"
 #include "consensus/raft.h"
 
@@ -44,8 +43,7 @@ void Raft::rebuild_progress(Instant now) {
 }
 
 bool Raft::accepts_appends() const {
-  const bool bug_r41 = PLANT("R41 a leader accepts entries during a hand-over");
-  return role_ == Role::kLeader && term_start_ > LogIndex{} && (!transfer_to_ || bug_r41);
+  return role_ == Role::kLeader && term_start_ > LogIndex{} && !transfer_to_;
 }
 
 void Raft::append(std::span<const EntryMeta> entries, Instant now, Effects& out,
@@ -85,8 +83,7 @@ bool Raft::has_work(const Progress& progress) const {
 
 void Raft::want(Progress& progress, Effects& out) {
   if (progress.state == Progress::State::kSnapshot) return;
-  const bool bug_r08 = PLANT("R08 the leader uses term 0 for an entry below its log start");
-  if (progress.next <= log_.prefix().index && !bug_r08) {
+  if (progress.next <= log_.prefix().index) {
     progress.state = Progress::State::kSnapshot;
     progress.offered.reset();
     progress.in_flight.clear();
@@ -107,13 +104,10 @@ std::optional<Raft::AppendPlan> Raft::next_append(ReplicaId to) const {
   const LogIndex prefix = log_.prefix().index;
   if (probe && progress->next == prefix + 1 && progress->match < prefix && prefix < commit_)
     last = prefix;
-  const bool bug_r08 = PLANT("R08 the leader uses term 0 for an entry below its log start");
   return AppendPlan{.to = to,
                     .term = term_,
                     .serial = progress->next_serial,
-                    .prev = bug_r08 && progress->next <= log_.prefix().index
-                                ? EntryId{progress->next - 1, Term(0)}
-                                : log_.at(progress->next - 1),
+                    .prev = log_.at(progress->next - 1),
                     .first = progress->next,
                     .last = last,
                     .probe = probe};
@@ -174,17 +168,13 @@ std::optional<SnapshotOffer> Raft::snapshot_offer(ReplicaId to, EntryId last,
                     [&](const ReplicaId& learner) { return holds(voters, learner); });
     }
   }
-  if (PLANT("R19 a snapshot omits the old half of a joint membership"))
-    offer.configuration.old_voters.clear();
   return offer;
 }
 
 void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now, Effects& out) {
   // Ignore replies from removed or unknown replicas.
   Progress* progress = find_progress(from);
-  const bool bug_r11 = PLANT("R11 a leader that stepped down still counts answers");
-  if (role_ != Role::kLeader && !bug_r11) return;
-  if (!progress) return;
+  if (role_ != Role::kLeader || !progress) return;
   if (reply.serial < progress->first_serial) return;
   progress->contact = std::max(progress->contact, now);
   if (reply.serial >= progress->next_serial || (reply.ok && reply.match > log_.last().index)) {
@@ -258,25 +248,11 @@ void Raft::lead_commit(Instant now, Effects& out) {
     const Progress* progress = find_progress(voter);
     return progress ? progress->match : LogIndex{};
   };
-  LogIndex reached = quorum_value<LogIndex>(configuration(), LogIndex{}, match);
-  if (PLANT("Y03 a joint membership commits by its new voters alone"))
-    reached =
-        quorum_value<LogIndex>(Configuration{.voters = configuration().voters}, LogIndex{}, match);
-  if (PLANT("R17 learners count towards a commit")) {
-    const Configuration all{.voters = configuration().members()};
-    reached = std::max(reached, quorum_value<LogIndex>(all, LogIndex{}, match));
-  }
-  const bool bug_r18 = PLANT("R18 a leader that is not a voter counts itself");
-  if (bug_r18 && !configuration().is_voter(options_.self)) {
-    Configuration with_self = configuration();
-    with_self.voters.push_back(options_.self);
-    reached = std::max(reached, quorum_value<LogIndex>(with_self, LogIndex{}, match));
-  }
+  const LogIndex reached = quorum_value<LogIndex>(configuration(), LogIndex{}, match);
   if (reached <= commit_) return;
-  const bool bug_r01 = PLANT("R01 an entry of an older term commits by counting replicas");
   // Figure 8 of the Raft paper: an entry of an earlier term may be on a majority and still be
   // overwritten. It commits with the first entry of this term behind it.
-  if (log_.term_at(reached) != term_ && !bug_r01) return;
+  if (log_.term_at(reached) != term_) return;
   advance_commit(reached, out);
   if (role_ != Role::kLeader) return;
   for (Progress& progress : progress_) announce_commit(progress, out);
@@ -300,13 +276,12 @@ bool Raft::members_settled() const {
 Result<> Raft::propose_configuration(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,
                                      Instant, Effects& out, int64_t revision) {
   if (role_ != Role::kLeader) return fail(Errc::kNotLeader, "this replica is not the leader");
-  const bool bug_r15 = PLANT("R15 a membership change starts while another is under way");
-  if (!members_settled() && !bug_r15)
+  if (!members_settled())
     return fail(Errc::kBusy, "an earlier membership change is not yet committed");
   if (transfer_to_) return fail(Errc::kBusy, "a leadership transfer is under way");
   if (revision < configuration().revision)
     return fail(Errc::kInvalid, "the membership already follows a later assignment");
-  if ((term_start_ == LogIndex{} || commit_ < term_start_) && !bug_r15) {
+  if (term_start_ == LogIndex{} || commit_ < term_start_) {
     return fail(Errc::kBusy, "the leader has not yet committed an entry in its term");
   }
   Configuration next{.voters = sorted_replicas(std::move(voters)),

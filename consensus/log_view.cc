@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 
@@ -57,7 +56,6 @@ void LogView::truncate_from(LogIndex from) {
   if (from > last_) return;
   last_ = from - 1;
   while (!runs_.empty() && runs_.back().first >= from) runs_.pop_back();
-  if (PLANT("R90 a cut keeps the memberships of its entries")) return;
   while (configurations_.size() > 1 && configurations_.back().index >= from) {
     configurations_.pop_back();
   }

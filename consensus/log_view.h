@@ -28,7 +28,7 @@ class LogView {
 
   /// The term at `index`; nothing if the log does not reach there or the entry's term was
   /// forgotten. Never zero in place of "unknown": a leader that sent it as a previous term would be
-  /// believed (R08).
+  /// believed.
   std::optional<Term> term_at(LogIndex index) const;
   bool contains(EntryId id) const { return term_at(id.index) == id.term; }
   /// The id at `index`, which the log must know.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 MembershipStep next_membership_step(const Configuration& now, LogIndex since, bool settled,
@@ -13,11 +11,10 @@ MembershipStep next_membership_step(const Configuration& now, LogIndex since, bo
   using Kind = MembershipStep::Kind;
   voters = sorted_replicas(std::move(voters));
   learners = sorted_replicas(std::move(learners));
-  const bool bug_r15 = PLANT("R15 a membership change starts while another is under way");
-  if (!settled && !bug_r15) return {Kind::kWait};
+  if (!settled) return {Kind::kWait};
   if (now.voters == voters && now.learners == learners) {
-    const bool bug_r73 = PLANT("R73 a new revision with the same members is not recorded");
-    if (now.revision >= revision || bug_r73) return {Kind::kDone};
+    // A new revision is recorded even if the members are the same.
+    if (now.revision >= revision) return {Kind::kDone};
     return {Kind::kChange, std::move(voters), std::move(learners)};
   }
 
@@ -38,8 +35,7 @@ MembershipStep next_membership_step(const Configuration& now, LogIndex since, bo
                   [&](const auto& v) { return votes(v) || caught_up(v); })) {
     // The one that leaves may be among the last that are there.
     const auto stay = static_cast<size_t>(std::count_if(voters.begin(), voters.end(), there));
-    const bool bug_r71 = PLANT("R71 voters change while most remaining ones are silent");
-    if (voters != now.voters && stay <= voters.size() / 2 && !bug_r71) return {Kind::kWait};
+    if (voters != now.voters && stay <= voters.size() / 2) return {Kind::kWait};
     return {Kind::kChange, std::move(voters), std::move(learners)};
   }
 

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 
@@ -30,7 +29,6 @@ Raft::Raft(const Options& options, HardState hard, LogView log, LogIndex commit,
     : options_(options), random_(seed), term_(hard.term), vote_(hard.vote), log_(std::move(log)) {
   CHECK(options_.election_timeout_min <= options_.election_timeout_max);
   CHECK(options_.max_in_flight > 0);
-  if (PLANT("R56 a leader without a quorum keeps leading")) options_.check_quorum = false;
   // A disk that lost its hard state but not its log: the log's term is a lower bound.
   if (log_.last().term > term_) {
     term_ = log_.last().term;
@@ -72,14 +70,8 @@ void Raft::step(ReplicaId from, const Message& message, Instant now, Effects& ou
   }
 
   // A poll and its answer count in any term, and a later one is adopted first.
-  if (term < term_ && !as<Poll>(message) && !as<PollAnswer>(message)) {
-    const bool bug_r11 = PLANT("R11 a leader that stepped down still counts answers");
-    if (bug_r11 && as<AppendReply>(message)) return handle(from, message, now, out);
-    const bool bug_r31 = PLANT("R31 a message of an older term lowers the term");
-    if (!(bug_r31 && as<AppendRequest>(message))) return answer_stale(from, message, out);
-    term_ = term;
-    out.persist({term_, vote_});
-  }
+  if (term < term_ && !as<Poll>(message) && !as<PollAnswer>(message))
+    return answer_stale(from, message, out);
   if (term > term_) {
     become_follower(term, is_from_leader(message) ? std::optional(from) : std::nullopt, now, out);
   }
@@ -141,9 +133,6 @@ void Raft::tick(Instant now, Effects& out) {
   if (role_ == Role::kLeader) {
     check_quorum(now, out);
     if (role_ != Role::kLeader) return;
-    const bool bug_y04 = PLANT("Y04 a transfer that times out is extended instead of given up");
-    if (bug_y04 && transfer_to_ && now >= transfer_deadline_)
-      transfer_deadline_ = now + options_.election_timeout_max;
     if (transfer_to_ && now >= transfer_deadline_) transfer_to_.reset();
     retry_lost(now, out);
   } else if (now >= deadline_) {
@@ -171,14 +160,10 @@ Instant Raft::next_deadline() const {
 }
 
 void Raft::on_persisted(PersistMark mark, Instant now, Effects& out) {
-  if (PLANT("R12 a write of truncated entries counts for their successors")) {
-    durable_ = std::max(durable_, std::min(mark.last.index, log_.last().index));
-  } else {
-    // The completion of a write that was under way when the log was cut: the entry of that index
-    // may be another one by now, and not durable at all.
-    if (mark.cuts != cuts_) return;
-    durable_ = std::max(durable_, mark.last.index);
-  }
+  // The completion of a write that was under way when the log was cut: the entry of that index
+  // may be another one by now, and not durable at all.
+  if (mark.cuts != cuts_) return;
+  durable_ = std::max(durable_, mark.last.index);
   if (role_ == Role::kLeader) lead_commit(now, out);
 }
 
@@ -214,13 +199,8 @@ void Raft::set_term(Term term, std::optional<ReplicaId> vote, Effects& out) {
 void Raft::become_follower(Term term, std::optional<ReplicaId> leader, Instant now, Effects& out) {
   const bool new_term = term > term_;
   if (new_term) set_term(term, std::nullopt, out);
-  const bool bug_r03 = PLANT("R03 stepping down within a term forgets the vote");
-  if (bug_r03 && !new_term && role_ != Role::kFollower) {
-    vote_.reset();
-    out.persist({term_, vote_});
-  }
   if (new_term || role_ != Role::kFollower) draw_timeout(now);
-  if (!PLANT("R11 a leader that stepped down still counts answers")) progress_.clear();
+  progress_.clear();
   term_start_ = LogIndex{};
   configuring_ = false;
   transfer_to_.reset();

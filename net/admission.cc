@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 Result<> Admission::Place::take(Task& task, Instant deadline) {
@@ -30,7 +28,6 @@ Duration Admission::Place::stalled() const {
 }
 
 Result<> Admission::await_free_place(Task& task, Instant deadline) {
-  if (PLANT("A03 any number of connections may hold memory before their login")) return {};
   const Mutex::Lock first = TRY(first_in_line_.lock(task, deadline));
   while (holders_.size() >= places_) {
     Place* slowest = *std::ranges::max_element(holders_, {}, &Place::stalled);

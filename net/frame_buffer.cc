@@ -6,7 +6,6 @@
 #include <cstring>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 
@@ -48,8 +47,8 @@ MutableBytes FrameBuffer::space() {
     // After a large frame another is likely: few bytes of it will have to move to its own buffer.
     buffer_ = Slice::make(kSharedMin, [](MutableBytes) {});
   }
-  const bool bug_n03 = PLANT("N03 a buffer is reused while requests still refer to it");
-  if (pending() == 0 && (buffer_.unique() || bug_n03)) begin_ = end_ = 0;
+  // The buffer is reused only when no request refers to it.
+  if (pending() == 0 && buffer_.unique()) begin_ = end_ = 0;
   if (!has_good_space()) make_space();
   CHECK(end_ < buffer_.size(), "space for at least one byte");
   return buffer_.mutable_view().subspan(end_);

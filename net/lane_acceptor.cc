@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
 
@@ -43,8 +42,7 @@ void LaneAcceptor::hand_over(Task& task, uint64_t id, const LaneName& name,
   const auto found = lanes_.find({name.link, name.shard});
   if (found == lanes_.end() || found->second->id != id) return;
   const std::shared_ptr<Lane> lane = found->second;
-  const bool bug_l01 = PLANT("L01 a lane is read before its switch has arrived");
-  if ((!bug_l01 && !lane->decided.wait(task, deadline)) || lane->has_ended) return;
+  if (!lane->decided.wait(task, deadline) || lane->has_ended) return;
   const Remote<LaneInbox>& reader = (*inboxes_)[name.shard.value % inboxes_->size()];
   runtime_.note(kNoteLaneOpen, [&](Note& note) {
     note.says("gives lane {} of broker {}'s shard {} to its shard {}", name.number,
@@ -73,12 +71,10 @@ void LaneAcceptor::on_switch(uint64_t link, const LaneSwitch& change) {
   // The greeting of the shard's next lane may have passed this switch.
   if (found == lanes_.end() || found->second->number != change.number) return;
   if (change.begins) return found->second->decided.set();
-  if (PLANT("L02 a lane stays open after its shard has switched back to the link")) return;
   end(found);
 }
 
 void LaneAcceptor::end_lanes_of(uint64_t link) {
-  if (PLANT("L03 lanes outlive their link")) return;
   auto lane = lanes_.lower_bound({link, ShardId(0)});
   while (lane != lanes_.end() && lane->first.first == link) lane = end(lane);
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "net/peer_link.h"
 #include "net/peer_wire.h"
 #include "runtime/descriptors.h"
@@ -126,8 +125,6 @@ void LaneDialler::run(Task& task, Lane& lane) {
     const Instant since = runtime_.now();
     const std::string why =
         was_up ? carry(task, lane, *std::move(stream), number) : stream.error().text();
-    const bool bug_l04 = PLANT("L04 a lane that broke is not dialled again");
-    if (was_up && bug_l04) return;
     if (runtime_.now() - since >= kRedialMax) pause = options_.redial_min;
     if (!rest(pause + Duration{runtime_.random().between(0, pause.ns / 4)})) return;
     // The lanes of a broker that dies break just before its link, which alone is worth reporting.

@@ -6,8 +6,6 @@
 #include <iterator>
 #include <vector>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 // On the stack of the fiber that waits, and among the waiters for as long as it does.
@@ -49,7 +47,6 @@ void MemoryBudget::count_answers(Holder& holder, ByteCount answers, bool takes_a
 
 void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool takes_answers,
                         ByteCount parked) {
-  if (PLANT("N81 others wait for the memory of parked requests")) parked = 0;
   const bool shrinks = bytes < holder.held_ || answers < holder.answers_ ||
                        takes_answers != holder.takes_answers_ || parked > holder.parked_;
   count_answers(holder, answers, takes_answers);
@@ -64,14 +61,11 @@ void MemoryBudget::hold(Holder& holder, ByteCount bytes, ByteCount answers, bool
     holders_.emplace(holder.place_, &holder);
   }
   if (bytes == 0 && favoured_ == &holder) favoured_ = nullptr;
-  if (!shrinks) return;
-  if (PLANT("N61 any freed byte restarts every wait for memory")) return wake_all();
-  wake_who_can_go_on();
+  if (shrinks) wake_who_can_go_on();
 }
 
 void MemoryBudget::has_read(const Holder& holder) {
   if (favoured_ != &holder) return;
-  if (PLANT("N82 the right to exceed the budget is kept until the answer")) return;
   favoured_has_read_ = true;
   wake_who_can_go_on();
 }
@@ -89,14 +83,10 @@ void MemoryBudget::leave(Holder& holder) {
 }
 
 bool MemoryBudget::has_space(const Holder& holder) const {
-  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
-  return &holder == favoured_ || used_ - holder.held_ < limit_ || bug_n60;
+  return &holder == favoured_ || used_ - holder.held_ < limit_;
 }
 
-bool MemoryBudget::is_full() const {
-  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
-  return used_ >= limit_ && !bug_n60;
-}
+bool MemoryBudget::is_full() const { return used_ >= limit_; }
 
 void MemoryBudget::wake(Waiter& waiter) {
   waiter.leave();
@@ -108,10 +98,6 @@ void MemoryBudget::nudge(const Holder& holder) {
     Waiter& waiter = **at++;
     if (&waiter.holder == &holder) wake(waiter);
   }
-}
-
-void MemoryBudget::wake_all() {
-  while (!waiters_.empty()) wake(*waiters_.front());
 }
 
 void MemoryBudget::wake_who_can_go_on() {
@@ -131,9 +117,7 @@ void MemoryBudget::wake_who_can_go_on() {
       claim.reservation = grant(claim.wanted);
       claim.granted.set();
     }
-  const bool bug_n61 = PLANT("N61 any freed byte restarts every wait for memory");
-  if (moving_ > 0 || reservations_ > 0 || favoured_ != nullptr || waiters_.empty() || bug_n61)
-    return;
+  if (moving_ > 0 || reservations_ > 0 || favoured_ != nullptr || waiters_.empty()) return;
   Waiter& first = *waiters_.front();
   favour(first.holder);
   went_on_[kReading] = runtime_.now();
@@ -182,7 +166,6 @@ bool MemoryBudget::cut_off_the_slow(ByteCount goal, const Holder* spared) {
 MemoryBudget::Reservation::~Reservation() {
   if (budget_ == nullptr) return;
   budget_->used_ -= bytes_;
-  if (PLANT("N68 each reservation leaks a byte")) ++budget_->used_;
   budget_->answers_[kind_] -= bytes_;
   --budget_->reservations_;
   budget_->wake_who_can_go_on();
@@ -203,13 +186,8 @@ ByteCount MemoryBudget::share_of(Kind kind) const {
 // A share of the limit is reserved for responses: a stream of requests could otherwise keep the
 // budget over its limit indefinitely.
 ByteCount MemoryBudget::left_for(Kind kind) const {
-  const bool bug_n60 = PLANT("N60 the total memory of connections is unlimited");
-  const bool bug_n62 = PLANT("N62 answers are read before their memory is reserved");
-  if (bug_n60 || bug_n62)
-    return UINT64_MAX;  // N62: an answer is read before there is space for it.
   const ByteCount all = share_of(kind);
-  const bool bug_n65 = PLANT("N65 requests can use up the memory for answers");
-  const ByteCount kept = bug_n65 ? 0 : all / 4;
+  const ByteCount kept = all / 4;
   // Unsent metadata counts together with all other unsent responses to unproven clients.
   const ByteCount answers = answers_[kind] + (kind == kTelling ? answers_[kUnproven] : 0);
   return std::max(all - std::min(all, used_), kept - std::min(kept, answers));

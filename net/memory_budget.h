@@ -142,7 +142,6 @@ class MemoryBudget {
   Reservation grant(Space wanted);
   bool cut_off_the_slow(ByteCount goal, const Holder* spared);
   void wake(Waiter& waiter);
-  void wake_all();
   void favour(const Holder& holder);
   void wake_who_can_go_on();
 

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "net/lane_acceptor.h"
 #include "runtime/descriptors.h"
 
@@ -171,11 +170,9 @@ Result<> PeerInbound::on_call(const Slice& body) {
 
 // Many replicas may ask for their snapshots at once, which together exceed any queue.
 void PeerInbound::answer_in_turn(Task& task, uint64_t id, Result<Chain> outcome) {
-  const bool bug_n14 = PLANT("N14 long answers are queued all at once");
   // The short answers to all calls of a connection fill a quarter of its queue at most.
   const ByteCount short_max = context_.options.queue_max / kPeerCallsMax / 4;
-  if (!outcome || chain_size(*outcome) <= short_max || bug_n14)
-    return answer(id, std::move(outcome));
+  if (!outcome || chain_size(*outcome) <= short_max) return answer(id, std::move(outcome));
   if (stream_.in_pieces()) {
     ByteWriter call;
     call.u64(id);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "crypto/tls_context.h"
 #include "net/lane_dialler.h"
 #include "net/peer_wire.h"
@@ -41,8 +40,7 @@ Result<std::unique_ptr<PeerStream>> open_stream(Task& task, PeerContext& context
 }  // namespace
 
 bool is_removed_secret(const std::string& secret_id, const crypto::TlsContext* secret) {
-  const bool bug_a05 = PLANT("A05 the links of a removed secret stay open");
-  if (secret_id.empty() || bug_a05) return false;
+  if (secret_id.empty()) return false;
   return secret == nullptr || std::ranges::count(crypto::secret_ids(*secret), secret_id) == 0;
 }
 
@@ -74,8 +72,7 @@ std::string read_until_broken(Task& task, Runtime& runtime, const PeerOptions& o
 
 std::string PeerContext::forbids(const PeerStream& stream) const {
   if (stream.secret_id().empty()) {
-    const bool bug_a02 = PLANT("A02 a node with a secret accepts a greeting in plain text");
-    if (secret == nullptr || allow_plain || bug_a02) return {};
+    if (secret == nullptr || allow_plain) return {};
     return "links must prove the cluster's secret (internal.secret_file), and this one does not";
   }
   if (!is_removed_secret(stream.secret_id(), secret.get())) return {};

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "crypto/tls_session.h"
 #include "net/peer_wire.h"
 #include "net/tls.h"
@@ -181,8 +180,7 @@ Result<std::optional<Slice>> PeerStream::add_piece(Slice piece) {
 
 void PeerStream::trust(bool other_takes_pieces) {
   in_.set_frame_size_max(options_.frame_size_max);
-  const bool bug_n12 = PLANT("N12 a large message travels whole");
-  in_pieces_ = other_takes_pieces && options_.piece_bytes > 0 && !bug_n12;
+  in_pieces_ = other_takes_pieces && options_.piece_bytes > 0;
 }
 
 ByteCount PeerStream::frame_size_max() const {

@@ -6,7 +6,6 @@
 #include <array>
 #include <charconv>
 
-#include "base/plant.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -138,7 +137,6 @@ PeerOffer decode_offer(std::string_view text) {
 }
 
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other) {
-  if (PLANT("R40 brokers of another cluster are accepted")) return {};
   if (self.cluster.is_zero() || other.cluster.is_zero() || self.cluster == other.cluster) return {};
   return fmt::format("node {} belongs to cluster {}, but node {} belongs to cluster {}",
                      other.replica.node.value, other.cluster.text(), self.replica.node.value,

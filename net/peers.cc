@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "crypto/tls_context.h"
 #include "net/lane_acceptor.h"
 #include "net/peer_inbound.h"
@@ -322,11 +321,9 @@ Result<Slice> Peers::call(Task& task, BrokerId to, std::string_view service, Cha
   if (link == nullptr) return fail(Errc::kClosed, fmt::format("no link to node {}", to.value));
   const PeerLink::CallTicket ticket = TRY(link->begin_call(service, std::move(body)));
   Result<> settled = ticket.call->settled.wait(task, deadline);
-  const bool bug_n13 = PLANT("N13 a call times out while its answer is on its way");
   // Asking again would only queue another copy behind this one. The wait ends, because a link that
   // carries nothing is given up.
-  if (!settled && ticket.call->answer_follows && !bug_n13)
-    settled = ticket.call->settled.wait(task);
+  if (!settled && ticket.call->answer_follows) settled = ticket.call->settled.wait(task);
   if (ticket.call->answer) return std::move(*ticket.call->answer);
   // The link may be another one by now, or none.
   link = state_->link(to);

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "net/server_connection.h"
 #include "net/tls.h"
 
@@ -141,7 +140,7 @@ void Server::State::serve(MovingConnection arrived) {
   connections.emplace(id, std::move(owned));
   runtime.spawn(scope, std::move(fiber_name), [this, id, connection](Task& task) {
     connection->run(task);
-    if (!PLANT("N04 a closed connection is never removed")) connections.erase(id);
+    connections.erase(id);
   });
 }
 

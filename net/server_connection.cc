@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/plant.h"
 #include "crypto/tls_session.h"
 #include "net/tls.h"
 
@@ -77,8 +76,6 @@ void ServerConnection::run(Task& task) {
   if (task.cancelled()) return;
   if (!moving_ || broken_) return handler_.end(info_);
   socket_->detach();
-  if (PLANT("N32 a connection that moves leaves behind what it had received"))
-    in_ = FrameBuffer(options_.frame_size_max);
   const ShardId to = *info_.works_on;
   options_.move(
       to, {std::move(socket_), std::move(info_), std::move(in_), runtime_.shard(), moves_ + 1});
@@ -171,9 +168,8 @@ Instant ServerConnection::parked_since() const {
 }
 
 Instant ServerConnection::waits_since() const {
-  const bool bug_n63 = PLANT("N63 new requests count as progress of a stalled reader");
   // New requests are no progress: the peer has not read its answers.
-  if (writing_) return bug_n63 ? active_ : write_began_;
+  if (writing_) return write_began_;
   const bool is_sending = in_.pending() > MemoryBudget::kFree && !waits_for_memory_;
   return std::min(is_sending ? active_ : Instant::never(),
                   in_flight_bytes_ > kParkedFree ? parked_since() : Instant::never());
@@ -199,11 +195,6 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
         return close_because;
       }
       if (!wants_to_move()) continue;
-      if (PLANT("X19 a connection moves after one write, with answers still due")) {
-        if (in_flight_ > 0 && !sent_.wait(task)) return {};
-        moving_ = true;
-        return {};
-      }
       await_answers_sent(task);
       moving_ = in_flight_ == 0;
       if (moving_) return {};
@@ -431,9 +422,7 @@ AnswerBytes ServerConnection::take_ready(size_t& size) {
     size += slot.request_size + slot.answer_size;
     for (auto& [after, range] : slot.answer.ranges)
       answers.ranges.push_back({chain.size() + after, std::move(range)});
-    const bool bug_n01 = PLANT("N01 answers that are due together go out newest first");
-    const auto at = bug_n01 ? chain.begin() : chain.end();
-    chain.insert(at, std::make_move_iterator(slot.answer.chain.begin()),
+    chain.insert(chain.end(), std::make_move_iterator(slot.answer.chain.begin()),
                  std::make_move_iterator(slot.answer.chain.end()));
     slots_.pop_front();
   }

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/plant.h"
 #include "runtime/at_once.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
@@ -129,8 +128,7 @@ bool Checkpointer::has_work() const {
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots()[slot];
-    const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
-    return log == nullptr || log->start_is_durable() || bug_s33;
+    return log == nullptr || log->start_is_durable();
   });
 }
 
@@ -182,15 +180,10 @@ Result<> Checkpointer::round(Task& task) {
   }
   const std::set<uint32_t> unlink = unlink_;
   for (const uint32_t slot : unlink) {
-    const auto may_go = [&] {
-      return store_.slots()[slot] == nullptr || store_.slots()[slot]->start_is_durable();
-    };
-    const bool bug_s33 = PLANT("S33 files are removed before the new log start is durable");
-    const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
-    const bool chosen = bug_s33 || (bug_s13 && may_go());
     const auto lock = TRY(lock_files(task));
-    if (!may_go() && !chosen) continue;
     Log* log = store_.slots()[slot];
+    // The log start may have moved during the wait for the lock.
+    if (log != nullptr && !log->start_is_durable()) continue;
     if (log != nullptr) TRY(log->unlink_below_start(task));
     // The log start may have moved again meanwhile.
     if (store_.slots()[slot] == nullptr || !store_.slots()[slot]->has_unlinkable())
@@ -209,10 +202,9 @@ Result<> Checkpointer::round(Task& task) {
   }
   if (holds_too_many()) {
     copied_bytes_ = 0;
-    const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
     // Release all excess segments at once: a group may be longer than a segment, and each release
     // admits another group.
-    const size_t too_many = is_long && !bug_s87 ? store_.wal().segments_held() - segments_max() : 1;
+    const size_t too_many = is_long ? store_.wal().segments_held() - segments_max() : 1;
     const Wal::Oldest oldest = store_.wal().oldest(too_many);
     TRY(release(task, oldest));
     // Compare bytes, not segment counts: new segments arrived during the release. A group takes

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "storage/segment.h"
 
 namespace taffrail {
@@ -53,15 +52,12 @@ Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView b
   fixed.index_span = in.u32();
   fixed.crc = in.u32();
   if (!in.ok()) return fail(Errc::kCorrupt, "the file ends inside a chunk's header");
-  const bool bug_s78 = PLANT("S78 a rotted chunk version is mistaken for a newer format");
   // No file has chunks of a later format than its own: here it is a byte that has changed.
   if (version == 0 || version > kVersion)
-    return fail(
-        bug_s78 ? Errc::kUnsupported : Errc::kCorrupt,
-        fmt::format("a chunk has format {}, but its file has format {}", version, kVersion));
-  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
+    return fail(Errc::kCorrupt, fmt::format("a chunk has format {}, but its file has format {}",
+                                            version, kVersion));
   // A chunk of another log, or of another place in this one, is a write that went astray.
-  if ((fixed.key != key || fixed.position != position) && !bug_s20)
+  if (fixed.key != key || fixed.position != position)
     return fail(Errc::kCorrupt, fmt::format("the chunk belongs to {}, at position {}",
                                             fixed.key.text(), fixed.position));
   if (fixed.entry_count == 0 || fixed.entry_count > kChunkEntriesMax ||

@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/store.h"
 
@@ -39,7 +38,6 @@ Result<> CompactedFile::check_nothing_lost_before(size_t chunk) const {
   if (!segment_)
     return fail(Errc::kCorrupt,
                 fmt::format("compacted file {} is missing or damaged", state_.number));
-  if (PLANT("C20 a lost chunk of a compacted file passes for a gap")) return {};
   const std::span<const ChunkRef> all = chunks();
   const uint64_t from = chunk == 0 ? kSegmentHeaderSize : all[chunk - 1].end();
   const uint64_t to = chunk == all.size() ? state_.file_bytes : all[chunk].position;
@@ -83,9 +81,7 @@ Result<> CompactedFile::collect(Task& task, const Wanted& wanted, ByteCount max,
                                 std::vector<Entry>& out) {
   const std::span<const ChunkRef> all = chunks();
   ByteCount bytes = 0;
-  const bool bug_x14 = PLANT("X14 a read of a compacted file skips the batch that it begins in");
   const auto is_wanted = [&](const Envelope& e) {
-    if (bug_x14 && e.meta.base_offset < wanted.from) return false;
     return e.meta.kind == EntryKind::kBatch && e.meta.next_offset() > wanted.from &&
            e.meta.max_timestamp >= wanted.least_ms;
   };
@@ -140,8 +136,7 @@ Result<> CompactedWriter::open(Task& task, ByteCount expected_bytes) {
 bool CompactedWriter::ends_chunk(const Entry& next) const {
   if (chunk_.empty()) return false;
   // A chunk's header counts the indexes that it spans in 32 bits.
-  bool too_wide = next.meta.index - chunk_.front().meta.index >= INT32_MAX;
-  if (PLANT("S11 a chunk spans more indexes than its header can count")) too_wide = false;
+  const bool too_wide = next.meta.index - chunk_.front().meta.index >= INT32_MAX;
   // Retention lets go of whole chunks: old records must not wait for much newer ones.
   const bool too_long = next.meta.kind == EntryKind::kBatch && chunk_began_ms_ >= 0 &&
                         next.meta.max_timestamp > chunk_began_ms_ &&
@@ -181,7 +176,6 @@ Result<> CompactedWriter::write_chunk(Task& task) {
 }
 
 Result<> CompactedWriter::sync(Task& task) {
-  if (PLANT("C27 a compacted file replaces its sources before it is durable")) return {};
   const Result<> synced = segment_->sync(task);
   if (!synced && synced.error().code == Errc::kIo) log_.store().wal().fail_for_good(synced.error());
   return synced;

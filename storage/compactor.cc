@@ -5,7 +5,6 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "record/builder.h"
 #include "record/recompress.h"
 #include "storage/key_map.h"
@@ -102,7 +101,6 @@ Result<CompactionPass> Compactor::run() {
   const WallTime cleared = plan_.cleared.value_or(runtime_.wall_now());
   forget_below_ =
       std::min(plan_.forget_below, state_.expired_at(cleared.ms, plan_.delete_retention_ms));
-  if (PLANT("C04 a tombstone goes in the first pass that meets it")) forget_below_ = next_offset_;
   runtime_.note(kNoteCompactionPass, [&](Note& note) {
     note.says(
             "compacts {} below offset {}, up to {}: offsets below {} are compacted already, and "
@@ -198,7 +196,6 @@ Result<RecordWalk> Compactor::open_whole(const BatchView& batch) {
 }
 
 bool Compactor::is_aborted(const BatchView& batch) const {
-  if (PLANT("C03 compaction takes aborted records for committed ones")) return false;
   return batch.is_transactional() && batch.base_offset() >= clean_point_ && plan_.is_aborted &&
          plan_.is_aborted(batch.producer_id(), batch.base_offset());
 }
@@ -206,11 +203,8 @@ bool Compactor::is_aborted(const BatchView& batch) const {
 Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit) {
   const auto visit_batch = [&](const Entry& entry, const BatchView* batch,
                                uint64_t number) -> Result<> {
-    const bool bug_y12 = PLANT("Y12 an aborted record replaces the committed value of its key");
-    if (batch == nullptr || (is_aborted(*batch) && !bug_y12)) return {};
-    bool is_marker = batch->is_control();
-    if (PLANT("C02 a marker replaces a record that has the same key")) is_marker = false;
-    if (is_marker) return {};
+    // Neither an aborted record nor a marker replaces the value of a key.
+    if (batch == nullptr || is_aborted(*batch) || batch->is_control()) return {};
     Result<RecordWalk> records = open_whole(*batch);
     if (!records) {
       unreadable_.add(static_cast<uint64_t>(entry.meta.index.value));
@@ -231,7 +225,6 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& 
 // Their size shows which of them read under the present limit, whoever wrote the file.
 Result<bool> Compactor::may_repeat_keys() {
   if (plan_.unpacked_max <= plan_.unpacked_always) return false;
-  if (PLANT("J09 a batch that an earlier pass left unread keeps all its records")) return false;
   CodecLimits least = limits_;
   least.max_bytes = plan_.unpacked_always;
   bool found = false;
@@ -257,7 +250,6 @@ Result<> Compactor::find_survivors() {
     bool full = false;
     const auto put = [&](KeyHash key, uint64_t number) -> Result<> {
       full = !newest.put(key, number);
-      if (PLANT("C21 a key that does not fit in the map is dropped")) full = false;
       return full ? fail(Errc::kTooLarge) : Result<>();
     };
     const auto put_new = [&](KeyHash key, uint64_t number) {
@@ -267,8 +259,7 @@ Result<> Compactor::find_survivors() {
     if (mapped) mapped = for_keys(dirty_, keys, put_new);
     if (full) {
       left.push_back({keys.divisor * 2, keys.rest});
-      const bool bug_x13 = PLANT("X13 a class of keys is split into the wrong halves");
-      left.push_back({keys.divisor * 2, keys.rest + (bug_x13 ? 1 : keys.divisor)});
+      left.push_back({keys.divisor * 2, keys.rest + keys.divisor});
       continue;
     }
     TRY(mapped);
@@ -280,7 +271,6 @@ Result<> Compactor::find_survivors() {
     if (maps_old) continue;
     TRY(for_keys(clean_, keys, [&](KeyHash key, uint64_t number) -> Result<> {
       if (!newest.contains(key)) clean_.survivors.add(number);
-      if (PLANT("C22 a record that survived one pass survives all")) clean_.survivors.add(number);
       return {};
     }));
   }
@@ -320,8 +310,7 @@ Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
     return Slice();
   };
   if (batch.is_control()) {
-    bool has_records = unmarked_.erase(batch.producer_id()) > 0;
-    if (PLANT("C08 a marker goes before the records of its transaction")) has_records = false;
+    const bool has_records = unmarked_.erase(batch.producer_id()) > 0;
     if (has_records || !forgets(batch.base_offset())) return entry.payload;
     return drop_batch("the marker has expired, and its transaction has no record left");
   }
@@ -342,9 +331,7 @@ Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
     };
     if (!stretch.survivors.contains(number++)) return drop("a newer record has the same key");
     if (!record.key) ++pass_.keyless_records;
-    const bool bug_y14 = PLANT("Y14 an empty value counts as a tombstone");
-    const bool has_value = record.value && !(bug_y14 && record.value->empty());
-    if (!record.key || has_value || !forgets(record.offset)) return true;
+    if (!record.key || record.value || !forgets(record.offset)) return true;
     return drop("the tombstone has expired");
   };
   return filter_records(entry.payload, stays, limits_, &scratch_);
@@ -358,8 +345,7 @@ Result<> Compactor::write(const Stretch& stretch) {
     if (!kept.empty() && batch->is_transactional() && !batch->is_control())
       unmarked_.insert(batch->producer_id());
     // A reader moves on by the batches that it gets: without the last one it never reaches the end.
-    bool is_last = batch->next_offset() == next_offset_;
-    if (PLANT("C06 the last batch goes when it has no record left")) is_last = false;
+    const bool is_last = batch->next_offset() == next_offset_;
     if (kept.empty() && is_last)
       kept = BatchBuilder({.max_timestamp_ms = batch->max_timestamp(),
                            .base_offset = batch->base_offset(),

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "base/random.h"
 #include "storage/read_damaged.h"
 
@@ -77,10 +76,7 @@ Result<> DataFiles::append(Task& task, std::span<Run> runs) {
   }
   pad_to(kDataPage);  // The next write touches no page that holds durable bytes.
   CHECK(end <= UINT32_MAX, "a file and one more group fit in a place");
-  if (PLANT("S40 a place is durable before its bytes"))
-    TRY(file->write_at(task, current_end_, parts));
-  else
-    TRY(file->write_and_sync(task, current_end_, parts));
+  TRY(file->write_and_sync(task, current_end_, parts));
   written_bytes_ += end - current_end_;
   current_end_ = end;
   return {};
@@ -105,8 +101,7 @@ Result<> DataFiles::begin_file(Task& task) {
       spares_.push_front({old, /*reusable=*/false, runtime_.now()});
   }
   if (!file) file = TRY(create(task, number));
-  if (!PLANT("S41 a place is durable before the name of its file"))
-    TRY(disk.sync_directory(task, directory_));
+  TRY(disk.sync_directory(task, directory_));
   files_[number] = {.handle = nullptr, .inherited = false, .reusable = true};
   keep_open(number, std::move(file));
   current_ = number;
@@ -149,8 +144,7 @@ void DataFiles::release(uint64_t number) {
 
 void DataFiles::release_after_checkpoint(uint64_t number) {
   if (!contains(number)) return;
-  if (!PLANT("S42 cut entries count as gone before the cut is durable"))
-    files_[number].awaited_checkpoint = checkpoint_;
+  files_[number].awaited_checkpoint = checkpoint_;
   release(number);
 }
 
@@ -203,7 +197,7 @@ Result<Slice> DataFiles::read_verified(Task& task, const PlacedBatch& batch) {
 
 Result<std::shared_ptr<File>> DataFiles::lend(Task& task, uint64_t number) {
   std::shared_ptr<File> file = TRY(open(task, number));
-  if (!PLANT("S43 a data file that was sent from is used again")) files_[number].reusable = false;
+  files_[number].reusable = false;
   return file;
 }
 

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
 #include "storage/notes.h"
@@ -142,12 +141,8 @@ Result<WalSequence> Log::truncate_from(LogIndex from) {
   release_dropped_places();
   while (!terms_.empty() && terms_.back().first >= from) terms_.pop_back();
   while (!configs_.empty() && configs_.back().meta.index >= from) configs_.pop_back();
-  const EntryId cut = std::exchange(
-      last_, {from - 1, from - 1 == prefix_.index ? prefix_.term : terms_.back().term});
-  if (PLANT("P50 a cut keeps the leader epoch of its entries"))
-    terms_.push_back({from, cut.term, next_offset_});
+  last_ = {from - 1, from - 1 == prefix_.index ? prefix_.term : terms_.back().term};
   ++cuts_;
-  if (PLANT("S04 a truncation is not recorded")) return last_sequence_;
   // The truncation frame precedes later appends, so no crash can restore a truncated entry beside
   // them.
   WalFrame frame{.kind = FrameKind::kTruncate,
@@ -224,20 +219,11 @@ LogState Log::state(bool reset) const {
   s.flushed_offset = synced_.last.index < prefix_.index ? prefix_offset_ : synced_.next_offset;
   s.last_segment = synced_.segment;
   s.last_segment_end = synced_.segment_end;
-  if (PLANT("X05 the log state vouches for chunks that are not synced")) {
-    if (flushed_.last.index >= prefix_.index) {
-      s.flushed = flushed_.last;
-      s.flushed_offset = flushed_.next_offset;
-    }
-    s.last_segment = flushed_.segment;
-    s.last_segment_end = flushed_.segment_end;
-  }
   s.snapshot = snapshot_id_;
   s.joined = joined_;
   if (possibly_longer_) s.promised = promised_;
   if (compacted_) s.compacted = compacted_->state();
-  const bool bug_s77 = PLANT("S77 the log state omits the last flushed membership");
-  for (const LogIndex at : {prefix_.index, bug_s77 ? prefix_.index : s.flushed.index}) {
+  for (const LogIndex at : {prefix_.index, s.flushed.index}) {
     const auto after =
         std::upper_bound(configs_.begin(), configs_.end(), at,
                          [](LogIndex i, const Entry& config) { return i < config.meta.index; });
@@ -295,15 +281,14 @@ Result<WalSequence> Log::set_log_start(Offset start, LogIndex first,
   if (first <= first_index() || (compacted_ && start < prefix_offset_))
     return begin_at(start, prefix_, first_offset);
   const std::optional<Term> term = term_at(first - 1);
-  const bool bug_s86 = PLANT("S86 the log start passes an entry whose term is unreadable");
   // The neighbours only bound the term, and a wrong guess would look like a diverged log.
-  if (!term && !bug_s86)
+  if (!term)
     return fail(
         Errc::kCorrupt,
         fmt::format(
             "{} cannot start at entry {}: the previous entry is damaged, and its term is unknown",
             key_.text(), first.value));
-  return begin_at(start, {first - 1, term.value_or(prefix_.term)}, first_offset);
+  return begin_at(start, {first - 1, *term}, first_offset);
 }
 
 WalSequence Log::begin_at(Offset start, EntryId before, std::optional<Offset> first_offset) {
@@ -419,8 +404,6 @@ std::optional<std::pair<Term, Offset>> Log::epoch_end_offset(Term term) const {
   const std::vector<TermRun> runs = epochs();
   for (size_t i = runs.size(); i-- > 0;) {
     if (runs[i].term > term) continue;
-    const bool bug_p02 = PLANT("P02 an unknown epoch ends at the end of the log");
-    if (bug_p02 && runs[i].term != term) return std::pair(runs[i].term, next_offset_);
     return std::pair(runs[i].term, i + 1 < runs.size() ? runs[i + 1].start : next_offset_);
   }
   return std::nullopt;

@@ -1,7 +1,6 @@
 // How much a log holds, of which age, and where it could begin.
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
 #include "storage/store.h"
@@ -28,7 +27,6 @@ const ChunkRef* chunk_from(const std::vector<std::shared_ptr<Segment>>& segments
 // remainder then counts no bytes, because a size that is too high would delete records early.
 std::vector<ChunkRef> Log::patched_chunks() const {
   std::vector<ChunkRef> parts;
-  if (PLANT("S57 repaired entries have no size and no age")) return parts;
   LogIndex at;  // Entries below it are accounted for, and so are offsets below `offset`.
   Offset offset;
   for (const auto& patch : patches_) {
@@ -79,8 +77,6 @@ ByteCount Log::size_bytes() const {
     // The file that holds the log start also holds earlier data. Retention must not count it, or it
     // would delete that much live data.
     if (segment->first() >= first_index()) continue;
-    if (PLANT("S99 bytes below the log start count towards its size"))
-      continue;  // The size is that of whole files.
     for (const ChunkRef& chunk : segment->chunks()) {
       if (chunk.next_index > first_index()) break;
       size -= chunk.data_bytes;
@@ -123,7 +119,6 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
   };
   // Lost records below the log's start are deleted already, and hold nothing up.
   const auto visit_lost_below = [&](LogIndex index, Offset offset) {
-    if (PLANT("S59 lost entries are passed over in silence")) return true;
     if (offset <= next_offset) return true;
     return visit(
         {.next_index = index, .base_offset = next_offset, .next_offset = offset, .lost = true});

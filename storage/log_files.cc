@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
@@ -43,8 +42,7 @@ Result<> Log::make_own_directory(Task& task) {
   if (directory_made_) return {};
   Disk& disk = store_.runtime().disk();
   TRY(disk.make_directory(task, directory_));
-  const bool bug_y05 = PLANT("Y05 the name of a new log directory is not synced");
-  if (!bug_y05) TRY(disk.sync_directory(task, store_.options().directory + "/logs"));
+  TRY(disk.sync_directory(task, store_.options().directory + "/logs"));
   directory_made_ = true;
   return {};
 }
@@ -206,8 +204,7 @@ Result<> Log::unlink_below_start(Task& task) {
     });
     TRY(store_.checkpointer().remove(task, std::move(gone)));
   }
-  const bool bug_s13 = PLANT("S13 file removal follows a log start that is still moving");
-  while (!segments_.empty() && segments_.front()->next() <= (bug_s13 ? first_index() : start)) {
+  while (!segments_.empty() && segments_.front()->next() <= start) {
     std::shared_ptr<Segment> gone = segments_.front();
     CHECK(gone->next() <= start || start_is_durable(),
           "I-S6 the start that a file lies below is durable");
@@ -219,8 +216,7 @@ Result<> Log::unlink_below_start(Task& task) {
       about_segment(note, key_, *gone);
     });
     segments_.erase(segments_.begin());
-    if (!PLANT("S50 a removed segment does not release its data files"))
-      for (const DataPlace& place : gone->places()) store_.data_files().release(place.file);
+    for (const DataPlace& place : gone->places()) store_.data_files().release(place.file);
     for (Flushed* reached : {&flushed_, &synced_})
       if (reached->segment == gone->first())
         std::tie(reached->segment, reached->segment_end) = std::pair(LogIndex(0), uint64_t{0});
@@ -293,14 +289,7 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
         .about(subject::entries(key_.text(), snapshot.last.index.value, snapshot.last.index.value))
         .about(subject::file(directory_ + "/snapshot"));
   });
-  if (PLANT("S03 a snapshot is renamed before its content is durable")) {
-    const auto file = TRY(disk.open(task, directory_ + "/snapshot.new", OpenMode::kOpenOrCreate));
-    TRY(file->write_at(task, 0, out.view()));
-    TRY(disk.rename(task, directory_ + "/snapshot.new", directory_ + "/snapshot"));
-    TRY(disk.sync_directory(task, directory_));
-  } else {
-    TRY(replace_file(task, disk, directory_ + "/snapshot", out.view()));
-  }
+  TRY(replace_file(task, disk, directory_ + "/snapshot", out.view()));
   snapshot_id_ = snapshot.last;
   snapshot_damaged_ = false;
   return {};
@@ -308,8 +297,7 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
 
 Result<> Log::check_snapshot(Task& task) {
   const std::optional<EntryId> checked = snapshot_id_;
-  const bool bug_s85 = PLANT("S85 a scrub skips snapshots");
-  if (!checked || bug_s85) return {};
+  if (!checked) return {};
   const Result<Snapshot> read = read_snapshot(task);
   if (read) return {};
   // Another may have taken its place meanwhile.
@@ -350,7 +338,6 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
   const uint32_t crc = in.u32();
   if (!in.done() || magic != kSnapshotMagic ||
       crc != crc32c(bytes.view().first(bytes.size() - 4))) {
-    if (PLANT("S09 a corrupt snapshot reads as an empty one")) return Snapshot{wanted, {}, {}};
     return fail(Errc::kCorrupt,
                 fmt::format("the snapshot {} is damaged: its checksum does not match", path));
   }
@@ -402,8 +389,6 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
     set_committed(snapshot.last.index);
     // In a hole only the snapshot tells at which offset the next entry begins.
     std::optional<Offset> first_offset = snapshot.next_offset;
-    if (PLANT("S65 entries that begin in a hole are taken to begin at the log start"))
-      first_offset.reset();
     return store_.wal().wait_durable(
         task, compacted ? install_compacted(snapshot.last, std::move(compacted), start)
                         : begin_at(start, snapshot.last, first_offset));

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "runtime/at_once.h"
 #include "storage/log.h"
 #include "storage/store.h"
@@ -63,8 +62,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
   const bool short_rest = !complete && found.next_offset < end && bytes < 256_KiB;
   if (short_rest || bytes < store_.options().send_bytes_min * found.ranges.size())
     return LocatedBatches{};
-  if (!PLANT("S49 a chunk is sent from its file unverified"))
-    TRY(verify_chunks(task, segment, first, used));
+  TRY(verify_chunks(task, segment, first, used));
   return found;
 }
 

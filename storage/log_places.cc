@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
 #include "storage/store.h"
@@ -28,7 +27,6 @@ void Log::add_places_in(uint64_t file, std::vector<DataPlace>& out) const {
     for (const DataPlace& place :
          std::ranges::equal_range(segment->places(), file, {}, &DataPlace::file))
       out.push_back(place);
-  if (PLANT("S48 entries that are in no segment yet do not keep their data file")) return;
   for (const Placed& placed : placed_)
     if (placed.place.file == file) out.push_back(placed.place);
 }

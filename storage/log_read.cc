@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
 #include "storage/store.h"
@@ -216,8 +215,6 @@ LogIndex Log::find_index(Offset offset) const {
     const std::vector<ChunkRef>& chunks = (*segment)->chunks();
     const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
     if (chunk != chunks.end() && chunk->base_offset <= offset) return chunk->first_index;
-    const bool bug_s58 = PLANT("S58 an offset in a hole is taken for its last entry");
-    if (bug_s58 && chunk != chunks.end()) return chunk->first_index - 1;
   }
   if (offset >= next_offset_) return last_.index + 1;
   // The offset lies in a hole. Only the first of the lost entries is sure not to come after it. A
@@ -278,9 +275,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
       for (const auto& segment : files) {
         if (segment->max_timestamp() < timestamp_ms || segment->next_offset() <= least) continue;
         for (const ChunkRef& chunk : segment->chunks()) {
-          const bool bug_s32 = PLANT("S32 a lookup skips a chunk that ends at the requested time");
-          if (chunk.max_timestamp < timestamp_ms + (bug_s32 ? 1 : 0) || chunk.next_offset <= least)
-            continue;
+          if (chunk.max_timestamp < timestamp_ms || chunk.next_offset <= least) continue;
           begin = begin ? std::min(*begin, chunk.first_index) : chunk.first_index;
           return;
         }
@@ -358,8 +353,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
     if (!good && segment->next() > first_index()) {
       ++out.bad;
-      if (!PLANT("S63 damage found by a scrub is not reported"))
-        record_damage(*segment, chunk.first_index);
+      record_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
     out.payload_bytes += good.value_or(chunk.data_bytes);

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "record/batch.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
@@ -94,7 +93,7 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   if (hole == open.end())
     return fail(Errc::kInvalid, fmt::format("{}: no damaged range begins at entry {}", key_.text(),
                                             entries.front().meta.index.value));
-  if (!PLANT("S30 a hole is filled with unchecked entries")) TRY(check_fits(entries, hole->second));
+  TRY(check_fits(entries, hole->second));
   std::vector<uint32_t> crcs;
   crcs.reserve(entries.size());
   for (const Entry& entry : entries) crcs.push_back(crc32c(entry.payload.view()));

@@ -1,5 +1,4 @@
 // Fills a new log with the state, files and entries that recovery found.
-#include "base/plant.h"
 #include "storage/log.h"
 #include "storage/promise_format.h"
 #include "storage/store.h"
@@ -51,9 +50,7 @@ void Log::restore_promise(const Promise& promise, bool possibly_longer,
   possibly_longer_ = possibly_longer;
   // The journal has seen the log's end, unless a crash came between the two writes.
   const bool end_is_news = !journaled || (!tail_.empty() && tail_.back().sequence > *journaled);
-  const bool bug_j03 = PLANT("J03 the membership is taken from a damaged log");
-  if (!possibly_longer_ || (end_is_news && reaches_promised_config()) || bug_j03)
-    promise_newest_config();
+  if (!possibly_longer_ || (end_is_news && reaches_promised_config())) promise_newest_config();
 }
 
 void Log::queue_rewrite() {

@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/log.h"
 #include "storage/notes.h"
@@ -131,8 +130,6 @@ Result<> Log::copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes)
   std::vector<LogIndex> wanted;
   for (const Tail& t : entries_after(tail_, synced_.last.index))
     if (t.at.segment != 0 && t.at < end) wanted.push_back(t.meta.index);
-  if (PLANT("X06 a checkpoint copies only committed entries forward"))
-    std::erase_if(wanted, [this](LogIndex index) { return index > committed_; });
   for (const LogIndex index : wanted) {
     const Tail* t = tail_at(index);
     // The entry may have been truncated or dropped while an earlier one was read.
@@ -149,8 +146,7 @@ Result<> Log::copy_forward(Task& task, WalPosition end, ByteCount& copied_bytes)
     if (was_read) copied_bytes += 2 * kWalBlock;
     last_sequence_ = wal.append(std::move(frame));
   }
-  const bool bug_y06 = PLANT("Y06 a checkpoint does not copy an unchanged log state forward");
-  if ((state_at_ < end && !bug_y06) || stated_ != synced_.last) {
+  if (state_at_ < end || stated_ != synced_.last) {
     const ByteCount queued = wal.queued_bytes();
     push_state(false);
     copied_bytes += wal.queued_bytes() - queued;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/read_damaged.h"
 #include "storage/store.h"
 
@@ -30,7 +29,6 @@ Result<> merge_data_file(Task& task, Disk& disk, Store& store, uint64_t number,
   DataFiles& data = store.data_files();
   const std::string path = directory + "/" + data_file_name(number);
   if (!TRY(disk.exists(task, path))) return data.share(task, number, directory);
-  if (PLANT("J08 two data files of one number are taken for the same")) return {};
   const auto there = TRY(disk.open(task, path, OpenMode::kRead));
   if (TRY(is_same_file(task, disk, data.path_of(number), *there, path + ".probe"))) return {};
 

@@ -6,7 +6,6 @@
 
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "storage/wal_format.h"
 
 namespace taffrail {
@@ -175,7 +174,6 @@ Result<PromiseScan> parse_promises(ByteView bytes, std::string_view file,
     at = end;
   }
   if (scan.batches.empty()) return flawed(0, "its first batch is damaged");
-  if (PLANT("J05 a copy of the journal ends at its first bad sector")) return scan;
   // A crash leaves each sector of the last batch blank or written, and nothing else.
   for (; at < head.sectors; ++at) {
     if (at >= trailers.size()) return flawed(at, "the file is truncated");

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/read_damaged.h"
 
 namespace taffrail {
@@ -102,8 +101,7 @@ Result<> Promises::start(Task& task, std::map<PartitionKey, Promise> logs,
         TRY(disk.open(task, in_shard(options_, kPromiseFiles[copy]), OpenMode::kOpenOrCreate));
   // The believed copy must last while the other is overwritten, and a killed process may have left
   // it in the page cache only.
-  const bool bug_s56 = PLANT("S56 a start overwrites a journal copy before the other is synced");
-  if (found.complete && !bug_s56) TRY(copies_[found.best]->sync(task));
+  if (found.complete) TRY(copies_[found.best]->sync(task));
   // A copy that was missing must have a durable name before the other is overwritten.
   if (!found.flaws.empty()) TRY(disk.sync_directory(task, options_.directory));
   TRY(write_anew(task, wal_.synced(), 1 - found.best));
@@ -117,8 +115,7 @@ Result<> Promises::start(Task& task, std::map<PartitionKey, Promise> logs,
 void Promises::record(PromiseRecord record) {
   CHECK(wal_.last() > wal_.synced(), "I-S18 a promise belongs to a frame that is on its way");
   pending_.push_back({wal_.last(), std::move(record)});
-  if (!PLANT("J04 a promise is reported durable before the journal has it"))
-    wal_.withhold_from(pending_.front().sequence);
+  wal_.withhold_from(pending_.front().sequence);
 }
 
 bool Promises::has_synced_record() const {
@@ -161,8 +158,7 @@ Result<> Promises::catch_up(Task& task) {
     runtime_.note(kNoteJournal, [&](Note& note) { describe_promises(note, options_, batch); });
   TRY(write_batch(task, batch));
   pending_.erase(pending_.begin(), pending_.begin() + std::ssize(batch.records));
-  if (!PLANT("J04 a promise is reported durable before the journal has it"))
-    wal_.withhold_from(pending_.empty() ? Wal::kNothingWithheld : pending_.front().sequence);
+  wal_.withhold_from(pending_.empty() ? Wal::kNothingWithheld : pending_.front().sequence);
   return {};
 }
 

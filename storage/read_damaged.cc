@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/plant.h"
-
 namespace taffrail {
 namespace {
 constexpr size_t kPage = 4096;
@@ -14,7 +12,6 @@ constexpr int kUnreadable = 0xdb;
 Result<size_t> read_damaged(Task& task, File& file, uint64_t position, MutableBytes into) {
   const Result<size_t> got = file.read_at(task, position, into);
   if (got || got.error().code != Errc::kIo) return got;
-  if (PLANT("S27 a read error is treated as the end of the file")) return size_t{0};
 
   const uint64_t end = TRY(file.size(task));
   const size_t there = end <= position ? 0 : std::min<uint64_t>(into.size(), end - position);

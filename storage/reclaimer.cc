@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
@@ -103,7 +102,6 @@ std::vector<DataPlace> Reclaimer::live_places(uint64_t number, size_t enough) co
 // A chunk header that did not read at this start may read at the next, and name places here.
 Result<bool> Reclaimer::may_hold_missing_entries(Task& task, uint64_t number) {
   const auto has_holes = [](const Log* log) { return log != nullptr && !log->holes().empty(); };
-  if (PLANT("S44 damage to a segment frees its data files")) return false;
   if (!data_.files_.at(number).inherited || store_.recovery().damage.empty() ||
       std::ranges::none_of(store_.slots(), has_holes))
     return false;
@@ -144,8 +142,7 @@ Result<> Reclaimer::judge(Task& task, uint64_t number) {
     return {};
   }
   const DataFiles::State& file = data_.files_.at(number);
-  const bool bug_s45 = PLANT("S45 a data file is freed while an answer holds it");
-  if (TRY(may_hold_missing_entries(task, number)) || (file.is_held() && !bug_s45)) return {};
+  if (TRY(may_hold_missing_entries(task, number)) || file.is_held()) return {};
   CHECK(number != data_.current_, "I-S14 the file that is being written stays");
   runtime_.note(kNoteDataReclaim, [&](Note& note) {
     note.says("reclaims {}, to which no log refers; {} holds it", data_.path_of(number),
@@ -177,7 +174,6 @@ Result<bool> Reclaimer::punch(Task& task, uint64_t number) {
   std::ranges::sort(live);
   uint64_t from = 0;
   const auto punch_to = [&](uint64_t end) -> Result<> {
-    if (PLANT("S47 a hole reaches into its neighbour")) end += kDataPage - 1;
     for (end = std::min(end, size) / kDataPage * kDataPage; from < end; from += 2_MiB) {
       data_.files_.at(number).reusable = false;
       runtime_.note(kNoteDataPunch, [&](Note& note) {

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "runtime/at_once.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
@@ -112,17 +111,15 @@ Result<> Recovery::read_wal(Task& task) {
   scan_ = TRY(scan_wal(task, runtime_, directory, options_.owner, journal_.covered));
   // Sync what was scanned, so that another crash leaves the same state. Otherwise the last group,
   // now whole in the page cache, could be torn after files it refers to are removed.
-  if (!PLANT("S75 recovery acts on files without syncing them"))
-    for (const std::string& file : scan_.files)
-      TRY(TRY(disk.open(task, file, OpenMode::kWrite))->sync(task));
+  for (const std::string& file : scan_.files)
+    TRY(TRY(disk.open(task, file, OpenMode::kWrite))->sync(task));
   report_.wal_segments = scan_.files.size();
   report_.groups = scan_.groups;
   report_.frames = scan_.frames.size();
   report_.torn_bytes = scan_.torn_bytes;
   report_.damage = scan_.damage;
-  const bool bug_s90 = PLANT("S90 a store that lost its write-ahead log counts as new");
   // Even a new store begins with a mark. Files without a single one are not new: they lost it all.
-  const bool used_before = (options_.used_before || journal_.expected) && !bug_s90;
+  const bool used_before = options_.used_before || journal_.expected;
   report_.fresh = scan_.files.empty() && !used_before;
   if (scan_.groups == 0 && used_before) {
     scan_.all_damaged = true;
@@ -183,9 +180,7 @@ Result<> Recovery::run(Task& task) {
   list_logs(replays);
   // An earlier start may have been killed after it set a file aside. If a power cut undid that, a
   // start that no longer finds the damage would remove the file.
-  const bool bug_s54 = PLANT("S54 a file that a killed start has set aside is not synced");
-  if (doubtful() && !report_.fresh && !bug_s54)
-    TRY(disk.sync_directory(task, directory + "/damaged"));
+  if (doubtful() && !report_.fresh) TRY(disk.sync_directory(task, directory + "/damaged"));
 
   store_.create_writers(scan_.next, scan_.next_segment);
   TRY(store_.data_files().load(task, scan_.next_segment));
@@ -231,8 +226,6 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     return std::pair(a->frame.original, a->frame.sequence) <
            std::pair(b->frame.original, b->frame.sequence);
   });
-  if (PLANT("X07 frames are replayed in the order in which they were written"))
-    std::ranges::sort(frames, {}, [](const ScannedFrame* f) { return f->frame.sequence; });
   const bool lossy = scan_.all_damaged || scan_.all_possibly_longer ||
                      scan_.damaged.contains(key) || scan_.possibly_longer.contains(key);
   Replay r;
@@ -322,7 +315,6 @@ namespace {
 // place. Index and offset fit then, and only an equal term proves that the two belong together.
 bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const WalScan& scan) {
   if (entry.meta.term == next.meta.term) return false;
-  if (PLANT("S51 entries of two histories are joined across a lost truncation")) return false;
   const auto find = [&](WalSequence sequence) {
     return std::ranges::lower_bound(scan.frames, sequence, {},
                                     [](const ScannedFrame& f) { return f.frame.sequence; });
@@ -373,12 +365,10 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
          .position = 0,
          .log = key,
          .what = fmt::format("entries after entry {} are missing", log.last().index.value)});
-  const bool bug_y08 = PLANT("Y08 a second restart ends the doubt of a damaged log");
   const bool harmed = damaged || torn || found.known_last.has_value();
-  restore_promise(log, state, damaged || torn, (state.possibly_longer && !bug_y08) || harmed);
+  restore_promise(log, state, damaged || torn, state.possibly_longer || harmed);
   // I-S19. The membership is restored first: a log without damage has the one that was promised.
-  const bool bug_w02 = PLANT("W02 a start that finds the caching flag does not doubt the log");
-  if (!harmed && (state.possibly_longer ? state.doubts_only_unsynced : state.caching) && !bug_w02)
+  if (!harmed && (state.possibly_longer ? state.doubts_only_unsynced : state.caching))
     log.doubt_unsynced();
   found.last = log.last();
   found.possibly_longer = log.possibly_longer();
@@ -463,7 +453,6 @@ void Recovery::find_lost_segments(const Log& log, const LogState& state, Recover
 // Patches are copies of peers' data, so damaged or unneeded ones are simply removed.
 Result<> Recovery::open_patches(Task& task, const Log& log, const LogState& state,
                                 const std::vector<LogIndex>& patches, RecoveredFiles& files) {
-  const bool bug_s55 = PLANT("S55 a start accepts a patch without syncing it");
   for (const LogIndex first : patches) {
     std::vector<Damage> damage;
     Result<std::unique_ptr<Segment>> patch = Segment::open(
@@ -474,7 +463,7 @@ Result<> Recovery::open_patches(Task& task, const Log& log, const LogState& stat
         (*patch)->next() <= state.flushed.index + 1 && TRY((*patch)->scrub(task)).empty();
     if (useful) {
       // The process that wrote the patch may have been killed before it synced it.
-      if (!bug_s55) TRY((*patch)->file()->sync(task));
+      TRY((*patch)->file()->sync(task));
       files.patches.push_back(*std::move(patch));
       continue;
     }

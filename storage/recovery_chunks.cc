@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/read_damaged.h"
 #include "storage/recovery.h"
 
@@ -61,8 +60,7 @@ Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& stat
         copy_file_range_durably(task, file, file, named_end, longer.last_segment_end);
     if (!synced && synced.error().code != Errc::kNoSpace) return std::unexpected(synced.error());
     // The process that wrote these chunks may have removed the index of others, without a sync.
-    if (!PLANT("S53 chunks are salvaged before the removal of a stale index is synced"))
-      TRY(runtime_.disk().sync_directory(task, log.directory()));
+    TRY(runtime_.disk().sync_directory(task, log.directory()));
     if (synced) state = std::move(longer);
   }
   if (segment.end() > state.last_segment_end)

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/recovery.h"
 
 namespace taffrail {
@@ -13,9 +12,8 @@ namespace taffrail {
 Result<bool> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) {
   WalFrame& frame = entry.frame;
   if (frame.kind == FrameKind::kEntry) {
-    const bool bug_s92 = PLANT("S92 payloads skipped for a torn state frame are not reread");
     // The state frame that placed this entry in a segment was lost or torn.
-    if (entry.left_there && !bug_s92)
+    if (entry.left_there)
       frame.payload = TRY(read_scanned(task, runtime_.disk(), options_.directory, entry));
     log.restore_entry({frame.meta, frame.payload}, frame.original, frame.payload_crc);
     return true;

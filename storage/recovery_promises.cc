@@ -9,7 +9,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/recovery.h"
 
 namespace taffrail {
@@ -31,8 +30,7 @@ Result<> Recovery::check_promises() const {
 
 // Damage may have taken the frame that deleted a log, and left earlier ones.
 bool Recovery::is_of_a_deleted_log(const WalFrame& frame) const {
-  const bool bug_j06 = PLANT("J06 a deleted log returns when its deletion is damaged");
-  if (!journal_.complete || bug_j06) return false;
+  if (!journal_.complete) return false;
   const auto listed = journal_.logs.find(frame.key);
   return listed == journal_.logs.end() ? frame.original <= journal_.covered
                                        : frame.original < listed->second.born;
@@ -64,8 +62,7 @@ void Recovery::restore_promise(Log& log, const LogState& state, bool lossy, bool
   if (const auto listed = journal_.logs.find(log.key()); listed != journal_.logs.end()) {
     const Promise& promise = listed->second;
     const auto age = [](const LogHardState& h) { return std::pair(h.term, h.vote.has_value()); };
-    const bool bug_j02 = PLANT("J02 the term is taken from a damaged log");
-    if (age(promise.hard) >= age(restored.hard) && !bug_j02) restored.hard = promise.hard;
+    if (age(promise.hard) >= age(restored.hard)) restored.hard = promise.hard;
     restored.joined = promise.joined;
     restored.config = promise.config;
     if (lossy) restored.doubtful = promise.doubtful;

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "runtime/sync.h"
 #include "storage/merge_data.h"
 #include "storage/notes.h"
@@ -136,15 +135,11 @@ Result<> NewShard::link_data(Task& task, Log& log) {
 // Rewrites a log as recovery does: its state, and every entry that is not in its segments.
 Result<> NewShard::take(Task& task, Log& log) {
   TRY(link_data(task, log));
-  LogState state = log.state(/*reset=*/false);
-  if (PLANT("S70 a log loses its doubts when it moves to another shard"))
-    state.possibly_longer = state.hard_state_doubtful = false;
+  const LogState state = log.state(/*reset=*/false);
   promises_[log.key()] = {
       state.hard, state.joined, state.hard_state_doubtful, {}, log.promised_config()};
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
-    const bool bug_x18 = PLANT("X18 a reshard leaves out a last entry that is read alone");
-    if (bug_x18 && next == log.last_index()) break;
     const std::vector<Entry> entries = TRY(log.read_entries(task, next, kReadAtOnce, SIZE_MAX));
     for (const Entry& entry : entries)
       append(log.key(), FrameKind::kEntry, entry.meta, entry.payload);
@@ -363,8 +358,7 @@ Result<> finish_reshard(Task& task, Runtime& runtime, uint32_t from, uint32_t to
         TRY(disk.sync_directory(task, fmt::format("{}/{}", new_directory(i), part)));
   }
   for (const uint32_t i : shards_here(runtime, std::max(from, to))) {
-    const bool bug_y18 = PLANT("Y18 a resumed reshard takes a renamed shard for an old one");
-    const bool old = i >= to || unnamed[i] || bug_y18;
+    const bool old = i >= to || unnamed[i];
     if (!old || !TRY(disk.exists(task, shard_directory(i)))) continue;
     runtime.note(kNoteReshardDelete, [&](Note& note) {
       note.says("deletes the old {}, whose logs have moved", shard_directory(i));

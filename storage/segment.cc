@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/data_files.h"
 #include "storage/read_damaged.h"
 
@@ -63,8 +62,7 @@ Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const P
   // A file of that name is what a crash, or a full disk, left of an earlier attempt: nothing refers
   // to it. Its index could pass for this one's. A new segment is not relied on before its directory
   // is synced.
-  if (!PLANT("S74 a new segment keeps a stale index of the same name"))
-    TRY(remove_index(task, disk, segment->index_path()));
+  TRY(remove_index(task, disk, segment->index_path()));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kOpenOrCreate));
   TRY(segment->file_->truncate(task, 0));
   const std::string header = encode_segment_header(key, first, base, data != nullptr);
@@ -88,15 +86,13 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
   const Slice head = TRY(read_damaged(task, *segment->file_, 0, kSegmentHeaderSize));
   const SegmentHeader header = TRY(parse_segment_header(head.view(), segment->path_));
-  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
-  if ((header.key != key || header.first != first) && !bug_s20)
+  if (header.key != key || header.first != first)
     return fail(Errc::kCorrupt, fmt::format("{} is a segment of {} from index {}", segment->path_,
                                             header.key.text(), header.first.value));
   segment->base_ = segment->next_offset_ = header.base;
   // An earlier start may have removed an index or a later segment, and been killed before it synced
   // the directory. A power cut would bring that file back beside the chunks that are written now.
-  const bool bug_s97 = PLANT("S97 a start relies on a removal that a killed start has not synced");
-  segment->name_synced_ = end == 0 || bug_s97;
+  segment->name_synced_ = end == 0;
   segment->old_ = header.is_old();
   if (header.takes_places()) segment->data_ = data;
 
@@ -108,10 +104,9 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   }
   const uint64_t wanted = end == 0 ? size : end;
   segment->end_ = kSegmentHeaderSize;
-  const bool bug_s79 = PLANT("S79 the index of chunks truncated at a start is kept");
   // Remove a stale index: new chunks after `end` could reach the same length and make it look
   // valid.
-  if (!TRY(segment->load_index(task, wanted)) && end != 0 && !bug_s79)
+  if (!TRY(segment->load_index(task, wanted)) && end != 0)
     TRY(remove_index(task, disk, segment->index_path()));
   if (segment->end_ < wanted) TRY(segment->scan(task, wanted, damage));
   segment->end_ = segment->synced_end_ = wanted;
@@ -131,8 +126,7 @@ Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<c
   for (const Slice& batch : chunk.data)
     if (!batch.empty()) parts.push_back(batch.view());
   const Result<> written = file_->write_at(task, end_, parts);
-  const bool bug_s18 = PLANT("S18 a chunk that hit a full disk counts as written");
-  if (!written && !(bug_s18 && written.error().code == Errc::kNoSpace)) {
+  if (!written) {
     // The next chunk may be another one, in another segment: nothing stays behind this one's end.
     (void)file_->truncate(task, end_);
     cut_ = true;

@@ -4,7 +4,6 @@
 
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "storage/segment.h"
 
 namespace taffrail {
@@ -25,8 +24,7 @@ std::string Segment::index_path() const {
 Result<> Segment::write_index(Task& task, bool durably) {
   // From now on the segment ends where its file ends. This start, or an earlier one that was
   // killed, may have truncated it, so it must be synced before a state frame names the next one.
-  const bool bug_s95 = PLANT("S95 a truncated segment is not synced before the next begins");
-  if (durably && !name_synced_ && !bug_s95) cut_ = true;
+  if (durably && !name_synced_) cut_ = true;
   // A hole is for the next start to find again: an index over it would hide it.
   if (!holes_.empty()) return {};
   ByteWriter out;
@@ -69,10 +67,8 @@ Result<> Segment::write_index(Task& task, bool durably) {
   const std::string temporary = index_path() + ".new";
   // A killed process may have left the index of other chunks under this name. Nothing is synced
   // here, so a power cut could keep the rename and bring those bytes back.
-  if (!PLANT("S52 an index is written over the temporary file of a killed process")) {
-    const Result<> gone = disk_.remove(task, temporary);
-    if (!gone && gone.error().code != Errc::kNotFound) return gone;
-  }
+  const Result<> gone = disk_.remove(task, temporary);
+  if (!gone && gone.error().code != Errc::kNotFound) return gone;
   const auto file = TRY(disk_.open(task, temporary, OpenMode::kOpenOrCreate));
   TRY(file->write_at(task, 0, out.view()));
   return disk_.rename(task, temporary, index_path());

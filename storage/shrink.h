@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "runtime/runtime.h"
 
 namespace taffrail {
@@ -12,8 +11,7 @@ namespace taffrail {
 /// wait behind it, so that removal keeps up with any writer. Errors: kCancelled, kIo.
 inline Result<> shrink_away(Task& task, Runtime& runtime, File& file, ByteCount backlog) {
   // Other links keep the bytes, and need them.
-  const bool bug_s46 = PLANT("S46 a file is cut although another shard has a link to it");
-  if (TRY(file.link_count(task)) > 0 && !bug_s46) return {};
+  if (TRY(file.link_count(task)) > 0) return {};
   // A cut within a large page of the cache zeroes its rest, which a socket may still have to send.
   const ByteCount step = kLargestPage * (1 + std::min<ByteCount>(backlog / 1_GiB, 31));
   for (uint64_t size = TRY(file.size(task)); size > 0;) {

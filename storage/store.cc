@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/checkpointer.h"
 #include "storage/promises.h"
 #include "storage/reclaimer.h"
@@ -138,14 +137,12 @@ void Store::on_durable(WalSequence sequence) {
 
 // A term or a vote may be in a group, so it never waits for long.
 Wal::Listener::Pace Store::pace() const {
-  const bool bug_s81 = PLANT("S81 the write-ahead log does not wait for lagging segments");
-  if (!checkpointer_->is_running() || bug_s81) return {};
+  if (!checkpointer_->is_running()) return {};
   // Throttle, so that the write-ahead backlog cannot fill the disk. Allow one extra segment for a
   // release in progress.
   constexpr Duration kWaitWhileLong = 200_ms;
-  const bool bug_s87 = PLANT("S87 an overlong write-ahead log keeps its normal pace");
   if (wal_->segments_held() > checkpointer_->segments_max() + 1)
-    return {kWaitWhileLong, bug_s87 ? UINT64_MAX : options_.wal_segment_bytes / 8};
+    return {kWaitWhileLong, options_.wal_segment_bytes / 8};
   constexpr Duration kWaitForFlush = 20_ms;
   // A start verifies all that went to data files since the last checkpoint.
   if (checkpointer_->is_far_behind()) return {kWaitForFlush};

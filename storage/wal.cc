@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/notes.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_format.h"
@@ -277,13 +276,8 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   note_group(runtime_, kNoteWalWrite, "writes to", *file, header, frames);
   in_flight_ = true;
   began_ = runtime_.now();
-  if (PLANT("S16 entries are readable before they are written"))
-    for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
-  Result<> written = write_durably(task, *file, header.position, parts);
-  const bool bug_s01 = PLANT("S01 a failed sync is retried and its success trusted");
-  if (!written && bug_s01) written = file->file->sync(task);
-  const bool bug_s16 = PLANT("S16 entries are readable before they are written");
-  if (written && !bug_s16)
+  const Result<> written = write_durably(task, *file, header.position, parts);
+  if (written)
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
   in_flight_ = false;
   if (began_ != Instant::never()) {
@@ -299,8 +293,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   allow_filling(header.extent());
   written_ = header.next;
   floor_durable_ = header.floor;
-  const bool bug_s62 = PLANT("S62 an idle write-ahead log keeps writing closing marks");
-  marked_ = frames.empty() && !bug_s62;
+  marked_ = frames.empty();
   ++(frames.empty() ? stats_.marks : stats_.groups);
   stats_.frames += frames.size();
   last_group_frames_ = frames.size();

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/recovery.h"
 #include "storage/wal.h"
 #include "storage/wal_format.h"
@@ -118,11 +117,9 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
     file.capacity = grown ? file.end + first : std::max(file.capacity, file.end);
     TRY(write_blanks(task, file, options_.owner, file.end,
                      wal_round_up(TRY(file.file->size(task)))));
-    const bool bug_s93 = PLANT("S93 a recovery segment that grew records its initial length");
     // A file that is shorter than its header says was cut (wal_scan.cc).
-    const uint64_t length = bug_s93 ? first : file.capacity;
     const std::string header =
-        encode_wal_segment_header({file.number, options_.owner, length, true});
+        encode_wal_segment_header({file.number, options_.owner, file.capacity, true});
     TRY(file.file->write_at(task, 0, as_bytes(header)));
     TRY(file.file->sync(task));
   }
@@ -133,9 +130,7 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
         .about(subject::file(path));
   });
   TRY(runtime_.disk().rename(task, file.path, path));
-  const bool bug_y07 =
-      PLANT("Y07 the old write-ahead files are removed before the new name is durable");
-  if (!bug_y07) TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
+  TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
   file.path = path;
   published_ = true;
   runtime_.spawn(scope_, "storage/wal-prepare", [this](Task& t) { run_preparer(t); });
@@ -189,8 +184,7 @@ Result<> Wal::grow(Task& task, WalFile& file, uint64_t to) {
   });
   TRY(file.file->allocate(task, to));
   TRY(write_blanks(task, file, options_.owner, from, to));
-  const bool bug_f01 = PLANT("F01 the blank sectors that extend a write-ahead file are not synced");
-  if (!bug_f01) TRY(file.file->sync(task));
+  TRY(file.file->sync(task));
   file.grown_to = to;
   ++stats_.growths;
   return {};
@@ -327,7 +321,6 @@ Result<ByteCount> Wal::free_for_us(Task& task) {
 // A restart rewrites all unflushed entries. The reserve covers the current entries, and those that
 // may arrive before the next call.
 ByteCount Wal::reserve_wanted() const {
-  if (PLANT("S94 no space is reserved for a start on a full disk")) return 0;
   // A smaller step keeps an empty node small. It is enough only if the rest of the file is smaller.
   const ByteCount small =
       std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes);
@@ -374,9 +367,8 @@ Result<> Wal::make_spare(Task& task) {
 }
 
 Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) {
-  const bool leaves_it = PLANT("S88 each failed segment allocation leaves an empty file");
   auto made = std::make_shared<WalFile>();
-  made->number = leaves_it ? next_segment_++ : next_segment_;
+  made->number = next_segment_;
   made->path = published_ ? wal_segment_path(directory_, made->number)
                           : unpublished_path(directory_, made->number);
   made->capacity = std::max<uint64_t>(wal_round_up(capacity), 2 * kWalBlock);
@@ -384,7 +376,7 @@ Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) 
   made->file = TRY(runtime_.disk().open(task, made->path, OpenMode::kOpenOrCreate));
   if (const Result<> filled = fill_file(task, *made); !filled) {
     made->file.reset();
-    if (!leaves_it) (void)runtime_.disk().remove(task, made->path);
+    (void)runtime_.disk().remove(task, made->path);
     return std::unexpected(filled.error());
   }
   made->end = kWalBlock;
@@ -436,7 +428,6 @@ Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFil
   start.append(as_text(stamp_wal({options_.owner, number, kWalBlock}, {}, kWalBlock).view()));
   TRY(old->file->write_at(task, 0, as_bytes(start)));
   TRY(old->file->sync(task));
-  if (PLANT("X08 the new name of a reused write-ahead file is not synced")) return old;
   TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
   return old;
 }

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "base/plant.h"
 #include "storage/promise_format.h"
 
 namespace taffrail {
@@ -46,8 +45,7 @@ uint32_t identity_crc(const WalOwner& owner) {
   }
   id[16] = static_cast<uint8_t>(owner.shard >> 8);
   id[17] = static_cast<uint8_t>(owner.shard);
-  const bool bug_s80 = PLANT("S80 write-ahead checksums omit the shard");
-  return crc32c(ByteView(id, owner.shard == 0 || bug_s80 ? 16 : 18));
+  return crc32c(ByteView(id, owner.shard == 0 ? 16 : 18));
 }
 
 void write_hard_state(ByteWriter& out, const LogHardState& state) {
@@ -165,9 +163,7 @@ std::optional<WalGroupHeader> parse_group(const WalOwner& owner, ByteView bytes)
 std::optional<WalGroupHeader> parse_wal_group_header(const WalOwner& owner, uint64_t segment,
                                                      uint64_t position, ByteView bytes) {
   const auto header = parse_group(owner, bytes);
-  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
-  if (!header || ((header->segment != segment || header->position != position) && !bug_s20))
-    return std::nullopt;
+  if (!header || header->segment != segment || header->position != position) return std::nullopt;
   // One sequence for each frame.
   if (header->next.value - header->first.value != header->frame_count) return std::nullopt;
   return header;
@@ -248,8 +244,7 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
   in.u32();
   if (in.u32() != crc32c(bytes.first(kWalFrameHeaderSize - 4), identity_crc(owner)))
     return std::nullopt;
-  const bool bug_s20 = PLANT("S20 the location that a header names is not checked");
-  if (written_to != segment && !bug_s20) return std::nullopt;
+  if (written_to != segment) return std::nullopt;
   if (kind < 1 || kind > static_cast<uint8_t>(FrameKind::kPlacedEntry)) return std::nullopt;
   if (entry_kind < 1 || entry_kind > static_cast<uint8_t>(EntryKind::kCommand)) return std::nullopt;
   if (frame.meta.index.value < 0 || frame.meta.term.value < 0 || frame.meta.offset_count < 0 ||

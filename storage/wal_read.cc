@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_scan.h"
 
@@ -109,8 +108,6 @@ class FileWalk {
 
   bool is_unwritten(uint64_t at, ByteView block) const {
     if (!stamped_) return all_zero(block) || is_older_wal_group(owner_, out_.number, at, block);
-    const bool bug_j01 = PLANT("J01 zeros pass for the clean end of the write-ahead log");
-    if (bug_j01 && all_zero(block)) return true;
     return has_unwritten_sector({owner_, out_.number, at}, block);
   }
 
@@ -127,9 +124,7 @@ class FileWalk {
     const size_t before = out_.bad.size();
     read_frames(header, unstamp_wal(bytes, header.position).view());
     if (out_.bad.size() == before) return;
-    const bool bug_j10 = PLANT("J10 a damaged last group passes for a torn one");
-    const bool unwritten =
-        has_unwritten_sector({owner_, out_.number, header.position}, bytes) || bug_j10;
+    const bool unwritten = has_unwritten_sector({owner_, out_.number, header.position}, bytes);
     for (BadStretch& bad : std::span(out_.bad).subspan(before)) {
       bad.unwritten = unwritten;
       bad.was_whole = !unwritten;
@@ -149,9 +144,7 @@ class FileWalk {
       const uint64_t payload_at = at + kWalFrameHeaderSize;
       if (frame->payload_size > body.size() - payload_at) break;
       const ByteView payload = body.subspan(payload_at, frame->payload_size);
-      const bool good = crc32c(payload) == frame->frame.payload_crc;
-      const bool bug_s07 = PLANT("S07 recovery ignores payload checksums");
-      if (good || bug_s07) {
+      if (crc32c(payload) == frame->frame.payload_crc) {
         out_.frames.push_back({frame->frame,
                                {out_.number, header.position_of(at)},
                                frame->payload_size,
@@ -215,8 +208,7 @@ class LaterStates {
 // beyond that has a sector after its last group, unless the log continues in another file (W5).
 uint64_t least_size(const WalFileScan& file) {
   const WalGroupHeader& last = file.groups.back();
-  const bool bug_f02 = PLANT("F02 a grown write-ahead file may be truncated between two groups");
-  if (!last.stamped || last.followed_by != 0 || bug_f02) return file.header->capacity;
+  if (!last.stamped || last.followed_by != 0) return file.header->capacity;
   return std::max(file.header->capacity, last.position + last.extent() + kWalBlock);
 }
 
@@ -234,9 +226,6 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
   if (!header && header.error().code == Errc::kUnsupported) return std::unexpected(header.error());
   const std::optional<WalOwner> named = header ? std::optional(header->owner) : owner;
   if (!owner) owner = named;
-  const bool bug_s83 = PLANT("S83 one segment header of another shard stops the broker");
-  if (bug_s83 && header && *named != *owner)
-    return fail(Errc::kCorrupt, path + " belongs to another disk or shard");
   if (owner) TRY(FileWalk(out, *owner, window, header && header->stamped).run(floor));
   if (header && *named != *owner && out.groups.empty()) {
     WalFileScan theirs;
@@ -257,9 +246,8 @@ Result<WalFileScan> walk_wal_file(const std::string& path, uint64_t number,
     out.bad.push_back({.file = path,
                        .size_bytes = size,
                        .what = "the segment's header and all its groups are damaged"});
-  const bool bug_s91 = PLANT("S91 a truncated segment without a header counts as whole");
   // The lost header held the file's length, so truncation cannot be ruled out.
-  if (!out.header && !out.groups.empty() && !bug_s91)
+  if (!out.header && !out.groups.empty())
     out.bad.push_back(
         {.file = path,
          .position = size,

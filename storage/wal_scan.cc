@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "storage/wal_verdict.h"
 
 namespace taffrail {
@@ -17,8 +16,7 @@ std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
                                           const std::string& directory) {
   const auto newest = std::find_if(files.rbegin(), files.rend(),
                                    [](const WalFileScan& file) { return !file.groups.empty(); });
-  const bool bug_s89 = PLANT("S89 losing the newest write-ahead segment goes unnoticed");
-  if (newest == files.rend() || bug_s89) return std::nullopt;
+  if (newest == files.rend()) return std::nullopt;
   const uint64_t number = newest->groups.back().followed_by;
   if (number == 0) return std::nullopt;
   const auto next = std::ranges::find(files, number, &WalFileScan::number);
@@ -249,20 +247,10 @@ Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& direct
   TRY(discard_foreign_files(files, owner));
   excuse_spares(files);
   WalScan scan;
-  if (!PLANT("J07 a write-ahead log may end below the journal's sequence")) scan.mark = synced;
+  scan.mark = synced;
   sum_up_headers(files, scan);
   const std::vector<BadStretch*> stretches = bad_stretches(files);
   const std::vector<WalSequence> have = gather_frames(files, scan);
-  if (PLANT("S08 the write-ahead log ends at its first bad frame")) {
-    // End the log at the first bad frame, as if the rest was never acknowledged.
-    WalSequence end = std::max(scan.floor, WalSequence(1));
-    std::erase_if(scan.frames, [&](const ScannedFrame& f) {
-      if (f.frame.sequence != end) return true;
-      ++end;
-      return false;
-    });
-    return scan;
-  }
 
   for (const WalGap& gap : find_wal_gaps(scan, have, stretches)) judge_gap(gap, directory, scan);
   for (BadStretch* bad : stretches) {

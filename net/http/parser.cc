@@ -5,8 +5,6 @@
 #include <boost/beast/http/status.hpp>
 #include <charconv>
 
-#include "base/plant.h"
-
 namespace taffrail::http {
 namespace {
 
@@ -31,7 +29,6 @@ Result<> check_framing(const Head& head, bool needs_host) {
     if (header.name == "content-length" && header.value.contains(','))
       return malformed("Content-Length must be one number");
     if (header.name != "transfer-encoding") continue;
-    if (PLANT("H20 an unknown transfer encoding counts as an empty body")) continue;
     if (!same_word(header.value, "chunked") || head.is_1_0)
       return malformed("the only Transfer-Encoding that is supported is chunked, in HTTP/1.1");
   }

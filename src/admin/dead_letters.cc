@@ -10,7 +10,6 @@
 
 #include "admin/inquiry.h"
 #include "admin/scan.h"
-#include "base/plant.h"
 #include "client/transactional_producer.h"
 #include "controller/commands.h"
 #include "queue/headers.h"
@@ -93,9 +92,7 @@ class Redrive {
     TRY(producer_.init(task, deadline()));
     const Offset start =
         TRY(transact(task, {{{letters_.progress_topic(), 0}, {"start " + letters_.group, ""}}}));
-    const bool bug_o90 = PLANT("O90 a redrive does not read how far earlier ones have come");
-    TRY(scan(task, cluster_,
-             TRY(letter_ranges(task, cluster_, letters_, topic_, bug_o90 ? Offset(0) : start)),
+    TRY(scan(task, cluster_, TRY(letter_ranges(task, cluster_, letters_, topic_, start)),
              kOnlyCommitted, letters_.timeout,
              [this](Task& t, const TopicPartition& at, ConsumedRecord& record) {
                return take(t, at, record);
@@ -224,7 +221,6 @@ class Redrive {
     if (!TRY(partition_exists(task, source)))
       return fmt::format("names partition {}, which does not exist", source.text());
     if (letter.is_complete) return "";
-    if (PLANT("O91 a redrive sends a letter that has no copy as an empty record")) return "";
     const Offset offset = letter.source_offset;
     const auto log = TRY(client::Admin(cluster_).offsets(task, source, deadline()));
     std::optional<ConsumedRecord> found;
@@ -280,8 +276,6 @@ class Redrive {
       records.back().second.headers.push_back(
           {std::string(queue::kRedriveHeader), std::to_string(producer_.producer_id().value)});
     }
-    const bool bug_o92 = PLANT("O92 a redrive commits its copies before its progress");
-    if (bug_o92 && !records.empty()) TRY(transact(task, std::exchange(records, {})));
     for (const auto& [partition, next] : positions)
       records.push_back(
           {{letters_.progress_topic(), 0},

@@ -12,7 +12,6 @@
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "base/printable.h"
 #include "client/balance_admin.h"
 #include "client/txn_admin.h"
@@ -59,7 +58,6 @@ void check_links(const Presence& presence, Findings& findings) {
                  fmt::format("it is running, but it and broker {} cannot reach each other: {}",
                              list_of(others), kRemedy));
   }
-  if (PLANT("V42 health overlooks a broken link between two brokers that a third hears")) return;
   for (const auto& [a, b] : presence.broken_links)
     if (!presence.cut_off.contains(a) && !presence.cut_off.contains(b))
       findings.bad("link broken", fmt::format("brokers {} and {}", a.value, b.value),
@@ -405,9 +403,8 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
 // Replicas of partitions that are only behind are reported with their partition.
 void report_unready(const Readiness& readiness, const std::vector<BrokerHealth>& brokers,
                     const Result<MetadataQuorum>& quorum, Findings& findings) {
-  const bool bug_v31 = PLANT("V31 a broker that clients cannot reach counts as healthy");
   for (const BrokerHealth& health : brokers)
-    if (readiness.silent.contains(health.broker.id) && !bug_v31)
+    if (readiness.silent.contains(health.broker.id))
       findings.bad(
           "broker unreachable", broker_name(health.broker.id),
           fmt::format("the cluster counts it as alive, but it does not respond at its advertised "

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "client/queue_admin.h"
 
 namespace taffrail::admin {
@@ -153,8 +152,7 @@ Result<> apply_reset(Task& task, client::Cluster& cluster, const std::string& gr
     if (log.topic_id != change.log.topic_id)
       return fail(Errc::kFenced,
                   fmt::format("topic {} has been deleted and created again", change.at.topic));
-    const bool bug_q27 = PLANT("Q27 a reset overwrites offsets that moved after its preview");
-    if (const auto now = committed_in(committed, change.at); now != change.from && !bug_q27)
+    if (const auto now = committed_in(committed, change.at); now != change.from)
       return fail(Errc::kFenced, fmt::format("the offset of partition {} has moved from {} to {}",
                                              change.at.text(), text(change.from), text(now)));
     if (change.to < log.begin || change.to > log.end)

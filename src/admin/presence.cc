@@ -6,7 +6,6 @@
 #include <map>
 
 #include "admin/words.h"
-#include "base/plant.h"
 #include "protocol/describe_cluster.h"
 
 namespace taffrail::admin {
@@ -22,8 +21,7 @@ constexpr Duration kContactPause = 200_ms;
 
 // A broker of an earlier release does not say whom it hears, only whom it counts as alive.
 std::set<BrokerId> heard_in(const BrokerAnswer& answer) {
-  const bool bug_v40 = PLANT("V40 health believes an isolated broker that all are alive");
-  if (answer.broker_id != kNoBroker && !bug_v40) return {answer.heard.begin(), answer.heard.end()};
+  if (answer.broker_id != kNoBroker) return {answer.heard.begin(), answer.heard.end()};
   std::set<BrokerId> heard;
   for (const auto& broker : answer.brokers)
     if (!broker.is_fenced) heard.insert(broker.broker_id);
@@ -73,7 +71,6 @@ std::set<std::pair<BrokerId, BrokerId>> broken_links_in(const Presence& presence
 BrokerAnswers ask_each_broker(Task& task, client::Cluster& cluster, const std::string& cluster_id,
                               const std::vector<BrokerId>& brokers, Instant deadline) {
   BrokerAnswers answers;
-  if (PLANT("V41 health asks only one broker whom it hears")) return answers;
   const Instant now = cluster.runtime().now();
   const Instant give_up = now + std::min(kPresenceTimeout, (deadline - now) / 4);
   Scope asking;

@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "protocol/describe_log_dirs.h"
 
 namespace taffrail::admin {
@@ -47,16 +46,14 @@ std::optional<Unready> judge_replica(const ReplicaReports& reports, const TopicP
   const auto found = reports.find(of);
   if (found == reports.end()) return Unready{Unready::kBehind, "the replica is not open", false};
   const ReplicaReport& replica = found->second;
-  const bool bug_v06 = PLANT("V06 a broken coordinator counts as healthy");
-  if (!replica.coordinator_error.empty() && !bug_v06)
+  if (!replica.coordinator_error.empty())
     return Unready{Unready::kCoordinator,
                    "the coordinator cannot read its log: " + replica.coordinator_error};
   if (replica.leader_id == kNoBroker) return Unready{Unready::kBehind, "the replica has no leader"};
   if (!target) return Unready{Unready::kBehind, "no leader has committed an entry in its term yet"};
   // Only committed entries are known to be the leader's, and only durable ones survive a restart.
   const int64_t held = std::min(replica.commit_index, replica.durable_index);
-  const bool bug_v05 = PLANT("V05 a replica that lags counts as ready");
-  if (held < target->index && !bug_v05)
+  if (held < target->index)
     return Unready{Unready::kBehind,
                    fmt::format("it has reached entry {} of {}", held, target->index)};
   if (replica.high_watermark < target->offset)

@@ -11,7 +11,6 @@
 #include "admin/retiring.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "base/printable.h"
 
 namespace taffrail::admin {
@@ -48,7 +47,6 @@ std::string unready_text(const Readiness& readiness, const client::TopicPartitio
 /// Why the ready replicas on `left` are not `needed` in mutual contact. Empty if they are.
 std::string missing_contact(const Presence& presence, const std::vector<BrokerId>& left,
                             size_t needed) {
-  if (PLANT("V43 a restart counts on brokers that do not hear each other")) return {};
   const size_t most = presence.most_in_contact(left);
   if (most >= needed) return {};
   std::string text = fmt::format(

@@ -11,7 +11,6 @@
 #include "api/share_turns.h"
 #include "api/table.h"
 #include "base/check.h"
-#include "base/plant.h"
 #include "net/memory_budget.h"
 #include "protocol/api.h"
 #include "protocol/frame.h"
@@ -55,8 +54,7 @@ struct Use {
 /// What the budget counts for a request until it is answered: its size, and what its items take
 /// beyond half of what every request may take uncounted (docs/limits.md).
 ByteCount memory_held(const ServedApi& api, ByteCount size, size_t items) {
-  const bool bug_n83 = PLANT("N83 a join that waits keeps its memory in the budget");
-  if (api.waits == handlers::Waits::kInGroup && !bug_n83) return 0;
+  if (api.waits == handlers::Waits::kInGroup) return 0;
   const ByteCount for_items = items * api.lists.item_bytes;
   return size + for_items - std::min(for_items, 8 * size + 512_KiB);
 }
@@ -182,7 +180,6 @@ std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
 // Ten thousand clients may ask and never read. A response that gets no memory is dropped, and
 // rebuilt when there is some.
 Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
-  if (PLANT("N66 metadata answers bypass the memory budget")) return made;
   const auto memory_for = [call](const Answer& answer, const protocol::Pause& pause) {
     return MemoryBudget::for_metadata(answer.size_bytes(call.version, pause),
                                       call.connection.takes_answers);
@@ -293,7 +290,6 @@ AnswerBytes Dispatcher::encode_late(Task& task, const Call& call, const Answer& 
   }
   Result<AnswerBytes> encoded = encode(call, answer, pause_of(task));
   if (encoded) return *std::move(encoded);
-  if (PLANT("N84 an answer that cannot be encoded is left out")) return {};
   call.connection.close_because = why_unanswered(encoded.error());
   return {};
 }

@@ -5,7 +5,6 @@
 
 #include "api/items.h"
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 
@@ -54,8 +53,7 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
   }
   if (!known) return {ErrorCode::kFetchSessionIdNotFound, 0, false};
   Session& session = it->second;
-  const bool bug_n06 = PLANT("N06 a fetch session accepts any epoch");
-  if (epoch != session.epoch && !bug_n06) return {ErrorCode::kInvalidFetchSessionEpoch, 0, false};
+  if (epoch != session.epoch) return {ErrorCode::kInvalidFetchSessionEpoch, 0, false};
   if (session.by_id != by_id) return {ErrorCode::kFetchSessionTopicIdError, 0, false};
   session.epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   session.used = now;
@@ -83,8 +81,6 @@ FetchSessions::Turn FetchSessions::begin(FetchRequest& request, int16_t version,
         request.topics.back().topic_id != topic_id)
       request.topics.push_back({std::string(name), topic_id, {}, {}});
     request.topics.back().partitions.push_back(member.asked);
-    if (PLANT("P16 a fetch session forgets the requested leader epoch"))
-      request.topics.back().partitions.back().current_leader_epoch = -1;
   }
   return {ErrorCode::kNone, id, true};
 }
@@ -170,8 +166,8 @@ void FetchSessions::finish(const Turn& turn, FetchResponse& answer) {
       // After an error the next response must include the partition again.
       member.sent_high = failed ? Offset(-1) : partition.high_watermark;
       member.sent_start = partition.log_start_offset;
-      const bool bug_t60 = PLANT("T60 a fetch session always serves the same partition first");
-      if (has_records && !bug_t60)
+      // A partition that was served goes last, so that it cannot starve the others.
+      if (has_records)
         session.members.splice(session.members.end(), session.members, place->second);
       return turn.incremental && !news;
     });

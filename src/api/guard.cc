@@ -1,7 +1,5 @@
 #include "api/guard.h"
 
-#include "base/plant.h"
-
 namespace taffrail::handlers {
 
 using protocol::ErrorCode;
@@ -40,10 +38,8 @@ std::optional<Denial> Guard::check_strictly(const Right& right) {
 std::optional<Denial> Guard::check(Operation operation, const TopicId& topic) {
   pace_.step();
   const TopicRecord* record = broker.controller().image().find_topic(topic);
-  if (record == nullptr) {
-    if (PLANT("A25 an unknown topic id passes the guard")) return std::nullopt;
+  if (record == nullptr)
     return Denial{ErrorCode::kUnknownTopicId, "This server does not host this topic ID."};
-  }
   if (access.has({operation, ResourceType::kTopic, record->name})) return std::nullopt;
   const std::string name = record->name;
   std::optional<Denial> denial = check({operation, ResourceType::kTopic, name});

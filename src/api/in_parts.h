@@ -10,7 +10,6 @@
 
 #include "api/on_partitions.h"
 #include "api/pace.h"
-#include "base/plant.h"
 
 namespace taffrail::handlers {
 
@@ -53,8 +52,7 @@ Outcome<typename Message::Response> in_parts(Task& task, Message message, Handle
   size_t steps = 0;
   for (const auto& topic : topics_of(message))
     for (const auto& partition : partitions_of(topic)) steps += steps_of(partition);
-  const bool bug_n85 = PLANT("N85 a request of any length is handled in one turn");
-  if (steps <= Pace::kStepsPerTurn || bug_n85) return handle(std::move(message));
+  if (steps <= Pace::kStepsPerTurn) return handle(std::move(message));
 
   auto topics = std::exchange(topics_of(message), {});
   PartAnswers<Response> answers;

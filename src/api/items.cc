@@ -4,15 +4,13 @@
 #include <span>
 
 #include "base/crc32c.h"
-#include "base/plant.h"
 
 namespace taffrail::handlers {
 
 const std::string& bounded_topic(const std::string& name) {
   constexpr size_t kTopicNameMax = 249;
   static const std::string kNoTopic;
-  const bool bug_n80 = PLANT("N80 a name that no topic can have is copied for each partition");
-  return name.size() <= kTopicNameMax || bug_n80 ? name : kNoTopic;
+  return name.size() <= kTopicNameMax ? name : kNoTopic;
 }
 
 namespace {
@@ -29,7 +27,6 @@ uint32_t checksum_of(const ItemKey& key) {
 // with the same checksum are compared.
 std::vector<bool> find_repeats(const std::vector<ItemKey>& keys) {
   std::vector<bool> repeats(keys.size());
-  if (PLANT("N67 a name repeated in a request is answered each time")) return repeats;
   std::vector<uint64_t> order(keys.size());  // The checksum, and below it the place in `keys`.
   for (size_t i = 0; i < keys.size(); ++i) order[i] = uint64_t{checksum_of(keys[i])} << 32 | i;
   if (!std::ranges::is_sorted(order)) std::sort(order.begin(), order.end());

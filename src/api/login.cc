@@ -5,7 +5,6 @@
 #include "api/audit.h"
 #include "api/logins.h"
 #include "api/request_meter.h"
-#include "base/plant.h"
 #include "base/printable.h"
 #include "protocol/frame.h"
 #include "protocol/sasl_authenticate.h"
@@ -141,9 +140,6 @@ class LoginStep {
     if (login_.stage() == Stage::kExchange && key == ApiKey::kSaslAuthenticate)
       return take<protocol::SaslAuthenticateRequest>(task, frame);
     if (login_.stage() == Stage::kHandshake && key == ApiKey::kApiVersions) return std::nullopt;
-    if (PLANT("A14 a request is served during a login")) {
-      if (login_.stage() == Stage::kExchange) return std::nullopt;
-    }
     return close(fmt::format("the client sent {} before it had logged in",
                              protocol::api_name(static_cast<int16_t>(key))));
   }

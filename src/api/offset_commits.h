@@ -7,7 +7,6 @@
 
 #include "api/groups.h"
 #include "api/topic_checks.h"
-#include "base/plant.h"
 #include "controller/features.h"
 
 namespace taffrail::handlers {
@@ -40,9 +39,8 @@ Outcome<Response> ask_to_commit(const Request& request, const group::CommitReque
   // The name may belong to a newer topic, and an offset goes with the topic that it is stored for.
   // The check runs while the offsets are replicated.
   std::shared_ptr<TopicChecks::Round> round;
-  const bool bug_e20 = PLANT("E20 a commit by name is acknowledged on old metadata");
   for (const TopicId& id : ids)
-    if (!by_id && !id.is_zero() && !bug_e20) round = request.broker.topic_checks().check(id);
+    if (!by_id && !id.is_zero()) round = request.broker.topic_checks().check(id);
   if (round == nullptr)
     return when_answered<Response>(std::move(asked),
                                    [finish = std::move(finish)](group::Answer& answer) mutable {

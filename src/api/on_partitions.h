@@ -19,7 +19,6 @@
 #include "api/common.h"
 #include "api/other_shard.h"
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::handlers {
 
@@ -258,8 +257,7 @@ void Pieces<Message>::answer_here(const Request& request, Message message,
 
 template <class Message>
 void Pieces<Message>::arrive(size_t which, ShardAnswer<Response> answer) {
-  const bool bug_n31 = PLANT("N31 a fetch drops the answers of slower shards");
-  if (away_[which].answer || (bug_n31 && nudged_)) return;
+  if (away_[which].answer) return;
   away_[which].answer.emplace(std::move(answer));
   CHECK(missing_ > 0, "every piece that was sent is counted");
   --missing_;

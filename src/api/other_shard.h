@@ -12,7 +12,6 @@
 #include "api/handler.h"
 #include "api/jobs.h"
 #include "base/check.h"
-#include "base/plant.h"
 #include "protocol/api_key.h"
 #include "runtime/remote.h"
 #include "runtime/work_meter.h"
@@ -89,9 +88,6 @@ void ask_other_shard(const Request& request, ShardId shard, const JobId& id, Mes
     answer_other_shard<Message>(there, id, std::move(connection), version, std::move(message),
                                 handler, std::move(reply));
   };
-  const bool bug_n30 = PLANT("N30 requests to another shard can overtake each other");
-  if (bug_n30 && id.second % 5 == 0)  // By a detour, on which the next one may overtake it.
-    return request.broker.post(id.first, [shard, ask](BrokerContext& b) { b.post(shard, ask); });
   request.broker.post(shard, std::move(ask));
 }
 

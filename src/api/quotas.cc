@@ -4,7 +4,6 @@
 
 #include "api/context.h"
 #include "base/ip_address.h"
-#include "base/plant.h"
 #include "net/server.h"
 #include "runtime/remote.h"
 #include "security/identity.h"
@@ -168,8 +167,7 @@ Quotas::Taken Quotas::take(const QuotaLimit& limit, const std::vector<int64_t>& 
     } else {
       taken.throttle = over(b, limit, amount, now);
       if (limit.kind == QuotaKind::kConnection && taken.throttle > Duration{}) {
-        if (!PLANT("M55 a refused connection counts against its quota"))
-          (void)over(b, limit, -amount, now);
+        (void)over(b, limit, -amount, now);
         break;
       }
     }
@@ -188,9 +186,7 @@ Quotas::Taken take_quota(Task& task, BrokerContext& broker, const QuotaLimit& li
   // Any bucket is on one shard, and all buckets are on all of them.
   uint64_t hash = 14695981039346656037U;
   for (const char c : limit.bucket) hash = (hash ^ static_cast<uint8_t>(c)) * 1099511628211U;
-  const bool bug_m53 = PLANT("M53 each shard counts quota usage separately");
-  const ShardId home(bug_m53 ? runtime.shard().value
-                             : static_cast<uint32_t>(hash % runtime.shard_count()));
+  const ShardId home(static_cast<uint32_t>(hash % runtime.shard_count()));
   if (home == runtime.shard()) return broker.quotas().take(limit, amounts, strictly, runtime.now());
   Question<Quotas::Taken> question(runtime);
   const size_t count = amounts.size();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/plant.h"
 #include "protocol/share_session.h"
 
 namespace taffrail {
@@ -36,7 +35,6 @@ size_t beyond_own(size_t partitions) {
 
 ShareSessions::Turn ShareSessions::begin(Step step) {
   using enum protocol::ErrorCode;
-  if (PLANT("O42 any principal can use a share session")) step.key.principal.clear();
   sort_unique(step.added);
   sort_unique(step.forgotten);
   if (step.epoch == protocol::kOpenShareSession) return open(step);
@@ -60,15 +58,14 @@ ShareSessions::Turn ShareSessions::begin(Step step) {
 
 // The owner's number makes sessions begin at different partitions.
 ShareSessions::Turn ShareSessions::turn_in(Session& session, const Step& step) {
-  if (!PLANT("O45 a share fetch always begins with the same partition"))
-    session.fetches += step.fetches ? 1 : 0;
+  session.fetches += step.fetches ? 1 : 0;
   Turn turn{.owner = session.owner,
             .partitions = session.partitions,
             .rotation = session.owner + session.fetches,
             .life = session.life};
   if (!step.fetches || session.partitions->size() <= kOwnPartitions) return turn;
-  const bool bug_o55 = PLANT("O55 a large share session may have any number of fetches at once");
-  if (session.fetching.expired() || bug_o55)
+  // A large session serves one fetch at a time.
+  if (session.fetching.expired())
     session.fetching = turn.fetching = std::make_shared<const bool>();
   else
     turn.partitions = std::make_shared<const PartitionList>();
@@ -84,9 +81,9 @@ ShareSessions::Turn ShareSessions::open(Step& step) {
     return {.refused = protocol::ErrorCode::kShareSessionLimitReached};
   }
   if (is_new) session.owner = std::exchange(next_owner_, next_owner_ + owner_stride_);
-  const bool bug_o41 = PLANT("O41 the end of an old connection closes the new share session");
+  // The end of an earlier connection must not close the new session.
   by_opener_.erase({session.opener, session.owner});
-  if (is_new || !bug_o41) session.opener = step.connection;
+  session.opener = step.connection;
   by_opener_.emplace(std::pair(session.opener, session.owner), place);
   session.next_epoch = 1;
   session.life = std::make_shared<const bool>();

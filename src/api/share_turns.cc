@@ -3,7 +3,6 @@
 #include "api/share_work.h"
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "protocol/share_session.h"
 #include "runtime/log.h"
 #include "runtime/remote.h"
@@ -52,9 +51,7 @@ void count_share_session(BrokerContext& home, ShareSessions::Key key, ShareTurn 
   };
   home.post(ShardId(0),
             [from = home.runtime().shard(), turn, answer, refuse](BrokerContext& first) {
-              auto limit = static_cast<size_t>(first.config().queues.sessions_max);
-              if (PLANT("O43 each shard adds the whole limit of share sessions"))
-                limit *= first.runtime().shard_count();
+              const auto limit = static_cast<size_t>(first.config().queues.sessions_max);
               if (++first.share_sessions().on_broker > limit) return first.post(from, refuse);
               answer.give(first.runtime(), turn);
             });
@@ -101,7 +98,6 @@ Result<ShareTurn> take_share_turn(Task& task, BrokerContext& broker, ConnectionI
 
 void end_share_sessions(BrokerContext& broker, const ConnectionInfo& connection) {
   if (!connection.lasting_id) return;
-  if (PLANT("O44 a share session outlives its connection")) return;
   for (uint32_t shard = 0; shard < broker.runtime().shard_count(); ++shard)
     broker.post(ShardId(shard), [id = *connection.lasting_id](BrokerContext& home) {
       for (const ShareSessions::Ended& ended : home.share_sessions().end_opened_by(id))

@@ -9,7 +9,6 @@
 #include "api/login.h"
 #include "api/pace.h"
 #include "api/share_sessions.h"
-#include "base/plant.h"
 #include "controller/group_configs.h"
 #include "runtime/work_meter.h"
 
@@ -28,7 +27,6 @@ bool has_records(const ShareItem& item) { return !item.out.acquired_records.empt
 /// Takes the records out of `items`, and has their shard release them.
 void give_back_on(BrokerContext& broker, ShardId shard, const ShareMember& member,
                   ShareItems& items) {
-  if (PLANT("O46 records stay locked for a connection that is gone")) return;
   ShareItems taken;
   for (ShareItem& item : items) {
     if (!has_records(item)) continue;
@@ -224,8 +222,6 @@ void ShareRounds::screen(Pace& pace, ShareItems& items) {
   for (ShareItem& item : items) {
     pace.step();
     if (!item.fetches && item.acknowledgements.empty()) continue;
-    if (!item.is_listed)
-      if (PLANT("O47 the partitions that a share session remembers need no right")) continue;
     const ErrorCode code =
         item.key.topic == forbidden ? ErrorCode::kTopicAuthorizationFailed : refusal_of(item.key);
     if (code == ErrorCode::kNone) continue;
@@ -281,7 +277,6 @@ Result<> ShareRounds::acquire_in_turn(Task& task, bool is_last_round) {
   // When all pieces together have enough, then one of them has its share.
   limits.min_bytes = is_last_round ? 0 : limits.min_bytes / std::max<size_t>(pieces_.size(), 1);
   for (Piece& piece : pieces_) {
-    if (PLANT("O40 each shard gets the whole limit of a share fetch")) limits.left = limits_.left;
     if (task.cancelled() || limits.is_used_up() ||
         std::ranges::none_of(piece.items, &ShareItem::fetches)) {
       acknowledge_in(piece);
@@ -290,10 +285,9 @@ Result<> ShareRounds::acquire_in_turn(Task& task, bool is_last_round) {
       own_->acquire(task, limits);
     } else {
       const bool others_follow = &piece != &pieces_.back();
-      const bool bug_o48 = PLANT("O48 the next shard acquires only after the last one's commit");
       send(piece, limits, others_follow);
       ShareVisit& visit = *piece.visit;
-      while (others_follow && (!visit.left || (bug_o48 && !visit.items)))
+      while (others_follow && !visit.left)
         if (!visit.changed.wait(task)) break;
       limits = visit.left.value_or(limits);
     }
@@ -355,7 +349,6 @@ Result<> ShareRounds::wait_for_records(Task& task) {
     }
     if (piece.shard == here_) own = std::move(keys);
     if (piece.shard == here_ || keys.empty()) continue;
-    if (PLANT("O49 a share fetch watches only the queues of its own shard")) continue;
     const JobId job = jobs.emplace_back(piece.shard, JobId{here_, broker_.next_job()}).second;
     broker_.post(piece.shard, std::bind_front(watch_for_other_shard,
                                               ShareWatch{job, member_, std::move(keys), woken}));

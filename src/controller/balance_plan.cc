@@ -7,8 +7,6 @@
 #include <span>
 #include <tuple>
 
-#include "base/plant.h"
-
 namespace taffrail {
 namespace {
 
@@ -165,7 +163,6 @@ BalancePlanner::Space* BalancePlanner::space_of(uint32_t p, uint32_t broker) {
 }
 
 bool BalancePlanner::fits(uint32_t p, uint32_t to) {
-  if (PLANT("B03 replicas move to a disk without space")) return true;
   const Space* space = space_of(p, to);
   const ByteCount more = has(replicas_before(p), to) ? 0 : space_for_copy(sizes_[p]);
   return space == nullptr ||
@@ -173,7 +170,6 @@ bool BalancePlanner::fits(uint32_t p, uint32_t to) {
 }
 
 bool BalancePlanner::keeps_racks(uint32_t p, uint32_t from, uint32_t to) {
-  if (PLANT("B04 evening the counts gathers replicas in one rack")) return true;
   return rack_of_[from] == rack_of_[to] || in_rack(p, rack_of_[to]) < in_rack(p, rack_of_[from]);
 }
 
@@ -426,9 +422,8 @@ ClusterLayout ClusterLayout::of(const ClusterImage& image) {
     ids.push_back(id);
   }
   const auto size_of = [](const auto& list) { return static_cast<uint32_t>(list.size()); };
-  const bool bug_b06 = PLANT("B06 the balancer moves topics that were placed manually");
   for (const auto& [id, topic] : image.topics()) {
-    if (topic.placement != TopicPlacement::kAutomatic && !bug_b06) continue;
+    if (topic.placement != TopicPlacement::kAutomatic) continue;
     const uint32_t first = size_of(layout.partitions);
     for (const PartitionRecord& partition : topic.partitions) {
       const uint32_t first_replica = size_of(layout.replicas);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 
-#include "base/plant.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -97,9 +96,8 @@ std::optional<std::string> why_move_is_cancelled(const StepInput& in, const Runn
   if (topic->placement != TopicPlacement::kAutomatic) return "its topic is now placed manually";
   if (in.long_damaged.contains(move.key)) return "its leader's replica stays damaged";
   const uint32_t overfull = balance_disk_percent(in.image) + kOverfullPoints;
-  const bool bug_b05 = PLANT("B05 a move to a broker that stays away is never cancelled");
   for (const BrokerId to : targets) {
-    if (in.long_absent.contains(to) && !bug_b05) return fmt::format("broker {} is away", to.value);
+    if (in.long_absent.contains(to)) return fmt::format("broker {} is away", to.value);
     if (!takes_replicas(in.image, to)) return fmt::format("broker {} is drained", to.value);
     const DiskUsage* disk = in.usage.disk_of(to, move.key);
     if (disk != nullptr && disk->has_failed)
@@ -131,7 +129,6 @@ bool is_still_planned(const ClusterImage& image, const PlannedMove& move) {
   const PartitionRecord* partition = image.find_partition(move.key);
   if (partition == nullptr || partition->moving() || brokers_of(partition->replicas) != move.from)
     return false;
-  if (PLANT("B06 the balancer moves topics that were placed manually")) return true;
   return image.find_topic(move.key.topic)->placement == TopicPlacement::kAutomatic;
 }
 
@@ -166,7 +163,6 @@ BalanceStep next_balancing_step(const StepInput& in) {
       step.cancel.push_back({move.key, *std::move(why)});
 
   const uint32_t percent = balance_disk_percent(in.image);
-  const bool bug_b03 = PLANT("B03 replicas move to a disk without space");
   MoveCapacity capacity(in.running, in.usage);
   for (PlannedMove move : in.candidates) {
     if (auto why = why_move_is_postponed(in.usage, move)) {
@@ -177,7 +173,7 @@ BalanceStep next_balancing_step(const StepInput& in) {
     const ByteCount needed = space_for_copy(move.size);
     const std::vector<BrokerId> targets = added_brokers(move.from, move.to);
     const auto lacks_space = [&](BrokerId to, ByteCount beside) {
-      return !in.usage.disk_of(to, move.key)->stays_within(percent, needed + beside) && !bug_b03;
+      return !in.usage.disk_of(to, move.key)->stays_within(percent, needed + beside);
     };
     const auto full =
         std::ranges::find_if(targets, [&](BrokerId to) { return lacks_space(to, 0); });

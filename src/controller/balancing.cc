@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 
@@ -44,10 +43,8 @@ std::optional<std::string> why_balancing_pauses(const ClusterImage& image,
                                                 const std::vector<BrokerId>& alive) {
   if (feature_level(image, kFormatVersion) < 3)
     return "not every broker is known to run version 0.3 or later";
-  const bool bug_b02 = PLANT("B02 balancing continues while a broker is away");
   for (const auto& [id, broker] : image.brokers()) {
-    if (!std::ranges::binary_search(alive, id) && !bug_b02)
-      return fmt::format("broker {} is away", id.value);
+    if (!std::ranges::binary_search(alive, id)) return fmt::format("broker {} is away", id.value);
     if (const Retirement retires = retirement_of(image, id); retires != Retirement::kNone)
       return fmt::format("broker {} is {}", id.value,
                          retires == Retirement::kLeaders ? "drained" : "being decommissioned");

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/configuration.h"
 #include "controller/assignments.h"
 #include "controller/fields.h"
@@ -166,7 +165,6 @@ Result<> ClusterImage::read_access(ByteReader& in) {
   if (records.empty() || !std::ranges::all_of(records, belongs) ||
       rules_revision_ != revision.value || records != access_records())
     return fail(Errc::kCorrupt, "cluster image: its rules or users are invalid or out of order");
-  if (PLANT("A26 a snapshot of the metadata is loaded without its rules")) rules_ = {};
   return {};
 }
 

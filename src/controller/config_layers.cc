@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/plant.h"
 #include "controller/features.h"
 
 namespace taffrail {
@@ -48,13 +47,10 @@ std::vector<ConfigLayer> config_layers(const ClusterImage& image, BrokerId broke
   };
   add(image.settings().configs_of(broker), ConfigLayer::kThisBroker);
   const bool is_shared = add(image.cluster_configs(), ConfigLayer::kAllBrokers);
-  const bool bug_v01 = PLANT("V01 a stored copy of the static configuration overrides it");
-  if (is_shared && bug_v01) return layers;
   if (!add(statics, ConfigLayer::kStatic) || !is_shared) return layers;
   ConfigLayer& shared = layers[layers.size() - 2];
-  const bool bug_v02 = PLANT("V02 an upgrade drops a stored retention that keeps more");
   if (is_unconfirmed(image.cluster_configs(), name) &&
-      (keeps_more(name, layers.back().value, shared.value) || bug_v02))
+      keeps_more(name, layers.back().value, shared.value))
     std::swap(shared, layers.back());
   return layers;
 }

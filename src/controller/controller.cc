@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"
 #include "controller/early_removals.h"
@@ -57,8 +56,7 @@ constexpr ByteCount kDecisionMax = 8_MiB;
 Slice entry_or_refusal(const ControllerCommand& command, Decision& decision) {
   if (decision.records.empty()) return {};
   Slice payload = encode_records(decision.records);
-  const bool bug_m90 = PLANT("M90 the controller appends an entry of any size");
-  if (payload.size() <= kDecisionMax || is_harmless_twice(command) || bug_m90) return payload;
+  if (payload.size() <= kDecisionMax || is_harmless_twice(command)) return payload;
   decision.records.clear();
   const std::string why = fmt::format(
       "The request would change {} bytes of metadata, and the limit is {}. Send it in parts.",
@@ -198,7 +196,6 @@ Result<ControllerReply> Controller::State::submit(Task& task, const ControllerCo
   if (reply) early.refuse_in(*reply);
   if (reply || !tries.may_have_acted || is_harmless_twice(command)) return reply;
   if (reply.error().code == Errc::kTimedOut || reply.error().code == Errc::kCancelled) return reply;
-  if (PLANT("N40 a command that may have taken effect is reported as not taken")) return reply;
   // Any other error would make the client send the command again, as a new one.
   return fail(Errc::kTimedOut,
               fmt::format("the request may have taken effect: {}", reply.error().text()));
@@ -372,8 +369,7 @@ DecisionContext Controller::State::decision_context() {
   context.shards[driver.self().node] = runtime.shard_count();
   if (self.alive_disks) context.alive_disks = self.alive_disks();
   if (self.formats) context.formats = self.formats();
-  const bool bug_m33 = PLANT("M33 the controller decides for the wrong log index");
-  context.next_index = log.last_index() + (bug_m33 ? 2 : 1);
+  context.next_index = log.last_index() + 1;
   context.default_partitions = options.default_partitions;
   context.default_replicas = options.default_replicas;
   context.random = &runtime.random();
@@ -428,7 +424,6 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
     if (speculative) {
       CHECK(rests_on.index == context.next_index, "I-M1 decided for the place where it stands");
       for (const MetadataRecord& record : decision.records) {
-        if (PLANT("M32 the controller ignores its own uncommitted records")) continue;
         speculative_changes.note(*speculative, record, rests_on.index);
         CHECK(speculative->apply(record, rests_on.index), "I-M2 what is decided applies");
       }
@@ -451,7 +446,6 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
 
 bool Controller::State::is_overtaken(const std::vector<MetadataRecord>& records,
                                      LogIndex since) const {
-  if (PLANT("N20 a repeated command is decided again")) return false;
   return std::ranges::any_of(records, [&](const MetadataRecord& record) {
     return changes.touched(*speculative, record, since) ||
            speculative_changes.touched(*speculative, record, since);

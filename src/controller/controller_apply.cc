@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"
 #include "controller/encoding.h"
@@ -72,15 +71,12 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
   if (state) {
     image = std::move(state->image);
     changes.forget_up_to(snapshot->last.index);
-    const bool bug_r23 = PLANT("R23 a loaded snapshot counts one entry too many as applied");
-    note_applied(bug_r23 ? EntryId{snapshot->last.index + 1, snapshot->last.term} : snapshot->last);
+    note_applied(snapshot->last);
     return {};
   }
   if (state.error().code != Errc::kCorrupt) return std::unexpected(state.error());
-  const bool bug_m61 = PLANT("M61 a damaged snapshot of group 0 prevents the start");
   // The snapshot is optional while the log is complete. Otherwise peers must supply it.
-  if (!whole && (!has_others(log, voters, driver.self()) || bug_m61))
-    return std::unexpected(state.error());
+  if (!whole && !has_others(log, voters, driver.self())) return std::unexpected(state.error());
   image_missing = !whole;
   runtime.log().error("controller", "{}; {}", state.error().text(),
                       whole ? "the log is replayed from its start"
@@ -284,11 +280,6 @@ Result<> Controller::State::take_snapshot(Task& task) {
   if (before && before->index >= applied.index && !log.snapshot_damaged()) return {};
   const EntryId last = applied;
   const Slice state = encode_snapshot(group->raft().log().configuration_at(last.index), image);
-  const bool bug_r22 = PLANT("R22 group 0 trims its log before the snapshot is durable");
-  if (bug_r22 && last.index <= group->raft().durable() && last.index > log.prefix().index) {
-    TRY(log.set_log_start(log.start_offset(), last.index + 1));
-    driver.dropped_prefix(kMetadataPartition, log.prefix().index);
-  }
   TRY(log.save_snapshot(task, Snapshot{last, log.start_offset(), state}));
 
   // Keep the entries after the previous snapshot: they serve a slightly late follower better. Also

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "controller/config_layers.h"
 #include "controller/features.h"
 #include "protocol/enums.h"
@@ -47,7 +46,6 @@ EarlyRemovals::EarlyRemovals(const ClusterImage& image, const ConfigMap& statics
     : command_(command) {
   const auto* alter = std::get_if<AlterConfigsCommand>(&command);
   if (alter == nullptr || feature_level(image, kFormatVersion) >= 3) return;
-  if (PLANT("V30 a retention is removed while old brokers would fall back on the default")) return;
   for (size_t i = 0; i < alter->resources.size(); ++i) {
     std::optional<std::string> why = why_removal_waits(image, statics, alter->resources[i]);
     if (!why) continue;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/plant.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -28,8 +27,7 @@ MetadataMembers wanted_metadata_members(const ClusterImage& image, const Configu
   std::vector<ReplicaId> leaving;
   for (const ReplicaId& voter : now.voters) {
     const BrokerRecord* broker = image.find_broker(voter.node);
-    const bool bug_m51 = PLANT("M51 a broker told not to vote in group 0 keeps its vote");
-    if (told(image, voter.node) == false && !bug_m51) {
+    if (told(image, voter.node) == false) {
       if (broker != nullptr && image.settings().votes.count(voter.node) == 0)
         leaving.push_back(broker->replica);
       continue;
@@ -54,12 +52,12 @@ MetadataMembers wanted_metadata_members(const ClusterImage& image, const Configu
   if ((wanted.voters.size() + added) % 2 == 0 && added > 0) --added;
   wanted.voters.insert(wanted.voters.end(), more.begin(),
                        more.begin() + static_cast<std::ptrdiff_t>(added));
-  if (!PLANT("M65 a leaving voter does not wait for an offline successor"))
-    for (const ReplicaId& voter : leaving)
-      if (away > 0 && wanted.voters.size() < now.voters.size()) {
-        wanted.voters.push_back(voter);
-        --away;
-      }
+  // A leaving voter keeps its vote while its successor is offline.
+  for (const ReplicaId& voter : leaving)
+    if (away > 0 && wanted.voters.size() < now.voters.size()) {
+      wanted.voters.push_back(voter);
+      --away;
+    }
   // A group without voters could never change its membership again.
   if (wanted.voters.empty()) wanted.voters = now.voters;
 

@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/features.h"
 #include "controller/placement.h"
 #include "controller/setting_keys.h"
@@ -162,11 +161,10 @@ OrRefusal<std::vector<PartitionRecord>> place_by_hand(
 // The first broker of a new cluster serves before the others of its founders have registered: a
 // topic that is made then shall not be the weakest for that.
 int16_t replicas_by_default(const ClusterImage& image, const QuorumView& quorum, int16_t wanted) {
-  const bool bug_m56 = PLANT("M56 the default factor ignores unregistered founders");
   const auto staying =
       std::count_if(image.brokers().begin(), image.brokers().end(),
                     [&](const auto& broker) { return takes_replicas(image, broker.first); }) +
-      (bug_m56 ? 0 : founders_to_come(image, quorum));
+      founders_to_come(image, quorum);
   return static_cast<int16_t>(
       std::clamp<std::ptrdiff_t>(wanted, 1, std::max<std::ptrdiff_t>(staying, 1)));
 }

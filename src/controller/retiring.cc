@@ -7,7 +7,6 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 
@@ -44,7 +43,6 @@ BrokerId heir_of(const ClusterImage& image, const Load& load, const std::vector<
 
 // Other moves do not count against the limit: one that is stuck would hold up every retirement.
 bool is_moving_off(const PartitionRecord& partition, const std::set<BrokerId>& leaving) {
-  if (PLANT("N26 every move counts against the limit of a retirement")) return partition.moving();
   return std::ranges::any_of(partition.original, [&](const ReplicaId& replica) {
     return leaving.contains(replica.node) &&
            std::ranges::count(partition.replicas, replica.node, &ReplicaId::node) == 0;

@@ -1,14 +1,12 @@
 // The table of topics in a ClusterImage (cluster_image.h).
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/cluster_image.h"
 
 namespace taffrail {
 
 // Several threads may copy a slot that is already shared, so such a slot is not written.
 TopicTable::Slot::Slot(const Slot& other) : topic(other.topic), shared(true) {
-  const bool bug_u07 = PLANT("U07 a topic is changed in place after it was shared");
-  if (!other.shared && !bug_u07) other.shared = true;
+  if (!other.shared) other.shared = true;
 }
 
 TopicTable::Slot& TopicTable::Slot::operator=(const Slot& other) {

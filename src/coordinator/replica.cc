@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "record/builder.h"
 
 namespace taffrail::coordinator {
@@ -73,8 +72,7 @@ Result<> Replica::check(const KeyValue& record) const {
   if (size > static_cast<size_t>(partition_.config().max_message_bytes))
     return fail(Errc::kTooLarge,
                 fmt::format("{} bytes exceed the topic's max.message.bytes", size));
-  const bool bug_g40 = PLANT("G40 a record is appended that an earlier release cannot decode");
-  if (!record.second || record.second->size() <= kAlwaysDecodes || bug_g40) return {};
+  if (!record.second || record.second->size() <= kAlwaysDecodes) return {};
   return options_.check_record(record.first, *record.second);
 }
 
@@ -191,8 +189,7 @@ void Replica::open_or_close() {
   if (leads_ && (!partition_.is_leader() || partition_.epoch() != term_ || !broken_.empty()))
     close(broken_.empty() ? "it no longer leads in that term" : "it cannot decode an entry");
   if (leads_ || !broken_.empty() || stopped_ || is_torn()) return;
-  const bool bug_g06 = PLANT("G06 a coordinator serves before it has applied its log");
-  if (!partition_.leads_with_all_applied() && !(bug_g06 && partition_.is_leader())) return;
+  if (!partition_.leads_with_all_applied()) return;
   CHECK(due_.empty(), "no request waits for a commit of an earlier leadership");
   term_ = partition_.epoch();
   applied_ = partition_.applied();

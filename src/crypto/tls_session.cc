@@ -9,7 +9,6 @@
 #include <cstring>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "crypto/tls_state.h"
 #include "crypto/x509.h"
 
@@ -161,7 +160,6 @@ std::string TlsSession::State::explain_handshake() const {
 
 Result<> TlsSession::State::finish_handshake() {
   if (!context->secrets.empty()) {
-    if (PLANT("A01 a node that dials accepts any certificate in place of the secret")) return {};
     // OpenSSL reports a handshake with a pre-shared key as a resumed session.
     if (SSL_session_reused(ssl.get()) != 1) return fail(Errc::kRefused, explain_handshake());
     return {};
@@ -209,9 +207,7 @@ Result<std::unique_ptr<TlsSession>> TlsSession::client(TlsContextPtr context,
   SSL* ssl = session->state_->ssl.get();
   SSL_set_connect_state(ssl);
   // With a secret no authority is trusted, so a peer that presents a certificate is refused.
-  const bool bug_a01 =
-      PLANT("A01 a node that dials accepts any certificate in place of the secret");
-  if (!bug_a01 || context->secrets.empty()) SSL_set_verify(ssl, SSL_VERIFY_PEER, nullptr);
+  SSL_set_verify(ssl, SSL_VERIFY_PEER, nullptr);
   if (!context->secrets.empty()) {
     SSL_set_psk_use_session_callback(ssl, offer_secret);
     return session;
@@ -260,10 +256,7 @@ Result<bool> TlsSession::handshake(WallTime now) {
   if (state.failure) return std::unexpected(*state.failure);
   const UseLibrary use(state.context->library);
   X509_VERIFY_PARAM* checks = SSL_get0_param(state.ssl.get());
-  if (PLANT("A04 an expired certificate is accepted"))
-    X509_VERIFY_PARAM_set_flags(checks, X509_V_FLAG_NO_CHECK_TIME);
-  else
-    X509_VERIFY_PARAM_set_time(checks, now.ms / 1000);
+  X509_VERIFY_PARAM_set_time(checks, now.ms / 1000);
   state.starved = false;
   const bool done = SSL_do_handshake(state.ssl.get()) == 1;
   if (!done && state.starved) return false;

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/ip_address.h"
-#include "base/plant.h"
 #include "runtime/log.h"
 
 namespace taffrail::gateway {
@@ -41,7 +40,6 @@ registry::Outcome<> check_host(std::string_view host, std::span<const std::strin
   const std::optional<std::string_view> name = name_in_host(host);
   if (!name)
     return registry::refuse(400, fmt::format("The header Host is invalid: {}", escaped(host)));
-  if (PLANT("H22 any name is accepted as Host")) return {};
   if (!name->contains('.') || parse_ip(*name)) return {};
   for (const std::string& listed : hosts)
     if (listed == "*" || http::same_word(listed, *name)) return {};

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "client/login.h"
 #include "client/producer.h"
 #include "protocol/describe_acls.h"
@@ -65,8 +64,7 @@ CallerLogin::CallerLogin(Runtime& runtime, KnownBrokers& brokers, client::Cluste
       options_(std::move(options)),
       forms_(std::move(forms)),
       name_(std::move(name)) {
-  const bool hides_relay = PLANT("H23 brokers take the gateway's address for the caller's");
-  options_.connection.relayed = !hides_relay;
+  options_.connection.relayed = true;  // Brokers must not take our address for the caller's.
   options_.connection.salted_password = std::make_shared<client::SaltedPassword>();
   for (const Endpoint& at : options_.bootstrap)
     if (std::ranges::count(brokers_.addresses, at) == 0) brokers_.addresses.push_back(at);
@@ -106,9 +104,6 @@ client::Producer& CallerLogin::producer() {
 Outcome<> CallerLogin::confirm(Task& task, bool is_reading) {
   if (ended_) return std::unexpected(*ended_);
   if (forms_.empty() || is_within(confirmed_at_, kLoginTime)) return {};
-  if (PLANT("H24 a login is never repeated")) {
-    if (confirmed_at_) return {};
-  }
   const bool has_fallback = is_reading && is_within(confirmed_at_, kOutageTime);
   const Outcome<> connected = await_connection(task, has_fallback);
   return has_fallback && !ended_ ? Outcome<>() : connected;
@@ -305,10 +300,7 @@ CallerLogin::Rights CallerLogin::known_rights(std::string_view topic) const {
 }
 
 // A broker must restart before it checks rights, so its word on that lasts as long as a login.
-Duration CallerLogin::rights_time() const {
-  if (PLANT("H25 a right is remembered for good")) return 1'000'000_s;
-  return without_rules_at_ ? kLoginTime : kRightsTime;
-}
+Duration CallerLogin::rights_time() const { return without_rules_at_ ? kLoginTime : kRightsTime; }
 
 Outcome<bool> CallerLogin::may(Task& task, security::Operation operation,
                                std::string_view subject) {

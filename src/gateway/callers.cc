@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "client/security.h"
 #include "crypto/digest.h"
 #include "runtime/entropy.h"
@@ -133,11 +132,9 @@ Outcome<Callers::LoginPtr> Callers::identify(Task& task, const Endpoint& peer,
                                              std::string_view authorization, bool is_reading) {
   if (!needs_login_) return anonymous();
   const Credentials credentials = TRY(credentials_of(authorization));
-  const bool by_name = PLANT("H26 a login is found by its user's name alone");
   // A name is not empty and has no colon, so different credentials give different texts.
   const std::string key =
-      crypto::hmac(crypto::Hash::kSha256, hash_key_,
-                   credentials.user + ":" + (by_name ? "" : credentials.secret));
+      crypto::hmac(crypto::Hash::kSha256, hash_key_, credentials.user + ":" + credentials.secret);
   if (const auto known = kept_.find(key); known != kept_.end()) {
     if (!known->second.login->has_ended()) {
       known->second.used_at = runtime_.now();

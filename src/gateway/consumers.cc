@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "gateway/records/consumer_instance.h"
 
 namespace taffrail::gateway {
@@ -34,11 +33,10 @@ Consumers::~Consumers() = default;
 Outcome<std::shared_ptr<Consumers::Slot>> Consumers::slot_of(const CallerPtr& caller,
                                                              const std::string& group,
                                                              const std::string& name) const {
-  const bool any_caller = PLANT("H34 any caller can use a consumer instance");
   for (const auto& slot : slots_) {
     const ConsumerSettings& settings = slot->instance->settings();
-    if ((any_caller || slot->instance->owner() == caller) && settings.group == group &&
-        settings.name == name && !slot->ending.is_set())
+    if (slot->instance->owner() == caller && settings.group == group && settings.name == name &&
+        !slot->ending.is_set())
       return slot;
   }
   return refuse(40403,

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "gateway/browser_guards.h"
 #include "gateway/callers.h"
 #include "gateway/console/console.h"
@@ -47,7 +46,6 @@ Outcome<Identity> identify_caller(Task& task, Callers& callers, console::Console
 }
 
 Result<> confirm_for_stream(Task& task, const Identity& identity) {
-  if (PLANT("H27 a stream outlives its login")) return {};
   const Outcome<> confirmed = identity.confirm(task, false);
   return confirmed ? Result<>() : fail(Errc::kClosed, confirmed.error().message);
 }
@@ -108,7 +106,6 @@ Outcome<Shares::Held> take_share(Shares& shares, const Shares::User& user, std::
 
 Outcome<> check_need(Task& task, const Call& call) {
   const Need& need = call.route.need;
-  if (PLANT("H28 the right that a route needs is not checked")) return {};
   if (need.kind == Need::kSubject)
     return call.caller->require(task, need.operation, call.part("subject"));
   if (need.kind == Need::kCluster) return call.caller->require_on_cluster(task, need.operation);

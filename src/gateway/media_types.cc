@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "runtime/log.h"
 
 namespace taffrail::gateway {
@@ -93,7 +92,6 @@ Outcome<> check_content_type(const http::Request& request, Dialect dialect) {
                                    escaped(*coding)));
   std::string_view parameters = request.header("content-type").value_or("");
   const std::string_view type = take_until(parameters, ';');
-  if (PLANT("H21 a body of any media type is accepted")) return {};
   // A client that names another character set may still send ASCII. The parser refuses the rest.
   for (const std::string_view known : body_types(dialect))
     if (http::same_word(type, known)) return {};

@@ -4,7 +4,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::group {
 
@@ -64,9 +63,7 @@ ClassicGroup::ClassicGroup(std::string id, const Options& options,
   }
   state_ = State::kStable;
   // A generation that was given out and never assigned, or one that a smaller limit does not allow.
-  const bool bug_y16 = PLANT("Y16 a generation without an assignment is loaded as stable");
-  const bool open = leader_.empty() && !bug_y16;
-  if (!open && members_.size() <= static_cast<size_t>(options_.size_max)) return;
+  if (!leader_.empty() && members_.size() <= static_cast<size_t>(options_.size_max)) return;
   state_ = State::kPreparing;
   join_end_ = now + rebalance_timeout();
 }
@@ -170,7 +167,7 @@ void ClassicGroup::sync(const Call& call, const protocol::SyncGroupRequest& requ
     restart_session(m, call.now);
   }
   if (all_synced()) sync_end_ = Instant::never();
-  record(true, Effects::Step::kAssignment, out);
+  record(Effects::Step::kAssignment, out);
 }
 
 protocol::SyncGroupResponse ClassicGroup::synced(const Member& member) const {
@@ -196,7 +193,6 @@ void ClassicGroup::heartbeat(const Call& call, const protocol::HeartbeatRequest&
 
 ErrorCode ClassicGroup::check_commit(Instant now, int32_t generation, const std::string& member,
                                      const std::optional<std::string>& instance) {
-  if (PLANT("G03 an offset commit is accepted in any generation")) return ErrorCode::kNone;
   if (generation < 0 && state_ == State::kEmpty) return ErrorCode::kNone;
   if (generation < 0 && member.empty() && !instance) return ErrorCode::kUnknownMemberId;
   if (const ErrorCode why = check_member(member, instance, generation); why != ErrorCode::kNone)
@@ -339,9 +335,7 @@ protocol::GroupMetadataValue ClassicGroup::value() const {
   return value;
 }
 
-void ClassicGroup::record(bool assigned, Effects::Step step, Effects& out) const {
-  const bool bug_g18 = PLANT("G18 a generation is announced before it is recorded");
-  if (bug_g18 && !assigned && !members_.empty()) return;
+void ClassicGroup::record(Effects::Step step, Effects& out) const {
   out.records.push_back(StateRecord{id_, value()});
   out.step = step;
 }

@@ -143,7 +143,7 @@ class ClassicGroup {
   void restart_session(Member& member, Instant now) {
     member.session_end = now + member.session_timeout;
   }
-  void record(bool assigned, Effects::Step step, Effects& out) const;
+  void record(Effects::Step step, Effects& out) const;
 
   std::string id_;
   const Options& options_;

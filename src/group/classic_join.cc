@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "group/classic_group.h"
 
 namespace taffrail::group {
@@ -194,8 +193,7 @@ void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_i
   CHECK(members_.at(old_id).instance == call.request.group_instance_id,
         "I-G4 a static member replaces the holder of its instance id");
   const std::string old = old_id;
-  std::string id = new_member_id(call);
-  if (PLANT("G04 a returning static member reuses the old member id")) id = old;
+  const std::string id = new_member_id(call);
   drop_parked(members_.at(old), old, ErrorCode::kFencedInstanceId, out);
   out.changes.push_back({Change::Kind::kReplaced, old});
   out.changes.push_back({Change::Kind::kJoined, id});
@@ -219,7 +217,7 @@ void ClassicGroup::replace_static(const JoinCall& call, const std::string& old_i
     response.members.clear();
   }
   out.replies.push_back({call.token, std::move(response)});
-  record(true, Effects::Step::kNone, out);
+  record(Effects::Step::kNone, out);
 }
 
 void ClassicGroup::prepare_or_complete(Instant now, WallTime wall, Effects& out) {
@@ -287,7 +285,7 @@ void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
     protocol_.clear();
     leader_.clear();
     set_state(State::kEmpty, wall);
-    return record(false, Effects::Step::kGeneration, out);
+    return record(Effects::Step::kGeneration, out);
   }
   if (const auto led = members_.find(leader_); led == members_.end() || !led->second.join)
     leader_ = first->first;
@@ -302,7 +300,7 @@ void ClassicGroup::complete_join(Instant now, WallTime wall, Effects& out) {
     member.fresh = false;
     restart_session(member, now);
   }
-  record(false, Effects::Step::kGeneration, out);
+  record(Effects::Step::kGeneration, out);
 }
 
 protocol::JoinGroupResponse ClassicGroup::joined(const std::string& id) const {

@@ -3,7 +3,6 @@
 #include <deque>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "group/consumer_group.h"
 
 namespace taffrail::group {
@@ -154,8 +153,7 @@ namespace {
 
 /// Whether a member may still own any of `some`. Assumed if it did not report what it owns.
 bool may_own(const std::optional<PartitionSet>& owned, const Held& some) {
-  const bool bug_x16 = PLANT("X16 a heartbeat that lists no partitions counts as owning none");
-  if (!owned) return !some.empty() && !bug_x16;
+  if (!owned) return !some.empty();
   for (const auto& [topic, partitions] : some) {
     const auto it = owned->find(topic);
     if (it == owned->end()) continue;

@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::group {
 
@@ -62,14 +61,12 @@ void ConsumerGroup::hold(const std::string& member, const HeldList& list, bool h
 void ConsumerGroup::apply(const Record& record) {
   if (const auto* current = std::get_if<CurrentRecord>(&record)) {
     const Current& old = current_of(current->name);
+    // Release first: partitions pending revocation may have been assigned back to the member.
     hold(current->name, old.assigned_partitions, false);
     hold(current->name, old.partitions_pending_revocation, false);
     if (current->value) {
       hold(current->name, current->value->assigned_partitions, true);
       hold(current->name, current->value->partitions_pending_revocation, true);
-      // Partitions pending revocation may have been assigned back to the member.
-      if (PLANT("G01 a partition reassigned during revocation loses its owner"))
-        hold(current->name, old.partitions_pending_revocation, false);
     }
   }
   if (const auto* member = std::get_if<MemberRecord>(&record)) {
@@ -179,11 +176,8 @@ ErrorCode ConsumerGroup::check_epoch(const Request& request) const {
   if (request.member_epoch == current.member_epoch) return ErrorCode::kNone;
   // The answer with the new epoch was lost: it may go on from the old one, if it has nothing that
   // it should not.
-  if (PLANT("G02 a heartbeat with a stale member epoch is accepted")) return ErrorCode::kNone;
-  const bool bug_g16 = PLANT("G16 a member that missed one answer is fenced");
   const bool lost =
-      !bug_g16 && request.member_epoch == current.previous_member_epoch &&
-      request.topic_partitions &&
+      request.member_epoch == current.previous_member_epoch && request.topic_partitions &&
       is_subset(set_of(*request.topic_partitions), set_of(held_of(current.assigned_partitions, 0)));
   return lost ? ErrorCode::kNone : ErrorCode::kFencedMemberEpoch;
 }
@@ -253,8 +247,7 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   else if (news || owned)
     unconfirmed_[id] = kTold;
   const auto unconfirmed = unconfirmed_.find(id);
-  const bool bug_g21 = PLANT("G21 an unconfirmed assignment is not sent again");
-  const bool again = unconfirmed != unconfirmed_.end() && !bug_g21;
+  const bool again = unconfirmed != unconfirmed_.end();
   if (again && --unconfirmed->second == 0) unconfirmed_.erase(unconfirmed);
   if (news || again) response.assignment = {list_of(has), {}};
   out.replies.push_back({beat.token, std::move(response)});
@@ -354,7 +347,6 @@ void ConsumerGroup::remove(Effects& out) {
 
 ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std::string& member,
                                       const std::vector<TopicPartition>& of) const {
-  if (PLANT("G03 an offset commit is accepted in any generation")) return ErrorCode::kNone;
   if (epoch < 0 && state_.members.empty()) return ErrorCode::kNone;
   if (!state_.members.contains(member)) return ErrorCode::kUnknownMemberId;
   const bool classic = is_classic(member);
@@ -374,10 +366,8 @@ ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std:
     const auto has = topic ? held.find(topic->id) : held.end();
     if (has == held.end()) return ErrorCode::kStaleMemberEpoch;
     const auto since = has->second.find(at.partition);
-    const bool bug_y17 =
-        PLANT("Y17 a commit of an old epoch is accepted for a partition that came back");
-    if (since == has->second.end() || (epoch < since->second && !bug_y17))
-      return ErrorCode::kStaleMemberEpoch;
+    // The partition may have had another owner since that epoch, and come back.
+    if (since == has->second.end() || epoch < since->second) return ErrorCode::kStaleMemberEpoch;
   }
   return ErrorCode::kNone;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "base/utf16.h"
 #include "regex/regex.h"
 
@@ -23,7 +22,6 @@ Effects effects_of(const std::string& group) {
 // group is deleted. `pending` offsets are appended and not yet in `stored`.
 bool name_fits(const CommitRequest& request, const StoredGroup* stored, size_t pending) {
   if (request.group.size() <= protocol::kOrdinaryName) return true;
-  if (PLANT("G41 a long group name is copied for any number of offsets")) return true;
   size_t fresh = 0;
   for (const CommitRequest::Item& item : request.items)
     if (stored == nullptr || !stored->offsets.contains(item.at)) ++fresh;
@@ -127,9 +125,7 @@ const protocol::OffsetCommitValue* Coordinator::find_offset(const std::string& g
 // The last member left, but the record that says so could not be appended.
 bool Coordinator::is_unwritten(const std::string& group, const Live& live) const {
   const StoredGroup* stored = table_.find(group);
-  const bool bug_g22 = PLANT("G22 a group is forgotten if recording it as empty failed");
-  return stored != nullptr && stored->state && !stored->state->members.empty() && live.is_idle() &&
-         !bug_g22;
+  return stored != nullptr && stored->state && !stored->state->members.empty() && live.is_idle();
 }
 
 void Coordinator::schedule(const std::string& group, Live& live) {
@@ -617,10 +613,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   const bool simple = !stored.state || stored.state->protocol_type.empty();
   int64_t empty_since = -1;
   std::optional<std::set<std::string>> subscribed;
-  const bool bug_g19 = PLANT("G19 expiry counts from the commit, not from the last leave");
-  if (!simple && state == State::kEmpty && !bug_g19)
-    empty_since = stored.state->current_state_timestamp;
-  if (stored.consumers.epoch && stored.consumers.members.empty() && !bug_g19)
+  if (!simple && state == State::kEmpty) empty_since = stored.state->current_state_timestamp;
+  if (stored.consumers.epoch && stored.consumers.members.empty())
     empty_since = group::empty_since(*stored.consumers.epoch);
   if (stored.streams.epoch && stored.streams.members.empty())
     empty_since = group::empty_since(stored.streams.epoch->unknown_tags);
@@ -629,8 +623,7 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   if (state == State::kStable) subscribed = live->classic->subscribed_topics();
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
-  const bool bug_g09 = PLANT("G09 offsets expire while their group rebalances");
-  if (state != State::kEmpty && !subscribed && !bug_g09) return {};
+  if (state != State::kEmpty && !subscribed) return {};
   std::vector<TopicPartition> out;
   for (const auto& [at, value] : stored.offsets) {
     if (subscribed && subscribed->contains(at.topic)) continue;
@@ -713,7 +706,6 @@ Effects Coordinator::refused(const Effects& effects, Instant now, WallTime wall)
     shares_.refused(effects, now);
     return out;
   }
-  if (PLANT("G14 an offset is kept although its append was refused")) appended(effects, applied_);
   const auto it = groups_.find(effects.group);
   if (it == groups_.end()) return out;
   Live& live = it->second;

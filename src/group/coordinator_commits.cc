@@ -1,6 +1,5 @@
 // Which commits of offsets the coordinator takes, and what it knows of those that transactions have
 // staged.
-#include "base/plant.h"
 #include "group/coordinator.h"
 
 namespace taffrail::group {
@@ -45,7 +44,6 @@ ErrorCode Coordinator::check_transactional_committer(const Call& call,
 
 bool Coordinator::is_staged(const std::string& group, const Live& live,
                             const TopicPartition& at) const {
-  if (PLANT("G24 an offset is told as stable while a transaction has staged another")) return false;
   const StoredGroup* stored = table_.find(group);
   return live.staged.contains(at) || (stored != nullptr && stored->staged.contains(at));
 }

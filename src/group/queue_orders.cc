@@ -2,14 +2,11 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail::group {
 
 QueueOrders::QueueOrders(const ShareStates& table, QueueLinks& links, QueueLinks::Source source,
                          Confirm confirm)
     : table_(table), links_(links), source_(std::move(source)), confirm_(std::move(confirm)) {
-  if (PLANT("O39 a new coordinator does not resume the orders to queues")) return;
   for (const auto& [group, state] : table_) follow_table(group);
 }
 

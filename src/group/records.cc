@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "protocol/limits.h"
 
 namespace taffrail::group {
@@ -48,8 +47,7 @@ Result<M> value_of(ByteView bytes, protocol::Origin origin) {
 Slice encode_offset(const protocol::OffsetCommitValue& value) {
   if (value.expire_timestamp < 0)
     return with_prefix(kOffsetValueVersion, value, kOffsetValueVersion);
-  const bool bug_e07 = PLANT("E07 an offset with a retention time loses its topic's id");
-  if (value.topic_id.is_zero() || bug_e07)
+  if (value.topic_id.is_zero())
     return with_prefix(kOffsetValueWithExpiry, value, kOffsetValueWithExpiry);
   ByteWriter time;
   time.i64(value.expire_timestamp);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::group {
 
@@ -104,7 +103,6 @@ void Service::stage(int16_t version, const CommitRequest& request, Callback repl
 bool Service::may_replace_newer(const CommitRequest& request) const {
   const StoredGroup* stored = table_.find(request.group);
   if (stored == nullptr) return false;
-  if (PLANT("E22 an offset for a deleted topic replaces one for its successor")) return false;
   const auto is_unknown = [&](const TopicId& id) {
     return !id.is_zero() && !deleted_.contains(id) && !topics_.find(id);
   };
@@ -259,7 +257,6 @@ bool Service::sweep(Task& task) {
   carry_out_all(coordinator_->shares().open_added_partitions(), {});
   if (in != reign()) return false;
   std::set<TopicId> unknown = coordinator_->unknown_topics();
-  if (PLANT("E08 the offsets of a deleted topic stay")) unknown.clear();
   unknown.merge(coordinator_->shares().unknown_topics());
   const bool expires = expiry_wanted_ && coordinator_->has_expired(runtime().wall_now());
   expiry_wanted_ = expires;
@@ -272,8 +269,7 @@ bool Service::sweep(Task& task) {
   if (!forget_topics(task, unknown)) return false;
   if (in == reign())
     carry_out_all(coordinator_->shares().forget_topics(unknown), {.topic_deleted = true});
-  const bool bug_e15 = PLANT("E15 offsets expire by the coordinator's own clock");
-  const WallTime time = bug_e15 ? runtime().wall_now() : cleared->time;
+  const WallTime time = cleared->time;
   if (expires && in == reign()) carry_out_all(coordinator_->expire(time), {.expired_at = time});
   return true;
 }
@@ -323,10 +319,7 @@ void Service::carry_out(Effects effects, const Cause& cause) {
       return;
     }
   }
-  const bool bug_x17 =
-      PLANT("X17 an answer that writes nothing does not wait for the records before it");
-  const LogIndex gate =
-      bug_x17 && effects.records.empty() ? LogIndex{} : coordinator_->depends_on(effects.group);
+  const LogIndex gate = coordinator_->depends_on(effects.group);
   // A group id can be long, so the replies share one copy.
   std::shared_ptr<const std::string> group;
   for (Reply& reply : effects.replies) {

@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "group/consumer_state.h"
 #include "group/share_assignor.h"
 
@@ -70,7 +69,6 @@ ShareGroup::Current ShareGroup::current_of(const std::string& member) const {
 
 // Members that have a session keep it.
 void ShareGroup::restart_sessions(Instant now) {
-  if (PLANT("O35 the members of a share group have no sessions after a failover")) return;
   if (state_.members.empty()) return;
   const Instant end = now + options().session_timeout;
   for (const auto& [id, member] : state_.members) session_ends_.try_emplace(id, end);
@@ -132,9 +130,7 @@ void ShareGroup::heartbeat(const Beat& beat, Effects& out) {
   response.heartbeat_interval_ms = static_cast<int32_t>(acting.heartbeat_interval.ms());
   // An assignment changes only with the member's epoch or its subscription. A member that has
   // missed the response names its previous epoch, and is told again.
-  bool is_behind = request.member_epoch != current.member_epoch;
-  if (PLANT("O36 an assignment whose response was lost is not sent again"))
-    is_behind = is_behind && !out.records.empty();
+  const bool is_behind = request.member_epoch != current.member_epoch;
   if (is_behind || request.subscribed_topic_names)
     response.assignment = {current.assigned_partitions, {}};
   out.replies.push_back({beat.token, std::move(response)});
@@ -264,7 +260,6 @@ void ShareGroup::remove(Effects& out) {
   CHECK(state_.members.empty(), "only an empty group is deleted");
   std::vector<TopicId> topics;
   for (const auto& [id, topic] : queues_.topics()) topics.push_back(id);
-  if (PLANT("O37 a deleted share group leaves its queues")) topics.clear();
   drop(topics, out);
   if (state_.target_epoch) emit(ShareTargetEpochRecord{id_, {}}, out);
   if (state_.epoch) emit(ShareEpochRecord{id_, {}}, out);
@@ -288,9 +283,7 @@ void ShareGroup::open_added_partitions(Effects& out) {
   if (added.empty()) return;
   ShareQueues queues = queues_;
   queues.take_serial(context_.applied);
-  const bool bug_o31 = PLANT("O31 partitions that are added later begin at their end");
-  for (const auto& [topic, index] : added)
-    queues.open(topic, index, bug_o31 ? QueueStart::kByPolicy : QueueStart::kEarliest);
+  for (const auto& [topic, index] : added) queues.open(topic, index, QueueStart::kEarliest);
   store(queues, out);
 }
 

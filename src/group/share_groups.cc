@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "base/utf16.h"
 
 namespace taffrail::group {
@@ -97,8 +96,7 @@ Effects ShareGroups::heartbeat(const ShareGroup::Beat& beat) {
   };
   if (auto flaw = flaw_of(beat.request)) return refusal(ErrorCode::kInvalidRequest, *flaw);
   if (find(group) == nullptr) {
-    const bool bug_o38 = PLANT("O38 a share group takes the id of a group of another type");
-    const bool taken = is_taken_(group) && !bug_o38;
+    const bool taken = is_taken_(group);
     if (taken || beat.request.member_epoch != ShareGroup::Request::kJoin)
       return refusal(ErrorCode::kGroupIdNotFound, why_no_share_group(group, taken));
   }

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail::group {
 
 bool ShareQueues::OfTopic::keeps(int32_t partition) const {
@@ -67,8 +65,6 @@ std::optional<ShareQueues::Value> ShareQueues::value() const {
 }
 
 void ShareQueues::take_serial(LogIndex applied) {
-  const bool bug_o30 = PLANT("O30 a reset has the serial of the order before it");
-  if (bug_o30 && last_serial_ > 0) return;
   last_serial_ = std::max(last_serial_, static_cast<int64_t>(applied.value)) + 1;
 }
 
@@ -86,10 +82,9 @@ void ShareQueues::open(const Topic& topic, int32_t partition, QueueStart start, 
 void ShareQueues::open_missing(const Topic& topic) {
   if (!lacks_queues(topic)) return;
   OfTopic& known = come_to(topic);
-  const bool bug_o31 = PLANT("O31 partitions that are added later begin at their end");
   for (int32_t partition = 0; partition < topic.partitions; ++partition) {
     if (known.keeps(partition)) continue;
-    const bool is_added = partition >= known.first_partition_count && !bug_o31;
+    const bool is_added = partition >= known.first_partition_count;
     known.partitions[partition] = {last_serial_, false,
                                    is_added ? QueueStart::kEarliest : QueueStart::kByPolicy};
   }
@@ -98,8 +93,6 @@ void ShareQueues::open_missing(const Topic& topic) {
 // A queue that is still opening is dropped too, because its order may be on its way.
 void ShareQueues::drop(const TopicId& topic) {
   auto& partitions = topics_.at(topic).partitions;
-  if (PLANT("O32 a queue that is still opening is not dropped"))
-    std::erase_if(partitions, [](const auto& queue) { return queue.second.has_value(); });
   for (auto& [partition, order] : partitions) order = {.serial = last_serial_, .drops = true};
 }
 
@@ -109,8 +102,7 @@ bool ShareQueues::confirm(const PartitionKey& key, int64_t serial) {
   auto& partitions = topic->second.partitions;
   const auto queue = partitions.find(key.partition);
   if (queue == partitions.end() || !queue->second) return false;
-  const bool bug_o33 = PLANT("O33 the confirmation of an earlier order counts for a later one");
-  if (queue->second->serial != serial && !bug_o33) return false;
+  if (queue->second->serial != serial) return false;
   if (queue->second->drops)
     partitions.erase(queue);
   else
@@ -136,10 +128,9 @@ bool ShareQueues::reads(const PartitionKey& key) const {
 
 std::vector<int32_t> ShareQueues::open_partitions(const TopicId& topic) const {
   std::vector<int32_t> open;
-  const bool bug_o34 = PLANT("O34 a partition is assigned before its queue is open");
   if (const auto known = topics_.find(topic); known != topics_.end())
     for (const auto& [partition, order] : known->second.partitions)
-      if (!order || bug_o34) open.push_back(partition);
+      if (!order) open.push_back(partition);
   return open;
 }
 

@@ -6,7 +6,6 @@
 #include <tuple>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::group {
 namespace {
@@ -72,7 +71,6 @@ class TaskAssignor {
     return std::get<2>(*processes_[process_of_[member]].begin());
   }
   bool has_copy_beside(const Entry& entry, size_t member) const {
-    if (PLANT("O62 a process gets two copies of a task")) return false;
     return std::ranges::find(entry.copies, process_of_[member]) != entry.copies.end();
   }
 

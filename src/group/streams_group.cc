@@ -4,7 +4,6 @@
 #include <ranges>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail::group {
 
@@ -14,7 +13,6 @@ StreamsGroup::StreamsGroup(std::string id, const Options& options, const Topics&
                            const StreamsState& stored, Instant now)
     : id_(std::move(id)), options_(options), topics_(topics) {
   for (const Record& record : stored.records(id_)) apply(record);
-  if (PLANT("O61 a new coordinator forgets who holds the tasks")) holders_.clear();
   resume_sessions(now, 0);
 }
 
@@ -38,7 +36,6 @@ void StreamsGroup::hold(const std::string& member, const Current& current, bool 
   };
   mark(current.active_tasks, &Holders::active);
   mark(current.standby_tasks, &Holders::standby);
-  if (PLANT("O60 a task is free while its owner is still revoking it")) return;
   mark(current.active_tasks_pending_revocation, &Holders::active);
   mark(current.standby_tasks_pending_revocation, &Holders::standby);
 }
@@ -80,9 +77,7 @@ void StreamsGroup::resume_sessions(Instant now, int resends) {
 
 void StreamsGroup::undo(const std::vector<Record>& undo, Instant now) {
   if (undo.empty()) return;
-  const bool bug_o63 = PLANT("O63 a streams group keeps a decision whose append was refused");
-  if (!bug_o63)
-    for (const Record& record : std::views::reverse(undo)) apply(record);
+  for (const Record& record : std::views::reverse(undo)) apply(record);
   resume_sessions(now, 1);
 }
 
@@ -173,14 +168,12 @@ ErrorCode StreamsGroup::check_commit(int16_t version, int32_t epoch, const std::
   for (const auto* list : {&current.active_tasks, &current.active_tasks_pending_revocation})
     if (lags)
       for (const auto& [task, since] : epochs_in(*list, current.member_epoch)) {
-        const bool bug_o64 = PLANT("O64 an old epoch may commit for a task that came back");
-        if (since <= epoch || bug_o64) held_since.insert(task);
+        if (since <= epoch) held_since.insert(task);
       }
   const auto may_commit = [&](const StreamsTask& task) {
     if (lags) return held_since.contains(task);
     const auto it = holders_.find(task);
-    const bool bug_o54 = PLANT("O54 a transaction may commit for a task that nobody holds");
-    if (it == holders_.end() || it->second.active.empty()) return !in_transaction || bug_o54;
+    if (it == holders_.end() || it->second.active.empty()) return !in_transaction;
     return it->second.active.contains(member);
   };
   for (const TopicPartition& at : of) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "group/streams_group.h"
 
 namespace taffrail::group {
@@ -190,7 +189,6 @@ void StreamsGroup::tell_tasks(const std::string& member, bool news,
     resends = 0;
   else if (news || owned)
     resends = kSendsMax;
-  if (PLANT("O65 tasks whose response was lost are not sent again")) resends = 0;
   if (!news && resends == 0) return;
   resends = std::max(resends - 1, 0);
   reply.active_tasks = task_list(assigned.active);

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/plant.h"
 #include "group/metadata_hash.h"
 
 namespace taffrail::group {
@@ -147,9 +146,8 @@ class LayoutBuilder {
       count = std::max(count, partitions_of(topic.name));
     }
     if (!fixed.empty()) count = fixed.begin()->second;
-    const bool bug_o66 = PLANT("O66 topics that are joined may differ in their partitions");
     for (const auto& [name, partitions] : fixed)
-      if (partitions != count && !bug_o66)
+      if (partitions != count)
         return wrong_partitions(fmt::format(
             "The topics {} and {} must have the same number of partitions, but have {} and {}.",
             fixed.begin()->first, name, count, partitions));

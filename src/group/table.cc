@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "record/control.h"
 #include "record/records.h"
 
@@ -36,11 +35,6 @@ void Table::set_offset(const std::string& id, StoredGroup& group, const TopicPar
 }
 
 void Table::apply(const Record& record) {
-  if (PLANT("G05 the first value of a key wins over later ones")) {
-    const auto* offset = std::get_if<OffsetRecord>(&record);
-    const StoredGroup* stored = offset == nullptr ? nullptr : find(offset->group);
-    if (stored != nullptr && offset->value && stored->offsets.contains(offset->at)) return;
-  }
   if (is_share_record(record)) {
     ShareState& share = shares_[group_of(record)];
     share.apply(record);
@@ -49,8 +43,8 @@ void Table::apply(const Record& record) {
   }
   StoredGroup& group = groups_[group_of(record)];
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    const bool bug_x15 = PLANT("X15 a plain commit leaves older staged offsets in place");
-    if (!bug_x15) group.staged.erase(offset->at);
+    // A plain commit supersedes the offsets that were staged before it.
+    group.staged.erase(offset->at);
     set_offset(offset->group, group, offset->at, offset->value);
   } else if (const auto* state = std::get_if<StateRecord>(&record)) {
     group.state = state->value;
@@ -84,8 +78,7 @@ void Table::end_transaction(ProducerId producer, bool commit) {
     const auto own = std::ranges::find(staged, producer, &StagedOffset::producer);
     if (own != staged.end()) {
       if (commit) set_offset(id, group, at, own->value);
-      auto first = commit ? staged.begin() : own;
-      if (PLANT("G07 staged offsets are ordered by their markers")) first = own;
+      const auto first = commit ? staged.begin() : own;
       staged.erase(first, own + 1);
     }
     if (staged.empty()) group.staged.erase(at);
@@ -140,8 +133,6 @@ Slice Table::save() const {
     for (const auto& [at, staged] : group.staged)
       for (const StagedOffset& one : staged)
         all.emplace_back(one.producer, OffsetRecord{id, at, one.value});
-  if (PLANT("Y15 a snapshot of the groups omits staged offsets"))
-    all.erase(all.begin() + static_cast<std::ptrdiff_t>(final_count), all.end());
   const bool with_staged = all.size() > final_count;
   ByteWriter out;
   out.u16(with_staged ? kFormatWithStaged : kFormat);

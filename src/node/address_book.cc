@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -80,7 +79,6 @@ bool AddressBook::is_vouched_for(BrokerId id, const Endpoint& at) const {
 // False if the node that gave the answer `there` is apart.
 Result<bool> AddressBook::belongs(Task& task, const Endpoint& at, const DiscoverAnswer& there,
                                   Duration limit) {
-  if (PLANT("N71 a restored backup dials its original")) return true;
   const BrokerId id = there.identity.replica.node;
   if (is_vouched_for(id, at) || is_seed(there.internal)) return true;
   for (const Endpoint& seed : there.seeds)
@@ -140,7 +138,6 @@ void AddressBook::run(Task& task) {
 
 // The machine of a decommissioned broker may be given to a restored backup.
 void AddressBook::forget_former_brokers() {
-  if (PLANT("N73 the address of a decommissioned broker stays trusted")) return;
   const auto is_former = [&](BrokerId id) {
     return !stored_.contains(id) && !peers_.connected(id);
   };
@@ -158,8 +155,7 @@ void AddressBook::forget_former_brokers() {
 // It is empty while every broker has a link to its stored address, and every seed is one of them.
 std::set<Endpoint> AddressBook::addresses_to_ask() {
   std::set<Endpoint> all;
-  if (!PLANT("N70 a node that is in a cluster does not ask its seeds"))
-    all.insert(seeds_.begin(), seeds_.end());
+  all.insert(seeds_.begin(), seeds_.end());
   for (const auto& [id, at] : used_)
     if (peers_.connected(id)) all.erase(at);
   const auto add = [&](BrokerId id, const Endpoint& at) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 namespace {
@@ -20,8 +19,7 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
                                 SetPlacement>) {
     topics.push_back(record.topic);
   } else if constexpr (kIsAnyOf<R, SetConfigs>) {
-    const bool bug_u09 = PLANT("U09 a change of the cluster's configs reconciles no topic");
-    if (record.topic.is_zero()) return bug_u09;
+    if (record.topic.is_zero()) return false;  // The cluster's configs concern every topic.
     topics.push_back(record.topic);
   } else if constexpr (!kIsAnyOf<R, AllocateProducerIds, SetGroupConfigs, SetQuotas, AddRule,
                                  RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken>) {

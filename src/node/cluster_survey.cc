@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "consensus/quorum.h"
 #include "controller/features.h"
 
@@ -84,11 +83,8 @@ Result<std::optional<MajorityTime>> ClusterSurvey::ask(Task& task, bool and_appl
 Result<ClusterSurvey::Present> ClusterSurvey::ask_leader(Task& task, Instant deadline) {
   if (controller_.is_leader()) return find_present(task);
   const BrokerId leader = controller_.leader();
-  if (leader == kNoBroker || !peers_.connected(leader)) {
-    if (PLANT("E01 a broker that cannot reach group 0 trusts its own metadata"))
-      return Present{LogIndex{}, MajorityTime{runtime_.wall_now(), runtime_.wall_now()}};
+  if (leader == kNoBroker || !peers_.connected(leader))
     return fail(Errc::kUnavailable, "no leader of the cluster's metadata can be reached");
-  }
   const Slice answer = TRY(peers_.call(task, leader, kPresentService, {}, deadline));
   ByteReader in(answer);
   Present present{LogIndex(in.i64()), {}};

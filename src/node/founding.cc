@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/commands.h"
 
 namespace taffrail {
@@ -258,7 +257,6 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
   const std::string holder = escaped(place->second.text());
   const auto other = discover(task, peers, place->second, runtime.now() + kAnswersWithin);
   if (!other) {
-    if (PLANT("N74 a node that cannot be reached from here counts as dead")) return true;
     if (!reaches_other_run(task, runtime, peers, witness)) return true;
     return fail(Errc::kUnavailable,
                 fmt::format("{} is connected to node {} at {}, which this node cannot reach",
@@ -274,7 +272,6 @@ Result<bool> ask_witness(Task& task, Runtime& runtime, Peers& peers, const Repli
   if (*restored) return true;
   if (other->identity.replica.disk != self.disk)
     return fail(Errc::kExists, second_node_text(self.node, place->second));
-  if (PLANT("N24 a copy of a node starts beside it")) return true;
   return fail(Errc::kExists,
               fmt::format("node {} runs already at {} with a copy of this data directory, so this "
                           "directory is out of date. Do not start this node again, or empty its "
@@ -344,7 +341,6 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     FoundingDecision decision = decide_founding(self, internal, seeds, answers);
     std::vector<Endpoint> members = seeds;
     if (auto recent = foreign.recent({}); !recent.empty()) callers = std::move(recent);
-    if (PLANT("N22 a lone seed founds although a cluster dials it")) callers.clear();
     if (decision.kind == FoundingDecision::Kind::kFound && !callers.empty()) {
       decision = ask_callers(task, runtime, peers, self, callers, members);
       if (task.cancelled()) return fail(Errc::kCancelled);

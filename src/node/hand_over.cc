@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "partition/partition.h"
 
 namespace taffrail {
@@ -66,7 +65,6 @@ bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& stayin
 void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
                            std::vector<BrokerId> others,
                            const std::function<bool(const std::vector<BrokerId>&)>& pass_on) {
-  if (PLANT("N25 a node that is stopped keeps its leaderships")) return;
   const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
   bool any = false;
   while (runtime.now() < end) {

@@ -5,7 +5,6 @@
 #include <charconv>
 
 #include "base/crc32c.h"
-#include "base/plant.h"
 #include "settings/node_config.h"
 
 namespace taffrail {
@@ -171,8 +170,7 @@ Result<NodeIdentity> load_file(Task& task, Disk& disk, std::string_view file) {
 // file is ever damaged.
 Result<> restore_copy(Task& task, Runtime& runtime, const NodeIdentity& identity) {
   const Result<NodeIdentity> copy = load_file(task, runtime.disk(), kIdentityCopyFile);
-  const bool bug_s72 = PLANT("S72 the identity copy still records an abandoned reshard");
-  if ((copy && *copy == identity) || bug_s72) return {};
+  if (copy && *copy == identity) return {};
   const Result<> written =
       replace_file(task, runtime.disk(), kIdentityCopyFile, as_bytes(identity.encode()));
   // The copy's resharding state is obsolete and must not be trusted later.
@@ -233,7 +231,7 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
                               identity->replica.node.value, id.value));
     // An earlier process may have been killed between the file's new name and its sync: a power cut
     // must not undo what is acted on.
-    if (!PLANT("S73 an identity is used before it is durable")) TRY(disk.sync_directory(task, ""));
+    TRY(disk.sync_directory(task, ""));
     return identity;
   }
   if (identity.error().code != Errc::kNotFound) return identity;
@@ -247,9 +245,6 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
   drawn.shards = runtime.shard_count();
   drawn.replica.disk.high = runtime.random().next();
   drawn.replica.disk.low = runtime.random().next();
-  if (PLANT("R35 a new disk reuses the id of the disk it replaces"))
-    drawn.replica.disk = {uint64_t{1} + static_cast<uint32_t>(id.value),
-                          uint64_t{1} + runtime.directory()};
   TRY(save_identity(task, runtime, drawn));
   return drawn;
 }
@@ -265,9 +260,7 @@ Error decommissioned(BrokerId id, const std::vector<std::string>& directories) {
 // Write the copy first: nothing acts on the change until the main file has it.
 Result<> save_identity(Task& task, Runtime& runtime, const NodeIdentity& identity) {
   const std::string text = identity.encode();
-  const bool bug_m30 = PLANT("M30 the copy of the node identity is not updated");
-  if (!(bug_m30 && TRY(runtime.disk().exists(task, kIdentityCopyFile))))
-    TRY(replace_file(task, runtime.disk(), kIdentityCopyFile, as_bytes(text)));
+  TRY(replace_file(task, runtime.disk(), kIdentityCopyFile, as_bytes(text)));
   return replace_file(task, runtime.disk(), kIdentityFile, as_bytes(text));
 }
 

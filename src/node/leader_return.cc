@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "base/plant.h"
 #include "consensus/driver.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
@@ -76,7 +75,6 @@ bool LeaderReturn::is_newly_preferred(const Partition& partition) {
 // A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.
 bool LeaderReturn::has_sound_disk() const {
   if (shard_.store() == nullptr) return false;
-  if (PLANT("N51 a replica on a slow disk takes its leadership back")) return true;
   return !shard_.store()->wal().slow() && !shard_.store()->wal().disk_full();
 }
 
@@ -90,9 +88,7 @@ bool LeaderReturn::is_preferred_here(const Partition& partition) const {
     return false;
   const Configuration& members = group->configuration();
   if (record->moving() || members.joint() || members.revision > record->revision) return false;
-  const bool bug_n52 = PLANT("N52 a drained broker takes its leaderships back");
-  return shard_.controller().leader() != kNoBroker &&
-         (takes_replicas(image, shard_.id()) || bug_n52);
+  return shard_.controller().leader() != kNoBroker && takes_replicas(image, shard_.id());
 }
 
 // RaftGroup::trouble() covers quarantine, doubt and damaged records.
@@ -160,7 +156,6 @@ bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leade
 
 void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
                        const std::function<bool()>& serving) {
-  if (PLANT("N50 leaderships never return to their preferred replicas")) return;
   LeaderReturn(shard, peers, serving).run(task);
 }
 

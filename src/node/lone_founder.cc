@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "consensus/configuration.h"
 #include "node/peer_options.h"
 
@@ -12,7 +11,6 @@ Result<> check_lone_founder(Task& task, Runtime& runtime, const NodeConfig& conf
                             const NodeIdentity& identity, const Log& metadata,
                             const ForeignBrokers& callers) {
   if (!metadata.hard_state_doubtful() || config.unclean) return {};
-  if (PLANT("D16 a lone founder that lost its metadata elects itself")) return {};
   Configuration members;
   for (const FoundingVoter& voter : identity.voters) members.voters.push_back(voter.replica);
   if (!metadata.configs().empty())

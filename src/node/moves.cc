@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "base/plant.h"
 #include "consensus/driver.h"
 #include "consensus/membership.h"
 #include "controller/features.h"
@@ -78,13 +77,12 @@ MoveState advance_balancer_move(BrokerContext& shard, const Partition& partition
   const Configuration members = group.configuration();
   const std::vector<RaftGroup::MemberView> views = group.members();
   const std::vector<BrokerId> in_sync = partition.in_sync();
-  const bool bug_b01 = PLANT("B01 the balancer deletes a replica while another is away");
   // The entry of the present membership follows all that an earlier member can hold.
   const LogIndex since = std::max(group.raft().log().configuration_index(), LogIndex(1));
   const auto has_reached = [&](const ReplicaId& replica, LogIndex index) {
     const auto view = std::ranges::find(views, replica, &RaftGroup::MemberView::replica);
-    return bug_b01 || (view != views.end() && !view->replaced && !view->refilling &&
-                       view->match >= index && view->last_contact >= heard_since);
+    return view != views.end() && !view->replaced && !view->refilling && view->match >= index &&
+           view->last_contact >= heard_since;
   };
   const auto stays = [&](const ReplicaId& replica) { return holds(record.replicas, replica); };
 
@@ -97,8 +95,7 @@ MoveState advance_balancer_move(BrokerContext& shard, const Partition& partition
       if (!members.is_voter(replica))
         is_filled =
             is_filled && has_reached(replica, std::max(since, group.commit() - kLearnerLagMax));
-      else if (!has_reached(replica, since) ||
-               (std::ranges::count(in_sync, replica.node) == 0 && !bug_b01))
+      else if (!has_reached(replica, since) || std::ranges::count(in_sync, replica.node) == 0)
         return MoveState::kUnfinished;
     }
     // Only the step that adds the learners may be taken before they are filled.
@@ -128,7 +125,6 @@ MoveState advance_balancer_move(BrokerContext& shard, const Partition& partition
 }
 
 bool are_reported_undamaged(const PartitionUsage& usage, const std::vector<ReplicaId>& replicas) {
-  if (PLANT("B09 the balancer deletes a replica while another is damaged")) return true;
   const auto has_reported = [&](const ReplicaId& replica) {
     return replica.node == usage.leader ||
            std::ranges::count(usage.copies, replica.node, &std::pair<BrokerId, ByteCount>::first);
@@ -145,8 +141,8 @@ MoveState advance_move(BrokerContext& shard, const PartitionKey& key, const Part
     return MoveState::kUnfinished;
   const ClusterImage& image = shard.controller().image();
   RaftGroup& group = *partition->group();
-  const bool bug_b10 = PLANT("B10 a move deletes the only intact copy of an entry");
-  if (EntryRanges damaged = damaged_entries(*partition); !damaged.empty() && !bug_b10) {
+  // A replica that leaves may hold the only intact copy of an entry.
+  if (EntryRanges damaged = damaged_entries(*partition); !damaged.empty()) {
     // Brokers of earlier releases cannot be asked, so the move waits for the leader's repair.
     if (reports == nullptr && feature_level(image, kFormatVersion) >= 3)
       return MoveState::kNeedsReports;

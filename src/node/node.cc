@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/metadata_members.h"
 #include "node/applied_entry.h"
 #include "node/balancer.h"
@@ -275,8 +274,7 @@ std::vector<BrokerId> Node::State::alive_brokers() {
 std::vector<BrokerId> Node::State::brokers_for_clients() {
   std::vector<BrokerId> alive = alive_brokers();
   const auto& registered = controller_->image().brokers();
-  const bool bug_r65 = PLANT("R65 an isolated broker reports all other brokers as gone");
-  if (alive.size() * 2 > registered.size() || bug_r65) return alive;
+  if (alive.size() * 2 > registered.size()) return alive;
   if (const RaftGroup* group = shard_.driver()->find(kMetadataPartition); group != nullptr) {
     const std::vector<ReplicaId>& voters = group->configuration().voters;
     const auto heard = std::ranges::count_if(voters, [&](const ReplicaId& voter) {
@@ -314,7 +312,6 @@ void Node::State::on_applied(const Entry* entry) {
   learn_addresses();
   if (entry == nullptr) {
     shard_.on_applied();
-    if (PLANT("Y19 a snapshot of the metadata is not passed to the other shards")) return;
     if (alone()) return;
     return post_to_secondaries(
         [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "node/founding.h"
 #include "node/lone_founder.h"
 #include "node/node_checks.h"
@@ -169,8 +168,6 @@ Result<> Node::State::start_peers(Task& task) {
   };
   peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
     addresses_.note(who, at);
-    const bool bug_n23 = PLANT("N23 a second cluster is not reported");
-    if (registered_ && bug_n23) return;
     if (!registered_ || who.cluster != identity_.cluster) foreign_.note(who, at);
   };
   for (const std::string_view service : RaftDriver::kServices)
@@ -207,9 +204,8 @@ Result<> Node::State::start_peers(Task& task) {
     });
     twin_checked_ =
         TRY(check_id_unused(task, runtime_, peers_, identity_, internal, config_.seeds));
-    const bool bug_n76 = PLANT("N76 a node takes part in Raft while it looks for its twin");
     // An unclean election must see every survivor, however long the check takes.
-    gate_.set_open(twin_checked_ || config_.unclean || bug_n76);
+    gate_.set_open(twin_checked_ || config_.unclean);
   }
   return {};
 }
@@ -229,7 +225,6 @@ Result<Chain> Node::State::serve_addresses(const PeerIdentity& asker, ByteView q
 // Zero if they name none.
 Result<ClusterId> Node::State::cluster_of_other_directories() const {
   ClusterId found;
-  if (PLANT("N21 only the first data directory says which cluster a node is in")) return found;
   for (const auto& [directory, cluster] : directory_clusters_) {
     if (cluster.is_zero()) continue;
     if (!found.is_zero() && cluster != found)

@@ -1,7 +1,6 @@
 #include "node/orphaned_transactions.h"
 
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "controller/coordinator_partitions.h"
 #include "coordinator/kinds.h"
 #include "runtime/remote.h"
@@ -56,7 +55,6 @@ Result<Chain> OrphanedTransactions::serve(Task& task, BrokerContext& broker, con
 }
 
 void OrphanedTransactions::run(Task& task) {
-  if (PLANT("E18 a transaction without a coordinator stays open")) return;
   Runtime& runtime = broker_.runtime();
   while (runtime.sleep_for(task, broker_.config().housekeeping_interval))
     if (const Result<> checked = check(task); !checked)

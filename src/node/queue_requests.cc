@@ -7,7 +7,6 @@
 
 #include "api/topic_checks.h"
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
 #include "partition/queues.h"
@@ -187,8 +186,7 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
       continue;
     const group::ShareQueues queues(state.queues);
     // A reset that is still on its way may need older records than the queue that it replaces.
-    auto orders = queues.orders();
-    if (PLANT("O56 retention deletes the records that a waiting reset needs")) orders.clear();
+    const auto orders = queues.orders();
     for (size_t i = 0; i < censuses.size(); ++i)
       if (queues.reads(censuses[i].partition) &&
           (orders.contains(censuses[i].partition) ||

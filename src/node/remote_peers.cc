@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "net/lane_dialler.h"
 #include "net/peer_stream.h"
 #include "node/applied_entry.h"
@@ -66,7 +65,6 @@ void RemotePeers::send_paced(BrokerId to, PeerKind kind, Chain parts) {
 }
 
 Result<> RemotePeers::await_space(Task& task, BrokerId to, ByteCount window) {
-  if (PLANT("N15 only shard 0 waits for space on a link")) return {};
   if (dialler_->is_up(to)) return dialler_->await_space(task, to, window);
   ByteCount& unasked = links_[to].unasked;
   if (unasked < window / 4) return {};

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 #include "protocol/enums.h"
@@ -65,8 +64,7 @@ void Retiring::run_leaving(Task& task) {
   // The image may show the unregistration before the reply arrives, and then no longer marks this
   // broker as leaving.
   const auto gone = [this] {
-    const bool bug_m64 = PLANT("M64 an unregistered broker keeps waiting for the reply");
-    return controller_.image().settings().unregistered.contains(self_.node) && !bug_m64;
+    return controller_.image().settings().unregistered.contains(self_.node);
   };
   while (await_retirement(task, [&] { return me() || gone(); })) {
     if (gone()) return leave_(task);
@@ -75,8 +73,7 @@ void Retiring::run_leaving(Task& task) {
     if (group == nullptr || group->configuration().is_voter(self_)) continue;
     // Should this broker be killed before its disk remembers that it left, its next start asks the
     // cluster only if its image says that it was to (has_left).
-    if (!PLANT("M68 a leaving broker does not save its metadata first"))
-      (void)controller_.save_image(task);
+    (void)controller_.save_image(task);
     const Result<ControllerReply> reply = controller_.submit_and_go(
         task, UnregisterBrokerCommand{self_.node, true}, runtime_.now() + 5_s);
     if (!reply || reply->items.size() != 1) continue;

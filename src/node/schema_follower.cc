@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "node/shard.h"
 #include "record/subject_ids.h"
 
@@ -74,12 +73,11 @@ bool SchemaFollower::catch_up(Task& task, SubjectIdsReader* reader) {
   Runtime& runtime = broker_.runtime();
   requested_ = false;
   // A request that comes during the attempt may be about a schema that is newer than its target.
-  std::vector<uint64_t> requests = requests_;
+  const std::vector<uint64_t> requests = requests_;
   const Result<> read = reader == nullptr
                             ? fail(Errc::kUnsupported, "this broker has no client to read it with")
                             : reader->catch_up(task, runtime.now() + kSchemaAttemptMax);
   if (task.cancelled()) return false;
-  if (PLANT("H14 a catch-up answers requests that came after it began")) requests = requests_;
   if (!read && failure_.empty())
     runtime.log().warn("schemas",
                        "cannot read the schema registry's topic: {}. Until it can be read, records "

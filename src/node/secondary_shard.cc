@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "controller/features.h"
 #include "net/lane_dialler.h"
 #include "net/lane_inbox.h"
@@ -58,9 +57,7 @@ Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const Cluster
   if (!lock) return std::unexpected(lock.error());
   lock_ = *std::move(lock);
   directory_ = TRY(load_identity(task, runtime_, config_.id));
-  const bool bug_m59 = PLANT("M59 a directory of another cluster is accepted");
-  if (!directory_.cluster.is_zero() && !cluster.is_zero() && directory_.cluster != cluster &&
-      !bug_m59)
+  if (!directory_.cluster.is_zero() && !cluster.is_zero() && directory_.cluster != cluster)
     return fail(Errc::kInvalid,
                 fmt::format("it belongs to cluster {}, but the node's first data directory belongs "
                             "to cluster {}. Start the node with its own directories only",
@@ -72,9 +69,7 @@ Result<NodeIdentity> SecondaryShard::prepare_directory(Task& task, const Cluster
 
 Result<> SecondaryShard::keep_cluster(Task& task, const ClusterId& cluster) {
   if (directory_.cluster == cluster) return {};
-  const bool bug_n21 = PLANT("N21 only the first data directory says which cluster a node is in");
-  const bool bug_m59 = PLANT("M59 a directory of another cluster is accepted");
-  CHECK(directory_.cluster.is_zero() || bug_n21 || bug_m59, "a directory stays in its cluster");
+  CHECK(directory_.cluster.is_zero(), "a directory stays in its cluster");
   directory_.cluster = cluster;
   return save_identity(task, runtime_, directory_);
 }
@@ -122,8 +117,6 @@ void SecondaryShard::set_credentials(security::CredentialsPtr credentials) {
 
 void SecondaryShard::on_link(BrokerId node, bool up, NodeShape shape,
                              std::shared_ptr<const LaneRoute> route) {
-  const bool bug_x20 = PLANT("X20 a shard keeps the shard count that it first learned of a peer");
-  if (const NodeShape known = peers_.shape_of(node); bug_x20 && known.shards > 1) shape = known;
   peers_.note_link(node, up, shape);
   peers_.dialler().set_route(node, std::move(route));
   shard_.on_link(node, up);

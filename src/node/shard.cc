@@ -7,7 +7,6 @@
 #include "api/audit.h"
 #include "api/dispatch.h"
 #include "api/logins.h"
-#include "base/plant.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
 #include "node/assignment.h"
@@ -53,9 +52,8 @@ BrokerShard::~BrokerShard() = default;
 Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook observer) {
   identity_ = identity;
   const StoreOptions options = store_options(config_, identity_, runtime_.shard());
-  const bool bug_m57 = PLANT("M57 any failed data directory stops the broker");
   // The first directory holds the node's identity, so the broker cannot run without it.
-  const bool needed = runtime_.directory() == 0 || bug_m57;
+  const bool needed = runtime_.directory() == 0;
   auto opened = needed ? Store::open(task, runtime_, options)
                        : Store::open(task, runtime_, options,
                                      [this](const Error& why) { go_without_directory(why); });
@@ -245,7 +243,6 @@ void BrokerShard::remember_alive() {
 }
 
 std::vector<BrokerId> BrokerShard::without_apart(std::vector<BrokerId> brokers) const {
-  if (PLANT("N72 clients of a restored backup are sent to its original")) return brokers;
   for (const auto& [id, at] : apart_)
     if (const BrokerRecord* record = cluster_->image().find_broker(id);
         record != nullptr && record->internal == at)

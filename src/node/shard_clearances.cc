@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail {
 namespace {
 
@@ -41,7 +39,6 @@ WallTime ShardClearances::stamp() {
   const WallTime own = runtime_.wall_now();
   const std::optional<WallTime> least = floor();
   if (!least || own.ms >= least->ms - kClockToleranceMs) return own;
-  if (PLANT("E03 a clock that is behind stamps records and offsets")) return own;
   doubt_time();
   return *least;
 }
@@ -49,7 +46,6 @@ WallTime ShardClearances::stamp() {
 WallTime ShardClearances::agreed_time() {
   const std::optional<WallTime> theirs = floor();
   if (!theirs || runtime_.wall_now().ms <= theirs->ms + kClockToleranceMs) return stamp();
-  if (PLANT("O20 a clock that is ahead makes delayed records due")) return runtime_.wall_now();
   doubt_time();
   return *theirs;
 }
@@ -62,7 +58,6 @@ void ShardClearances::doubt_time() {
 }
 
 std::optional<WallTime> ShardClearances::ceiling() const {
-  if (PLANT("E19 a clock that is behind dates records without a time")) return runtime_.wall_now();
   if (!floor_) return std::nullopt;
   const WallTime theirs{not_passed_.ms + (runtime_.now() - floor_->second).ms()};
   return std::max(theirs, runtime_.wall_now());
@@ -81,9 +76,7 @@ void ShardClearances::note_time(const std::optional<MajorityTime>& time) {
     // While a witness is away, one wrong clock makes the two bounds differ, and nothing tells which
     // is right. A shard that knew the time keeps it, so neither a slow nor a fast clock moves it.
     // One that did not takes the later bound, because a late stamp only delays a deletion.
-    const bool bug_e30 = PLANT("E30 a disputed time is taken from the slower clock");
-    const WallTime guess = bug_e30 ? time->reached : time->not_passed;
-    const WallTime kept = std::min(floor().value_or(guess), time->not_passed);
+    const WallTime kept = std::min(floor().value_or(time->not_passed), time->not_passed);
     floor_ = {std::max(kept, time->reached), runtime_.now()};
     not_passed_ = time->not_passed;
   }
@@ -98,8 +91,6 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
   const WallTime own = runtime_.wall_now();
   if (!answer)
     outcome_ = fail(Errc::kUnavailable, answer.error().text());
-  else if (PLANT("E02 deletion goes by the broker's own clock"))
-    outcome_ = Clearance{own};
   else
     outcome_ = Clearance{*answer ? std::min(own, (*answer)->reached) : WallTime{}};
   runtime_.note(kNoteClearance, [&](Note& note) {
@@ -142,9 +133,7 @@ void ShardClearances::run(Task& task) {
     const Result<std::optional<MajorityTime>> answer = ask_(task, clears);
     if (answer || for_time) note_time(answer.value_or(std::nullopt));
     // A leader of an earlier release reports no time, however often it is asked.
-    const bool bug_e31 = PLANT("E31 clients are accepted after one failed question for the time");
-    if (answer || (for_time && (answer.error().code == Errc::kNotFound || bug_e31)))
-      time_tried_.set();
+    if (answer || (for_time && answer.error().code == Errc::kNotFound)) time_tried_.set();
     if (clears) {
       note_outcome(answer);
       ended_ = begun_;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "storage/reshard.h"
 
 namespace taffrail {
@@ -82,8 +81,6 @@ Result<> match_shards(Task& task, Runtime& runtime, NodeIdentity& identity,
   NodeIdentity next = identity;
   next.shards = wanted;
   next.moving = identity.shards;
-  if (PLANT("S71 a reshard is recorded before the new logs exist"))
-    TRY(save_identity(task, runtime, next));
   if (const Result<> prepared = prepare_reshard(task, runtime, options, identity.shards, wanted);
       !prepared) {
     // Free the space, in case the disk was full. What cannot be removed now goes at the next start.

@@ -1,7 +1,6 @@
 // Announces the leaderships of a shard to all other shards and brokers, and learns theirs.
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/setting_keys.h"
 #include "node/shard.h"
 
@@ -11,9 +10,7 @@ void BrokerShard::learn_leaders(std::span<const Leaders::Update> updates) {
   on_routes_changed();
   for (const auto& [key, leadership] : updates) {
     if (leadership.leader == config_.id) named_leader_.insert(key);
-    const bool bug_m66 = PLANT("M66 a restarted broker is still named as the leader");
-    if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key) ||
-        bug_m66)
+    if (!leaders_.update(key, leadership) || leadership.leader != config_.id || !is_mine(key))
       continue;
     // Left over from our previous process. Announce that we do not lead, or others keep naming us
     // until somebody is elected.
@@ -43,8 +40,7 @@ Result<std::vector<Leaders::Update>> BrokerShard::receive_leaders(BrokerId from,
 // partition. If every broker sent its whole table, a restart would cost a table for each link.
 bool BrokerShard::must_report(const PartitionKey& key, const Leadership& known, BrokerId to) const {
   // This broker leads, or `to` may believe so.
-  const bool bug_u04 = PLANT("U04 a former leader does not report its successor on a new link");
-  if (named_leader_.contains(key) && !(bug_u04 && known.leader != config_.id)) return true;
+  if (named_leader_.contains(key)) return true;
   // `to` may have restarted, and must then retract its leadership.
   if (known.leader == to) return true;
   const PartitionRecord* record =
@@ -62,8 +58,7 @@ bool BrokerShard::must_report(const PartitionKey& key, const Leadership& known, 
 // table, which covers the leaders that the broker cannot hear.
 void BrokerShard::send_first_leaders(BrokerId to) {
   std::vector<Leaders::Update> updates = leaders_.all();
-  const bool bug_u08 = PLANT("U08 every new link carries all leaders");
-  if ((cluster_ == nullptr || cluster_->leader() != config_.id) && !bug_u08)
+  if (cluster_ == nullptr || cluster_->leader() != config_.id)
     std::erase_if(updates, [&](const auto& u) { return !must_report(u.first, u.second, to); });
   send_leaders(to, Leaders::encode(updates));
 }
@@ -105,9 +100,8 @@ void BrokerShard::announce(const PartitionKey& key, Leadership leadership) {
 void BrokerShard::send_leaders_to_new_brokers() {
   const auto& brokers = cluster_->image().brokers();
   std::erase_if(brokers_seen_, [&](BrokerId id) { return !brokers.contains(id); });
-  const bool bug_m40 = PLANT("M40 a newly registered broker is not sent the leaders");
   for (const auto& [id, broker] : brokers) {
-    if (!brokers_seen_.insert(id).second || id == config_.id || bug_m40) continue;
+    if (!brokers_seen_.insert(id).second || id == config_.id) continue;
     const bool whole = cluster_->leader() == config_.id;
     std::vector<Leaders::Update> updates;
     for (Leaders::Update& u : leaders_.all())

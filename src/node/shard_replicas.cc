@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/config_layers.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
@@ -177,10 +176,9 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
     if (task.cancelled()) return fail(Errc::kCancelled);
   }
   std::vector<PartitionKey> to_close;
-  const bool bug_m63 = PLANT("M63 stale metadata closes a replica that has returned");
   for (const auto& [key, partition] : partitions_)
     if ((!changed || changed->contains(key.topic)) && !wanted.contains(key) &&
-        !(comes_back(key, *partition) && !bug_m63))
+        !comes_back(key, *partition))
       to_close.push_back(key);
   for (const PartitionKey& key : to_close) {
     close_partition(task, key);
@@ -192,8 +190,7 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
 Result<> BrokerShard::reconcile(Task& task) {
   const TopicSelection changed = std::exchange(changed_topics_, std::set<TopicId>());
   forget_deleted_topics(changed);
-  const bool bug_m58 = PLANT("M58 replicas stay on a failed directory");
-  if (!directory_failure_.empty() && !(store_ && bug_m58)) {
+  if (!directory_failure_.empty()) {
     drop_all_replicas(task);
     return {};
   }
@@ -201,10 +198,9 @@ Result<> BrokerShard::reconcile(Task& task) {
   if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
-  const bool bug_m02 = PLANT("M02 stale metadata deletes logs that it does not list");
   // A partition's absence from the image proves nothing if the image may be older than its log.
   // Once this start's registration is applied, the image is newer than every log.
-  if (!registered_ && !bug_m02) return opened;
+  if (!registered_) return opened;
   std::vector<PartitionKey> gone;
   for (Log* log : store_->logs())
     if (log->key() != kMetadataPartition && !partitions_.contains(log->key()))
@@ -248,8 +244,7 @@ void BrokerShard::run_movers(Task& task) {
   while (!task.cancelled()) {
     bool under_way = false;
     std::vector<PartitionKey> moving;
-    const bool bug_m52 = PLANT("M52 a retiring broker keeps its leaderships");
-    const bool retires = !takes_replicas(cluster_->image(), config_.id) && !bug_m52;
+    const bool retires = !takes_replicas(cluster_->image(), config_.id);
     const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
     for (const auto& [key, partition] : partitions_) {
       const PartitionRecord* record = cluster_->image().find_partition(key);
@@ -333,11 +328,9 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
     erase_replica(key);
     return started;
   }
-  const bool bug_m67 = PLANT("M67 the first replica is guessed to lead after a restart");
   // The partition had a leader before, and none is known now. Announce that, so that its leader is
   // not guessed as for a new one.
-  if (const Term term = opened.group()->term();
-      term > Term{} && leaders_.find(key) == nullptr && !bug_m67)
+  if (const Term term = opened.group()->term(); term > Term{} && leaders_.find(key) == nullptr)
     announce(key, {term, kNoBroker, 0, {}});
   // The preferred replica of a new partition campaigns without waiting for an election timeout.
   if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "node/founding.h"
 #include "runtime/log.h"
 
@@ -27,7 +26,6 @@ Result<> TwinWatch::check_until_answered(Task& task, const std::vector<Endpoint>
   bool said = false;
   for (Duration pause = kWitnessPauseMin;; pause = std::min(pause * 2, kWitnessPauseMax)) {
     if (TRY(check(task, seeds))) return {};
-    if (PLANT("N75 a node that reached no broker at its start looks for no twin")) return {};
     if (TRY(check_id_unused(task, runtime, peers, self, internal, seeds))) return {};
     if (needs_no_other()) return {};
     if (runtime.now() - began > kTwinCheckInterval && !std::exchange(said, true))

@@ -3,7 +3,6 @@
 #include <tuple>
 
 #include "api/transactions.h"
-#include "base/plant.h"
 #include "txn/notes.h"
 
 namespace taffrail {
@@ -89,7 +88,6 @@ void TxnExchange::drop_marks_of_deleted_topics(Task& task) {
   const uint64_t asked_before = next_ticket();
   ClusterView& cluster = broker_.controller();
   const auto catch_up = [&] {
-    if (PLANT("T63 a topic that is not known yet is taken for a deleted one")) return true;
     const Instant deadline = broker_.runtime().now() + 5_s;
     const auto reply = cluster.submit(task, AllocateProducerIdsCommand{broker_.id()}, deadline);
     return reply && reply->producer_id_count > 0;
@@ -175,8 +173,7 @@ void TxnExchange::serve_joins(const std::vector<const Received*>& joins) {
 void TxnExchange::serve_mark(const Address& from, uint64_t ticket, const txn::MarkMessage& order) {
   const auto reply = [this, from, ticket](Marked marked) { post(from, {ticket, marked}); };
   Partition* partition = broker_.find_partition(order.partition);
-  const bool bug_y20 = PLANT("Y20 a shard that does not hold the partition confirms its marker");
-  if (partition == nullptr) return reply(bug_y20 ? Marked::kWritten : Marked::kNotHere);
+  if (partition == nullptr) return reply(Marked::kNotHere);
   partition->mark(order.mark, reply);
 }
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 void AbortedRanges::drop_below(Offset start) {
@@ -15,9 +13,7 @@ std::vector<AbortedTransaction> AbortedRanges::within(Offset from, Offset end) c
   for (auto it = std::ranges::lower_bound(ranges_, from, {}, &AbortedRange::marker);
        it != ranges_.end(); ++it) {
     if (it->first < end) out.push_back({it->producer, it->first});
-    const bool bug_x10 =
-        PLANT("X10 the search for aborted ranges ends at the first that begins after the fetch");
-    if ((bug_x10 ? it->first : it->stable) >= end) break;
+    if (it->stable >= end) break;
   }
   std::ranges::sort(out, {}, &AbortedTransaction::first);
   return out;

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "base/conditional_append.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "partition/scan_budget.h"
 #include "partition/schema_id_cache.h"
@@ -138,15 +137,14 @@ CodecLimits while_others_run(Task& task, size_t max_bytes) {
 std::optional<Fault> PartitionState::refuse_all() {
   if (stopping) return Fault{PartitionFault::kDeleted, {}, {}};
   if (serving != term || role != Role::kLeader) return not_leader();
-  const bool bug_s60 = PLANT("S60 a full disk blocks producers instead of refusing them");
-  if (log.disk_full() && !bug_s60) {
+  if (log.disk_full()) {
     hand_over("is full");
     return Fault{PartitionFault::kStorage, "the leader's disk is full", {}};
   }
-  if (!log.disk_slow())
-    handed_over.reset();
-  else if (!PLANT("S61 a leader with a slow disk keeps leading"))
+  if (log.disk_slow())
     hand_over("is slow");
+  else
+    handed_over.reset();
   return std::nullopt;
 }
 
@@ -179,15 +177,14 @@ Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const Valida
 }  // namespace
 
 bool PartitionState::has_space(ByteCount queued, ByteCount size) const {
-  const bool bug_e10 = PLANT("E10 a batch that is larger than the queue is never taken");
-  const ByteCount counted = bug_e10 ? size : std::min(size, options.uncommitted_max / 2);
+  // Without the cap, a batch that is larger than the queue would never be taken.
+  const ByteCount counted = std::min(size, options.uncommitted_max / 2);
   return queued + counted <= options.uncommitted_max;
 }
 
 // For a batch of a producer that is not known here (partition/first_batches.h).
 std::optional<Fault> PartitionState::refuse_first(const BatchView& batch) {
   using Verdict = FirstBatches::Verdict;
-  if (PLANT("E09 an unknown producer starts at any sequence")) return std::nullopt;
   const Verdict verdict = first_batches.judge(batch, runtime.now());
   if (verdict == Verdict::kTake) return std::nullopt;
   const bool passes = verdict == Verdict::kOutOfOrder;
@@ -225,8 +222,7 @@ std::optional<Fault> PartitionState::refuse_misplaced(const BatchView& batch) co
   if (batch.is_transactional())
     return invalid(
         fmt::format("a topic with {} does not accept transactions", kCheckOffsetsConfig));
-  const bool bug_h10 = PLANT("H10 the base offset is compared with the high watermark");
-  const Offset end = bug_h10 ? committed_offset : log.next_offset();
+  const Offset end = log.next_offset();
   if (batch.base_offset() == end) return std::nullopt;
   return invalid(fmt::format(
       "{} {}, but the batch has the base offset {}: a topic with {} accepts only a batch that "
@@ -299,11 +295,6 @@ ValidateOptions PartitionState::validation_of(const IncomingBatch& batch) const 
   return check;
 }
 
-bool PartitionState::checks_compressed() const {
-  const bool bug_e11 = PLANT("E11 the records of a compressed batch are not checked");
-  return options.check_compressed && !bug_e11;
-}
-
 std::optional<Faulty<Appended>> PartitionState::admit(
     const IncomingBatch& batch, const std::expected<ProducedBatch, BatchRefusal>& valid) {
   if (!valid)
@@ -318,9 +309,8 @@ std::optional<Faulty<Appended>> PartitionState::admit(
                   ? "the batch is transactional, but the request has no transactional id"
                   : "this broker does not serve transactions",
               {}});
-  const bool bug_h13 = PLANT("H13 schema ids are checked before a duplicate is recognised");
-  if (auto settled = settle(sent, batch.acks); settled && !(bug_h13 && valid->schema_refusal))
-    return settled;
+  // A duplicate is recognised first, because its schema may have been deleted since.
+  if (auto settled = settle(sent, batch.acks)) return settled;
   if (const std::optional<BatchRefusal>& refusal = valid->schema_refusal)
     return std::unexpected(Fault{PartitionFault::kBatch, refusal->message, *refusal});
   // Retention and lookups by time go by the header, which some clients get wrong.
@@ -356,7 +346,7 @@ Faulty<Appended> PartitionState::store(const Slice& batch, int64_t now_ms) {
 Faulty<Appended> PartitionState::append(const IncomingBatch& batch) {
   if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
   ValidateOptions check = validation_of(batch);
-  if (checks_compressed()) {
+  if (options.check_compressed) {
     check.scanner = &options.scans->scanner();
     if (batch.writer != Writer::kBroker)
       check.limits.keep_going = [this] { return options.scans->allows(0); };
@@ -376,7 +366,7 @@ Faulty<Appended> PartitionState::append_while_others_run(Task& task, const Incom
   check.limits = while_others_run(task, unpacked_max());
   // A scan that waits cannot use the shard's scanner, which others need meanwhile.
   std::optional<RecordScanner> own_scanner;
-  if (checks_compressed()) check.scanner = &own_scanner.emplace();
+  if (options.check_compressed) check.scanner = &own_scanner.emplace();
   const auto valid = validate_produced(batch.bytes, check);
   if (auto settled = admit(batch, valid)) return *std::move(settled);
   Faulty<Slice> stored = batch.bytes;
@@ -398,9 +388,7 @@ Result<EntryId> PartitionState::put(const Slice& batch) {
   CHECK(view.has_value(), "a batch that was just checked parses");
   Entry entry;
   entry.meta.kind = EntryKind::kBatch;
-  const bool bug_s17 = PLANT("S17 an offset is assigned twice");
-  entry.meta.base_offset =
-      bug_s17 && log.next_offset() > Offset(0) ? log.next_offset() - 1 : log.next_offset();
+  entry.meta.base_offset = log.next_offset();
   entry.meta.offset_count = view->last_offset_delta() + 1;
   entry.meta.max_timestamp = view->max_timestamp();
   entry.payload = batch;
@@ -478,13 +466,11 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_
 }
 
 std::optional<Faulty<Appended>> PartitionState::append_in_turn(IncomingBatch& batch) {
-  const bool bug_p40 = PLANT("P40 a batch overtakes one that is being decompressed");
-  if (stopping || ((waiting.empty() || bug_p40) && !has_to_unpack(batch.bytes))) {
+  if (stopping || (waiting.empty() && !has_to_unpack(batch.bytes))) {
     Faulty<Appended> done = append(batch);
     if (done) return done;
     const BatchRefusal& refusal = done.error().batch;
-    const bool bug_h12 = PLANT("H12 an unknown schema id is refused without a catch-up");
-    if (!refusal.interrupted && (!refusal.has_unknown_id || bug_h12)) {
+    if (!refusal.interrupted && !refusal.has_unknown_id) {
       note_refused(*this, batch, done.error());
       return done;
     }
@@ -581,7 +567,6 @@ size_t PartitionState::copies_of(LogIndex index) const {
 bool PartitionState::is_still_ours(const Appended& appended) const {
   if (appended.entry.index >= log.first_index())
     return !stopping && log.term_at(appended.entry.index) == appended.entry.term;
-  if (PLANT("P44 whatever lies below the log start counts as acknowledged")) return true;
   // The entry is deleted. It was ours if no other replica has led since, or if the last deleted
   // entry has the same term.
   return term == appended.decided_in || log.prefix().term == appended.entry.term;
@@ -610,9 +595,8 @@ std::optional<Fault> PartitionState::wait_for_copies(Task& task, const Appended&
     return not_leader();
   };
   // I-D10: a TimeoutNow that is still on its way may cost this leader whatever is not committed.
-  const bool bug_r78 = PLANT("R78 acks=1 does not wait for the commit after a TimeoutNow");
   const bool may_be_deposed =
-      group != nullptr && group->raft().timeout_now_term() >= appended.decided_in && !bug_r78;
+      group != nullptr && group->raft().timeout_now_term() >= appended.decided_in;
   IndexGate& gate = acks == Acks::kAll || may_be_deposed ? committed : durable;
   // The end of a leadership fails only the fibers that are already waiting.
   if (appended.entry.index > gate.reached() &&
@@ -620,10 +604,7 @@ std::optional<Fault> PartitionState::wait_for_copies(Task& task, const Appended&
     return not_leader();
   const Result<bool> reached = gate.wait(task, appended.entry.index, deadline);
   if (!reached) return lost(reached.error());
-  const bool bug_r09 = PLANT("R09 a produce succeeds on a matching term without a commit");
-  if (!*reached && !(bug_r09 && log.term_at(appended.entry.index) == appended.entry.term))
-    return not_leader();
-  if (!is_still_ours(appended)) return not_leader();
+  if (!*reached || !is_still_ours(appended)) return not_leader();
   if (acks == Acks::kLeader || appended.entry.index < log.first_index()) return std::nullopt;
 
   // Committed is on a majority; min.insync.replicas may ask for more.

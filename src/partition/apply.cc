@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "record/control.h"
 
@@ -158,8 +157,7 @@ bool PartitionState::apply_command(const Entry& entry, bool beyond_table) {
   const bool is_news_to_queues = beyond_table || replaces_given_up(entry.meta.id());
   if (!command) {
     // It may have changed any queue. To stop here would also stop producers and other consumers.
-    const bool bug_o21 = PLANT("O21 queues go on after an entry that cannot be read");
-    const bool loses = is_news_to_queues && !queues.table().queues().empty() && !bug_o21;
+    const bool loses = is_news_to_queues && !queues.table().queues().empty();
     runtime.log().error(
         "partition", "{}: skipping entry {}, which holds an unreadable command: {}{}", name(),
         entry.meta.index.value, command.error().text(),

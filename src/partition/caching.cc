@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "partition/partition_state.h"
 
 namespace taffrail {
@@ -31,8 +30,7 @@ void note_held(const PartitionState& s, const Appended& appended) {
 std::optional<LogIndex> held_for_all(const PartitionState& s) {
   if (s.stopping || s.role != Role::kLeader || s.config.caching_age_max() == Duration{})
     return std::nullopt;
-  const bool bug_w07 = PLANT("W07 copies in memory are not counted against min.insync.replicas");
-  return s.group->raft().held(bug_w07 ? 1 : s.copies_needed());
+  return s.group->raft().held(s.copies_needed());
 }
 
 }  // namespace
@@ -58,8 +56,7 @@ bool PartitionState::wait_until_held(Task& task, const Appended& appended, Acks 
                                      Instant deadline) {
   // I-D11: the producer commits its transaction once its batches are acknowledged. If one of them
   // were lost, the transaction would commit without it.
-  const bool bug_w08 = PLANT("W08 a transactional batch is acknowledged from memory");
-  if (appended.transactional && !bug_w08) return false;
+  if (appended.transactional) return false;
   if (term != appended.decided_in || !held_for_all(*this)) return false;
   if (acks == Acks::kAll && !held.wait(task, appended.entry.index, deadline).value_or(false))
     return false;
@@ -76,8 +73,6 @@ std::optional<Fault> Partition::wait_for_cached(Task& task, Instant deadline) {
   State& s = *state_;
   const LogIndex last = s.last_cached;
   if (last <= s.applied.index) return std::nullopt;
-  if (PLANT("W09 ListOffsets omits records that were acknowledged from memory"))
-    return std::nullopt;
   const State::Use use(s);
   s.runtime.note(kNoteAwaitCached, [&](Note& note) {
     note.says(

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "storage/compactor.h"
 #include "storage/store.h"
@@ -24,10 +23,7 @@ std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& rang
     first_by_marker[{range.producer, range.marker}] = range.first;
   return [firsts = std::move(first_by_marker)](ProducerId producer, Offset offset) {
     const auto next = firsts.lower_bound({producer, offset});
-    const bool bug_x12 =
-        PLANT("X12 compaction takes a batch for aborted if its producer aborts later");
-    return next != firsts.end() && next->first.first == producer &&
-           (next->second <= offset || bug_x12);
+    return next != firsts.end() && next->first.first == producer && next->second <= offset;
   };
 }
 
@@ -107,7 +103,6 @@ LogIndex Compaction::last_compactable() const {
 }
 
 Offset Compaction::first_undecided() const {
-  if (PLANT("C11 compaction goes past an open transaction")) return Offset(INT64_MAX);
   return p_.producers.oldest_open().value_or(Offset(INT64_MAX));
 }
 
@@ -126,7 +121,6 @@ CompactionScan Compaction::scan_log(WallTime time) const {
 // Returns the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
 // that nothing is compacted.
 Result<WallTime> Compaction::obtain_clearance(Task& task) {
-  if (PLANT("E05 compaction acts without a clearance")) return p_.runtime.wall_now();
   const Result<Clearance> cleared = p_.options.clearances->obtain(task);
   if (!cleared || !p_.config.compacts()) return fail(Errc::kBusy);
   return cleared->time;
@@ -196,9 +190,8 @@ Result<> Compaction::check(Task& task) {
       });
   }
   if (!is_due(cleared)) return {};
-  const bool bug_s59 = PLANT("S59 lost entries are passed over in silence");
   // The plan would outlive the repair, although the records of the hole may be too young.
-  if (!p_.log.holes().empty() && !bug_s59) return fail(Errc::kBusy);
+  if (!p_.log.holes().empty()) return fail(Errc::kBusy);
   planned_ = std::max(scan_log(cleared).through(), p_.log.prefix().index);
   p_.runtime.note(kNotePlanCompaction, [&](Note& note) {
     const std::optional<Offset> open = p_.producers.oldest_open();
@@ -268,8 +261,6 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
                       .bytes_per_second = p_.config.cleaner_bytes_per_second,
                       .cleared = cleared,
                       .stamp = [this] { return p_.options.clearances->stamp(); }};
-  if (PLANT("C24 a replica forgets tombstones without an entry that allows it"))
-    plan.forget_below = end;
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
@@ -313,8 +304,6 @@ void Compaction::drop_aborted_ranges(Offset clean_point) {
 // The table came from a replica that had compacted further than this one: in place of a damaged
 // snapshot, or before a crash that kept the compacted file from being installed.
 bool Compaction::lacks_aborted_ranges() const {
-  if (PLANT("C26 another replica's table is trusted to know all aborted records here"))
-    return false;
   return !aborted_restored_ &&
          aborted_from_ > std::max(p_.log.prefix_offset(), p_.log.start_offset());
 }

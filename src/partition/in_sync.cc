@@ -3,7 +3,6 @@
 // breaks, because it may then be another run of its broker that has much to catch up.
 #include <algorithm>
 
-#include "base/plant.h"
 #include "partition/partition_state.h"
 
 namespace taffrail {
@@ -23,7 +22,6 @@ constexpr Duration kOpeningGrace = 2_s;
 void Partition::on_link_broken(BrokerId node) {
   State& s = *state_;
   if (s.role != Role::kLeader || s.group == nullptr) return;
-  if (PLANT("E13 a replica stays in sync across a broken link")) return;
   for (auto& [replica, pace] : s.paces)
     if (replica.node == node) pace = {.broke = s.runtime.now()};
   s.on_progress();
@@ -32,10 +30,6 @@ void Partition::on_link_broken(BrokerId node) {
 void PartitionState::begin_in_sync() {
   elected_at = runtime.now();
   inherited = log.last_index();
-  if (PLANT("E14 a new leader counts every voter as in sync"))
-    if (group != nullptr)
-      for (const ReplicaId& voter : group->configuration().voters)
-        paces[voter].caught_up = runtime.now();
   in_sync = compute_in_sync();
 }
 
@@ -59,8 +53,7 @@ std::vector<BrokerId> PartitionState::in_sync_among(
   out.reserve(members.size());
   for (const RaftGroup::MemberView& member : members) {
     if (!member.voter || member.replaced) continue;
-    const bool bug_r76 = PLANT("R76 a replica that lost its tail still counts as in sync");
-    if (member.refilling && !bug_r76) continue;
+    if (member.refilling) continue;
     const auto it = paces.find(member.replica);
     const bool recent = it != paces.end() && it->second.caught_up &&
                         now - *it->second.caught_up <= options.replica_lag_max;

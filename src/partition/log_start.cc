@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "storage/store.h"
 
@@ -19,8 +18,7 @@ const NoteKind kNoteDeleteRecords("partition.delete_records");
 
 Offset LogStart::visible() const {
   const Offset start = p_.log.start_offset();
-  const bool bug_p41 = PLANT("P41 deleted records are readable until the log start moves");
-  if (!requested_ || p_.group == nullptr || bug_p41) return start;
+  if (!requested_ || p_.group == nullptr) return start;
   // A snapshot may hold a start that this replica does not yet know to be committed.
   return std::max(start, std::min(requested_->start, p_.group->commit_offset()));
 }
@@ -84,14 +82,11 @@ Result<> LogStart::try_move(Task& task) {
   // An entry may be committed but not yet durable here.
   if (p_.group != nullptr) first = std::min(first, p_.group->raft().durable() + 1);
   std::optional<Offset> first_offset;
-  const bool bug_s84 = PLANT("S84 the log start offset may fall inside an entry");
-  if (first > p_.log.first_index() && first <= p_.log.last_index() && !bug_s84) {
+  if (first > p_.log.first_index() && first <= p_.log.last_index()) {
     const Result<EntryMeta> meta = p_.log.read_meta(task, first);
-    const bool bug_s86 = PLANT("S86 the log start passes an entry whose term is unreadable");
-    const bool bug_s58 = PLANT("S58 an offset in a hole is taken for its last entry");
     // A damaged leader of an earlier version may name an entry that begins after the start.
-    const bool keeps_start = meta && (meta->base_offset <= command.start || bug_s58);
-    if (keeps_start && (p_.log.term_at(first - 1) || bug_s86))
+    const bool keeps_start = meta && meta->base_offset <= command.start;
+    if (keeps_start && p_.log.term_at(first - 1))
       first_offset = meta->base_offset;
     else if (!meta && meta.error().code == Errc::kCancelled)
       return std::unexpected(meta.error());

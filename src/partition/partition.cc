@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "partition/schema_id_cache.h"
 #include "storage/store.h"
@@ -193,15 +192,11 @@ EntryId Partition::applied() const {
 
 ReadView Partition::view() const {
   const State& s = *state_;
-  Offset high =
+  const Offset high =
       s.group == nullptr
           ? s.log.start_offset()
           : std::max({s.group->commit_offset(), s.log.start_offset(), s.log.prefix_offset()});
-  const bool bug_w03 = PLANT("W03 consumers read records that are only held in memory");
-  if (bug_w03 && s.last_cached == s.log.last_index()) high = s.log.next_offset();
-  const bool bug_t06 = PLANT("T06 the last stable offset is the end of the log");
-  return {s.log_start.visible(), bug_t06 ? s.log.next_offset() : s.last_stable(high), high,
-          s.log.next_offset(), s.term};
+  return {s.log_start.visible(), s.last_stable(high), high, s.log.next_offset(), s.term};
 }
 
 std::optional<Fault> Partition::check_leader(int32_t client_epoch) const {
@@ -255,8 +250,7 @@ bool Partition::leads_with_all_applied() const {
   // A repair can bring the state of a replica that already follows a later leader. applied() then
   // passes indexes that this log has yet to use, and a coordinator would take its own new entries
   // for committed.
-  const bool bug_z02 = PLANT("Z02 a deposed leader coordinates with the state of a later term");
-  if (state_->table_reaches.term > state_->term && !bug_z02) return false;
+  if (state_->table_reaches.term > state_->term) return false;
   return is_leader() && high_watermark_is_current() &&
          state_->applied.index >= state_->group->commit();
 }
@@ -270,7 +264,6 @@ void PartitionState::wake_watches() {
 }
 
 void PartitionState::wake_watches(bool committed_only) {
-  if (PLANT("P51 a commit wakes no long poll")) return;
   for (FetchWatch* watch : watches)
     if (watch->committed_only() == committed_only) watch->wake();
 }
@@ -311,8 +304,7 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
   term = new_term;
   if (role == Role::kLeader && !stopping) {
     begin_in_sync();
-    const bool bug_s64 = PLANT("S64 a leader whose disk is slow a second time keeps leading");
-    if (!log.disk_slow() && !log.disk_full() && !bug_s64) handed_over.reset();
+    if (!log.disk_slow() && !log.disk_full()) handed_over.reset();
     runtime.spawn(scope, "partition/opener",
                   [this, opened = new_term](Task& task) { run_opener(task, opened); });
     return;  // Announced once the tail is replayed.

@@ -94,7 +94,6 @@ struct PartitionState : GroupEvents {
   /// The reason why this replica appends nothing now, if there is one.
   std::optional<Fault> refuse_all();
   ValidateOptions validation_of(const IncomingBatch& batch) const;
-  bool checks_compressed() const;
   /// Returns the result of a refused or duplicate batch. Otherwise corrects the header's timestamp.
   std::optional<Faulty<Appended>> admit(const IncomingBatch& batch,
                                         const std::expected<ProducedBatch, BatchRefusal>& valid);

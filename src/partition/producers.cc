@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 namespace {
@@ -120,23 +119,11 @@ ProducerVerdict ProducerTable::check(const BatchView& batch) const {
               {},
               fmt::format("producer {}: sequence {} was in a transaction that has ended",
                           batch.producer_id().value, batch.base_sequence().value)};
-    if (PLANT("T24 a duplicate is answered with offset 0")) {  // A duplicate answered with another
-                                                               // place than its original's.
-      ProducerBatch wrong = *original;
-      wrong.base_offset = Offset(0);
-      return {Kind::kDuplicate, wrong, {}};
-    }
     return {Kind::kDuplicate, *original, {}};
   }
   const ProducerBatch* newest = state->newest();
-  const bool bug_t14 = PLANT("T14 sequences do not wrap to 0");
-  const Sequence expected = newest == nullptr ? Sequence(0)
-                            : bug_t14 && newest->last.value == INT32_MAX
-                                ? Sequence(INT32_MAX)  // The wrap to 0 forgotten.
-                                : increment(newest->last, 1);
+  const Sequence expected = newest == nullptr ? Sequence(0) : increment(newest->last, 1);
   if (batch.base_sequence() == expected) return {};
-  if (PLANT("T13 a gap in the sequences of a producer is accepted"))
-    return {};  // A gap goes through.
   return {Kind::kOutOfOrder,
           {},
           fmt::format("producer {} epoch {}: received sequence {}, but expected {}",
@@ -240,8 +227,7 @@ Slice ProducerTable::encode() const {
     }
     if (plain) continue;
     write_entry(out, state.last_entry);
-    const bool bug_t19 = PLANT("T19 a snapshot omits open transactions");
-    out.i64(bug_t19 ? kNoOffset.value : state.open.value);
+    out.i64(state.open.value);
     out.i64(state.ended.value);
     out.i64(state.coordinator.value);
   }

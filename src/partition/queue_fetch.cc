@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/queue_leader.h"
 
 namespace taffrail {
@@ -80,7 +79,7 @@ Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Me
   for (const queue::Acquired& range : delivery.acquired) delivery.records += range.span.size();
   CHECK(!limits.is_exact || delivery.records <= limits.records, "I-Q4 the record limit is exact");
   delivery.is_last_attempt = selection.is_last_attempt;
-  delivery.ticket = ticket(QueueTicket::Kind::kDelivery);
+  delivery.ticket = ticket();
   note_acquired(p_, *led, member, delivery);
   return delivery;
 }
@@ -95,8 +94,7 @@ void QueueLeader::wake_next(LedQueue& led, const queue::Conditions& at) {
     const LedQueue::Waiter waiter = *next;
     led.waiters.erase(next);
     led.woken = waiter.member;
-    const bool bug_o18 = PLANT("O18 a member that was woken keeps its turn until it comes");
-    led.woken_until = bug_o18 ? Instant::never() : at.now + kTurnMax;
+    led.woken_until = at.now + kTurnMax;
     p_.runtime.note(kNoteWakeMember, [&](Note& note) {
       note.says("wakes member {:x} of {} for {}; {} more are waiting", waiter.member.value,
                 escaped(led.group), p_.key.text(), led.waiters.size())

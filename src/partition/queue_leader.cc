@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 namespace {
@@ -121,10 +120,9 @@ void QueueLeader::start(const queue::Table& table) {
   });
   // I-Q7: after an unclean election, any replica's table may hold changes that no log has, and the
   // leader cannot know whose. Updates alone would then make a replica skip records.
-  const bool bug_o28 = PLANT("O28 a leader keeps to itself the changes that its log has lost");
   for (const auto& [group, queue] : table.queues()) {
     if (queue.lost) continue;
-    if (!bug_o28) add_change(queue::restatement_of(group, queue, queue.configs));
+    add_change(queue::restatement_of(group, queue, queue.configs));
     doubted_.insert(group);
   }
   take_over(/*is_cleared=*/false);
@@ -144,12 +142,11 @@ void QueueLeader::add_change(queue::Change change) {
 // This broker's metadata may be older than the last leader's. So it serves a queue at once only if
 // both have the same configs, and otherwise after a clearance (partition/clearance.h).
 void QueueLeader::take_over(bool is_cleared) {
-  const bool bug_o27 = PLANT("O27 a new leader decides by older configs than its predecessor");
   for (const std::string& group : std::exchange(doubted_, {})) {
     const queue::Queue& queue = *p_.queues.table().find(group);
     const uint64_t configs =
         queue_configs_digest(host_->config_of(group), p_.config.obeys_share_headers);
-    if (configs != queue.configs && !is_cleared && !bug_o27) {
+    if (configs != queue.configs && !is_cleared) {
       doubted_.insert(group);
       continue;
     }
@@ -301,8 +298,8 @@ void QueueLeader::advance_all() {
 
 // --- Rounds. ---
 
-QueueTicket QueueLeader::ticket(QueueTicket::Kind kind) const {
-  return {term_, open_round_.number - (has_decisions_ ? 0 : 1), kind};
+QueueTicket QueueLeader::ticket() const {
+  return {term_, open_round_.number - (has_decisions_ ? 0 : 1)};
 }
 
 void QueueLeader::collect_updates() {
@@ -418,7 +415,7 @@ Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
   }
   const Led led = find(order.group);
   return QueueOrdered{
-      ticket(QueueTicket::Kind::kOther),
+      ticket(),
       led ? std::max(led->decider.queue().first_unfinished(), p_.log_start.visible()) : kNoOffset};
 }
 

@@ -78,7 +78,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   /// Call after anything that may have changed the queue. It neither appends nor waits.
   void follow_up(const Led& led, const queue::Conditions& at);
   /// It covers all decisions so far.
-  QueueTicket ticket(QueueTicket::Kind kind) const;
+  QueueTicket ticket() const;
   Queued<> wait_for_round(Task& task, uint64_t round, Instant deadline);
 
   /// `order` is a kOpen or kDrop.

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "partition/queue_leader.h"
 #include "queue/dead_letters.h"
 #include "queue/headers.h"
@@ -163,8 +162,7 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   follow_up(led, conditions());
   const std::vector<queue::Outcome> dying = next_dying(led->decider.queue());
   // A record whose death is not committed may yet be delivered, and accepted, under another leader.
-  if (!wait_for_round(task, ticket(QueueTicket::Kind::kOther).round, Instant::never()))
-    return fail(Errc::kNotLeader);
+  if (!wait_for_round(task, ticket().round, Instant::never())) return fail(Errc::kNotLeader);
   if (led->is_closed || dying.empty()) return {};
   const queue::Config config = led->decider.config();
   if (config.dead_letter_topic.empty()) return end_without_letters(task, led, dying);
@@ -185,8 +183,7 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   });
   const Result<> written = host_->write_dead_letters(
       task, {led->group, config.dead_letter_topic, p_.key, letters.finish()});
-  const bool bug_o04 = PLANT("O04 a dying record is finished when its letter is sent");
-  if ((written || bug_o04) && !led->is_closed)
+  if (written && !led->is_closed)
     for (const queue::Span& span : letters.offsets())
       led->decider.finish_dying(span, /*has_letter=*/true);
   return written;

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/queue_leader.h"
 
 namespace taffrail {
@@ -145,8 +144,6 @@ void Queues::restore(queue::Table table) {
 }
 
 bool Queues::needs_entries_through(LogIndex last) const {
-  if (PLANT("O29 entries are deleted while the snapshot is of entries that were given up"))
-    return false;
   const Term term = p_.log.term_at(last).value_or(p_.log.last().term);
   return !table_.empty() && p_.replaces_given_up({last, term});
 }
@@ -236,7 +233,7 @@ Queued<QueueTicket> Queues::acknowledge(std::string_view group, std::string_view
     return std::unexpected(QueueError{is_invalid ? QueueFault::kInvalid : QueueFault::kNotHeld,
                                       renewed.error().message});
   }
-  QueueTicket ticket = leader->ticket(QueueTicket::Kind::kAcknowledgement);
+  QueueTicket ticket = leader->ticket();
   if (!*renewed) return ticket;
   ticket.renewed_at = at.now;
   p_.runtime.note(kNoteRenew, [&](Note& note) {
@@ -281,14 +278,9 @@ Queued<> Queues::wait(Task& task, const QueueTicket& ticket, Instant deadline) {
   if (!leader || leader->term() != ticket.term)
     return std::unexpected(queue_error_of(p_.not_leader()));
   // I-Q2, I-Q3: a new leader knows only what is committed.
-  const bool bug_o02 = PLANT("O02 an acknowledgement is confirmed before its commit");
-  const bool bug_o03 = PLANT("O03 records leave before their acquisition is committed");
-  if (ticket.kind == QueueTicket::Kind::kAcknowledgement && bug_o02) return {};
-  if (ticket.kind == QueueTicket::Kind::kDelivery && bug_o03) return {};
   TRY(leader->wait_for_round(task, ticket.round, deadline));
   // A renewal seldom writes, so no commit shows that a new leader has not freed the lock.
-  const bool bug_o16 = PLANT("O16 a deposed leader confirms a renewal");
-  if (!ticket.renewed_at || bug_o16) return {};
+  if (!ticket.renewed_at) return {};
   if (leader != leader_) return std::unexpected(queue_error_of(p_.not_leader()));
   if (auto fault = p_.confirm_leads(task, *ticket.renewed_at, deadline))
     return std::unexpected(queue_error_of(*std::move(fault)));

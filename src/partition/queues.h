@@ -65,10 +65,8 @@ using Queued = std::expected<T, QueueError>;
 /// A decision that may not be committed yet. It is a plain value, and may cross shards. One that is
 /// never waited for is committed all the same.
 struct QueueTicket {
-  enum class Kind : uint8_t { kOther, kAcknowledgement, kDelivery };
   Term term;           ///< 0: there is nothing to wait for.
   uint64_t round = 0;  ///< Rises within a term.
-  Kind kind = Kind::kOther;
   std::optional<Instant> renewed_at = {};
 };
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "storage/compacted_file.h"
 
@@ -66,9 +65,8 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
 
 Offset PartitionState::last_stable(Offset high_watermark) const {
   Offset stable = high_watermark;
-  const bool bug_t07 = PLANT("T07 committed entries are stable before they are applied");
   // A committed but unapplied entry may open a transaction (I-T2).
-  if (group != nullptr && applied.index < group->commit() && !bug_t07)
+  if (group != nullptr && applied.index < group->commit())
     stable = std::min(stable, applied_offset);
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
   CHECK(log_start.visible() <= high_watermark, "I-D3 reading starts at what is committed");
@@ -87,14 +85,12 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   while (batches && std::max(from, log().prefix_offset()) != clean_point) {
     clean_point = std::max(from, log().prefix_offset());
     batches = read(task, from, stable, max, at_least_one, in_files);
-    if (PLANT("Y13 a committed read is not repeated when compaction passes it")) break;
   }
   const bool located = in_files != nullptr && !in_files->ranges.empty();
   if (!batches || (batches->empty() && !located)) return batches;
   // Aborted ranges below the log start are dropped, and the start may have moved during the read.
   const State& s = *state_;
-  const bool bug_t22 = PLANT("T22 aborted ranges are looked up below the log start");
-  if (const Offset start = s.log_start.visible(); from < start && !bug_t22)
+  if (const Offset start = s.log_start.visible(); from < start)
     return std::unexpected(Fault{PartitionFault::kOutOfRange,
                                  fmt::format("the log now starts at offset {}", start.value),
                                  {}});
@@ -146,8 +142,7 @@ Result<std::optional<TimestampedOffset>> PartitionState::search_batch(Task& task
                                                                       Find find) const {
   const LowPriority low_priority(task);
   Result<Mutex::Lock> turn;
-  const bool bug_n64 = PLANT("N64 lookups by time decompress many batches at once");
-  if (batch.codec() != Codec::kNone && options.heavy != nullptr && !bug_n64)
+  if (batch.codec() != Codec::kNone && options.heavy != nullptr)
     turn = TRY(options.heavy->lock(task));
   return find(while_others_run(task, unpacked_max()));
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 
 namespace taffrail {
@@ -62,8 +61,6 @@ void Retention::read_arrivals(Task& task) {
   constexpr size_t kTermsMax = 64;
   arrivals_.emplace();
   untimed_came_ = true;
-  if (PLANT("P43 a new leader resets the age of records without a time"))
-    return;  // Each new leader treats all entries as just arrived.
   const std::vector<Log::TermRun> runs = p_.log.term_runs();
   int64_t latest_ms = 0;
   for (size_t i = runs.size() - std::min(runs.size(), kTermsMax); i < runs.size(); ++i) {
@@ -99,14 +96,9 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool
     ByteCount size = p_.log.size_bytes();
     if (p_.config.retention_bytes >= 0 && size > static_cast<ByteCount>(p_.config.retention_bytes))
       size = committed_record_bytes();
-    if (PLANT("E21 retention by size counts entries without records"))
-      size = p_.log.payload_bytes();
     RetentionScan scan(p_.config, p_.log.segment_bytes(), size, time.ms);
-    const bool bug_o15 =
-        PLANT("O15 retention by time deletes unfinished records that it should keep");
-    const bool bug_o50 = PLANT("O50 retention keeps records only for the queues that it knows");
-    if (p_.config.keeps_unfinished && !bug_o15)
-      scan.keep_from(has_all_queues || bug_o50 ? p_.queues.oldest_needed() : Offset(0));
+    if (p_.config.keeps_unfinished)
+      scan.keep_from(has_all_queues ? p_.queues.oldest_needed() : Offset(0));
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
@@ -169,26 +161,21 @@ void Retention::check(Task& task) {
     // A census can outlast the pause, and the rest of housekeeping must still get its turn.
     due_at_ = std::max(due_at_, runtime.now() + kLeastPause);
   }
-  std::optional<WallTime> cleared_at;
-  if (!PLANT("E04 retention acts without a clearance")) {
-    const Result<Clearance> cleared = p_.options.clearances->obtain(task);
-    const auto again =
-        cleared ? scan_log(task, cleared->time, has_all_queues && p_.term == term) : std::nullopt;
-    if (!again || !again->cut() || again->cut()->start < scan->cut()->start) {
-      scan = again;
-      due_at_ = std::min(due_at_, runtime.now() + (cleared ? pause : kLeastPause));
-    }
-    if (!has_new_cut()) return;
-    cleared_at = cleared->time;
+  const Result<Clearance> cleared = p_.options.clearances->obtain(task);
+  const auto again =
+      cleared ? scan_log(task, cleared->time, has_all_queues && p_.term == term) : std::nullopt;
+  if (!again || !again->cut() || again->cut()->start < scan->cut()->start) {
+    scan = again;
+    due_at_ = std::min(due_at_, runtime.now() + (cleared ? pause : kLeastPause));
   }
-  propose_cut(*scan, cleared_at);
+  if (!has_new_cut()) return;
+  propose_cut(*scan, cleared->time);
 }
 
 // The entries of queues go with the records around them. Where no record is left before them,
 // nothing else would ever move the log's start. No record is deleted, so this needs no clearance.
 void Retention::drop_leading_commands() {
   if (p_.queues.table().empty() || p_.log.compacted() || p_.log_start.is_pending()) return;
-  if (PLANT("O22 the commands of a log without records are kept for ever")) return;
   PartitionCommand command;
   command.start = p_.log.start_offset();
   command.first = p_.log.first_index();
@@ -209,7 +196,7 @@ void Retention::drop_leading_commands() {
   });
 }
 
-void Retention::propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared) {
+void Retention::propose_cut(const RetentionScan& scan, WallTime cleared) {
   const RetentionScan::Cut cut = *scan.cut();
   CHECK(cut.first <= p_.log.committed() + 1 && cut.start <= p_.log.committed_offset(),
         "I-R12 only what is committed leaves a log");
@@ -221,10 +208,10 @@ void Retention::propose_cut(const RetentionScan& scan, std::optional<WallTime> c
   p_.runtime.note(kNoteRetention, [&](Note& note) {
     note.says(
             "proposes to delete {} below offset {}: retention.ms={}, retention.bytes={}, the log "
-            "has {} bytes, the newest deleted record has time {}, the clock shows {}, {}",
+            "has {} bytes, the newest deleted record has time {}, the clock shows {}, the "
+            "clearance shows {}",
             p_.key.text(), cut.start.value, p_.config.retention_ms, p_.config.retention_bytes,
-            p_.log.size_bytes(), scan.newest_deleted_ms(), p_.runtime.wall_now().ms,
-            cleared ? fmt::format("the clearance shows {}", cleared->ms) : "without a clearance")
+            p_.log.size_bytes(), scan.newest_deleted_ms(), p_.runtime.wall_now().ms, cleared.ms)
         .about(subject::offsets(p_.key.text(), p_.log.start_offset().value, cut.start.value - 1))
         .about(subject::topic(p_.topic_name));
   });

@@ -41,7 +41,7 @@ class Retention {
   /// partition `has_all_queues`, taffrail.share.retain keeps all records.
   std::optional<RetentionScan> scan_log(Task& task, WallTime time, bool has_all_queues);
   ByteCount committed_record_bytes() const;
-  void propose_cut(const RetentionScan& scan, std::optional<WallTime> cleared);
+  void propose_cut(const RetentionScan& scan, WallTime cleared);
 
   PartitionState& p_;
   Instant due_at_ = Instant::never();

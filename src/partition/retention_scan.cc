@@ -1,7 +1,6 @@
 #include "partition/retention_scan.h"
 
 #include "base/check.h"
-#include "base/plant.h"
 
 namespace taffrail {
 
@@ -26,9 +25,6 @@ bool RetentionScan::add(const LogPiece& piece, int64_t time_ms) {
   if (!segment_.has_records) segment_.first_ms = segment_.newest_ms = time_ms;
   segment_.has_records = true;
   segment_.newest_ms = std::max(segment_.newest_ms, time_ms);
-  // A segment is as old as its first record.
-  if (PLANT("P42 a segment expires by its first record, not its newest"))
-    segment_.newest_ms = segment_.first_ms;
   // Most passes end here, at the first piece.
   const bool may_be_too_much =
       retention_bytes_ >= 0 && left_ > static_cast<ByteCount>(retention_bytes_);

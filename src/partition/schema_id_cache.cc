@@ -1,6 +1,5 @@
 #include "partition/schema_id_cache.h"
 
-#include "base/plant.h"
 #include "record/subject_ids.h"
 
 namespace taffrail {
@@ -8,7 +7,6 @@ namespace taffrail {
 void SchemaIdCache::update(Update update) {
   ids_ = std::move(update.ids);
   failure_ = std::move(update.failure);
-  if (PLANT("H15 a failed catch-up counts as an answer")) failure_.clear();
   if (failure_.empty()) answered_ = std::max(answered_, update.request);
   updated_.notify_all();
 }

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "storage/compacted_file.h"
 
@@ -40,7 +39,6 @@ void note_table(const NoteKind& kind, const PartitionState& s, const char* verb)
 // out, its state may include entries that were given up, although the front of its log is right.
 // With `confirmed`, this log must have the very entry that the state reaches.
 Result<> check_peer_state(const PartitionState& s, ByteView state, bool confirmed = false) {
-  if (PLANT("Z04 a repair loads a state that an unclean election gave up")) return {};
   ByteReader in(state);
   (void)in.u16();
   const LogIndex reaches(in.i64());
@@ -83,12 +81,11 @@ Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) 
     // Only the snapshot covered the deleted entries here, so another replica must supply it.
     const Result<> fetched = fetch_table(task, bootstrap);
     const bool alone = !fetched && fetched.error().code == Errc::kNotFound;
-    const bool bug_e12 = PLANT("E12 a damaged snapshot keeps a replica out of its group");
     if (fetched) {
       remedy = "the snapshot was replaced by a copy from the leader";
     } else if (alone && log.compacted()) {
       TRY(replay_compacted(task));
-    } else if (alone || task.cancelled() || bug_e12) {
+    } else if (alone || task.cancelled()) {
       return fail(fetched.error().code,
                   fmt::format("{}; {}", snapshot.error().text(), fetched.error().text()));
     } else {
@@ -140,7 +137,6 @@ void PartitionState::run_standby(Task& task, const Configuration& bootstrap) {
 // I-S5: the producers cannot be replayed once the entries are gone, so a readable snapshot must
 // cover them.
 Result<> PartitionState::save_table_through(Task& task, LogIndex last) {
-  if (PLANT("C25 entries are compacted before a snapshot covers them")) return {};
   CHECK(last <= table_reaches.index, "only what is applied is compacted");
   // A snapshot of an earlier term than that entry is of entries that an unclean election gave up.
   const std::optional<EntryId> saved = log.snapshot_id();
@@ -263,7 +259,7 @@ Result<> PartitionState::load_snapshot(ByteView bytes, bool only_queues) {
     return {};
   }
   if (machine != nullptr) TRY(machine->load(of_machine));
-  if (!PLANT("T18 the producers in a snapshot are not loaded")) TRY(producers.decode(table));
+  TRY(producers.decode(table));
   queues.restore(std::move(queue_table));
   table_reaches = reaches;
   compaction.restore(forget_below, aborted_from);
@@ -278,9 +274,6 @@ Result<> PartitionState::load_note(Task& task) {
   if (machine != nullptr) return {};
   const Slice note = TRY(log.read_note(task));
   const Result<> loaded = note.empty() ? Result<>() : load_snapshot(note);
-  const bool bug_s82 = PLANT("S82 entries after the producer note are not replayed");
-  if (bug_s82 && !note.empty())
-    table_reaches.index = std::max(table_reaches.index, log.last_index());
   if (!loaded)
     runtime.log().warn("partition",
                        "{}: could not load the producer state stored with the newest segment: "

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "partition/partition_state.h"
 #include "record/control.h"
 
@@ -64,8 +63,7 @@ bool TransactionParticipant::takes_part(ProducerId producer, ProducerEpoch epoch
   const ProducerState* state = p_.producers.find(producer);
   if (state != nullptr && state->has_open(epoch)) return true;
   const auto permission = permitted_.find(producer);
-  const bool bug_t01 = PLANT("T01 a batch is appended before its coordinator permits it");
-  return (permission != permitted_.end() && permission->second.epoch == epoch) || bug_t01;
+  return permission != permitted_.end() && permission->second.epoch == epoch;
 }
 
 // A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
@@ -196,8 +194,7 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
 }
 
 void TransactionParticipant::end_leadership(const Fault& fault) {
-  const bool bug_x09 = PLANT("X09 permissions outlive the leadership that got them");
-  if (!bug_x09) permitted_.clear();
+  permitted_.clear();
   ended_.clear();
   joining_bytes_ = 0;
   for (auto& [producer, asked] : std::exchange(joining_, {}))
@@ -216,15 +213,12 @@ std::optional<EntryId> TransactionParticipant::find_marker(const TransactionMark
   if (order.version >= 2) return std::nullopt;
   // With version 1 the next transaction has the same epoch. This order is not about it (I-T1).
   const auto permission = permitted_.find(order.producer);
-  const bool bug_t09 = PLANT("T09 a late order for a marker ends the next transaction");
   if (permission != permitted_.end() && permission->second.epoch == order.epoch &&
-      permission->second.start > order.start && order.start != 0 && !bug_t09)
+      permission->second.start > order.start && order.start != 0)
     return state->last_entry;
   // A new coordinator gets a marker of its own. Only its term in the log keeps the old one's order
   // from ending the next transaction under a later leader of this partition.
-  bool is_new_coordinator = order.coordinator > state->coordinator;
-  if (PLANT("T66 a new coordinator's term does not reach the log")) is_new_coordinator = false;
-  if (is_new_coordinator) return std::nullopt;
+  if (order.coordinator > state->coordinator) return std::nullopt;
   const auto last = ended_.find(order.producer);
   if (last != ended_.end() && last->second.epoch == order.epoch &&
       last->second.start == order.start && order.start != 0)
@@ -243,12 +237,8 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     return done(Marked::kReplaced);
   }
   std::optional<EntryId> marker = find_marker(order);
-  const bool bug_t62 = PLANT("T62 an order for a marker that already exists is refused");
-  if (marker && bug_t62) return done(Marked::kNotHere);
   if (marker) {
     note_order(kNoteRepeatedMarker, order, "finds no need for", marker);
-    if (PLANT("Y10 a repeated order is confirmed before its marker is committed"))
-      return done(Marked::kWritten);
   } else {
     // Write the marker even if no transaction is open: only a commit proves that we still lead.
     // Neither min.insync.replicas nor any queue of batches holds it up.
@@ -259,8 +249,8 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     marker = *placed;
     note_order(kNoteMarker, order, "appends", marker);
     permitted_.erase(order.producer);
-    const bool bug_y09 = PLANT("Y09 a marker does not invalidate a verification under way");
-    if (const auto asked = joining_.find(order.producer); asked != joining_.end() && !bug_y09)
+    // A verification that is under way may concern the transaction that this marker ends.
+    if (const auto asked = joining_.find(order.producer); asked != joining_.end())
       asked->second.overtaken = true;
     if (order.version < 2) ended_[order.producer] = {order.epoch, order.start, *marker};
   }

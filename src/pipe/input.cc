@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "client/admin.h"
 #include "client/topic_watch.h"
 
@@ -16,15 +15,12 @@ const NoteKind kNotePipeSkip("pipe.skip");
 
 // The memory of larger fetches would go back to the system each time, and cause page faults.
 client::ConsumerOptions options_of_fetches(const Options& options) {
-  client::ConsumerOptions consumer{.isolation = protocol::IsolationLevel::kReadCommitted,
-                                   .wait_max = 250_ms,
-                                   .max_bytes = 1 << 20,
-                                   .reset = client::ResetTo::kFail,
-                                   .request_timeout = options.request_timeout,
-                                   .held_bytes_max = 16 << 20};
-  if (PLANT("Q12 a pipe reads uncommitted records"))
-    consumer.isolation = protocol::IsolationLevel::kReadUncommitted;
-  return consumer;
+  return {.isolation = protocol::IsolationLevel::kReadCommitted,
+          .wait_max = 250_ms,
+          .max_bytes = 1 << 20,
+          .reset = client::ResetTo::kFail,
+          .request_timeout = options.request_timeout,
+          .held_bytes_max = 16 << 20};
 }
 
 }  // namespace
@@ -96,10 +92,8 @@ Offset Input::end_of(int32_t partition) const {
 }
 
 Result<> Input::assign(Task& task, const Positions& from) {
-  if (!PLANT("Q13 a pipe keeps its fetched records when it rewinds")) {
-    fetched_.clear();
-    index_ = 0;
-  }
+  fetched_.clear();
+  index_ = 0;
   postponed_.reset();
   for (const auto& [partition, offset] : positions_)
     consumer_.unassign({options_.input, partition});
@@ -158,8 +152,7 @@ Result<> Input::handle_out_of_range(Task& task, const Error& error) {
     if (position >= begin) continue;
     const std::string gap = fmt::format("offsets {} to {} of {} were deleted before they were read",
                                         position.value, begin.value - 1, at.text());
-    const bool bug_q15 = PLANT("Q15 a pipe skips deleted input unasked");
-    if (!options_.skip_deleted && !bug_q15)
+    if (!options_.skip_deleted)
       return fail(Errc::kOutOfRange, gap + "; --skip-deleted continues without them");
     cluster_.runtime().note(kNotePipeSkip, [&](Note& note) {
       note.says("continues although {}", gap).about(subject::group(options_.group));
@@ -183,8 +176,7 @@ void Input::pop() {
 }
 
 const Positions& Input::positions() {
-  const bool bug_q14 = PLANT("Q14 a pipe commits past records that it has only fetched");
-  if (has_record() && !bug_q14) {
+  if (has_record()) {
     positions_[partition()] = record().offset;
     return positions_;
   }

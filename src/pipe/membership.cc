@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "client/transactional_producer.h"
 #include "client/txn_admin.h"
 #include "pipe/errors.h"
@@ -75,7 +74,6 @@ void Membership::on_assigned(const client::GroupPlace& place,
   std::ranges::sort(partitions_);
   ++assignments_;
   is_assigned_anew_ = true;
-  if (PLANT("Q18 a pipe waits for the timeout of its predecessor's transaction")) return;
   to_abort_.assign(partitions_.begin(), partitions_.end());
   changed_.notify_all();
 }

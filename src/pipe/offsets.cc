@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "client/group_offsets.h"
 
 namespace taffrail::pipe {
@@ -22,8 +21,7 @@ Result<> check_offset_metadata(std::string_view metadata, const Options& options
   const size_t split = metadata.find(kOutputPrefix);
   if (!metadata.starts_with(kTopicIdPrefix) || split == std::string_view::npos) return {};
   const std::string output(metadata.substr(split + kOutputPrefix.size()));
-  const bool bug_q19 = PLANT("Q19 a pipe resumes from the offset of a deleted topic");
-  if (metadata != offset_metadata(topic, output) && !bug_q19)
+  if (metadata != offset_metadata(topic, output))
     return fail(Errc::kInvalid,
                 fmt::format("topic {} was deleted and created again, and group {} has offsets of "
                             "another topic of that name; set them with `taffrail group seek`",

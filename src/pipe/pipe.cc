@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "client/group_admin.h"
 #include "client/group_offsets.h"
 #include "pipe/errors.h"
@@ -184,11 +183,7 @@ Result<> Pipe::rewind(Task& task) {
       options_.report(task, "resuming from the offsets of group " + options_.group);
     // The group began with an offset for every partition. A partition without an offset was
     // therefore added later, and all its records are new.
-    if (PLANT("Q16 a pipe begins an added partition where it began the topic"))
-      group.committed.merge(TRY(input_.first_positions(task)));
     for (const int32_t p : partitions()) from[p] = group.committed.try_emplace(p, 0).first->second;
-    const bool bug_q11 = PLANT("Q11 a pipe takes a commit without a response for an abort");
-    if (bug_q11 && doubt_ && committed_.size() == from.size()) from = committed_;
   }
   runtime_.note(kNotePipeRewind, [&](Note& note) {
     note.says("reads {} partitions of {} from the group's offsets", from.size(), options_.input)
@@ -311,8 +306,7 @@ Result<> Pipe::commit(Task& task) {
     note.says("commits the results of {} records of {}", uncommitted_.read, options_.input)
         .about(subject::group(options_.group));
   });
-  client::GroupPlace place = membership_.place();
-  if (PLANT("Q10 a pipe commits offsets without its generation")) place = {};
+  const client::GroupPlace place = membership_.place();
   doubt_ = {positions, uncommitted_};
   TRY(output_.commit(task, place, input_.topic_id(), moved));
   doubt_.reset();

@@ -3,7 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/plant.h"
 #include "query/expressions.h"
 
 namespace taffrail::pipe {
@@ -43,7 +42,6 @@ struct SqlTransform {
       ++unknown_schemas;
       return found;
     }
-    if (PLANT("Q17 a pipe blames a record for a registry that is unavailable")) return found;
     lookup_error = found.error();
     return fail(Errc::kUnavailable);
   }

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "posix/disk.h"
 #include "posix/errors.h"
 #include "posix/vectors.h"
@@ -172,8 +171,7 @@ Result<> PosixConnection::write(Task& task, std::span<const Slice> parts, Instan
     sent_ += static_cast<size_t>(sent);
     vectors.advance(static_cast<size_t>(sent));
     left -= static_cast<size_t>(sent);
-    const bool bug_n02 = PLANT("N02 the rest of a short write is dropped");
-    if (left == 0 || bug_n02) return {};
+    if (left == 0) return {};
     loop_.yield(task);
   }
 }

@@ -5,8 +5,6 @@
 
 #include <cstdlib>
 
-#include "base/plant.h"
-
 namespace taffrail::query {
 namespace {
 
@@ -69,7 +67,6 @@ void Guard::suspend() {
 
 void Guard::resume() {
   waits_ = false;
-  if (PLANT("Q01 a query's memory is not counted after its first wait")) return;
   running_guard = this;
 }
 

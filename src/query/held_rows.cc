@@ -7,8 +7,6 @@
 #include <charconv>
 #include <cstring>
 
-#include "base/plant.h"
-
 namespace taffrail::query {
 namespace {
 
@@ -54,9 +52,7 @@ std::optional<uint64_t> loose_hash(Engine& engine, uint64_t hash, const Datum& d
   constexpr std::string_view kSpaces = " \t\n\v\f\r";
   std::string_view text = datum.bytes.substr(0, datum.bytes.find_last_not_of(kSpaces) + 1);
   text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
-  const bool bug_q09 = PLANT("Q09 the index of a join ignores affinity");
-  if (text.empty() || bug_q09 ||
-      text.find_first_not_of("0123456789+-.eE") != std::string_view::npos)
+  if (text.empty() || text.find_first_not_of("0123456789+-.eE") != std::string_view::npos)
     return hash_folded(hash, text);
   int64_t number = 0;
   const auto read = std::from_chars(text.data(), text.data() + text.size(), number);

@@ -5,7 +5,6 @@
 #include <charconv>
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "query/functions.h"
 #include "query/missing_fields.h"
 
@@ -89,8 +88,8 @@ Datum as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
     int64_t number = 0;
     if (std::from_chars(json.data(), json.data() + json.size(), number).ec == std::errc())
       return Datum::of(number);
-    const bool bug_q02 = PLANT("Q02 an integer beyond 64 bits is rounded");
-    if (!bug_q02) return Datum::text(json, kJsonSubtype);
+    // An integer beyond 64 bits stays text, because a real would round it.
+    return Datum::text(json, kJsonSubtype);
   }
   return {.type = Datum::kReal, .real = engine.real_of(json)};
 }

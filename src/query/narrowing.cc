@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/plant.h"
-
 namespace taffrail::query {
 namespace {
 
@@ -35,7 +33,6 @@ Numbers::Span Numbers::satisfying(Comparison comparison, const Datum& bound) {
   if (bound.type == Datum::kReal) {
     below = clamped_integer(std::floor(bound.real));
     above = clamped_integer(std::ceil(bound.real));
-    if (PLANT("Q05 a real bound is rounded down")) above = below;
   }
   const int64_t after = below == INT64_MAX ? below : below + 1;
   if (comparison == kEqual) return {above, after};

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "base/schema_id.h"
 #include "query/functions.h"
 
@@ -196,8 +195,7 @@ Datum Row::column(int index) {
 Datum Row::field(const Field& field) {
   const Datum source = column(field.source);
   if (source.subtype == kNotJsonSubtype) count_undecoded(field.source == kValueColumn);
-  const bool bug_q04 = PLANT("Q04 a field is read from a record that is not JSON");
-  if ((source.type != Datum::kText || source.subtype == kNotJsonSubtype) && !bug_q04) return {};
+  if (source.type != Datum::kText || source.subtype == kNotJsonSubtype) return {};
   return extract_value(decoding_.engine, source.bytes, field.path);
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
-#include "base/plant.h"
 #include "base/printable.h"
 #include "query/json_text.h"
 
@@ -32,8 +31,7 @@ std::string for_spreadsheet(const Cell& cell) {
   const bool is_long_integer = digits.size() > kSpreadsheetDigitsMax &&
                                digits.find_first_not_of("0123456789") == std::string_view::npos;
   // JSON that begins with a minus sign is a number.
-  const bool bug_q03 = PLANT("Q03 a formula reaches a spreadsheet");
-  const bool is_unsafe = cell.kind == Cell::kText && is_formula(text) && !bug_q03;
+  const bool is_unsafe = cell.kind == Cell::kText && is_formula(text);
   std::string out = is_long_integer || is_unsafe ? "'" : "";
   if (is_printable_ascii(text)) return out.append(text);
   while (!text.empty()) {

@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <deque>
 
-#include "base/plant.h"
 #include "client/fetched.h"
 #include "protocol/fetch.h"
 #include "query/topic_source.h"
@@ -100,11 +99,8 @@ class TopicScan final : public Feed {
       if (done || source_.guard().failure()) return done;
       // A broker that enforces a quota is not in trouble.
       if (done.error().code == Errc::kBusy) deadline = source_.broker_deadline();
-      if (done.error().code == Errc::kOutOfRange) {
-        if (PLANT("Q08 a scan ends in silence at deleted records"))
-          return reading.left.begin = reading.left.end, Result<>();
+      if (done.error().code == Errc::kOutOfRange)
         TRY(source_.check_not_deleted(task, {&reading.left, 1}));
-      }
       TRY(source_.recover(task, reading.left.partition, done.error(), deadline));
     }
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "protocol/list_offsets.h"
 
 namespace taffrail::query {
@@ -116,8 +115,7 @@ TopicSource::Offsets TopicSource::ask_once(Task& task, const std::vector<int32_t
     topics[0].partitions.push_back({partition, leader->epoch, what, {}});
   }
   const auto send = [&](BrokerId broker, Exchange& exchange) -> decltype(Exchange::pending) {
-    const bool bug_q06 = PLANT("Q06 a query's end lies beyond an open transaction");
-    if (what == kEndOffset && !bug_q06)
+    if (what == kEndOffset)
       exchange.request.isolation_level = protocol::IsolationLevel::kReadCommitted;
     exchange.connection = TRY(connect(task, broker, deadline));
     return exchange.connection->submit(
@@ -230,8 +228,7 @@ Result<std::vector<TopicSource::Stretch>> TopicSource::stretches(Task& task,
                                                                  const Narrowing& narrowing) {
   std::vector<int32_t> unknown;
   for (const Stretch& range : ranges_) {
-    const bool bug_q07 = PLANT("Q07 each scan of a query asks for the ends again");
-    if ((range.end == kNoOffset || bug_q07) && narrowing.partitions.contains(range.partition))
+    if (range.end == kNoOffset && narrowing.partitions.contains(range.partition))
       unknown.push_back(range.partition);
   }
   const auto ends = TRY(ask(task, unknown, kEndOffset));

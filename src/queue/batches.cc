@@ -7,7 +7,6 @@
 #include <charconv>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "queue/headers.h"
 #include "record/recompress.h"
 
@@ -79,16 +78,14 @@ Result<std::vector<Run>> runs_of_records(const BatchView& batch, const Rules& ru
 Reason skip_of_all(const BatchView& batch, const Inspection& how) {
   if (batch.is_control()) return Reason::kMarker;
   if (batch.record_count() == 0) return Reason::kCompacted;
-  const bool bug_o14 = PLANT("O14 a queue delivers aborted records under read_committed");
-  return how.aborted && !bug_o14 ? Reason::kAborted : Reason::kNone;
+  return how.aborted ? Reason::kAborted : Reason::kNone;
 }
 
 }  // namespace
 
 bool must_unpack(const BatchView& batch, const Rules& rules, const Inspection& how) {
   if (skip_of_all(batch, how) != Reason::kNone) return false;
-  const bool bug_o12 = PLANT("O12 offsets that compaction took out of a batch stay available");
-  const bool has_gaps = batch.record_count() <= batch.last_offset_delta() && !bug_o12;
+  const bool has_gaps = batch.record_count() <= batch.last_offset_delta();
   return has_gaps || (how.examines && rules.need_records());
 }
 
@@ -100,8 +97,7 @@ Result<BatchFacts> inspect(const BatchView& batch, std::shared_ptr<const Rules> 
   if (must_unpack(batch, *facts.rules, how)) {
     Result<std::vector<Run>> runs = runs_of_records(batch, *facts.rules, how, limits);
     if (!runs && runs.error().code == Errc::kCancelled) return std::unexpected(runs.error());
-    const bool bug_o53 = PLANT("O53 a batch that is too large to decompress has no keys");
-    if (!runs && runs.error().code == Errc::kTooLarge && facts.rules->orders_by_key && !bug_o53)
+    if (!runs && runs.error().code == Errc::kTooLarge && facts.rules->orders_by_key)
       return std::unexpected(runs.error());
     if (runs) {
       facts.runs = *std::move(runs);

@@ -1,8 +1,6 @@
 // The decider's bookkeeping: outcomes, due times, and which waiting records are ready.
 #include "queue/decider.h"
 
-#include "base/plant.h"
-
 namespace taffrail::queue {
 namespace {
 
@@ -10,8 +8,7 @@ namespace {
 // they also share a timer, or else one queue could use up the memory of its shard.
 void add_timer(std::multimap<int64_t, Span>& timers, int64_t time, Span span) {
   const auto after = timers.upper_bound(time);
-  const bool bug_o24 = PLANT("O24 each batch of one waiting range has a timer of its own");
-  if (after != timers.begin() && !bug_o24) {
+  if (after != timers.begin()) {
     auto& [last_time, last] = *std::prev(after);
     if (last_time == time && last.end == span.first) return void(last.end = span.end);
   }
@@ -153,10 +150,8 @@ void Decider::schedule_all(const Conditions& at) {
   backoffs_.clear();
   delivery_times_.clear();
   stale_timers_ = 0;
-  queue_.waiting.for_each(kAllOffsets, [&](Span span, Status status) {
-    if (PLANT("O19 a new leader forgets when waiting records are due")) status.time_ms = 0;
-    schedule(span, status, at);
-  });
+  queue_.waiting.for_each(kAllOffsets,
+                          [&](Span span, Status status) { schedule(span, status, at); });
 }
 
 void Decider::refresh_ready(Span span) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plant.h"
 #include "queue/decider.h"
 
 namespace taffrail::queue {
@@ -38,7 +37,6 @@ int64_t Decider::key_space() const {
 // One range may hold millions of records, and each that fails may become a range of its own. So
 // beyond what the locks can add to a full queue, deliveries wait for back-offs and dead letters.
 bool Decider::is_crowded() const {
-  if (PLANT("O23 failures split the ranges of a queue without a limit")) return false;
   return static_cast<int64_t>(backoffs_.size() + queue_.dying.ranges()) >
          int64_t{config_.waiting_max} + config_.locks_max;
 }
@@ -149,11 +147,10 @@ bool Decider::admit(const Run& run, int64_t timestamp_ms, const Conditions& at) 
 // split. So beyond half the limit such records stay. The read for their delivery skips those that
 // are gone.
 void Decider::skip_waiting(const Run& run, const Conditions& at) {
-  const bool bug_o51 = PLANT("O51 a new filter splits a waiting range without a limit");
   const bool may_split =
       at.has_memory && std::cmp_less(queue_.waiting.ranges() * 2, config_.waiting_max);
   Span rest = run.span;
-  if (!may_split && !bug_o51)
+  if (!may_split)
     while (const auto early = not_due_.first_in(rest)) {
       finish_waiting({rest.first, early->span.first}, run.skip);
       rest.first = early->span.end;
@@ -174,7 +171,6 @@ void Decider::examine(const BatchFacts& facts, const Conditions& at) {
 // --- Selecting. ---
 
 bool Decider::is_last_attempt(const Status& status) const {
-  if (PLANT("O11 the last attempt of a record comes together with others")) return false;
   return status.failures > 0 && status.failures >= config_.delivery_limit - 1;
 }
 
@@ -184,7 +180,6 @@ bool Decider::is_last_attempt(const Status& status) const {
 bool Decider::must_settle_first(Member member) const {
   const auto holder = holders_.find(member);
   if (holder == holders_.end()) return false;
-  if (PLANT("O26 a member that holds a last attempt gets other records")) return false;
   const auto ready = ready_.first_in(kAllOffsets);
   return holder->second.has_last_attempt ||
          (ready && is_last_attempt(queue_.waiting.first_in(ready->span)->value));

@@ -1,7 +1,6 @@
 // The life of a lock: its beginning, acknowledgements, and the other ways in which it ends.
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "queue/decider.h"
 
 namespace taffrail::queue {
@@ -52,9 +51,8 @@ void for_each_type(const Acknowledgement& one, const Visit& visit) {
 std::vector<Acquired> Decider::lock(const Selection& selection, const Conditions& at) {
   advance(at);
   std::vector<Acquired> acquired;
-  Lock lock{selection.member, ++acquisitions_, Instant::never()};
-  if (PLANT("O09 the time of a lock starts before its commit"))
-    lock.deadline = at.now + config_.lock_duration;
+  // The time of a lock starts when it is committed.
+  const Lock lock{selection.member, ++acquisitions_, Instant::never()};
   const auto lock_waiting = [&](Span span, const Status& before) {
     const int16_t deliveries = one_more(before.deliveries);
     record(span, {State::kLocked, Reason::kNone, deliveries, before.failures,
@@ -96,10 +94,8 @@ void Decider::on_committed(uint64_t round, Instant now) {
 // I-Q6: the member of an earlier leader may go on working until its lock would have ended. That
 // leader committed the lock, or had its renewal confirmed, before this one began.
 void Decider::inherit_locks(const Conditions& at) {
-  const bool bug_o05 = PLANT("O05 a new leader frees the locks of a queue with order per key");
-  const bool bug_o17 = PLANT("O17 a change of leader counts as a failure of the locked records");
   queue_.locked.for_each(kAllOffsets, [&](Span span, const Status& status) {
-    if (!config_.orders_by_key || bug_o05) return release(span, /*is_failure=*/bug_o17, at);
+    if (!config_.orders_by_key) return release(span, /*is_failure=*/false, at);
     const Duration duration = std::max(config_.lock_duration, Duration::from_ms(status.time_ms));
     set_lock(span, {Member(0), 0, at.now + duration});
   });
@@ -152,13 +148,11 @@ void Decider::expire_locks(const Conditions& at) {
 }
 
 void Decider::end_session(Member member, SessionEnd how, const Conditions& at) {
-  const bool bug_o13 = PLANT("O13 a broken connection frees locks despite order per key");
-  if (how == SessionEnd::kDisconnected && config_.orders_by_key && !bug_o13) return;
-  const bool bug_o10 = PLANT("O10 the end of a session gives the attempt back");
+  if (how == SessionEnd::kDisconnected && config_.orders_by_key) return;
   locks_.for_each(kAllOffsets, [&](Span span, const Lock& lock) {
     if (lock.owner != member) return;
     counters_.releases += static_cast<uint64_t>(span.size());
-    release(span, /*is_failure=*/!bug_o10, at);
+    release(span, /*is_failure=*/true, at);
   });
   follow_log_start(at);
 }
@@ -206,7 +200,6 @@ std::optional<Refusal> Decider::check_held(Member member, std::span<const Acknow
 // one.
 void Decider::renew(Span span, const Lock& lock, const Conditions& at) {
   set_lock(span, {lock.owner, lock.acquisition, at.now + config_.lock_duration});
-  if (PLANT("O52 a renewal for a longer time than its lock's is not stored")) return;
   queue_.locked.for_each(span, [&](Span locked, Status status) {
     if (status.time_ms >= config_.lock_duration.ms()) return;
     status.time_ms = config_.lock_duration.ms();
@@ -224,9 +217,6 @@ void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Co
   if (type == AcknowledgeType::kAccept) return finish(span, Reason::kAccepted);
   // Every acquired offset has a record, so a gap is one that the member could not find or read.
   const Reason reason = type == AcknowledgeType::kGap ? Reason::kGap : Reason::kRejected;
-  if (reason == Reason::kGap)
-    if (PLANT("O25 a record that is acknowledged as a gap gets no dead letter"))
-      return finish(span, reason);
   queue_.locked.for_each(
       span, [&](Span locked, const Status& status) { give_up(locked, status, reason); });
 }

@@ -3,7 +3,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "base/plant.h"
 #include "base/varint.h"
 
 namespace taffrail::queue {
@@ -133,10 +132,7 @@ Slice Table::encode() const {
     out.u64(queue.configs);
     write_varint(out, queue.next.value);
     out.u8(queue.lost);
-    if (PLANT("O01 a snapshot omits the waiting ranges of a queue"))
-      encode_ranges(out, {});
-    else
-      encode_ranges(out, queue.waiting);
+    encode_ranges(out, queue.waiting);
     encode_ranges(out, queue.locked);
     encode_ranges(out, queue.dying);
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "registry/rights.h"
 #include "registry/store.h"
 
@@ -250,7 +249,6 @@ Outcome<Addition> Candidate::addition(Task& task) {
 }
 
 bool Candidate::is_current(const Table& table) const {
-  if (PLANT("H09 a version is added although its predecessor has changed")) return true;
   const auto same = [](const Version& ours, const auto& theirs) {
     const Version& now = theirs.second;
     return ours.version == now.version && ours.id == now.id && ours.deleted == now.deleted &&

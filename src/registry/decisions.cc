@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "base/printable.h"
 
 namespace taffrail::registry {
@@ -57,8 +56,7 @@ void drop_settings(const Table& table, const std::string& subject, Batch& batch)
 
 // Returns the size of the keys that were added.
 size_t erase_version(const Table& table, const Version& version, Batch& batch) {
-  const bool bug_h02 = PLANT("H02 a permanent deletion does not store the highest id");
-  if (batch.empty() && !bug_h02) batch.push_back(highest_id_record(table));
+  if (batch.empty()) batch.push_back(highest_id_record(table));
   const size_t first = batch.size();
   table.add_tombstones(
       {.kind = StoredRecord::kSchema, .subject = version.subject, .version = version.version},

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/plant.h"
-
 namespace taffrail::registry {
 namespace {
 
@@ -86,8 +84,7 @@ Result<> Follower::check_continuity(Task& task, const TopicLeader& leader, Offse
   }
   const bool is_new_leader = leader.epoch() != load_->leader_epoch;
   bool is_cut = end < load_->position;
-  const bool bug_h08 = PLANT("H08 a cut of the log goes unnoticed");
-  if (!is_cut && is_new_leader && load_->record_epoch >= 0 && !bug_h08)
+  if (!is_cut && is_new_leader && load_->record_epoch >= 0)
     is_cut = !TRY(leader.has_epoch_until(task, load_->record_epoch, load_->position, deadline));
   if (is_cut) {
     TRY(leader.fetch(task, end, Duration(), deadline));
@@ -132,13 +129,13 @@ Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::option
 Result<> Follower::apply(Task& task, const TopicLeader::Page& page) {
   Load& load = *load_;
   const Doubt earlier{load.position, load.digest};
-  const bool bug_h06 = PLANT("H06 a reader trusts its table after compaction overtook it");
   for (;;) {
     const Offset from = load.position;
     const client::Fetched fetched =
         TRY(client::read_fetched(page.batches, from, page.aborted, nullptr, kBytesPerTurn));
     if (fetched.next <= from) return {};
-    if (fetched.next - from != std::ssize(fetched.records) && earlier.end > load.start && !bug_h06)
+    // A gap means that compaction may have removed a deletion that this reader has not seen.
+    if (fetched.next - from != std::ssize(fetched.records) && earlier.end > load.start)
       load.doubt = earlier;
     for (const client::ConsumedRecord& record : fetched.records) apply(record);
     load.position = fetched.next;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/plant.h"
 #include "client/gateway_options.h"
 #include "registry/records.h"
 #include "registry/topic.h"
@@ -70,7 +69,6 @@ size_t VersionIds::apply(const StoredRecord& record) {
   if (found == subjects_.end()) return 0;
   Versions& versions = found->second;
   if (record.kind == StoredRecord::kSchema) {
-    if (PLANT("H16 validation still accepts the id of a permanently deleted version")) return 0;
     if (versions.erase(record.version) > 0) changed_.insert(subject);
     return 1;
   }
@@ -227,8 +225,8 @@ Result<> KnownIds::read_more(Task& task, const TopicLeader& leader, Instant dead
   }
   const client::Fetched fetched =
       TRY(client::read_fetched(page.batches, position_, page.aborted, nullptr, kKnownIdsBytesMax));
-  const bool bug_h17 = PLANT("H17 validation misses a deletion that compaction has removed");
-  if (fetched.next - position_ != std::ssize(fetched.records) && position_ > start_ && !bug_h17)
+  // A gap means that compaction may have removed a deletion that this reader has not seen.
+  if (fetched.next - position_ != std::ssize(fetched.records) && position_ > start_)
     doubt_ = {position_, digest_, start_};
   apply(task, fetched.records);
   position_ = fetched.next;

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/conditional_append.h"
-#include "base/plant.h"
 
 namespace taffrail::registry {
 namespace {
@@ -138,7 +137,6 @@ Result<> Store::retry(Task& task, Instant deadline, const std::function<Result<>
 }
 
 Outcome<> Store::catch_up(Task& task, Instant deadline) {
-  if (PLANT("H03 a read does not catch up")) return {};
   const uint64_t ticket = catch_ups_begun_;
   const Result<> done =
       retry(task, deadline, [&] { return read(task, ticket, Duration(), deadline); });
@@ -204,7 +202,6 @@ Result<> Store::try_write(Task& task, Write& write) {
     write.is_behind = false;
   }
   // A request such as "delete the latest version" must not be decided twice.
-  if (PLANT("H07 an unanswered write is decided again")) write.is_unanswered = false;
   if (write.is_unanswered && follower_.fate() == Follower::Fate::kCommitted) {
     runtime_.note(kNoteRecognize, [&](Note& note) {
       note.says("finds its unanswered batch at offset {} of {}", write.end.value, topic_)
@@ -267,9 +264,7 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   // So offset 0 gets a record that does no harm wherever it lands.
   const bool opens = write.end == Offset(0);
   const Batch opener{write_record({.kind = StoredRecord::kNoop, .tombstone = true})};
-  Offset end = write.end;
-  if (PLANT("H01 a batch is appended wherever the log ends"))
-    end = opens ? end : TRY(leader.confirmed_end(task, write.deadline));
+  const Offset end = write.end;
   runtime_.note(kNoteAppend, [&](Note& note) {
     const Batch& batch = opens ? opener : write.batch;
     note.says("appends {} records to {} if it ends at offset {}; the last has the key {}",

@@ -1,7 +1,5 @@
 #include "registry/table.h"
 
-#include "base/plant.h"
-
 namespace taffrail::registry {
 
 bool Table::ByContent::operator()(const Indexed& a, const Indexed& b) const {
@@ -13,8 +11,8 @@ bool Table::ByContent::operator()(const Indexed& a, const Indexed& b) const {
 std::optional<std::string> Table::apply(const std::optional<std::string>& key,
                                         const std::optional<std::string>& value) {
   StoredRecord record = read_record(key, value);
-  const bool bug_h05 = PLANT("H05 a record that cannot be read frees its id");
-  if (record.kind != StoredRecord::kUnreadable || !bug_h05) reserve_id(record.id);
+  // Even a record that cannot be read keeps its id.
+  reserve_id(record.id);
   switch (record.kind) {
     case StoredRecord::kSchema: {
       track_spelling(record, *key);
@@ -75,7 +73,6 @@ void Table::track_spelling(const StoredRecord& record, const std::string& key) {
 
 void Table::add_tombstones(const StoredRecord& record, Batch& batch) const {
   batch.push_back({write_key(record), std::nullopt});
-  if (PLANT("H04 only one spelling of a key gets a tombstone")) return;
   if (const auto found = other_spellings_.find(key_of(record)); found != other_spellings_.end())
     for (const std::string& key : found->second) batch.push_back({key, std::nullopt});
 }

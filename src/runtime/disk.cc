@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/plant.h"
-
 namespace taffrail {
 
 namespace {
@@ -20,8 +18,6 @@ Result<> write_whole_file(Task& task, Disk& disk, const std::string& path, ByteV
 
 Result<> replace_file(Task& task, Disk& disk, std::string_view path, ByteView bytes) {
   const std::string temporary = fmt::format("{}.new", path);
-  if (PLANT("S21 the old file is removed before the new one is renamed"))
-    (void)disk.remove(task, path);
   const Result<> written = write_whole_file(task, disk, temporary, bytes);
   // Do not leave a partial file on a full disk.
   if (!written && written.error().code == Errc::kNoSpace) (void)disk.remove(task, temporary);

@@ -8,7 +8,6 @@
 #include <optional>
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "base/printable.h"
 #include "crypto/signature.h"
 
@@ -242,7 +241,6 @@ Result<Identity> TokenKeys::verify(std::string_view token, const OauthConfig& co
   if (tried == 0)
     return jwt::refuse(fmt::format("no key {} for {} is known", jwt::shown(sealed.key_id),
                                    sealed.algorithm->name));
-  if (PLANT("A12 a token's signature is not verified")) verified = true;
   if (!verified) return jwt::refuse("the token's signature is wrong");
   const auto claims = jwt::object_of(from_base64(sealed.claims, Base64::kUrl));
   if (!claims) return jwt::refuse("the token's claims are not valid JSON, or nest too deeply");

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "base/printable.h"
 #include "crypto/digest.h"
 #include "runtime/entropy.h"
@@ -129,8 +128,7 @@ Login::Turn Login::end_turn(const Directory& directory, Instant now) {
 }
 
 Result<Duration> Login::begin_session(const Directory& directory, Instant now, Identity proven) {
-  const bool bug_a16 = PLANT("A16 a re-authentication may change the principal");
-  if (identity_ && identity_->principal != proven.principal && !bug_a16)
+  if (identity_ && identity_->principal != proven.principal)
     return fail(Errc::kRefused, "a re-authentication cannot change the principal");
   const Origin origin = origin_of(directory, proven);
   if (origin.kind == Origin::kGone)
@@ -161,7 +159,6 @@ std::string_view Login::why_ended(const Directory& directory, Instant now) const
   if (!mechanism_) return {};
   if (now >= renew_by_)
     return "the client did not re-authenticate within connections.max.reauth.ms";
-  if (PLANT("A15 a session outlives its user and its token")) return {};
   if (identity_->expires && directory.now >= *identity_->expires) return "its token has expired";
   if (origin_of(directory, *identity_) == origin_) return {};
   return origin_.kind == Origin::kDelegationToken ? "its delegation token has expired"

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/plant.h"
-
 namespace taffrail::security {
 namespace {
 
@@ -105,8 +103,7 @@ bool Rules::remove(const Rule& rule) {
   Hosts& hosts = names[rule.name];
   Named& named = hosts[rule.host];
   mask_of(named, rule.permission) &= ~bit_of(rule.operation);
-  const bool bug_a23 = PLANT("A23 removing a rule removes the others of its resource");
-  if (named == Named() || bug_a23) hosts.erase(rule.host);
+  if (named == Named()) hosts.erase(rule.host);
   if (hosts.empty()) names.erase(rule.name);
   if (patterns.literal.empty() && patterns.prefixed.empty())
     of_type.principals.erase(rule.principal);

@@ -7,7 +7,6 @@
 #include <span>
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "security/sasl_messages.h"
 #include "security/scram.h"
 
@@ -103,8 +102,7 @@ Result<Check> ScramServer::check_final(const Directory& directory, std::string_v
     return fail(Errc::kRefused, "the final SCRAM message does not repeat the GS2 header");
   // librdkafka before 2.6.1 puts its own nonce in front once more.
   const std::string both = client_nonce_ + nonce_;
-  const bool bug_a11 = PLANT("A11 the nonce of SCRAM's final message is not checked");
-  if (fields[1] != both && fields[1] != client_nonce_ + both && !bug_a11)
+  if (fields[1] != both && fields[1] != client_nonce_ + both)
     return fail(Errc::kRefused, "the final SCRAM message has the wrong nonce");
 
   // The second lookup makes a password that was changed in the meantime fail.
@@ -115,14 +113,10 @@ Result<Check> ScramServer::check_final(const Directory& directory, std::string_v
   return Check([this, secret = std::move(secret), transcript = std::move(transcript),
                 proof = *proof]() -> Result<Identity> {
     const std::string signature = TRY(verify_proof(hash_, secret, transcript, proof));
-    Identity identity = *secret.identity;
-    if (!acts_for_.empty() && acts_for_ != name_) {
-      const bool bug_a10 = PLANT("A10 the identity comes from the login message");
-      if (!bug_a10) return fail(Errc::kRefused, "the client asks to act for another user");
-      identity.principal = std::string(kUserPrefix) + acts_for_;
-    }
+    if (!acts_for_.empty() && acts_for_ != name_)
+      return fail(Errc::kRefused, "the client asks to act for another user");
     final_ = "v=" + to_base64(signature);
-    return identity;
+    return *secret.identity;
   });
 }
 
@@ -143,8 +137,7 @@ Result<ScramClient::Challenge> ScramClient::read_challenge(std::string_view mess
   if (!salt || read.ec != std::errc() || read.ptr != end || iterations < 1)
     return malformed_scram();
   // Too few would make the password easy to guess, and too many would stall the client.
-  const bool bug_a13 = PLANT("A13 the client takes any iteration count");
-  if ((iterations < kIterationsMin || iterations > kIterationsMax) && !bug_a13)
+  if (iterations < kIterationsMin || iterations > kIterationsMax)
     return fail(Errc::kRefused,
                 fmt::format("the broker asks for {} iterations, and {} to {} are accepted",
                             iterations, kIterationsMin, kIterationsMax));

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
-
 namespace taffrail::txn {
 
 using protocol::ErrorCode;
@@ -68,7 +66,6 @@ Decision prepare(Transaction next, bool commit, bool raise, const Identity& last
 ErrorCode error_of_repeated(const Transaction& known, const EndRequest& request) {
   // In version 1 only a timeout ends an epoch here, and no answer could tell the client the next.
   if (request.version < 2) return ErrorCode::kProducerFenced;
-  if (PLANT("Y11 a repeated EndTxn succeeds whatever the outcome was")) return ErrorCode::kNone;
   // A commit after the timeout gets the same codes as from Kafka. Flink goes on after these two,
   // and restarts its job without end after any other.
   return known.is_committed() == request.commit ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
@@ -104,9 +101,8 @@ Decision init(const Transaction* known, const InitRequest& request, const Moment
 
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment) {
   if (known == nullptr) return answer(ErrorCode::kInvalidProducerIdMapping);
-  const bool bug_t11 = PLANT("T11 a retried commit or abort ends the next transaction");
-  const bool repeated = is_repeated(*known, request.producer) && !bug_t11;
-  if (!repeated && request.producer != known->current() && !bug_t11)
+  const bool repeated = is_repeated(*known, request.producer);
+  if (!repeated && request.producer != known->current())
     return answer(error_of_other(*known, request.producer));
   if (repeated) {
     const bool ended = known->status != Status::kEmpty && known->status != Status::kOngoing;
@@ -152,8 +148,6 @@ Decision add(const Transaction* known, const AddRequest& request, const Moment& 
 Decision abort(const Transaction& known, const Moment& moment) {
   if (known.status != Status::kOngoing) return answer(ErrorCode::kInvalidTxnState);
   // With version 1, too: a producer that does not know it would commit the rest alone.
-  if (PLANT("X11 a timeout keeps the epoch of a version 1 transaction"))
-    return prepare(known, false, known.version >= 2, known.producer, moment);
   return prepare(known, false, true, known.producer, moment);
 }
 

@@ -2,7 +2,6 @@
 #include "txn/service.h"
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "txn/notes.h"
 
 namespace taffrail::txn {
@@ -152,8 +151,6 @@ void Service::decide(Token token) {
   // Permissions need no proof, because partitions fence old ones by epoch and term.
   const bool permits = request.from_partition && decision.error == ErrorCode::kNone;
   const bool proven = writes || permits;
-  if (PLANT("T26 the permission leaves before Ongoing is committed"))
-    if (permits) return answer(token, made);
   const auto pending = leading_.pending.find(id);
   const LogIndex gate = pending == leading_.pending.end() ? LogIndex{} : pending->second.index;
   once_committed(gate, [this, token, made, proven](ErrorCode why) {
@@ -194,7 +191,6 @@ void Service::answer(Token token, const Answer& answer) {
 
 // All answers that gather during one round trip to the followers share the next one.
 void Service::answer_once_confirmed(Token token, const Answer& made) {
-  if (PLANT("T64 a replaced coordinator answers from what it knew")) return answer(token, made);
   leading_.unconfirmed.emplace_back(token, made);
   if (std::exchange(confirms_, true)) return;
   run("txn/confirm", [this](Task& task) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/plant.h"
 #include "txn/notes.h"
 #include "txn/service.h"
 
@@ -39,7 +38,6 @@ Result<> Service::load_table(ByteView bytes) {
 }
 
 void Service::begin() {
-  if (PLANT("T65 a new coordinator leaves unfinished transactions as they are")) return;
   for (const auto& [id, transaction] : table_.all()) {
     if (transaction.is_being_ended()) order_markers(id);
     if (transaction.status == Status::kOngoing)
@@ -101,8 +99,6 @@ ErrorCode Service::write(const std::string& id, std::optional<Transaction> next)
     set_timer(id, runtime().now() + Duration::from_ms(next->timeout_ms));
   leading_.pending[id] = {std::move(next), *place};
   leading_.written.emplace_back(*place, id);
-  if (PLANT("T61 markers are ordered before Prepare is committed"))
-    if (newest(id) != nullptr && newest(id)->is_being_ended()) order_markers(id);
   return ErrorCode::kNone;
 }
 
@@ -208,8 +204,6 @@ void Service::on_time(Instant now) {
 
 void Service::check_expiry() {
   const WallTime own = runtime().wall_now();
-  if (PLANT("E16 transactional ids expire by the coordinator's own clock"))
-    return forget_unused(own);
   const bool due = std::ranges::any_of(table_.all(), [&](const auto& known) {
     return is_over(known.second, own, options_.id_expiration);
   });

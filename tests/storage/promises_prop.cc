@@ -8,7 +8,6 @@
 #include <map>
 #include <set>
 
-#include "base/plant.h"
 #include "storage/inspect.h"
 #include "storage/promises.h"
 #include "storage/support/test_world.h"

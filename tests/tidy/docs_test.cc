@@ -1,5 +1,5 @@
-// Goal: documents and code do not drift apart. Method: what code cites by name (invariants, planted
-// bugs, documents) must stand in its document, and what documents link to must exist.
+// Goal: documents and code do not drift apart. Method: what code cites by name (invariants,
+// documents) must stand in its document, and what documents link to must exist.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -55,16 +55,6 @@ TEST(Docs, EveryInvariantThatIsListedIsCitedOrCalledUnchecked) {
   for (const auto& [name, row] : listed_invariants())
     EXPECT_TRUE(cited.contains(name) || row.find("Not checked yet") != std::string::npos)
         << "docs/invariants.md lists " << name << ", which no code names";
-}
-
-TEST(Docs, EveryPlantedBugIsListedAndEveryListedOneIsPlanted) {
-  std::set<std::string> planted;
-  for (const auto& [path, file] : Tree::get().sources())
-    if (!path.starts_with("tests/") && path != "src/base/plant.h")
-      planted.merge(all_matches(file.text, std::regex(R"re(\bPLANT\(\s*"(\w+))re"), "PLANT("));
-  const std::set<std::string> listed =
-      all_matches(paper("tests/plants/README.md"), std::regex(R"(^\| ([A-Z][0-9]{2}) \|)"), "|");
-  EXPECT_EQ(planted, listed) << "tests/plants/README.md";
 }
 
 /// What stands in the first column of the table below a heading: `word`, one or several a row.

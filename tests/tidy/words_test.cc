@@ -1,5 +1,5 @@
 // Goal: a programmer who knows the field reads names, comments and messages once. Method: a search
-// of all sources for words that once had a private meaning here, and for hidden planted bugs.
+// of all sources for words that once had a private meaning here.
 #include <gtest/gtest.h>
 
 #include <regex>
@@ -39,19 +39,6 @@ TEST(Words, NoneHasAPrivateMeaning) {
         ADD_FAILURE() << path << ":" << line_of(file.text, found.position) << ": \"" << found.text
                       << "\": say " << word.instead;
     }
-  }
-}
-
-TEST(Words, APlantedBugStandsAloneAndSaysWhatItDoes) {
-  const std::regex any(R"(PLANT\()");
-  const std::regex alone(
-      R"((if \(!?|bool \w+ =\s+)PLANT\(\s*"[A-Z]\d\d [^"]{10,}"(\s*"[^"]*")*\)[);])");
-  for (const auto& [path, file] : Tree::get().sources()) {
-    if (path.starts_with("tests/") || path == "src/base/plant.h" || !file.text.contains("PLANT("))
-      continue;
-    EXPECT_EQ(find_matches(file.text, alone, "PLANT( bool").size(),
-              find_matches(file.text, any, "PLANT(").size())
-        << path << ": src/base/plant.h shows the form";
   }
 }
 

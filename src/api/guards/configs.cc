@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "api/guards/lists.h"
-#include "base/plant.h"
 #include "controller/group_configs.h"
 #include "protocol/alter_configs.h"
 #include "protocol/describe_configs.h"
@@ -80,7 +79,6 @@ class DeadLetterRights {
     if (!topic.empty())
       if (auto denial = guard_.check(on_topic(Operation::kWrite, topic))) return denial;
     if (unreadable_topic().empty()) return std::nullopt;
-    if (PLANT("A27 a client directs copies of records that it may not read")) return std::nullopt;
     const security::Right reading = on_topic(Operation::kRead, unreadable_topic());
     if (copies) {
       // The usual message could name a topic that the client may not describe.
@@ -116,7 +114,6 @@ class DeadLetterRights {
   template <class Resource>
   static void keep_copying_off(Resource& resource, const ConfigMap& checked) {
     if constexpr (requires { resource.configs[0].config_operation; }) {
-      if (PLANT("A28 a new dead-letter topic inherits copying that was just turned on")) return;
       const auto stored = checked.find(kDeadLetterCopyConfig);
       auto& change = resource.configs.emplace_back();
       change.name = kDeadLetterCopyConfig;

@@ -3,7 +3,6 @@
 
 #include "api/guards/lists.h"
 #include "api/items.h"
-#include "base/plant.h"
 #include "protocol/offset_commit.h"
 #include "protocol/offset_delete.h"
 #include "protocol/offset_fetch.h"
@@ -100,7 +99,6 @@ Ruling<protocol::OffsetCommitResponse> commits_offsets(Guard& guard,
 Ruling<protocol::TxnOffsetCommitResponse> commits_offsets(
     Guard& guard, protocol::TxnOffsetCommitRequest& message) {
   auto denial = guard.check(on_transactional_id(Operation::kWrite, message.transactional_id));
-  if (PLANT("A20 TxnOffsetCommit does not check its transactional id")) denial.reset();
   return guard_commit(guard, message, std::move(denial), guard.version >= 6);
 }
 

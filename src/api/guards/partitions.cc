@@ -1,6 +1,5 @@
 // Guards of the requests that read or write partitions.
 #include "api/guards/lists.h"
-#include "base/plant.h"
 #include "protocol/delete_records.h"
 #include "protocol/describe_producers.h"
 #include "protocol/list_offsets.h"
@@ -48,8 +47,6 @@ Ruling<protocol::ProduceResponse> writes_topics(Guard& guard, protocol::ProduceR
                     "A batch is transactional, but the request has no transactional id."};
   else
     of_all = guard.check(on_transactional_id(Operation::kWrite, *message.transactional_id));
-  const bool bug_a21 = PLANT("A21 a Produce with a transactional id skips the check of its topics");
-  if (bug_a21 && message.transactional_id && !of_all) return {};
   auto ruling = refuse_topics(
       guard, message.topic_data, &protocol::ProduceResponse::responses, [&](const auto& topic) {
         if (of_all) return of_all;

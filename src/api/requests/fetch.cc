@@ -18,7 +18,6 @@
 #include "api/pace.h"
 #include "api/quotas.h"
 #include "base/check.h"
-#include "base/plant.h"
 #include "net/memory_budget.h"
 
 namespace taffrail::handlers {
@@ -121,12 +120,6 @@ class Fetch {
 
 // A replica id grants nothing: replicas do not use Fetch.
 bool Fetch::may_read(std::string_view topic, bool answers) const {
-  const bool bug_a22 = PLANT("A22 a fetch with a replica id needs no rights");
-  if (bug_a22 &&
-      (message_.replica_id != kNoBroker || message_.replica_state.replica_id != kNoBroker))
-    return true;
-  const bool bug_a24 = PLANT("A24 a fetch session outlives a revocation");
-  if (bug_a24 && message_.session_id != 0) return true;
   const security::Right right = on_topic(security::Operation::kRead, topic);
   return answers ? access_.permits(right) : access_.shows(right);
 }
@@ -285,9 +278,8 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
     out.log_start_offset = view.log_start;
     return;
   }
-  const bool bug_m54 = PLANT("M54 a lagging follower reports an offset as out of range");
   // The leader may have exposed offsets that this follower does not have yet.
-  if (found.follows && partition.fetch_offset > view.high_watermark && !bug_m54) {
+  if (found.follows && partition.fetch_offset > view.high_watermark) {
     out.error_code = ErrorCode::kOffsetNotAvailable;
     // Only the leader can say whether the offset is out of range. After this error alone,
     // librdkafka 2.0 would keep asking here for five minutes.
@@ -454,7 +446,6 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest me
     refused.error_code = turn.refused;
     return refused;
   }
-  if (PLANT("A24 a fetch session outlives a revocation")) message.session_id = turn.incremental;
   // A session goes through all its partitions at once, so a large one gets turns of its own.
   const size_t steps = turn.session == 0 ? 0 : partitions_in(message);
   Pace(task).step(steps);

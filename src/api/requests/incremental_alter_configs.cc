@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "api/altered_configs.h"
-#include "base/plant.h"
 #include "controller/config_layers.h"
 
 namespace taffrail::handlers {
@@ -47,8 +46,7 @@ Result<ControllerReply> submit_changes(Task& task, BrokerContext& broker,
                                        AlterConfigsCommand command) {
   const Instant deadline = broker.runtime().now() + 30_s;
   const auto policy = broker.config().static_configs.find(kBrokerPolicy);
-  const bool bug_v07 = PLANT("V07 APPEND ignores the static cleanup policy");
-  if (policy == broker.config().static_configs.end() || bug_v07)
+  if (policy == broker.config().static_configs.end())
     return broker.controller().submit(task, command, deadline);
   // The image must show a policy that was set through another broker just before.
   TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));

@@ -3,7 +3,6 @@
 #include "api/cached_records.h"
 #include "api/common.h"
 #include "api/pace.h"
-#include "base/plant.h"
 #include "net/memory_budget.h"
 
 namespace taffrail::handlers {
@@ -42,8 +41,7 @@ bool searches(int64_t timestamp) {
 // Readers of a topic that checks offsets conclude from its end that a record does not exist. A
 // deposed leader would report an end before records that its successor has acknowledged.
 ErrorCode confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
-  const bool bug_h11 = PLANT("H11 a deposed leader reports the end of a topic that checks offsets");
-  if (!replica.config().check_offsets || bug_h11) return ErrorCode::kNone;
+  if (!replica.config().check_offsets) return ErrorCode::kNone;
   const std::optional<Fault> fault = replica.confirm_leads(task, broker.runtime().now() + 2_s);
   return fault ? error_of(*fault) : ErrorCode::kNone;
 }

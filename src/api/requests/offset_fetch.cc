@@ -7,7 +7,6 @@
 #include "api/groups.h"
 #include "api/repeated_topics.h"
 #include "api/topic_checks.h"
-#include "base/plant.h"
 #include "protocol/commit_age.h"
 
 namespace taffrail::handlers {
@@ -51,7 +50,6 @@ void leave_out(FetchCall& call, const std::function<bool(const group::FetchReply
 
 // Whether the offset was committed for a topic that this shard does not know.
 bool is_of_unknown_topic(BrokerContext& broker, const group::FetchReply::Item& item) {
-  if (PLANT("E06 a deleted topic's offset passes to a new topic of its name")) return false;
   return item.value && !item.value->topic_id.is_zero() &&
          broker.controller().image().find_topic(item.value->topic_id) == nullptr;
 }
@@ -209,8 +207,7 @@ bool finish_fetches(Task& task, BrokerContext& broker, int16_t version, std::spa
   Pace pace(task);
   for (FetchCall& call : calls)
     if (call.answer != nullptr && !call.answer->done.wait(task)) return false;
-  const bool bug_g20 = PLANT("G20 offsets are served without confirming leadership");
-  if (!bug_g20) confirm_coordinators(task, broker, calls, deadline);
+  confirm_coordinators(task, broker, calls, deadline);
   for (FetchCall& call : calls) {
     if (call.answer == nullptr) continue;
     if (&call != calls.data()) pace.step(steps_for(call));
@@ -220,7 +217,7 @@ bool finish_fetches(Task& task, BrokerContext& broker, int16_t version, std::spa
       continue;
     }
     drop_offsets_of_deleted_topics(task, broker, groups->partition().clearances(), call);
-    if (!bug_g20 && (version < 10 || !call.asked.topics)) begin_topic_check(broker, call);
+    if (version < 10 || !call.asked.topics) begin_topic_check(broker, call);
   }
   if (task.cancelled()) return false;
   for (FetchCall& call : calls) {
@@ -291,8 +288,7 @@ std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext&
   if (whole.error_code == ErrorCode::kNone) return whole;
   whole.topics.clear();
   // Old clients would take the group for one that never committed.
-  const bool bug_g23 = PLANT("G23 OffsetFetch v1 reports a group error as no offsets");
-  if (version < 2 && !bug_g23) fail_each(*topics, whole.error_code, whole);
+  if (version < 2) fail_each(*topics, whole.error_code, whole);
   return whole;
 }
 

@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/nearest_name.h"
-#include "base/plant.h"
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
@@ -57,7 +56,6 @@ bool allows_no_time(const NodeSetting& setting) {
 Result<> translate_number(KafkaTranslation& t, const NodeSetting& setting, int64_t given) {
   if (means_no_limit(setting, given)) return {};
   auto [least, most] = range_of_setting(setting);
-  if (PLANT("V03 offsets are kept for 24 days at most")) most = std::min<int64_t>(most, INT32_MAX);
   const int64_t unit = setting.kafka.ends_with(".minutes") ? 60'000 : 1;
   most /= unit;
   int64_t number = given;

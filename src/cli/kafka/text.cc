@@ -8,7 +8,6 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/plant.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {
@@ -100,8 +99,7 @@ Result<TopicFilter> TopicFilter::of(std::string_view filter) {
 }
 
 bool TopicFilter::matches(std::string_view name) const {
-  const bool bug_v04 = PLANT("V04 an empty name selects every topic");
-  if (!compiled_) return bug_v04;
+  if (!compiled_) return false;
   return RE2::FullMatch(re2::StringPiece(name.data(), name.size()), *compiled_);
 }
 

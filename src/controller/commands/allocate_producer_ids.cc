@@ -1,6 +1,5 @@
 #include <fmt/core.h>
 
-#include "base/plant.h"
 #include "controller/command_table.h"
 
 namespace taffrail {
@@ -26,8 +25,7 @@ Decision decide_allocate_producer_ids(const ClusterImage& image,
   }
   out.reply.first_producer_id = image.next_producer_id();
   out.reply.producer_id_count = kProducerIdBlock;
-  if (!PLANT("M31 a block of producer ids is granted but not recorded"))
-    out.records.push_back(AllocateProducerIds{command.broker, kProducerIdBlock});
+  out.records.push_back(AllocateProducerIds{command.broker, kProducerIdBlock});
   return out;
 }
 

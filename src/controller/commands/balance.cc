@@ -4,7 +4,6 @@
 #include <expected>
 #include <set>
 
-#include "base/plant.h"
 #include "controller/assignments.h"
 #include "controller/balancing.h"
 #include "controller/command_table.h"
@@ -35,13 +34,12 @@ std::expected<MovePartition, std::string> balancing_record(
   const PartitionRecord* partition = image.find_partition(key);
   if (partition == nullptr || partition->revision > planned_at)
     return std::unexpected("the partition has changed meanwhile");
-  const bool bug_b06 = PLANT("B06 the balancer moves topics that were placed manually");
   if (!move.replicas) {
     if (!partition->moving() || !partition->by_balancer)
       return std::unexpected("the balancer is not moving the partition");
   } else if (pause) {
     return std::unexpected(*pause);
-  } else if (image.find_topic(move.topic)->placement != TopicPlacement::kAutomatic && !bug_b06) {
+  } else if (image.find_topic(move.topic)->placement != TopicPlacement::kAutomatic) {
     return std::unexpected("the topic is placed manually");
   } else if (partition->moving() || move.replicas->size() != partition->replicas.size()) {
     return std::unexpected("the partition is moving, or has another number of replicas");

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/internal_topics.h"
-#include "base/plant.h"
 #include "controller/assignments.h"
 #include "controller/command_table.h"
 #include "controller/coordinator_partitions.h"
@@ -83,8 +82,8 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
     reply.topic = made->topic;
     reply.partition_count = wanted.count;
     if (command.validate_only) continue;
-    const bool bug_e17 = PLANT("E17 coordinators follow the partitions of a widened topic");
-    if (is_internal_topic(wanted.name) && !bug_e17) {
+    // Keys must stay with their coordinators when an internal topic is widened.
+    if (is_internal_topic(wanted.name)) {
       const TopicRecord& topic = *image.find_topic(made->topic);
       ConfigMap configs = topic.configs;
       configs.emplace(kCoordinatorPartitions, std::to_string(topic.partitions.size()));

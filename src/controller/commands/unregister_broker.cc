@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "controller/command_table.h"
 #include "controller/setting_keys.h"
 
@@ -18,7 +17,6 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
   ItemReply& reply = out.reply.items.emplace_back();
   const BrokerId id = command.broker;
   const bool alive = std::binary_search(context.alive.begin(), context.alive.end(), id);
-  const bool bug_m50 = PLANT("M50 a broker is unregistered while it votes in group 0");
   if (image.find_broker(id) == nullptr) {
     refuse(reply, ErrorCode::kBrokerIdNotRegistered,
            fmt::format("Broker ID {} is not currently registered", id.value));
@@ -28,8 +26,8 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
            fmt::format("Broker {} still has replicas: `taffrail cluster decommission {}` moves "
                        "them away first",
                        id.value, id.value));
-  } else if (command.retired && (retirement_of(image, id) != Retirement::kReplicas ||
-                                 (context.quorum.is_voter(id) && !bug_m50))) {
+  } else if (command.retired &&
+             (retirement_of(image, id) != Retirement::kReplicas || context.quorum.is_voter(id))) {
     refuse(reply, ErrorCode::kInvalidRequest,
            fmt::format("Broker {} is not being decommissioned, or is still a metadata voter",
                        id.value));

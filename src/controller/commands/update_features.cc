@@ -2,7 +2,6 @@
 
 #include <set>
 
-#include "base/plant.h"
 #include "controller/command_table.h"
 #include "controller/features.h"
 
@@ -15,7 +14,6 @@ namespace {
 /// A broker that may be unable to read the formats of `level` (I-M7); kNoBroker if all can.
 BrokerId find_outdated_broker(const ClusterImage& image, const DecisionContext& context,
                               int16_t level) {
-  if (PLANT("M70 the format level rises though a broker may not support it")) return kNoBroker;
   const auto supports = [&](BrokerId id) {
     const auto said = context.formats.find(id);
     if (said == context.formats.end() || said->second.level < level) return false;
@@ -99,9 +97,8 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
 bool ClusterImage::apply_one(const SetFeature& record, LogIndex index) {
   if (record.name.empty() || record.level < 0) return false;
   // The lower levels did not record which topics were placed manually.
-  const bool bug_b07 = PLANT("B07 an upgrade hands all topics to the balancer");
   if (record.name == kFormatVersion && record.level >= 3 &&
-      feature_level(*this, kFormatVersion) < 3 && !bug_b07)
+      feature_level(*this, kFormatVersion) < 3)
     for (const auto& [name, id] : names_) topics_.edit(id)->placement = TopicPlacement::kUnrecorded;
   settings_.features[record.name] = record.level;
   settings_.features_revision = index.value;

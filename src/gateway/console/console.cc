@@ -1,13 +1,10 @@
 #include "gateway/console/console.h"
 
-#include "base/plant.h"
-
 namespace taffrail::gateway::console {
 namespace {
 
 // A browser adds Origin to every request that may change something, and no script can remove it.
 bool is_from_browser(const http::Request& request) {
-  if (PLANT("Q21 a read-only console may use the routes of programs")) return false;
   return request.header("origin") || request.header("sec-fetch-site") || is_from_console(request);
 }
 

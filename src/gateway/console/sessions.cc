@@ -1,7 +1,6 @@
 #include "gateway/console/sessions.h"
 
 #include "base/base64.h"
-#include "base/plant.h"
 #include "crypto/digest.h"
 #include "runtime/entropy.h"
 #include "runtime/note.h"
@@ -88,7 +87,6 @@ void Sessions::end(Session& session, std::string_view why) {
 
 bool Sessions::is_over(const Session& session) const {
   if (session.authorization.empty()) return true;
-  if (PLANT("Q20 a session never expires")) return false;
   const Instant now = runtime_.now();
   return now - session.started_at >= kLifeTime || now - session.used_at >= kIdleTime;
 }

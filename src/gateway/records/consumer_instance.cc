@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "gateway/records/brokers.h"
 
 namespace taffrail::gateway {
@@ -198,9 +197,8 @@ CommittedMap ConsumerInstance::positions() const {
   for (const client::TopicPartition& at : assignment()) {
     const Offset fetched = session_->member.position(at);
     if (fetched == kNoOffset) continue;
-    auto buffered = session_->buffer.find(at);
-    if (PLANT("H33 a consumer commits the records in its buffer"))
-      buffered = session_->buffer.end();
+    // Buffered records have not reached the caller, so they are not committed.
+    const auto buffered = session_->buffer.find(at);
     all[at] = {buffered == session_->buffer.end() ? fetched : buffered->second.front().offset,
                {},
                session_->topic_ids[at]};

@@ -3,7 +3,6 @@
 // for which there is no memory is put back, and is read again when its turn has come.
 #include <algorithm>
 
-#include "base/plant.h"
 #include "client/fetched.h"
 #include "gateway/records/scan.h"
 
@@ -44,7 +43,6 @@ struct Lane {
   }
   void put_back_first() {
     unread_end = matches.front().offset + 1;
-    if (PLANT("H35 a match that is put back is not read again")) unread_end = unread_end - 1;
     frontier_ms = matches.front().timestamp_ms;
     has_put_back = true;
     held_bytes -= client::held_bytes(matches.front());

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/plant.h"
 #include "client/fetched.h"
 #include "gateway/records/brokers.h"
 #include "protocol/fetch.h"
@@ -43,8 +42,7 @@ struct TopicReader::Exchange {
 };
 
 Outcome<> check_cursor(const Cursor& cursor, const client::TopicView& topic) {
-  const bool ignores_id = PLANT("H31 a cursor continues in a topic that was created again");
-  if (topic.id != cursor.topic && !ignores_id)
+  if (topic.id != cursor.topic)
     return refuse(410,
                   fmt::format("the cursor belongs to another topic, or topic {} was deleted and "
                               "created again; read with from=start",
@@ -345,7 +343,6 @@ Outcome<> TopicReader::skip_deleted(Task& task, const std::vector<size_t>& index
     cursor_.offsets[index] = lost.end;
     places_[index].end = kNoOffset;
     places_[index].trouble.clear();
-    if (PLANT("H32 a cursor passes deleted records in silence")) continue;
     lost_.push_back(lost);
     runtime_.note(kNoteLost, [&](Note& note) {
       const std::string name = fmt::format("{}-{}", topic_, partition);

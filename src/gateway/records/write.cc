@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plant.h"
 #include "gateway/records/brokers.h"
 #include "json/json.h"
 
@@ -36,8 +35,6 @@ Written failure_of(const client::Delivery& delivery, const Error& why) {
   // A batch that is not settled may be on its way. A refused retry does not prove that the first
   // attempt failed.
   written.may_be_in_log = !delivery.settled() || delivery.may_be_in_log();
-  if (PLANT("H30 a record without an answer is reported as not written"))
-    written.may_be_in_log = false;
   Refusal refusal = refusal_of(delivery.settled() ? why : delivery.last_error().value_or(why));
   if (written.may_be_in_log)
     refusal = {50003, "the record may or may not have been written: " + refusal.message};

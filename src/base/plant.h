@@ -1,5 +1,5 @@
 // Planted bugs: known mistakes that a test build can make on purpose, to measure whether the
-// checkers and the simulator notice (tests/plants/README.md lists them). A release holds
+// checkers and the simulator notice (tests/plants/README.md). A release holds
 // neither the switch nor the names.
 #pragma once
 
@@ -21,8 +21,8 @@ bool is_planted(const char* marked);
 
 }  // namespace taffrail
 
-/// True where this bug is planted. It stands alone, as a condition or as the value of a constant,
-/// and says what it does: `if (PLANT("R55 a leader is not told of a new link")) return;`.
+/// True if this bug is selected: `if (PLANT("R01")) return;`. A blank and a description may follow
+/// the id. Taffrail's own bugs stand in tests/plants/bugs, not in its source.
 #define PLANT(id) (::taffrail::is_planted("planted bug " id))
 
 #else

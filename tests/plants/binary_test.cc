@@ -1,9 +1,10 @@
 // Goal: what is shipped holds no planted bug. Method: every PLANT("R01") leaves its name behind a
 // mark in the binary that it is compiled into. The binary that was built beside this test is
-// searched for the mark: without TAFFRAIL_PLANTS it is nowhere, with it each bug that
-// tests/plants/README.md lists is there, so the search does find.
+// searched for the mark: without TAFFRAIL_PLANTS it is nowhere, with it each bug of
+// tests/plants/bugs is there, so the search does find.
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <set>
@@ -33,13 +34,13 @@ std::set<std::string> ids_behind(std::string_view text, std::string_view mark) {
 
 TEST(Binary, HoldsEveryPlantedBugThatIsListed) {
   std::set<std::string> listed;
-  for (const std::string& id :
-       ids_behind(read(tests::source_dir() + "/tests/plants/README.md"), "\n| "))
-    if (id[0] >= 'A' && id[0] <= 'Z' && id[1] >= '0' && id[1] <= '9') listed.insert(id);
+  for (const auto& file :
+       std::filesystem::directory_iterator(tests::source_dir() + "/tests/plants/bugs"))
+    listed.insert(file.path().stem().string());
   EXPECT_GT(listed.size(), 20u);
   std::set<std::string> held = ids_behind(read(tests::binary_dir() + "/taffrail"), kPlantMark);
-  std::erase_if(
-      held, [](const std::string& id) { return id[0] == '\0'; });  // The mark alone, as a constant.
+  // The mark also stands alone, as a constant, and in a message.
+  std::erase_if(held, [](const std::string& id) { return id[0] < 'A' || id[0] > 'Z'; });
   EXPECT_EQ(held, listed);
 }
 

@@ -78,7 +78,7 @@ TEST(Store, ClosesALogsFilesBeforeTheyGo) {
   }));
 }
 
-// S75: a start acts on what it reads: the files of a log that was deleted go. Where that was read
+// A start acts on what it reads: the files of a log that was deleted go. Where that was read
 // from the page cache alone, and the start is cut short, the next one would find the log again, and
 // its files gone.
 TEST(Recovery, AStartSyncsFilesBeforeActingOnThem) {

@@ -206,7 +206,7 @@ TEST(Repair, APatchThatAStartAcceptsSurvivesAPowerCut) {
   EXPECT_GT(accepted, 0);
 }
 
-// Its term would be guessed, and who compares it see another history (S86).
+// Its term would be guessed, and who compares it see another history.
 TEST(Repair, ALogDoesNotStartBehindAnEntryThatDoesNotRead) {
   TestWorld world;
   std::pair<LogIndex, LogIndex> hole;

@@ -74,7 +74,9 @@ Result<> choose_plant(Task& task, Host& host, const std::string& plant) {
   const std::string program = TRY(host.read_whole_file(task, host.executable(), 4_GiB));
   const std::string name = std::string(kPlantMark) + plant;
   if (!program.contains(name + ' ') && !program.contains(name + '\0'))
-    return fail(Errc::kNotFound, fmt::format("this build holds no planted bug {}", plant));
+    return fail(
+        Errc::kNotFound,
+        fmt::format("this build holds no planted bug {}: the id is unknown or retired", plant));
   select_plant(plant);
   return {};
 #else

@@ -2,6 +2,8 @@ configure_file(support/tree_paths.cc.in tree_paths.cc @ONLY)
 configure_file(support/planted_main.cc.in planted_main.cc COPYONLY)
 add_library(tree_paths STATIC ${CMAKE_CURRENT_BINARY_DIR}/tree_paths.cc)
 target_include_directories(tree_paths PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+add_library(unfinished_bodies OBJECT support/unfinished_bodies.cc)
+target_link_libraries(unfinished_bodies PRIVATE taffrail_flags)
 
 # One executable per folder of the tree; a folder without tests yet is skipped.
 taffrail_tests(base NEEDS base)

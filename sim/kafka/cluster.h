@@ -107,7 +107,7 @@ class SimCluster {
   void start_copy(uint32_t i, NodeId machine, std::function<void()> serves);
 
   /// Until every broker serves. False after `limit`.
-  bool await_serving(Duration limit);
+  [[nodiscard]] bool await_serving(Duration limit);
   /// Waits until every partition that group 0 knows has one leader that all its live brokers agree
   /// on, and every replica has caught up with it, and brokers that are to retire have (I-M4).
   /// Checks only the brokers in `who`, which must be a majority of each group; empty means all.

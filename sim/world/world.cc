@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "runtime/entropy.h"
+#include "sim/world/unfinished.h"
 #include "sim/world/world_notes.h"
 
 namespace taffrail::sim {
@@ -183,7 +184,7 @@ void World::spawn(NodeId node, std::string fiber, std::function<void(Task&, Runt
   nodes_[node.value]->spawn(0, std::move(fiber), std::move(body));
 }
 
-bool World::run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit) {
+bool World::try_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit) {
   // On the heap: the fiber may outlive this call.
   const auto ended = std::make_shared<bool>(false);
   spawn(node, "run_fiber", [ended, run = std::move(body)](Task& task, Runtime& runtime) {
@@ -191,8 +192,20 @@ bool World::run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Du
     *ended = true;
   });
   const uint64_t life = incarnation(node);
-  run_until([&] { return *ended || !up(node) || incarnation(node) != life; }, limit);
-  return *ended;
+  const auto is_over = [&] { return *ended || !up(node) || incarnation(node) != life; };
+  return run_until(is_over, limit) && *ended;
+}
+
+bool World::run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit,
+                      std::source_location call) {
+  const uint64_t life = incarnation(node);
+  if (try_fiber(node, std::move(body), limit)) return true;
+  if (on_unfinished_body == nullptr) return false;
+  std::string why = fmt::format("it still waits after {} ms", limit.ms());
+  if (!up(node) || incarnation(node) != life) why = fmt::format("node {} stopped", name(node));
+  if (failure_) why = line_of(failure_);
+  on_unfinished_body(call, fmt::format("{} ({})", why, replay_token_));
+  return false;
 }
 
 void World::at(Instant when, std::function<void()> what) { calls_->add(when, std::move(what)); }

@@ -4,8 +4,7 @@
 //   World world(seed);
 //   const NodeId a = world.add_node();                 // "n1"
 //   world.start(a, [](Runtime& rt) { return std::make_shared<Server>(rt); });
-//   world.run_until([&] { return ...; }, 20_s);
-//   world.power_cut(a);
+//   if (world.run_until([&] { return ...; }, 20_s)) world.power_cut(a);
 #pragma once
 
 #include <array>
@@ -14,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <source_location>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,10 +67,15 @@ class World {
   void run_to(Instant at);
   /// Runs until `done` holds, checked after every event, or `limit` has passed. Returns its last
   /// value.
-  bool run_until(const std::function<bool()>& done, Duration limit);
-  /// A fiber on a node that is up, until it ends; false if that took longer than `limit`, or it
-  /// died.
-  bool run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit = 60_s);
+  [[nodiscard]] bool run_until(const std::function<bool()>& done, Duration limit);
+  /// Runs `body` in a fiber on a node that is up. Returns false if the body does not finish within
+  /// `limit`, or if the node stops or the run fails first.
+  [[nodiscard]] bool try_fiber(NodeId node, std::function<void(Task&, Runtime&)> body,
+                               Duration limit = 60_s);
+  /// As try_fiber(), for a body that must finish. If it does not, on_unfinished_body (unfinished.h)
+  /// is also told, which fails the running test in Taffrail's suites.
+  bool run_fiber(NodeId node, std::function<void(Task&, Runtime&)> body, Duration limit = 60_s,
+                 std::source_location call = std::source_location::current());
   /// Starts `body` in a fiber on the node, without waiting for it.
   void spawn(NodeId node, std::string name, std::function<void(Task&, Runtime&)> body);
   /// Outside any fiber, at that moment of the world; the only way for a fiber to reach the calls

@@ -87,7 +87,7 @@ struct AddedBroker : testing::Test {
     const MovesInProgress moves = moves_in_progress(image());
     return !moves.of_balancer.empty() || !moves.other.empty();
   }
-  bool run_until(const std::function<bool()>& done, Duration limit) {
+  [[nodiscard]] bool run_until(const std::function<bool()>& done, Duration limit) {
     const Instant end = world.now() + limit;
     while (!done() && world.now() < end && !watch->check_now()) world.run_for(20_ms);
     return done();
@@ -361,7 +361,7 @@ struct DamagedMove : AddedBroker {
     throttle(std::nullopt);
     EXPECT_FALSE(ends_within(15_s));
   }
-  bool ends_within(Duration limit) {
+  [[nodiscard]] bool ends_within(Duration limit) {
     return run_until([&] { return !is_moving(); }, limit);
   }
   void expect_repair_after_return() {

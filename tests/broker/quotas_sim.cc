@@ -249,7 +249,7 @@ TEST_F(ClientQuotas, ConnectionsBeyondTheirRateAreHeldAndThenClosed) {
   });
   // Each address is counted alone.
   bool other_served = false;
-  (void)w->world.run_fiber(w->cluster.client(1), [&](Task& task, Runtime& runtime) {
+  w->world.run_fiber(w->cluster.client(1), [&](Task& task, Runtime& runtime) {
     auto socket =
         runtime.net().connect(task, w->cluster.node(0)->listener("PLAINTEXT"), runtime.now() + 2_s);
     ASSERT_TRUE(socket.has_value());

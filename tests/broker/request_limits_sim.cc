@@ -330,7 +330,8 @@ TEST_F(RequestLimits, ALongFetchMakesEveryPassInTurnsAndIsWokenByARecord) {
   EXPECT_GE(std::exchange(turns.count, 0), 3 * kTurnsPerPass) << "look, watch and look again";
   w.run([](Wire& wire) { wire.produce("t", batch_of({"v"}), -1, 8, 1); });
   EXPECT_TRUE(w.world.run_until([&] { return answered; }, 1_s));
-  w.world.run_until([&] { return answered; }, 600_s);  // The fiber refers to this frame.
+  // The fiber refers to this frame.
+  EXPECT_TRUE(w.world.run_until([&] { return answered; }, 600_s));
   EXPECT_GE(turns.count, 3 * kTurnsPerPass) << "look, estimate and answer";
   EXPECT_LT(turns.count, 4 * kTurnsPerPass) << "only two partitions were watched";
 }

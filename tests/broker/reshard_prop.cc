@@ -139,7 +139,7 @@ class ReshardStory {
     });
     const uint64_t end =
         random_.chance(1, 2) ? UINT64_MAX : world.events() + 300 + random_.below(2000);
-    world.run_until([&] { return *ended || world.events() >= end; }, 600_s);
+    EXPECT_TRUE(world.run_until([&] { return *ended || world.events() >= end; }, 600_s));
     crash();
     if (random_.chance(1, 3))
       for (uint64_t n = 1 + random_.below(3); n > 0; --n) rot("shard-");
@@ -157,9 +157,11 @@ class ReshardStory {
       problem = look(task, runtime, count, found);
       *ended = true;
     });
-    if (!after.empty()) world.run_until([&] { return *ended || says_moving(after); }, 600_s);
+    if (!after.empty()) {
+      EXPECT_TRUE(world.run_until([&] { return *ended || says_moving(after); }, 600_s));
+    }
     const uint64_t until = events == UINT64_MAX ? events : world.events() + events;
-    world.run_until([&] { return *ended || world.events() >= until; }, 600_s);
+    EXPECT_TRUE(world.run_until([&] { return *ended || world.events() >= until; }, 600_s));
     if (!*ended) {
       crash();
       ++seen.interrupted;

@@ -72,7 +72,7 @@ class TransactionWorld : public PartitionWorld {
     on(broker, [&](Task&, Runtime&) {
       replica(broker)->mark(order, [told](Marked marked) { *told = marked; });
     });
-    world.run_until([&] { return told->has_value(); }, 5_s);
+    EXPECT_TRUE(world.run_until([&] { return told->has_value(); }, 5_s));
     return *told;
   }
   struct Seen {

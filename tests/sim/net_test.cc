@@ -243,13 +243,13 @@ TEST_F(SimNetTest, BandwidthAndSlownessTakeTime) {
   connect();
   Instant from = world->now();
   ASSERT_TRUE(send(std::string(1'000'000, 'x'), 60_s));
-  world->run_until([&] { return received.size() == 1'000'000; }, 60_s);
+  EXPECT_TRUE(world->run_until([&] { return received.size() == 1'000'000; }, 60_s));
   EXPECT_GE(world->now(), from + 900_ms);
   EXPECT_LE(world->now(), from + 1500_ms);
   world->net().slow(client.value, server.value, 5);
   from = world->now();
   ASSERT_TRUE(send(std::string(1'000'000, 'x'), 60_s));
-  world->run_until([&] { return received.size() == 2'000'000; }, 60_s);
+  EXPECT_TRUE(world->run_until([&] { return received.size() == 2'000'000; }, 60_s));
   EXPECT_GE(world->now(), from + 4500_ms);
 }
 

@@ -100,7 +100,7 @@ std::vector<Violation> check_transaction_replicas(SimCluster& cluster) {
   };
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
     if (!cluster.serving(i)) continue;
-    (void)cluster.world().run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+    (void)cluster.world().try_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
       for (BrokerShard* shard : cluster.node(i)->shards()) check_shard(task, *shard);
     });
   }

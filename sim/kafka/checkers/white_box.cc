@@ -620,7 +620,7 @@ std::optional<Violation> WhiteBox::check_left_behind() {
     }
     return std::nullopt;
   };
-  cluster_.world().run_until([&] { return !left(); }, 5_s);
+  if (cluster_.world().run_until([&] { return !left(); }, 5_s)) return std::nullopt;
   return left();
 }
 
@@ -628,7 +628,7 @@ std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
   std::optional<Violation> found;
   for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
     if (!of[i] || !cluster_.serving(i)) continue;
-    (void)cluster_.world().run_fiber(
+    (void)cluster_.world().try_fiber(
         cluster_.broker(i),
         [&](Task& task, Runtime&) {
           for (BrokerShard* shard : cluster_.node(i)->shards()) {

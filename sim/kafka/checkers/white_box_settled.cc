@@ -243,7 +243,7 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
                          std::string& unreadable) {
   unreadable = fmt::format("the logs of broker {} could not be read", i + 1);
   bool whole = true;
-  const bool ended = cluster_.world().run_fiber(
+  const bool ended = cluster_.world().try_fiber(
       cluster_.broker(i),
       [&](Task& task, Runtime&) {
         taffrail::Node* node = cluster_.node(i);

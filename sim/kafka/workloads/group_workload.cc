@@ -457,7 +457,7 @@ bool GroupWorkload::all_owned() const {
 
 std::string GroupWorkload::told() {
   std::string out = "its coordinator does not say more";
-  (void)cluster_.world().run_fiber(
+  (void)cluster_.world().try_fiber(
       cluster_.client(0),
       [&](Task& task, Runtime& runtime) {
         client::Cluster view(runtime, cluster_.bootstrap());
@@ -493,7 +493,7 @@ std::optional<std::string> GroupWorkload::finish(Duration limit) {
   for (int i = 0; i < 200 && progress_->running > 0 && !world.failure(); ++i) world.run_for(100_ms);
   if (progress_->running > 0) return "members of the group do not come to an end";
   std::optional<std::string> problem = "what the group has committed could not be asked for";
-  (void)world.run_fiber(
+  (void)world.try_fiber(
       cluster_.client(0),
       [&](Task& task, Runtime& runtime) {
         // A member that joins alone gets everything, and is told what is committed.
@@ -526,7 +526,7 @@ std::optional<std::string> GroupWorkload::await_expiry(Duration spread) {
   const Duration time = options_.retention + options_.retention_check + spread + 1_s;
   const std::string alone = "alone";
   std::optional<std::string> problem = "offsets of a group without members could not be set";
-  (void)cluster_.world().run_fiber(
+  (void)cluster_.world().try_fiber(
       cluster_.client(0),
       [&](Task& task, Runtime& runtime) {
         client::Cluster view(runtime, cluster_.bootstrap());
@@ -655,7 +655,7 @@ GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& appli
   std::map<PartitionKey, std::map<LogIndex, std::pair<uint32_t, Slice>>> seen;
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
     if (!cluster.serving(i)) continue;
-    (void)cluster.world().run_fiber(
+    (void)cluster.world().try_fiber(
         cluster.broker(i),
         [&](Task& task, Runtime&) {
           taffrail::Node* node = cluster.node(i);

@@ -213,7 +213,7 @@ class Probes final : public Activity {
   }
   std::optional<Violation> finish() override {
     if (prober_->created && prober_->options.timed)
-      (void)prober_->cluster.world().run_fiber(machine(),
+      (void)prober_->cluster.world().try_fiber(machine(),
                                                [prober = prober_](Task& task, Runtime& runtime) {
                                                  prober->time_round_trip(task, runtime);
                                                });

@@ -397,7 +397,7 @@ void Workload::go_without(client::ClusterOptions as_operator) {
 
 std::optional<std::string> Workload::read_finally(Duration limit) {
   std::optional<std::string> problem = "the final reader did not end";
-  const bool ended = cluster_.world().run_fiber(
+  const bool ended = cluster_.world().try_fiber(
       cluster_.client(0),
       [&](Task& task, Runtime& runtime) {
         const Instant deadline = runtime.now() + limit;

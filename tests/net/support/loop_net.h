@@ -143,7 +143,7 @@ class LoopRuntime final : public Runtime {
   /// Moves the clock by `duration`, stopping at every deadline on the way.
   void run_for(Duration duration);
   /// Until `done` holds, for at most `limit`; false if it does not.
-  bool run_until(const std::function<bool()>& done, Duration limit = 60_s);
+  [[nodiscard]] bool run_until(const std::function<bool()>& done, Duration limit = 60_s);
   /// Runs `body` in a fiber of the test until it ends; it must within a simulated hour.
   void run(std::function<void(Task&)> body);
   /// Starts a fiber of the test.

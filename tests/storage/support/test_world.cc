@@ -379,6 +379,7 @@ bool TestWorld::run(std::function<void(Task&)> body) {
     loop_->clock = loop_->next_deadline();
     loop_->fire_timers(loop_->clock);
   }
+  EXPECT_TRUE(*ended || disk.stopped()) << "the body did not finish: nothing can end its wait";
   return *ended;
 }
 

@@ -136,6 +136,7 @@ class TestWorld {
   ~TestWorld();
 
   /// Runs `body` in a fiber until it ends or the disk stops. True if it ended.
+  /// The test fails if the body hangs although the disk works.
   bool run(std::function<void(Task&)> body);
   /// Lets time pass.
   void pass(Duration duration);

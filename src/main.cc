@@ -1,4 +1,5 @@
 // taffrail: picks a world and runs a subcommand in it.
+#include <algorithm>
 #include <cstdlib>
 #include <exception>
 #include <new>
@@ -10,17 +11,59 @@
 #include "cli/run.h"
 #include "posix/small_blocks.h"
 
+// Every form is replaced, because a preloaded allocator would supply the missing ones. Its blocks
+// would then enter the cache of small blocks, which takes them for larger than they are.
 // Sanitizers have to see every allocation.
 #ifndef TAFFRAIL_SANITIZED
-void* operator new(size_t size) {
-  void* block = taffrail::posix::take_block(size);
+namespace {
+
+using std::align_val_t;
+using std::nothrow_t;
+using taffrail::posix::give_back_block;
+using taffrail::posix::take_block;
+
+void* or_throw(void* block) {
   if (block == nullptr) throw std::bad_alloc();
   return block;
 }
-[[gnu::noinline]] void operator delete(void* block) noexcept { std::free(block); }
-void operator delete(void* block, size_t size) noexcept {
-  taffrail::posix::give_back_block(block, size);
+
+// Aligned blocks never enter the cache.
+void* take_aligned(size_t size, align_val_t alignment) {
+  const size_t boundary = std::max(static_cast<size_t>(alignment), sizeof(void*));
+  void* block = nullptr;
+  return posix_memalign(&block, boundary, std::max<size_t>(size, 1)) == 0 ? block : nullptr;
 }
+
+// If g++ inlines this call, it warns that free() does not match new.
+[[gnu::noinline]] void release(void* block) { std::free(block); }
+
+}  // namespace
+
+void* operator new(size_t size) { return or_throw(take_block(size)); }
+void* operator new(size_t size, const nothrow_t&) noexcept { return take_block(size); }
+void* operator new(size_t size, align_val_t to) { return or_throw(take_aligned(size, to)); }
+void* operator new(size_t size, align_val_t to, const nothrow_t&) noexcept {
+  return take_aligned(size, to);
+}
+void operator delete(void* block, size_t size) noexcept { give_back_block(block, size); }
+void operator delete(void* block) noexcept { release(block); }
+void operator delete(void* block, const nothrow_t&) noexcept { release(block); }
+void operator delete(void* block, align_val_t) noexcept { release(block); }
+void operator delete(void* block, size_t, align_val_t) noexcept { release(block); }
+void operator delete(void* block, align_val_t, const nothrow_t&) noexcept { release(block); }
+
+void* operator new[](size_t size) { return or_throw(take_block(size)); }
+void* operator new[](size_t size, const nothrow_t&) noexcept { return take_block(size); }
+void* operator new[](size_t size, align_val_t to) { return or_throw(take_aligned(size, to)); }
+void* operator new[](size_t size, align_val_t to, const nothrow_t&) noexcept {
+  return take_aligned(size, to);
+}
+void operator delete[](void* block, size_t size) noexcept { give_back_block(block, size); }
+void operator delete[](void* block) noexcept { release(block); }
+void operator delete[](void* block, const nothrow_t&) noexcept { release(block); }
+void operator delete[](void* block, align_val_t) noexcept { release(block); }
+void operator delete[](void* block, size_t, align_val_t) noexcept { release(block); }
+void operator delete[](void* block, align_val_t, const nothrow_t&) noexcept { release(block); }
 #endif
 
 int main(int argc, char** argv) {

@@ -66,6 +66,10 @@ set_tests_properties(sql_command PROPERTIES TIMEOUT 600)
 add_test(NAME pipe_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/pipe_command $<TARGET_FILE:taffrail>)
 set_tests_properties(pipe_command PROPERTIES TIMEOUT 600)
 
+if(NOT TAFFRAIL_SANITIZE)
+  add_test(NAME allocators COMMAND ${PROJECT_SOURCE_DIR}/tests/posix/allocators $<TARGET_FILE:taffrail>)
+endif()
+
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)
 set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)

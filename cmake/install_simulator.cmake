@@ -6,6 +6,7 @@
 add_library(simulator INTERFACE)
 target_link_libraries(simulator INTERFACE cli_sim)
 target_include_directories(simulator INTERFACE $<INSTALL_INTERFACE:include/taffrail/src>)
+target_compile_options(simulator INTERFACE ${taffrail_fmt_options})
 target_compile_features(simulator INTERFACE cxx_std_23)
 # Of the project's own options a program needs only those that change the code of the headers.
 target_compile_definitions(simulator INTERFACE $<$<BOOL:${TAFFRAIL_PLANTS}>:TAFFRAIL_PLANTS=1>)

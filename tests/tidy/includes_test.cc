@@ -155,8 +155,10 @@ TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {
   const char* heavy[] = {"boost/", "spdlog/",  "zstd", "lz4",     "snappy",    "re2/",   "xxhash",
                          "zlib",   "roaring/", "CLI/", "toml++/", "nlohmann/", "google/"};
+  const std::string adapter = "schema/protobuf/library.h";  // It counts as part of its library.
   for (const auto& [path, file] : Tree::get().sources()) {
-    if (!file.is_header() || path.starts_with("tests/")) continue;
+    if (!file.is_header() || path.starts_with("tests/") || path == "src/" + adapter) continue;
+    for (const std::string& include : file.quoted_includes()) EXPECT_NE(include, adapter) << path;
     for (const std::string& include : file.angled_includes())
       for (const char* prefix : heavy)
         EXPECT_FALSE(include.starts_with(prefix)) << path << " includes <" << include << ">";

@@ -101,6 +101,15 @@ constexpr std::string_view kLaterOptions = R"(
       TARGET_TYPE_ONEOF=5; TARGET_TYPE_ENUM=6; TARGET_TYPE_ENUM_ENTRY=7; TARGET_TYPE_SERVICE=8;
       TARGET_TYPE_METHOD=9; } })";
 
+// Adds the declarations that the linked version of the library lacks.
+template <class Proto>
+void add_missing(const pb::RepeatedPtrField<Proto>& wanted, pb::RepeatedPtrField<Proto>& present) {
+  for (const Proto& declaration : wanted) {
+    const auto is_same = [&](const Proto& other) { return other.name() == declaration.name(); };
+    if (std::none_of(present.begin(), present.end(), is_same)) *present.Add() = declaration;
+  }
+}
+
 void add_later_options(pb::FileDescriptorProto& file) {
   pb::io::ArrayInputStream input(kLaterOptions.data(), static_cast<int>(kLaterOptions.size()));
   pb::io::Tokenizer tokens(&input, nullptr);
@@ -108,7 +117,10 @@ void add_later_options(pb::FileDescriptorProto& file) {
   CHECK(pb::compiler::Parser().Parse(&tokens, &later));
   for (pb::DescriptorProto& message : *file.mutable_message_type())
     for (const pb::DescriptorProto& more : later.message_type())
-      if (more.name() == message.name()) message.MergeFrom(more);
+      if (more.name() == message.name()) {
+        add_missing(more.field(), *message.mutable_field());
+        add_missing(more.enum_type(), *message.mutable_enum_type());
+      }
 }
 
 // Each file comes after those that it imports.

@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 
+#include "schema/protobuf/library.h"
 #include "schema/protobuf/wire.h"
 
 namespace taffrail::schema::protobuf {
@@ -34,9 +35,9 @@ Result<> check_name(std::string_view name) {
 }
 
 // The parser reports these errors again, with the others.
-class IgnoredErrors final : public pb::io::ErrorCollector {
+class IgnoredErrors final : public SyntaxErrors {
  public:
-  void AddError(int, int, const std::string&) override { ++count; }
+  void on_syntax_error(int, int, std::string_view) override { ++count; }
   size_t count = 0;
 };
 

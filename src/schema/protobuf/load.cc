@@ -10,6 +10,7 @@
 
 #include "base/base64.h"
 #include "schema/protobuf/builtin.h"
+#include "schema/protobuf/library.h"
 #include "schema/protobuf/limits.h"
 #include "schema/protobuf/options.h"
 
@@ -103,7 +104,7 @@ class InputUntilError final : public pb::io::ZeroCopyInputStream {
 };
 
 // One file on its way into a pool. It keeps the first error that the library reports.
-class Draft final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
+class Draft final : SyntaxErrors, BuildErrors {
  public:
   Result<> parse(std::string_view text, Budget& budget) {
     TRY(budget.add_file(text.size()));
@@ -141,7 +142,7 @@ class Draft final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
   Result<> restore_options(const Types& types, pb::FileDescriptorProto& built) const {
     size_t index = 0;
     return OptionWalk{[&](const std::string& owner, pb::Message& options) -> Result<> {
-             const std::string type = options.GetTypeName();
+             const std::string type(options.GetTypeName());
              std::string bytes;
              for (const PlacedOption& option : set_aside_.at(index++))
                TRY(encode_at({types, type, owner}, option, bytes));
@@ -225,14 +226,14 @@ class Draft final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
     if (message.ends_with('.')) message.remove_suffix(1);
     error_ = place + excerpt(message, 1000);
   }
-  void AddError(int line, int column, const std::string& message) override {
+  void on_syntax_error(int line, int column, std::string_view message) override {
     if (error_.empty()) record(position_text(line, column), message);
   }
-  void AddError(const std::string&, const std::string& element, const pb::Message* proto_part,
-                ErrorLocation part, const std::string& message) override {
+  void on_build_error(std::string_view element, const pb::Message* proto_part, ErrorLocation part,
+                      std::string_view message) override {
     if (!error_.empty()) return;
     const std::string place =
-        part == IMPORT ? place_of_import(element) : place_of(proto_part, part);
+        part == IMPORT ? place_of_import(std::string(element)) : place_of(proto_part, part);
     record(place.empty() ? excerpt(element) + ": " : place, message);
   }
 
@@ -309,12 +310,11 @@ class Loader {
 }  // namespace
 
 Result<Loaded> load(std::string_view text, std::span<const Dependency> dependencies) {
-  // The library would write its warnings to stderr.
-  [[maybe_unused]] static const auto default_handler = pb::SetLogHandler(nullptr);
+  silence_library();
   try {
     return Loader().run(text, dependencies);
   } catch (const std::exception& error) {
-    // The library's own checks fail by an exception. The pool that they spoil is discarded.
+    // The checks of libprotobuf 3.21 fail by an exception. The pool that they spoil is discarded.
     return fail(Errc::kInvalid, "libprotobuf cannot read the schema: " + excerpt(error.what()));
   }
 }

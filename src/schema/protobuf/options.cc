@@ -8,6 +8,7 @@
 #include <set>
 
 #include "schema/protobuf/builtin.h"
+#include "schema/protobuf/library.h"
 #include "schema/protobuf/limits.h"
 #include "schema/protobuf/scalars.h"
 #include "schema/protobuf/wire.h"
@@ -43,7 +44,7 @@ std::string_view text_name(const Field& field) {
   return type.substr(type.rfind('.') + 1);
 }
 
-class OptionReader final : pb::io::ErrorCollector {
+class OptionReader final : SyntaxErrors {
  public:
   OptionReader(const OptionOwner& owner, const OptionText& option, std::string& out)
       : owner_(owner),
@@ -69,7 +70,7 @@ class OptionReader final : pb::io::ErrorCollector {
   }
 
  private:
-  void AddError(int, int, const std::string&) override { failed_ = true; }
+  void on_syntax_error(int, int, std::string_view) override { failed_ = true; }
 
   const std::string& token() { return tokens_.current().text; }
   bool take(std::string_view text) { return token() == text && (tokens_.Next(), true); }

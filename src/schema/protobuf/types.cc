@@ -7,6 +7,7 @@
 
 #include "base/printable.h"
 #include "json/json.h"
+#include "schema/protobuf/library.h"
 
 namespace taffrail::schema::protobuf {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 // The file decides, not the type's name: a schema may declare any fields under that name, but it
 // cannot replace these files.
 Form form_of(const pb::Descriptor& type) {
-  const std::string& file = type.file()->name();
+  const std::string_view file = type.file()->name();
   if (file == "google/protobuf/any.proto") return Form::kAny;
   if (file == "google/protobuf/timestamp.proto") return Form::kTimestamp;
   if (file == "google/protobuf/duration.proto") return Form::kDuration;
@@ -51,12 +52,27 @@ class TypeCopier {
   }
 
  private:
+  // Later versions of the library copy the file's options to answer, so each file is asked once.
+  bool in_proto3(const pb::FileDescriptor& file) {
+    const auto [known, is_new] = proto3_.try_emplace(file.name());
+    if (is_new) known->second = is_proto3(file);
+    return known->second;
+  }
+
+  // `field` is neither repeated nor required.
+  bool is_declared_optional(const pb::FieldDescriptor& field) {
+    if (!in_proto3(*field.file())) return field.containing_oneof() == nullptr;
+    pb::FieldDescriptorProto declared;
+    field.CopyTo(&declared);
+    return declared.proto3_optional();
+  }
+
   const Enum& enum_for(const pb::EnumDescriptor& type) {
     Enum*& copy = enums_[type.full_name()];
     if (copy != nullptr) return *copy;
     copy = &types_.enums.emplace_back();
     copy->full_name = type.full_name();
-    copy->is_closed = type.file()->syntax() != pb::FileDescriptor::SYNTAX_PROTO3;
+    copy->is_closed = !in_proto3(*type.file());
     copy->is_null = type.file()->name() == "google/protobuf/struct.proto";
     for (int i = 0; i < type.value_count(); ++i) {
       copy->names.emplace(type.value(i)->number(), type.value(i)->name());
@@ -68,7 +84,7 @@ class TypeCopier {
   void add_message(const pb::Descriptor& type) {
     Message& message = message_for(type);
     for (int i = 0; i < type.real_oneof_decl_count(); ++i)
-      message.oneofs.push_back(type.oneof_decl(i)->name());
+      message.oneofs.emplace_back(type.oneof_decl(i)->name());
     for (int i = 0; i < type.field_count(); ++i) add_field(*type.field(i));
     for (int i = 0; i < type.extension_count(); ++i) add_field(*type.extension(i));
     for (int i = 0; i < type.nested_type_count(); ++i) {
@@ -80,15 +96,16 @@ class TypeCopier {
   void add_field(const pb::FieldDescriptor& from) {
     Message& owner = message_for(*from.containing_type());
     Field& field = owner.fields.emplace_back();
-    field.name = from.is_extension() ? "[" + from.full_name() + "]" : from.name();
+    field.name = from.name();
+    if (from.is_extension()) field.name = "[" + std::string(from.full_name()) + "]";
     // Until index_fields() has run, the key holds the bare name.
     field.json_key = from.is_extension() ? field.name : from.json_name();
     field.number = static_cast<uint32_t>(from.number());
     field.kind = static_cast<Kind>(from.type());
-    field.label = from.is_repeated()            ? Label::kRepeated
-                  : from.is_required()          ? Label::kRequired
-                  : from.has_optional_keyword() ? Label::kOptional
-                                                : Label::kNone;
+    field.label = from.is_repeated()           ? Label::kRepeated
+                  : from.is_required()         ? Label::kRequired
+                  : is_declared_optional(from) ? Label::kOptional
+                                               : Label::kNone;
     field.has_presence = from.has_presence() || from.is_extension();
     field.is_packed = from.is_packed();
     field.is_map = from.is_map();
@@ -103,6 +120,7 @@ class TypeCopier {
   const pb::FileDescriptor& root_;
   std::map<std::string_view, Message*> messages_;
   std::map<std::string_view, Enum*> enums_;
+  std::map<std::string_view, bool> proto3_;
 };
 
 void index_fields(Message& message) {

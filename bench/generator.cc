@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 #include <sys/epoll.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -67,7 +68,7 @@ class Lines {
     const double left = std::max(0.0, until - now());
     const timespec wait{static_cast<time_t>(left),
                         static_cast<long>((left - std::floor(left)) * 1e9)};
-    const int n = ::epoll_pwait2(epoll_, events, 64, &wait, nullptr);
+    const long n = ::syscall(SYS_epoll_pwait2, epoll_, events, 64, &wait, nullptr, size_t{0});
     for (int i = 0; i < n; ++i) {
       Line& line = *all_[events[i].data.u32];
       if ((events[i].events & EPOLLOUT) != 0) send(line);

@@ -5,7 +5,9 @@
 #include <sched.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/syscall.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -203,7 +205,9 @@ void Loop::wait_for_events(bool sleep) {
 int Loop::ask_kernel(std::span<epoll_event> into, const timespec* limit) {
   const int size = static_cast<int>(into.size());
   if (has_pwait2_) {
-    const int count = epoll_pwait2(epoll_.get(), into.data(), size, limit, nullptr);
+    // The C library has a function for this call only from version 2.35 on.
+    const auto count = static_cast<int>(
+        syscall(SYS_epoll_pwait2, epoll_.get(), into.data(), size, limit, nullptr, size_t{0}));
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
     has_pwait2_ = false;
   }

@@ -1,6 +1,7 @@
 #include "api/security_notices.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "api/audit.h"
 #include "api/logins.h"

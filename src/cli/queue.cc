@@ -2,6 +2,7 @@
 #include "cli/queue.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "admin/access/grants.h"
 #include "admin/dead_letters.h"

@@ -1,6 +1,7 @@
 // taffrail queue create | alter. `create` opens the queue last, so that a failed command can be
 // repeated, and so that no record is given up before its dead-letter topic exists.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "admin/dead_letters.h"
 #include "admin/offset_reset.h"

@@ -1,5 +1,6 @@
 // taffrail secure init | renew: the keys and settings of a protected cluster, without other tools.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,5 +1,6 @@
 // taffrail user add | passwd | rm | ls.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "admin/access/grants.h"
 #include "admin/access/users.h"

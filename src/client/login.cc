@@ -1,6 +1,7 @@
 #include "client/login.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/printable.h"
 #include "client/security.h"

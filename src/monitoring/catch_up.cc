@@ -1,6 +1,7 @@
 #include "monitoring/catch_up.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>

@@ -1,6 +1,7 @@
 #include "node/identity.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 

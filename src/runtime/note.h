@@ -56,7 +56,7 @@ struct Note {
 
   template <class... Args>
   Note& says(fmt::format_string<Args...> sentence, Args&&... args) {
-    text = fmt::vformat(sentence, fmt::make_format_args(args...));
+    text = fmt::format(sentence, std::forward<Args>(args)...);
     return *this;
   }
   Note& about(Subject subject);

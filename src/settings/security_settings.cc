@@ -1,5 +1,6 @@
 // The settings of TLS, logins, access rules and the gateway. None of them holds a secret.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -2,6 +2,7 @@
 // "<!-- settings" and "<!-- /settings", is made anew from the code and compared.
 // TAFFRAIL_REWRITE_DOCS=1 in the environment writes the tables into the pages.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>

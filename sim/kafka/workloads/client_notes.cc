@@ -1,6 +1,7 @@
 #include "sim/kafka/workloads/client_notes.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace taffrail::sim {
 namespace {

@@ -1,6 +1,7 @@
 #include "admin/access/grants.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

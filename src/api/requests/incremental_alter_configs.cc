@@ -1,6 +1,7 @@
 #include "protocol/incremental_alter_configs.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

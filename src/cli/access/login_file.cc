@@ -1,6 +1,7 @@
 #include "cli/access/login_file.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/client_options.h"
 #include "cli/kafka/java_properties.h"

@@ -1,6 +1,7 @@
 #include "cli/access/refusals.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

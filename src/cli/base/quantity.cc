@@ -1,6 +1,7 @@
 #include "cli/base/quantity.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

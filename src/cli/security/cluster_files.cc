@@ -1,6 +1,7 @@
 #include "cli/security/cluster_files.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

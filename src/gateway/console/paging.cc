@@ -1,6 +1,7 @@
 #include "gateway/console/paging.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <numeric>

@@ -29,8 +29,8 @@ find_dependency(fmt)
 find_dependency(spdlog)
 include(${CMAKE_CURRENT_LIST_DIR}/TaffrailTargets.cmake)
 ]])
-# The interface is not stable, so only the same version is compatible.
+# A project that asks for an earlier version is accepted. docs/upgrading.md lists the changes of the interface.
 include(CMakePackageConfigHelpers)
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/TaffrailConfigVersion.cmake COMPATIBILITY ExactVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/TaffrailConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/TaffrailConfig.cmake ${PROJECT_BINARY_DIR}/TaffrailConfigVersion.cmake
   DESTINATION lib/cmake/Taffrail ${component})

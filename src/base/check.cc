@@ -32,4 +32,8 @@ void check_failed(const char* file, int line, const char* condition, const std::
   std::abort();
 }
 
+void check_failed(const char* file, int line, const char* condition, const char* detail) {
+  check_failed(file, line, condition, std::string(detail == nullptr ? "" : detail));
+}
+
 }  // namespace taffrail

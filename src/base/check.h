@@ -13,7 +13,10 @@ using CheckHook = void (*)(std::string_view message);
 CheckHook set_check_hook(CheckHook hook);
 
 [[noreturn]] void check_failed(const char* file, int line, const char* condition,
-                               const std::string& detail = {});
+                               const std::string& detail);
+/// With this overload, a check that has a fixed text compiles to a single call.
+[[noreturn]] void check_failed(const char* file, int line, const char* condition,
+                               const char* detail = nullptr);
 
 }  // namespace taffrail
 

@@ -48,6 +48,14 @@ std::string Error::text() const {
   return out;
 }
 
+std::unexpected<Error> fail(Errc code, std::string message) {
+  return std::unexpected(Error{code, std::move(message)});
+}
+
+std::unexpected<Error> fail(Errc code, const char* message) {
+  return fail(code, std::string(message == nullptr ? "" : message));
+}
+
 std::unexpected<Error> fail(const Error& error, std::string_view context) {
   std::string message(context);
   if (!error.message.empty()) message.append(": ").append(error.message);

@@ -48,12 +48,18 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
   using std::expected<T, Error>::expected;
 };
 
-[[nodiscard]] inline std::unexpected<Error> fail(Errc code, std::string message = {}) {
-  return std::unexpected(Error{code, std::move(message)});
-}
+// Errors are made and passed on in thousands of places, so the code for that is not inline.
+[[nodiscard]] std::unexpected<Error> fail(Errc code, std::string message);
+[[nodiscard]] std::unexpected<Error> fail(Errc code, const char* message = nullptr);
 
 /// Prefixes the error's message with `context`.
 [[nodiscard]] std::unexpected<Error> fail(const Error& error, std::string_view context);
+
+/// An error as TRY returns it.
+template <class E>
+[[gnu::noinline]] std::unexpected<std::remove_cvref_t<E>> passed_on(E&& error) {
+  return std::unexpected(std::forward<E>(error));
+}
 
 }  // namespace taffrail
 
@@ -63,10 +69,10 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
 // A name of its own for each use: one TRY may stand inside another.
 #define TAFFRAIL_JOIN_(a, b) TAFFRAIL_JOIN_2_(a, b)
 #define TAFFRAIL_JOIN_2_(a, b) a##b
-#define TAFFRAIL_TRY_(name, ...)                       \
-  ({                                                   \
-    auto&& name = (__VA_ARGS__);                       \
-    if (!name) [[unlikely]]                            \
-      return std::unexpected(std::move(name).error()); \
-    *std::move(name);                                  \
+#define TAFFRAIL_TRY_(name, ...)                             \
+  ({                                                         \
+    auto&& name = (__VA_ARGS__);                             \
+    if (!name) [[unlikely]]                                  \
+      return ::taffrail::passed_on(std::move(name).error()); \
+    *std::move(name);                                        \
   })

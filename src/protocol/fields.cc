@@ -6,12 +6,16 @@
 
 namespace taffrail::protocol {
 
+std::vector<UnknownTags::Tag>* UnknownTags::copy() const { return new std::vector<Tag>(*tags_); }
+
+void UnknownTags::release() noexcept { delete tags_; }
+
 bool UnknownTags::contains(uint32_t number) const {
   return std::ranges::any_of(all(), [&](const Tag& t) { return t.number == number; });
 }
 
 void UnknownTags::add(uint32_t number, std::string data) {
-  if (tags_ == nullptr) tags_ = std::make_unique<std::vector<Tag>>();
+  if (tags_ == nullptr) tags_ = new std::vector<Tag>();
   const auto at = std::ranges::lower_bound(*tags_, number, {}, &Tag::number);
   CHECK(at == tags_->end() || at->number != number, "one value per tag");
   tags_->insert(at, {number, std::move(data)});

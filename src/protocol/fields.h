@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -94,11 +95,14 @@ class UnknownTags {
   };
 
   UnknownTags() = default;
-  UnknownTags(const UnknownTags& o) : tags_(o.empty() ? nullptr : new std::vector<Tag>(*o.tags_)) {}
-  UnknownTags(UnknownTags&&) noexcept = default;
+  UnknownTags(const UnknownTags& o) : tags_(o.tags_ == nullptr ? nullptr : o.copy()) {}
+  UnknownTags(UnknownTags&& o) noexcept : tags_(std::exchange(o.tags_, nullptr)) {}
   UnknownTags& operator=(UnknownTags o) noexcept {
-    tags_ = std::move(o.tags_);
+    std::swap(tags_, o.tags_);
     return *this;
+  }
+  ~UnknownTags() {
+    if (tags_ != nullptr) release();
   }
 
   bool empty() const { return tags_ == nullptr || tags_->empty(); }
@@ -109,7 +113,11 @@ class UnknownTags {
   bool operator==(const UnknownTags& o) const;
 
  private:
-  std::unique_ptr<std::vector<Tag>> tags_;
+  // Every struct of every message has this member, so the rare paths are not inline.
+  std::vector<Tag>* copy() const;
+  void release() noexcept;
+
+  std::vector<Tag>* tags_ = nullptr;  ///< Owned.
 };
 
 /// A `records` field: null, or record batches as they were received or stored, one or several

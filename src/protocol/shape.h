@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "base/check.h"
 #include "protocol/fields.h"
 
 namespace taffrail::protocol::walks {
@@ -50,7 +51,21 @@ struct Defaults {
   template <class T>
   bool has(const T& field) const {
     const auto at = reinterpret_cast<const std::byte*>(&field) - self;
-    return field == *reinterpret_cast<const T*>(untouched + at);
+    return equals(field, *reinterpret_cast<const T*>(untouched + at));
+  }
+
+ private:
+  // No list has elements by default, so the comparison of elements need not be compiled.
+  template <class T>
+  static bool equals(const T& field, const T& by_default) {
+    if constexpr (IsOptional<T>::value) {
+      return field && by_default ? equals(*field, *by_default) : !field && !by_default;
+    } else if constexpr (IsVector<T>::value) {
+      CHECK(by_default.empty(), "a list is empty by default");
+      return field.empty();
+    } else {
+      return field == by_default;
+    }
   }
 };
 

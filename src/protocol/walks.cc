@@ -97,22 +97,61 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
   }
 }
 
+namespace {
+
 Result<> check_version(const Api& api, int16_t version) {
   if (api.versions.contains(version)) return {};
   return fail(Errc::kUnsupported, fmt::format("{} does not support version {}", api.name, version));
 }
 
-Result<> check_end(Input& in, const Api& api, int16_t version, bool request) {
+Result<> encode_into(Output& out, AnyMessage message, int16_t version) {
+  TRY(check_version(message.api, version));
+  message.encode(out, version, message.self);
+  if (out.error()) return fail(*out.error(), fmt::format("{} v{}", message.api.name, version));
+  return {};
+}
+
+}  // namespace
+
+Result<Chain> encode_body(AnyMessage message, int16_t version) {
+  Output out;
+  TRY(encode_into(out, message, version));
+  return out.take();
+}
+
+Result<Chain> frame_request(int32_t correlation_id, const std::optional<std::string>& client_id,
+                            AnyMessage request, int16_t version) {
+  Output out;
+  start_request(out, request.api.key, version, correlation_id, client_id);
+  TRY(encode_into(out, request, version));
+  return out.take(true);
+}
+
+Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version,
+                             const Pause* pause) {
+  Output out;
+  if (pause != nullptr) out.pause_with(*pause);
+  start_response(out, response.api.key, version, correlation_id);
+  TRY(encode_into(out, response, version));
+  return out.take(true);
+}
+
+Result<size_t> count_bytes(AnyMessage message, int16_t version, const Pause* pause) {
+  Output out(Output::Mode::kCount);
+  if (pause != nullptr) out.pause_with(*pause);
+  TRY(encode_into(out, message, version));
+  return out.size();
+}
+
+Result<> decode_body(Input& in, const Api& api, int16_t version, bool request, void* self,
+                     void (*decode)(Input& in, int16_t version, void* self)) {
+  TRY(check_version(api, version));
+  decode(in, version, self);
   // Trailing bytes in a request are ignored: librdkafka 2.16's Metadata v13 for all topics is 3
   // bytes too long.
   if (!request && !in.failed() && in.left() != 0)
     in.fail(fmt::format("{} unexpected bytes follow the end of the message", in.left()));
   if (in.failed()) return fail(in.error(), fmt::format("{} v{}", api.name, version));
-  return {};
-}
-
-Result<> check_output(const Output& out, const Api& api, int16_t version) {
-  if (out.error()) return fail(*out.error(), fmt::format("{} v{}", api.name, version));
   return {};
 }
 

@@ -146,7 +146,7 @@ void decode_vector(Input& in, Shape shape, const Spec& spec, std::vector<T>& v, 
   if (count < 0) return in.fail("is null");
   if (!in.add_items(static_cast<size_t>(count))) return;
   if (!in.charge(static_cast<size_t>(count) * sizeof(T))) return;
-  v.resize(static_cast<size_t>(count));
+  std::vector<T>(static_cast<size_t>(count)).swap(v);  // resize() would compile the moves of T.
   for (size_t i = 0; i < v.size(); ++i) {
     decode_value(in, shape, spec, v[i]);
     if (in.failed()) return in.in_element(i);
@@ -255,10 +255,31 @@ template <Struct S>
                 [](void* at, DecodeFields& w) { S::fields(*static_cast<S*>(at), w); });
 }
 
-Result<> check_version(const Api& api, int16_t version);
-/// Reports a decoding error or trailing bytes.
-Result<> check_end(Input& in, const Api& api, int16_t version, bool request);
-Result<> check_output(const Output& out, const Api& api, int16_t version);
+// Whole messages. The functions below are compiled once for all types of messages.
+
+/// A message to encode, which outlives this view.
+struct AnyMessage {
+  template <class M>
+  explicit AnyMessage(const M& message)
+      : api(M::kApi), self(&message), encode([](Output& out, int16_t version, const void* at) {
+          encode_struct(out, shape_of<M>(version), *static_cast<const M*>(at));
+        }) {}
+
+  const Api& api;
+  const void* self;
+  void (*encode)(Output& out, int16_t version, const void* self);
+};
+
+Result<Chain> encode_body(AnyMessage message, int16_t version);
+Result<Chain> frame_request(int32_t correlation_id, const std::optional<std::string>& client_id,
+                            AnyMessage request, int16_t version);
+Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version,
+                             const Pause* pause);
+Result<size_t> count_bytes(AnyMessage message, int16_t version, const Pause* pause);
+
+/// Checks the version, calls `decode`, and reports a decoding error or trailing bytes.
+Result<> decode_body(Input& in, const Api& api, int16_t version, bool request, void* self,
+                     void (*decode)(Input& in, int16_t version, void* self));
 
 }  // namespace taffrail::protocol::walks
 
@@ -266,11 +287,12 @@ namespace taffrail::protocol {
 
 template <class M>
 Result<M> decode_from(Input& in, int16_t version) {
-  TRY(walks::check_version(M::kApi, version));
-  M message;
-  walks::decode_struct(in, walks::shape_of<M>(version), message);
   constexpr bool kRequest = requires { typename M::Response; };
-  TRY(walks::check_end(in, M::kApi, version, kRequest));
+  M message;
+  TRY(walks::decode_body(in, M::kApi, version, kRequest, &message,
+                         [](Input& from, int16_t v, void* at) {
+                           walks::decode_struct(from, walks::shape_of<M>(v), *static_cast<M*>(at));
+                         }));
   return message;
 }
 
@@ -294,54 +316,35 @@ Result<M> decode_request(const Slice& body, int16_t version, ItemCount& items) {
 }
 
 template <class M>
-Result<> encode_into(Output& out, const M& message, int16_t version) {
-  TRY(walks::check_version(M::kApi, version));
-  walks::encode_struct(out, walks::shape_of<M>(version), message);
-  return walks::check_output(out, M::kApi, version);
-}
-
-template <class M>
 Result<Chain> encode(const M& message, int16_t version) {
-  Output out;
-  TRY(encode_into(out, message, version));
-  return out.take();
+  return walks::encode_body(walks::AnyMessage(message), version);
 }
 
 template <class M>
 Result<Chain> encode_request(int32_t correlation_id, const std::optional<std::string>& client_id,
                              const M& request, int16_t version) {
-  Output out;
-  start_request(out, M::kApi.key, version, correlation_id, client_id);
-  TRY(encode_into(out, request, version));
-  return out.take(true);
+  return walks::frame_request(correlation_id, client_id, walks::AnyMessage(request), version);
 }
 
 template <class M>
 Result<Chain> encode_answer(int32_t correlation_id, const M& response, int16_t version,
                             const Pause& pause) {
-  Output out;
-  out.pause_with(pause);
-  start_response(out, M::kApi.key, version, correlation_id);
-  TRY(encode_into(out, response, version));
-  return out.take(true);
+  return walks::frame_response(correlation_id, walks::AnyMessage(response), version, &pause);
 }
 
 template <class M>
 Result<Chain> encode_response(int32_t correlation_id, const M& response, int16_t version) {
-  return encode_answer(correlation_id, response, version, nullptr);
+  return walks::frame_response(correlation_id, walks::AnyMessage(response), version, nullptr);
 }
 
 template <class M>
 Result<size_t> answer_size(const M& message, int16_t version, const Pause& pause) {
-  Output out(Output::Mode::kCount);
-  out.pause_with(pause);
-  TRY(encode_into(out, message, version));
-  return out.size();
+  return walks::count_bytes(walks::AnyMessage(message), version, &pause);
 }
 
 template <class M>
 Result<size_t> encoded_size(const M& message, int16_t version) {
-  return answer_size(message, version, nullptr);
+  return walks::count_bytes(walks::AnyMessage(message), version, nullptr);
 }
 
 }  // namespace taffrail::protocol
@@ -358,9 +361,8 @@ Result<size_t> encoded_size(const M& message, int16_t version) {
   template Result<Chain> encode_answer<M>(int32_t, const M&, int16_t, const Pause&); \
   template Result<size_t> answer_size<M>(const M&, int16_t, const Pause&);           \
   TAFFRAIL_MESSAGE(M)
-#define TAFFRAIL_MESSAGE(M)                                     \
-  template Result<M> decode<M>(const Slice&, int16_t);          \
-  template Result<M> decode<M>(const Slice&, int16_t, Origin);  \
-  template Result<> encode_into<M>(Output&, const M&, int16_t); \
-  template Result<Chain> encode<M>(const M&, int16_t);          \
+#define TAFFRAIL_MESSAGE(M)                                    \
+  template Result<M> decode<M>(const Slice&, int16_t);         \
+  template Result<M> decode<M>(const Slice&, int16_t, Origin); \
+  template Result<Chain> encode<M>(const M&, int16_t);         \
   template Result<size_t> encoded_size<M>(const M&, int16_t)

@@ -168,7 +168,7 @@ Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
       ask = {};
       continue;
     }
-    const auto body = TRY(read<protocol::ApiVersionsResponse>(frame, *pending));
+    const auto body = TRY(read<protocol::ApiVersionsResponse>(body_of(frame, *pending)));
     if (body.error_code != ErrorCode::kNone)
       return std::unexpected(kafka_error(body.error_code, "ApiVersions"));
     for (const auto& api : body.api_keys)
@@ -193,10 +193,37 @@ Result<int16_t> KafkaConnection::version_of(ApiKey key, int16_t max) const {
   return high;
 }
 
-Result<std::shared_ptr<PendingAnswer>> KafkaConnection::enqueue(protocol::Chain frame, ApiKey key,
-                                                                int16_t version,
-                                                                int32_t correlation,
-                                                                bool answered) {
+Result<KafkaConnection::Body> KafkaConnection::call_any(Task& task, AnyRequest request,
+                                                        Instant deadline, int16_t version_max) {
+  const int16_t version = TRY(version_of(request.key, version_max));
+  const auto pending = TRY(submit_any(request, version, true));
+  return receive_body(task, *pending, deadline);
+}
+
+Result<KafkaConnection::Body> KafkaConnection::receive_body(Task& task, PendingAnswer& pending,
+                                                            Instant deadline) {
+  return body_of(TRY(wait(task, pending, deadline)), pending);
+}
+
+Result<KafkaConnection::Body> KafkaConnection::body_of(const Slice& frame,
+                                                       const PendingAnswer& pending) {
+  auto header = protocol::decode_response_header(frame, pending.key, pending.version);
+  if (header) return Body{std::move(header->body), pending.version};
+  reject_response(header.error());
+  return std::unexpected(std::move(header.error()));
+}
+
+void KafkaConnection::reject_response(Error& error) {
+  error = fail(error, peer_.text()).error();
+  shut({Errc::kClosed, "the broker's response cannot be decoded"});
+}
+
+Result<std::shared_ptr<PendingAnswer>> KafkaConnection::submit_any(AnyRequest request,
+                                                                   int16_t version, bool answered) {
+  const ApiKey key = request.key;
+  const int32_t correlation = next_correlation_++;
+  protocol::Chain frame =
+      TRY(request.encode(correlation, options_.client_id, request.self, version));
   if (!open_) return fail(Errc::kClosed, fmt::format("connection to {} is closed", peer_.text()));
   auto pending = std::make_shared<PendingAnswer>();
   pending->key = key;

@@ -103,10 +103,7 @@ class KafkaConnection {
   template <class Request>
   Result<std::shared_ptr<PendingAnswer>> submit(const Request& request, int16_t version,
                                                 bool answered = true) {
-    const int32_t correlation = next_correlation_++;
-    protocol::Chain frame =
-        TRY(protocol::encode_request<Request>(correlation, options_.client_id, request, version));
-    return enqueue(std::move(frame), Request::kApi.key, version, correlation, answered);
+    return submit_any(AnyRequest(request), version, answered);
   }
   /// Waits for the answer and reads it. Past `deadline` the connection is broken: a broker answers
   /// in order, so that what comes after would wait for this one too. After an error the broker may
@@ -114,18 +111,14 @@ class KafkaConnection {
   /// kCancelled.
   template <class Response>
   Result<Response> receive(Task& task, PendingAnswer& pending, Instant deadline) {
-    const Slice frame = TRY(wait(task, pending, deadline));
-    auto answer = read<Response>(frame, pending);
-    if (!answer) shut({Errc::kClosed, "the broker's response cannot be decoded"});
-    return answer;
+    return read<Response>(receive_body(task, pending, deadline));
   }
   /// Both, with the highest common version.
   template <class Request>
   Result<typename Request::Response> call(Task& task, const Request& request, Instant deadline,
                                           int16_t version_max = INT16_MAX) {
-    const int16_t version = TRY(version_of(Request::kApi.key, version_max));
-    const auto pending = TRY(submit(request, version));
-    return receive<typename Request::Response>(task, *pending, deadline);
+    return read<typename Request::Response>(
+        call_any(task, AnyRequest(request), deadline, version_max));
   }
 
   /// Breaks the connection: waiting fibers get kClosed. Its own fibers end by and by.
@@ -141,20 +134,46 @@ class KafkaConnection {
                   ConnectionOptions options);
 
  private:
+  /// A request without its type, so that the code which sends it is compiled once.
+  struct AnyRequest {
+    template <class Request>
+    explicit AnyRequest(const Request& request)
+        : key(Request::kApi.key),
+          self(&request),
+          encode([](int32_t correlation, const std::optional<std::string>& client_id,
+                    const void* at, int16_t version) {
+            return protocol::encode_request(correlation, client_id,
+                                            *static_cast<const Request*>(at), version);
+          }) {}
+
+    protocol::ApiKey key;
+    const void* self;
+    Result<protocol::Chain> (*encode)(int32_t, const std::optional<std::string>&, const void*,
+                                      int16_t);
+  };
+  /// A response without its header.
+  struct Body {
+    Slice bytes;
+    int16_t version = 0;
+  };
+  Result<std::shared_ptr<PendingAnswer>> submit_any(AnyRequest request, int16_t version,
+                                                    bool answered);
+  Result<Body> receive_body(Task& task, PendingAnswer& pending, Instant deadline);
+  Result<Body> body_of(const Slice& frame, const PendingAnswer& pending);
+  Result<Body> call_any(Task& task, AnyRequest request, Instant deadline, int16_t version_max);
   template <class Response>
-  Result<Response> read(const Slice& frame, const PendingAnswer& pending) {
-    const auto header = TRY(protocol::decode_response_header(frame, pending.key, pending.version));
-    auto body = protocol::decode<Response>(header.body, pending.version);
-    if (!body) return fail(body.error(), peer_.text());
-    return *std::move(body);
+  Result<Response> read(const Result<Body>& body) {
+    Result<Response> response = body ? protocol::decode<Response>(body->bytes, body->version)
+                                     : Result<Response>(std::unexpect, body.error());
+    if (body && !response) reject_response(response.error());
+    return response;
   }
+  /// Breaks the connection after a response that cannot be decoded, and names the peer in `error`.
+  void reject_response(Error& error);
   Result<> negotiate(Task& task, Instant deadline);
   Result<> authenticate(Task& task, Instant deadline);
   void run_reauthentication(Task& task);
   void lose(const Error& why);
-  Result<std::shared_ptr<PendingAnswer>> enqueue(protocol::Chain frame, protocol::ApiKey key,
-                                                 int16_t version, int32_t correlation,
-                                                 bool answered);
   Result<Slice> wait(Task& task, PendingAnswer& pending, Instant deadline);
   void run_reader(Task& task);
   void run_writer(Task& task);

@@ -89,14 +89,14 @@ Outcome<typename Message::Response> on_shards(const Request& request,
   if (messages.empty()) return Response{};
   if (messages.size() == 1 && messages.begin()->first == here)
     return handler(request, std::move(messages.begin()->second));
-  std::vector<std::unique_ptr<Forwarded<Message>>> away;
+  std::vector<std::unique_ptr<Forwarded>> away;
   std::optional<Outcome<Response>> own;
   for (auto& [shard, message] : messages) {
     if (shard == here)
       own = handler(request, std::move(message));
     else
-      away.push_back(
-          std::make_unique<Forwarded<Message>>(request, shard, std::move(message), handler));
+      away.push_back(std::make_unique<Forwarded>(
+          request, shard, ShardCallOf<Message>::make(std::move(message), handler)));
   }
   return Outcome<Response>::later([own = std::move(own), away = std::move(away)](
                                       Task& task) mutable -> std::optional<Response> {
@@ -111,7 +111,7 @@ Outcome<typename Message::Response> on_shards(const Request& request,
       }
     }
     for (auto& forwarded : away) {
-      std::optional<Response> answer = forwarded->wait(task);
+      std::optional<Response> answer = ShardCallOf<Message>::take_response(forwarded->wait(task));
       if (!answer) return std::nullopt;
       add_answer(whole, std::move(*answer));
     }

@@ -162,6 +162,14 @@ void join(Response&& piece, const std::vector<Place>& places, Response& whole) {
     }
 }
 
+/// What a shard made of its piece.
+template <class Response>
+struct ShardAnswer {
+  std::optional<Response> response;  ///< None: none is due.
+  std::string close_because;
+  Duration worked = {};  ///< Where quotas are counted.
+};
+
 /// All pieces of one request. Lives on the connection's shard for as long as the request does:
 /// answers that arrive later are dropped.
 template <class Message>
@@ -231,13 +239,13 @@ void Pieces<Message>::send(const Request& request, ShardId shard, Message messag
   const size_t which = away_.size();
   away_.push_back({shard, id, std::move(places), {}});
   ++missing_;
-  const auto reply = [to = anchor_.from(here), which](Runtime& there,
-                                                      ShardAnswer<Response> answer) {
-    to.post(there, [which, answer = std::move(answer)](Pieces& pieces) mutable {
-      pieces.arrive(which, std::move(answer));
+  using Call = ShardCallOf<Message>;
+  const auto reply = [to = anchor_.from(here), which](Runtime& there, ShardCallPtr call) {
+    to.post(there, [which, call = std::move(call)](Pieces& pieces) {
+      pieces.arrive(which, {Call::take_response(call.get()), call->close_because, call->worked});
     });
   };
-  ask_other_shard(request, shard, id, std::move(message), handler, reply);
+  ask_other_shard(request, shard, id, Call::make(std::move(message), handler), reply);
 }
 
 template <class Message>

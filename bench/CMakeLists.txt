@@ -6,6 +6,7 @@ add_executable(taffrail-bench main.cc compaction_workloads.cc crowd.cc generator
 # The generator has to be faster than any broker.
 target_compile_options(taffrail-bench PRIVATE ${taffrail_warm_flags})
 set_source_files_properties(generator.cc queue_workers.cc PROPERTIES COMPILE_OPTIONS -O2)
-taffrail_use_precompiled(taffrail-bench product_headers)
+get_target_property(sources taffrail-bench SOURCES)
+taffrail_use_precompiled(taffrail-bench basic_headers ${sources})
 target_link_libraries(taffrail-bench PRIVATE protocol crypto client posix)
 set_target_properties(taffrail-ceiling taffrail-bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

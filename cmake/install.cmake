@@ -10,6 +10,10 @@ target_link_libraries(commit PRIVATE taffrail_flags)
 add_dependencies(commit write_commit)
 target_link_libraries(cli PRIVATE commit)
 
+if(NOT TAFFRAIL_SIMULATOR)
+  install(CODE [[message(FATAL_ERROR "This build lacks the simulator. Run ./dev build taffrail first.")]] ALL_COMPONENTS)
+endif()
+
 # The program writes its own man page, completions and example. With --strip it is stripped.
 install(TARGETS taffrail RUNTIME DESTINATION bin)
 install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")\nset(made \"${PROJECT_BINARY_DIR}/install\")")

@@ -41,8 +41,8 @@ taffrail_tests(console NEEDS sim SUPPORT gateway)
 taffrail_tests(sim NEEDS sim sim_viewer)
 taffrail_tests(campaign NEEDS sim_explore)
 taffrail_tests(audit NEEDS sim)
-taffrail_tests(cli NEEDS cli)
-taffrail_tests(monitoring NEEDS cli SUPPORT cli)
+taffrail_tests(cli NEEDS with_simulator)
+taffrail_tests(monitoring NEEDS with_simulator SUPPORT cli)
 taffrail_tests(regressions NEEDS sim)
 taffrail_tests(tidy NEEDS base)
 taffrail_tests(plants NEEDS base)
@@ -73,3 +73,17 @@ endif()
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)
 set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
+
+add_executable(taffrail_without_simulator)
+target_link_libraries(taffrail_without_simulator PRIVATE main without_simulator)
+add_test(NAME build COMMAND ${PROJECT_SOURCE_DIR}/tests/build_tools $<TARGET_FILE:taffrail> $<TARGET_FILE:taffrail_without_simulator>
+  ${CMAKE_CXX_COMPILER})
+
+# `./dev test` builds the target NAME_tests for each suite that it runs. A suite that is a script needs the program.
+get_directory_property(suites TESTS)
+foreach(suite ${suites})
+  if(NOT TARGET ${suite}_tests)
+    add_custom_target(${suite}_tests DEPENDS taffrail)
+  endif()
+endforeach()
+add_dependencies(build_tests taffrail_without_simulator)

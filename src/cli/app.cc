@@ -10,7 +10,6 @@
 #include "cli/kafka/tools.h"
 #include "cli/man_page.h"
 #include "cli/parser.h"
-#include "cli/simulator.h"
 #include "cli/version.h"
 
 namespace taffrail::cli {
@@ -51,11 +50,6 @@ void add_shared_flags(Subcommand root) {
     parsed.invocation.global.format = *format == "json" ? Format::kJson : Format::kTable;
     return {};
   });
-}
-
-void add_sim(Subcommand root) {
-  const Subcommand sim = root.add_group("sim", "Test clusters in a deterministic simulator");
-  add_simulator_commands(sim.parser(), sim.invocation());
 }
 
 void add_completion(Subcommand root) {

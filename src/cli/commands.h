@@ -25,6 +25,8 @@ void add_secure(Subcommand root);
 void add_probe(Subcommand root);
 void add_inspect(Subcommand root);
 void add_bench(Subcommand root);
+/// A program links either src/with_simulator.cc or src/without_simulator.cc, which define this.
+void add_sim(Subcommand root);
 
 /// `cluster health` and `cluster safe-to-restart`.
 void add_cluster_health(Subcommand cluster);

@@ -210,6 +210,11 @@ Flag Subcommand::flag(std::string names, bool& into, std::string help) const {
   return {*tree_, *app_->add_flag(std::move(names), into, std::move(help))};
 }
 
+void Subcommand::takes_all_words(std::vector<std::string>& into) const {
+  app_->prefix_command()->fallthrough(false)->set_help_flag();
+  app_->callback([&into, app = app_] { into = app->remaining(); });
+}
+
 void Subcommand::runs(CommandBody body) const {
   after_parsing([body = std::move(body)](Parsed& parsed) -> Result<> {
     parsed.invocation.body = body;

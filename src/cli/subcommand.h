@@ -82,6 +82,8 @@ class Subcommand {
   Flag option(std::string names, T& into, std::string help) const;
   /// An option without a value.
   Flag flag(std::string names, bool& into, std::string help) const;
+  /// Stores all words that follow the subcommand's name, without parsing them.
+  void takes_all_words(std::vector<std::string>& into) const;
 
   /// Sets the body that runs if this subcommand is typed, and returns the options that the body
   /// will get, for option() and flag() to fill. The body owns them.

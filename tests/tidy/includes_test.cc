@@ -52,7 +52,7 @@ const Edges& allowed() {
       {"sim", {"sim_explore", "node", "admin", "gateway"}},
       {"cli_base", {"runtime"}},
       {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
-      {"cli", {"cli_sim", "node", "monitoring", "admin", "pipe", "posix", "sim"}},
+      {"cli", {"cli_base", "node", "monitoring", "gateway", "pipe", "posix"}},
   };
   return edges;
 }

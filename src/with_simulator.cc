@@ -1,7 +1,5 @@
-#include "cli/simulator.h"
-
-#include <CLI/CLI.hpp>
-
+// taffrail sim: the simulator's commands (cli/sim) with Kafka's model, and check-history.
+#include "cli/commands.h"
 #include "cli/sim/commands.h"
 #include "cli/version.h"
 #include "sim/kafka/checkers/history_text.h"
@@ -38,20 +36,15 @@ Result<ExitCode> check_history(Task& task, Session& session, const std::string& 
 
 }  // namespace
 
-void add_simulator_commands(CLI::App& sim, Command& chosen) {
+void add_sim(Subcommand root) {
   static const sim::KafkaModel model(exact_commit());
-  add_sim_commands(sim, chosen, model);
-  auto* command = sim.add_subcommand(
-      "check-history",
-      "Check what the clients of a real cluster saw, with the simulator's oracles");
-  auto file = std::make_shared<std::string>();
-  command->add_option("FILE", *file, "A history in the format of docs/simulator-reference.md")
-      ->required();
-  command->callback([&chosen, file] {
-    chosen.body = [file](Task& task, Session& session) {
-      return check_history(task, session, *file);
-    };
-  });
+  const Subcommand sim = root.add_group("sim", "Test clusters in a deterministic simulator");
+  add_sim_commands(sim.parser(), sim.invocation(), model);
+  const Subcommand c =
+      sim.add("check-history",
+              "Check what the clients of a real cluster saw, with the simulator's oracles");
+  c.option("FILE", c.runs(&check_history), "A history in the format of docs/simulator-reference.md")
+      .required();
 }
 
 }  // namespace taffrail::cli

@@ -1,0 +1,67 @@
+# Precompiled headers. The project's own headers cost a batch up to 14 seconds, because their structs instantiate standard
+# containers; precompiled, they cost two. Each layer has a set of its own, so that a suite waits only for its layers, and an
+# edit of a header rebuilds nothing below it. A set holds only headers that most of its batches read anyway.
+# tests/tidy checks who may include whom, and the builds with clang, which precompile nothing, find missing includes.
+
+# taffrail_precompile(name HEADERS header... FOR target...). g++ accepts the result at every level of optimisation.
+function(taffrail_precompile name)
+  cmake_parse_arguments(ARG "" "" "HEADERS;FOR" ${ARGN})
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR TAFFRAIL_SANITIZE)
+    return()
+  endif()
+  list(TRANSFORM ARG_HEADERS REPLACE ".+" "#include <\\0>\n")
+  string(JOIN "" text ${ARG_HEADERS})
+  set(header ${PROJECT_BINARY_DIR}/batches/${name}.h)
+  file(CONFIGURE OUTPUT ${header} CONTENT "${text}")
+  string(TOUPPER ${CMAKE_BUILD_TYPE} type)
+  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}")
+  get_target_property(third_parties taffrail_flags INTERFACE_SYSTEM_INCLUDE_DIRECTORIES)
+  get_target_property(of_fmt fmt::fmt INTERFACE_INCLUDE_DIRECTORIES)
+  list(PREPEND third_parties ${of_fmt})
+  list(REMOVE_DUPLICATES third_parties)
+  list(REMOVE_ITEM third_parties ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES})
+  list(TRANSFORM third_parties PREPEND -isystem)
+  add_custom_command(OUTPUT ${header}.gch DEPENDS ${header} DEPFILE ${header}.d JOB_POOL compilers COMMAND_EXPAND_LISTS
+    COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} -std=c++23 -DFMT_SHARED ${flags}
+      -I${PROJECT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}/src ${third_parties}
+      "$<TARGET_PROPERTY:taffrail_flags,INTERFACE_COMPILE_OPTIONS>"
+      -MD -MF batches/${name}.h.d -x c++-header -c ${header} -o batches/${name}.h.gch)
+  add_custom_target(${name} DEPENDS ${header}.gch)
+  foreach(target ${ARG_FOR})
+    set(taffrail_headers_of_${target} ${name} PARENT_SCOPE)
+  endforeach()
+endfunction()
+
+# Compiles the sources in `ARGN` with the set that names `target`, or else with the set `name`.
+function(taffrail_use_precompiled target name)
+  if(taffrail_headers_of_${target})
+    set(name ${taffrail_headers_of_${target}})
+  endif()
+  if(TARGET ${name})
+    set(header ${PROJECT_BINARY_DIR}/batches/${name}.h)
+    add_dependencies(${target} ${name})
+    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Winvalid-pch -fpch-preprocess -include ${header})
+    # The compiler does not list what it took from a precompiled header among the dependencies of a batch.
+    set_property(SOURCE ${ARGN} APPEND PROPERTY OBJECT_DEPENDS ${header}.gch)
+  endif()
+endfunction()
+
+set(of_all algorithm array atomic charconv deque expected functional list map memory optional ranges set span string
+  variant vector fmt/format.h fmt/ranges.h base/bytes.h base/check.h base/ids.h base/result.h runtime/runtime.h
+  runtime/sync.h)
+set(of_replicas coordinator/replica.h queue/config.h record/records.h storage/store.h)
+set(of_clients client/admin.h client/cluster_admin.h client/fetched.h client/group_admin.h client/group_member.h
+  client/security.h client/transactional_producer.h client/txn_admin.h protocol/list_offsets.h security/acl.h
+  security/users.h)
+set(of_brokers ${of_replicas} ${of_clients} api/common.h api/handler.h group/service.h node/shard.h partition/queues.h
+  protocol/frame.h protocol/messages.h security/credentials.h)
+set(of_tests gmock/gmock.h gtest/gtest.h rapidcheck/gtest.h sim/world/world.h)
+
+taffrail_precompile(basic_headers HEADERS ${of_all})
+taffrail_precompile(replica_headers HEADERS ${of_all} ${of_replicas} FOR partition controller coordinator group txn settings)
+taffrail_precompile(client_headers HEADERS ${of_all} ${of_clients} FOR client admin registry query pipe gateway)
+taffrail_precompile(broker_headers HEADERS ${of_all} ${of_brokers} FOR api node monitoring sim cli with_simulator)
+taffrail_precompile(test_headers HEADERS ${of_all} ${of_tests})
+taffrail_precompile(cluster_test_headers HEADERS ${of_all} ${of_brokers} ${of_tests} gateway/gateway.h sim/kafka/cluster.h
+  FOR access_tests audit_tests broker_tests cli_tests console_tests gateway_tests monitoring_tests partition_tests
+    pipe_tests proxy_tests query_tests registry_tests regressions_tests sim_tests)

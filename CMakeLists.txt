@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(taffrail VERSION 0.4.0 LANGUAGES CXX)
+project(taffrail VERSION 0.5.0 LANGUAGES CXX)
 
 option(TAFFRAIL_PLANTS "Compile the planted bugs in (tests/plants/README.md); never in a release" OFF)
 option(TAFFRAIL_SIMULATOR "Link the simulator into the program; without it the program cannot be installed" ON)

@@ -151,7 +151,7 @@ void KafkaConnection::run_reauthentication(Task& task) {
 Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
   protocol::ApiVersionsRequest ask;
   ask.client_software_name = options_.relayed ? security::kRelayingSoftware : "taffrail";
-  ask.client_software_version = "0.4.0";
+  ask.client_software_version = "0.5.0";
   // A broker that does not know the version asked for answers in version 0 with error 35 and what
   // it does know (KIP-511), so the first answer's layout is known only from its first two bytes.
   int16_t version = 3;

@@ -3,6 +3,7 @@
 #include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {
@@ -23,6 +24,15 @@ TEST_F(UnfinishedBody, FailsTheTestAtTheLimit) {
 TEST_F(UnfinishedBody, FailsTheTestIfItsNodeRestarts) {
   world.after(1_s, [&] { world.restart(node); });
   EXPECT_NONFATAL_FAILURE(world.run_fiber(node, sleep_an_hour), "node n1 stopped");
+}
+
+TEST_F(UnfinishedBody, OfAnOracleFailsTheRunUnlessItsNodeRestarts) {
+  world.after(1_s, [&] { world.restart(node); });
+  inspect_on(world, node, sleep_an_hour);
+  ASSERT_FALSE(world.failure());
+  inspect_on(world, node, sleep_an_hour);
+  ASSERT_TRUE(world.failure());
+  EXPECT_EQ(world.failure()->invariant, "liveness");
 }
 
 TEST_F(UnfinishedBody, FailsTheTestIfTheRunFails) {

@@ -3,6 +3,7 @@
 #include "coordinator/kinds.h"
 #include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/keyed_log.h"
 #include "txn/service.h"
 
@@ -100,7 +101,7 @@ std::vector<Violation> check_transaction_replicas(SimCluster& cluster) {
   };
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
     if (!cluster.serving(i)) continue;
-    (void)cluster.world().try_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+    inspect_on(cluster.world(), cluster.broker(i), [&](Task& task, Runtime&) {
       for (BrokerShard* shard : cluster.node(i)->shards()) check_shard(task, *shard);
     });
   }

@@ -12,6 +12,7 @@
 #include "node/shard.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "storage/reshard.h"
 #include "storage/store.h"
@@ -628,30 +629,27 @@ std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
   std::optional<Violation> found;
   for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
     if (!of[i] || !cluster_.serving(i)) continue;
-    (void)cluster_.world().try_fiber(
-        cluster_.broker(i),
-        [&](Task& task, Runtime&) {
-          for (BrokerShard* shard : cluster_.node(i)->shards()) {
-            if (shard->store() == nullptr) continue;
-            for (Log* log : shard->store()->logs())
-              if (log->snapshot_id() && !found)
-                if (const auto read = log->read_snapshot(task);
-                    !read && read.error().code == Errc::kCorrupt)
-                  found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
-                                   read.error().text());
-          }
-          for (Partition* partition : cluster_.node(i)->partitions()) {
-            const auto held = partition->hold();
-            Log& log = partition->log();
-            // What is known to be bad is passed over.
-            const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
-            if (seen && seen->bad > 0 && !found)
-              found = violated("I-S12 a scrub",
-                               "broker {} holds damaged records of {} that it does not know of",
-                               i + 1, partition->key().text());
-          }
-        },
-        30_s);
+    inspect_on(cluster_.world(), cluster_.broker(i), [&](Task& task, Runtime&) {
+      for (BrokerShard* shard : cluster_.node(i)->shards()) {
+        if (shard->store() == nullptr) continue;
+        for (Log* log : shard->store()->logs())
+          if (log->snapshot_id() && !found)
+            if (const auto read = log->read_snapshot(task);
+                !read && read.error().code == Errc::kCorrupt)
+              found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
+                               read.error().text());
+      }
+      for (Partition* partition : cluster_.node(i)->partitions()) {
+        const auto held = partition->hold();
+        Log& log = partition->log();
+        // What is known to be bad is passed over.
+        const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
+        if (seen && seen->bad > 0 && !found)
+          found = violated("I-S12 a scrub",
+                           "broker {} holds damaged records of {} that it does not know of", i + 1,
+                           partition->key().text());
+      }
+    });
   }
   return found;
 }

@@ -16,6 +16,7 @@
 #include "node/shard.h"
 #include "protocol/offset_fetch.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
@@ -655,32 +656,29 @@ GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& appli
   std::map<PartitionKey, std::map<LogIndex, std::pair<uint32_t, Slice>>> seen;
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
     if (!cluster.serving(i)) continue;
-    (void)cluster.world().try_fiber(
-        cluster.broker(i),
-        [&](Task& task, Runtime&) {
-          taffrail::Node* node = cluster.node(i);
-          if (node == nullptr) return;
-          for (BrokerShard* shard : node->shards())
-            for (group::Service* service : shard->coordinators().all<group::Service>()) {
-              const PartitionKey key = service->partition().key();
-              Log& log = service->partition().log();
-              const LogIndex end = service->partition().applied().index;
-              const Slice live = service->save();
-              const auto batches = read_for_replay(task, log, end);
-              // What happened during the reads is another state.
-              if (service->partition().applied().index != end) continue;
-              if (batches && replayed_groups(*batches).value_or(Slice()) != live)
-                out.push_back(violated("I-G5 replay",
-                                       "the groups of broker {}, {}-{}, are not what its log says",
-                                       i + 1, service->partition().topic_name(), key.partition));
-              const auto [it, fresh] = seen[key].try_emplace(end, i, live);
-              if (!fresh && it->second.second != live)
-                out.push_back(violated(
-                    "I-G5 replay", "brokers {} and {} disagree on the groups of {}-{}",
-                    it->second.first + 1, i + 1, service->partition().topic_name(), key.partition));
-            }
-        },
-        30_s);
+    inspect_on(cluster.world(), cluster.broker(i), [&](Task& task, Runtime&) {
+      taffrail::Node* node = cluster.node(i);
+      if (node == nullptr) return;
+      for (BrokerShard* shard : node->shards())
+        for (group::Service* service : shard->coordinators().all<group::Service>()) {
+          const PartitionKey key = service->partition().key();
+          Log& log = service->partition().log();
+          const LogIndex end = service->partition().applied().index;
+          const Slice live = service->save();
+          const auto batches = read_for_replay(task, log, end);
+          // What happened during the reads is another state.
+          if (service->partition().applied().index != end) continue;
+          if (batches && replayed_groups(*batches).value_or(Slice()) != live)
+            out.push_back(violated("I-G5 replay",
+                                   "the groups of broker {}, {}-{}, are not what its log says",
+                                   i + 1, service->partition().topic_name(), key.partition));
+          const auto [it, fresh] = seen[key].try_emplace(end, i, live);
+          if (!fresh && it->second.second != live)
+            out.push_back(violated(
+                "I-G5 replay", "brokers {} and {} disagree on the groups of {}-{}",
+                it->second.first + 1, i + 1, service->partition().topic_name(), key.partition));
+        }
+    });
   }
   for (const auto& [key, log] : applied)
     if (seen.contains(key)) check_group_steps(key, log, retention, result);

@@ -189,6 +189,11 @@ TEST(ProtobufText, MistakesAreReportedWithTheirPlaceAndNothingIsLogged) {
       {to_base64(sized(12, "editions")), "unsupported: Protobuf editions"},
       {to_base64(sized(4, sized(1, "a b"))), "\"a b\" is not a valid name"},
       {to_base64(sized(8, varint(7777, 1))), "no imported file declares option 7777"},
+      // The verdicts on the next three must not depend on the version of the library.
+      {to_base64(sized(12, "proto4") + varint(14, 1000)), "proto4"},
+      {proto3("option php_generic_services = true;"), "accepted"},
+      {proto3("message M { bool a = 1 [targets=TARGET_TYPE_FILE, targets=TARGET_TYPE_ENUM]; }"),
+       "accepted"},
       {"////", "base64, but not a file's descriptor"},
       {" \n", "the schema is empty"},
       {"message WithoutSyntax { optional int32 a = 1; }", "accepted"}};

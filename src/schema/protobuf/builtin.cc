@@ -86,9 +86,10 @@ constexpr CommonFile kCommonFiles[] = {
      "message TimeOfDay { int32 hours=1; int32 minutes=2; int32 seconds=3; int32 nanos=4; }"},
 };
 
-// Standard options that later versions of Protobuf have added, and that clients send.
+// Standard options that later versions of Protobuf have added or removed, and that clients send.
 constexpr std::string_view kLaterOptions = R"(
   syntax = "proto2";
+  message FileOptions { optional bool php_generic_services=42; }
   message MessageOptions { optional bool deprecated_legacy_json_field_conflicts=11; }
   message EnumOptions { optional bool deprecated_legacy_json_field_conflicts=6; }
   message EnumValueOptions { optional bool debug_redact=3; }

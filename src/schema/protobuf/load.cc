@@ -126,6 +126,10 @@ class Draft final : SyntaxErrors, BuildErrors {
       if (!parser.Parse(&tokens, &proto) || !error_.empty()) return fail(Errc::kInvalid, error_);
     }
     delete proto.release_source_code_info();  // Clearing it would keep its memory.
+    // Version 3.21 of the library ignores these fields of editions, and later ones would obey them.
+    for (const char* name : {"edition", "option_dependency"})
+      if (const pb::FieldDescriptor* field = proto.GetDescriptor()->FindFieldByName(name))
+        proto.GetReflection()->ClearField(&proto, field);
     TRY(budget.check_declarations(proto));
     return OptionWalk{
         [&](const auto& owner, auto& options) { return take_options(owner, options); }}
@@ -200,7 +204,8 @@ class Draft final : SyntaxErrors, BuildErrors {
           reflection.GetRepeatedMessage(options, list, i));
       PlacedOption option{option_text(given), place_of(&given, OPTION_NAME)};
       const std::string name = option.text.name.empty() ? "" : option.text.name[0];
-      if (type.FindFieldByName(name) == nullptr) {
+      const pb::FieldDescriptor* known = type.FindFieldByName(name);
+      if (known == nullptr || (known != list && known->is_repeated())) {
         uses_confluent_meta |= name.contains("confluent.") && name.ends_with("_meta)");
         later.push_back(std::move(option));
         continue;

@@ -58,7 +58,8 @@ set(of_brokers ${of_replicas} ${of_clients} api/common.h api/handler.h group/ser
 set(of_tests gmock/gmock.h gtest/gtest.h rapidcheck/gtest.h sim/world/world.h)
 
 taffrail_precompile(basic_headers HEADERS ${of_all})
-taffrail_precompile(replica_headers HEADERS ${of_all} ${of_replicas} FOR partition controller coordinator group txn settings)
+# partition must not see the coordinator: at -O2, g++ would call its methods directly, and need its library.
+taffrail_precompile(replica_headers HEADERS ${of_all} ${of_replicas} FOR controller coordinator group txn settings)
 taffrail_precompile(client_headers HEADERS ${of_all} ${of_clients} FOR client admin registry query pipe gateway)
 taffrail_precompile(broker_headers HEADERS ${of_all} ${of_brokers} FOR api node monitoring sim cli with_simulator)
 taffrail_precompile(test_headers HEADERS ${of_all} ${of_tests})

@@ -122,6 +122,9 @@ class Parser::EngineOf final : public Engine, beast::http::basic_parser<kIsReque
     for (char& c : header.name)
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   }
+  // Trailers are dropped. Older versions of Beast give them to on_field_impl() and lack this
+  // function, so it cannot say `override`.
+  void on_trailer_field_impl(beast::http::field, Text, Text, Code&) {}
   void on_header_impl(Code&) override {
     head.keeps_alive = this->keep_alive();
     if (const auto length = this->content_length()) head.length = *length;

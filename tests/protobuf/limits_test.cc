@@ -50,7 +50,7 @@ TEST(ProtobufLimits, SchemasBeyondALimitAreRefused) {
         {std::string(300'001, ';'), "more than 300000 tokens"},
         {"message M { reserved " + numbered(1'000, "#,") + "1001; }", "more than 1000 reserved"},
         {"message M { reserved " + numbered(900, "1 to max,") + "1; }", "overlaps another range"},
-        {"message M { extensions 1 to 2147483647; }", "outside the valid numbers"},
+        {"message M { extensions 1 to 2147483646; }", "outside the valid numbers"},
         {proto3("message M {" + numbered(20'000, "optional bool a = #; message N# {}")),
          "line 2, column 62: \"a\" is already defined"},
         {copied, "more than 300000 tokens"},
@@ -63,6 +63,9 @@ TEST(ProtobufLimits, SchemasBeyondALimitAreRefused) {
         {to_base64(numbered(300'000, sized(4, ""))), "more than 300000 tokens"}};
     for (const auto& [text, expected] : cases)
       EXPECT_THAT(refusal(text), HasSubstr(expected)) << text.substr(0, 80);
+    // The end of this range overflows. Later versions of the library notice that themselves.
+    EXPECT_THAT(refusal("message M { extensions 1 to 2147483647; }"),
+                testing::ContainsRegex("outside the valid numbers|out of bounds"));
 
     std::string option;
     for (int i = 0; i < 3'000; ++i) option = sized(1, option);

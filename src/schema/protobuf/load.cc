@@ -4,6 +4,7 @@
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/io/zero_copy_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <functional>
 #include <map>
@@ -79,6 +80,32 @@ OptionText option_text(const pb::UninterpretedOption& option) {
   return text;
 }
 
+// Java's clients write `option map_entry`, which the parser refuses in later versions of the
+// library. It gets another name instead, of the same length so that errors keep their columns.
+constexpr std::string_view kMapEntry = "map_entry";
+constexpr std::string_view kHiddenMapEntry = "_MaPeNtRy";
+
+std::string hide_map_entries(std::string_view text) {
+  std::string hidden(text);
+  if (!text.contains(kMapEntry)) return hidden;
+  struct : SyntaxErrors {
+    void on_syntax_error(int, int, std::string_view) override {}  // The parser reports them.
+  } errors;
+  // With blocks of one byte, the stream is at most one byte past the current token.
+  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()), 1);
+  pb::io::Tokenizer tokens(&input, &errors);
+  for (bool names_option = false; tokens.Next();) {
+    if (names_option && tokens.current().text == kMapEntry) {
+      const std::string_view read = text.substr(0, static_cast<size_t>(input.ByteCount()));
+      hidden.replace(read.rfind(kMapEntry), kMapEntry.size(), kHiddenMapEntry);
+    }
+    const std::string& before = tokens.previous().text;
+    names_option =
+        tokens.current().text == "option" && (before == "{" || before == "}" || before == ";");
+  }
+  return hidden;
+}
+
 // Ends soon after the first error. To go on, the parser would skip brackets, and so would read
 // the rest of the text differently from Budget::check_source().
 class InputUntilError final : public pb::io::ZeroCopyInputStream {
@@ -118,7 +145,9 @@ class Draft final : SyntaxErrors, BuildErrors {
         return fail(Errc::kInvalid, "the text is base64, but not a file's descriptor");
     } else {
       TRY(budget.check_source(text));
-      InputUntilError input(text, error_);
+      const std::string source = hide_map_entries(text);
+      hides_map_entries_ = source != text;
+      InputUntilError input(source, error_);
       pb::io::Tokenizer tokens(&input, this);
       pb::compiler::Parser parser;
       parser.RecordErrorsTo(this);
@@ -203,6 +232,8 @@ class Draft final : SyntaxErrors, BuildErrors {
       const auto& given = static_cast<const pb::UninterpretedOption&>(
           reflection.GetRepeatedMessage(options, list, i));
       PlacedOption option{option_text(given), place_of(&given, OPTION_NAME)};
+      if (hides_map_entries_ && option.text.name.at(0) == kHiddenMapEntry)
+        option.text.name[0] = kMapEntry;
       const std::string name = option.text.name.empty() ? "" : option.text.name[0];
       const pb::FieldDescriptor* known = type.FindFieldByName(name);
       if (known == nullptr || (known != list && known->is_repeated())) {
@@ -245,6 +276,7 @@ class Draft final : SyntaxErrors, BuildErrors {
   pb::compiler::SourceLocationTable places_;
   std::vector<std::vector<PlacedOption>> set_aside_;  ///< In the order of OptionWalk.
   std::string error_;
+  bool hides_map_entries_ = false;
 };
 
 class Loader {

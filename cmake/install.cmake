@@ -10,7 +10,7 @@ target_link_libraries(commit PRIVATE taffrail_flags)
 add_dependencies(commit write_commit)
 target_link_libraries(cli PRIVATE commit)
 
-if(NOT TAFFRAIL_SIMULATOR)
+if(TAFFRAIL_QUICK)
   install(CODE [[message(FATAL_ERROR "This build lacks the simulator. Run ./dev build taffrail first.")]] ALL_COMPONENTS)
 endif()
 

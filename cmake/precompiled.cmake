@@ -1,6 +1,7 @@
 # Precompiled headers. The project's own headers cost a batch up to 14 seconds, because their structs instantiate standard
-# containers; precompiled, they cost two. Each layer has a set of its own, so that a suite waits only for its layers, and an
-# edit of a header rebuilds nothing below it. A set holds only headers that most of its batches read anyway.
+# containers; precompiled, they cost a quarter. Each layer has a set of its own, so that a suite waits only for its layers, and an
+# edit of a header rebuilds nothing below it. A set holds only headers that most of its batches read anyway,
+# because g++ still instantiates the templates that its inline functions use in every batch.
 # tests/tidy checks who may include whom, and the builds with clang, which precompile nothing, find missing includes.
 
 # taffrail_precompile(name HEADERS header... FOR target...). g++ accepts the result at every level of optimisation.
@@ -64,5 +65,7 @@ taffrail_precompile(client_headers HEADERS ${of_all} ${of_clients} FOR client ad
 taffrail_precompile(broker_headers HEADERS ${of_all} ${of_brokers} FOR api node monitoring sim cli with_simulator)
 taffrail_precompile(test_headers HEADERS ${of_all} ${of_tests})
 taffrail_precompile(cluster_test_headers HEADERS ${of_all} ${of_brokers} ${of_tests} gateway/gateway.h sim/kafka/cluster.h
-  FOR access_tests audit_tests broker_tests cli_tests console_tests gateway_tests monitoring_tests partition_tests
-    pipe_tests proxy_tests query_tests registry_tests regressions_tests sim_tests)
+  FOR access_tests broker_tests cli_tests)
+taffrail_precompile(client_test_headers HEADERS ${of_all} ${of_clients} gmock/gmock.h gtest/gtest.h sim/kafka/cluster.h
+  FOR audit_tests console_tests gateway_tests monitoring_tests partition_tests pipe_tests proxy_tests query_tests
+    registry_tests regressions_tests sim_tests)

@@ -119,6 +119,9 @@ void add_later_options(pb::FileDescriptorProto& file) {
   for (pb::DescriptorProto& message : *file.mutable_message_type())
     for (const pb::DescriptorProto& more : later.message_type())
       if (more.name() == message.name()) {
+        // The library reserves the name and the number of an option that it has removed.
+        message.clear_reserved_name();
+        message.clear_reserved_range();
         add_missing(more.field(), *message.mutable_field());
         add_missing(more.enum_type(), *message.mutable_enum_type());
       }

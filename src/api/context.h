@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -41,6 +42,14 @@ class ShareSessions;
 class Store;
 struct LaneCounts;
 class TopicChecks;
+
+/// A finding of `cluster health` that only the broker itself can make.
+struct Notice {
+  std::string why;  ///< The cause, and what to do.
+  bool is_problem = true;
+};
+/// By the name of the finding.
+using Notices = std::map<std::string, Notice, std::less<>>;
 
 /// One shard of a broker.
 class BrokerContext {
@@ -121,6 +130,8 @@ class BrokerContext {
   virtual TopicChecks& topic_checks() = 0;
   /// The topics that this shard is auto-creating.
   virtual std::set<std::string>& topics_underway() = 0;
+  /// This shard's findings. The code that adds one also erases it when its cause has ended.
+  virtual Notices& notices() = 0;
 };
 
 }  // namespace taffrail

@@ -22,6 +22,9 @@ constexpr uint8_t kFormatOfDirectories = 4;
 constexpr uint8_t kFormatOfAccess = 5;
 // Used only if a topic is not balanced, or a partition was last moved by the balancer.
 constexpr uint8_t kFormatOfBalancing = 6;
+// Used only if there is state that needs format level 5: an image of an older format, and the
+// records that add that state.
+constexpr uint8_t kFormatOfLaterRecords = 7;
 constexpr size_t kBrokerBytes = 20 + 8 + 6 + 4 + 1;
 constexpr size_t kTopicBytes = 16 + 4 + 4 + 4;
 constexpr size_t kMovesBytes = 16 + 4 + 4 * 4;
@@ -185,7 +188,36 @@ Result<> ClusterImage::read_balancing(ByteReader& in) {
   return read_flag(in) ? read_access(in) : Result<>();
 }
 
+// The records that restore what encode_core() leaves out. They are applied at index 0.
+std::vector<MetadataRecord> ClusterImage::later_records() const {
+  std::vector<MetadataRecord> records;
+  return records;
+}
+
 Slice ClusterImage::encode() const {
+  const std::vector<MetadataRecord> later = later_records();
+  if (later.empty()) return encode_core();
+  ByteWriter out;
+  out.u8(kFormatOfLaterRecords);
+  out.sized(encode_core().view());
+  out.sized(encode_records(later).view());
+  return Slice(out.view());
+}
+
+Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
+  ByteReader in(bytes);
+  const uint8_t format = TRY(read_format(in, kFormat, kFormatOfLaterRecords, "cluster image"));
+  if (format != kFormatOfLaterRecords) return decode_core(bytes);
+  ClusterImage image = TRY(decode_core(in.sized()));
+  const std::vector<MetadataRecord> later = TRY(decode_records(in.sized()));
+  const auto applies = [&](const auto& record) { return image.apply(record, LogIndex()); };
+  if (!in.done() || later.empty() || !std::ranges::all_of(later, applies) ||
+      later != image.later_records())
+    return fail(Errc::kCorrupt, "cluster image: its last records are invalid or out of order");
+  return image;
+}
+
+Slice ClusterImage::encode_core() const {
   std::vector<PartitionKey> moved;
   for (const auto& [id, topic] : topics_)
     for (size_t p = 0; p < topic.partitions.size(); ++p)
@@ -233,7 +265,7 @@ Slice ClusterImage::encode() const {
   return Slice(out.view());
 }
 
-Result<ClusterImage> ClusterImage::decode(ByteView bytes) {
+Result<ClusterImage> ClusterImage::decode_core(ByteView bytes) {
   ByteReader in(bytes);
   const uint8_t format = TRY(read_format(in, kFormat, kFormatOfBalancing, "cluster image"));
   ClusterImage image;

@@ -338,6 +338,9 @@ class ClusterImage {
   bool apply_one(const SetToken& record, LogIndex index);
   bool apply_one(const RemoveToken& record, LogIndex index);
   bool apply_one(const SetPlacement& record, LogIndex index);
+  Slice encode_core() const;
+  static Result<ClusterImage> decode_core(ByteView bytes);
+  std::vector<MetadataRecord> later_records() const;
   Result<> read_balancing(ByteReader& in);
   std::vector<MetadataRecord> access_records() const;
   Result<> read_access(ByteReader& in);

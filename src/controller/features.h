@@ -30,13 +30,15 @@ inline constexpr std::string_view kGroupVersion = "group.version";
 
 /// The formats that brokers may write and send. From 1 on, every registered broker knows
 /// transactions and compaction, from 2 on data files, from 3 on the messages and records of
-/// version 0.3, and from 4 on queues. Group 0's leader raises it (node/format_survey.h); it never
-/// falls.
+/// version 0.3, from 4 on queues, and from 5 on those of version 0.5. Group 0's leader raises it
+/// (node/format_survey.h); it never falls.
 inline constexpr std::string_view kFormatVersion = "taffrail.version";
 /// The level of kFormatVersion that queues, share groups, streams groups and their configs need.
 inline constexpr int16_t kQueueFormatLevel = 4;
+/// The level of kFormatVersion that the records and messages of version 0.5 need.
+inline constexpr int16_t kOperationsFormatLevel = 5;
 /// The highest level of kFormatVersion that this program supports.
-inline constexpr int16_t kFormatLevelMax = kQueueFormatLevel;
+inline constexpr int16_t kFormatLevelMax = kOperationsFormatLevel;
 
 /// Why the config or feature `name`, which needs kQueueFormatLevel, cannot be set yet; nothing if
 /// it can.

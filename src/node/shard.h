@@ -92,6 +92,7 @@ class BrokerShard final : public BrokerContext {
   Audit& audit() override { return *audit_; }
   TopicChecks& topic_checks() override { return topic_checks_; }
   std::set<std::string>& topics_underway() override { return topics_underway_; }
+  Notices& notices() override { return notices_; }
 
   // Lifecycle, in call order.
 
@@ -271,6 +272,7 @@ class BrokerShard final : public BrokerContext {
   int64_t next_producer_id_ = 0;
   int64_t producer_ids_left_ = 0;
   std::set<std::string> topics_underway_;
+  Notices notices_;
   Jobs jobs_;
   FetchSessions fetch_sessions_;
   ShareSessions share_sessions_{runtime_.shard(), runtime_.shard_count()};

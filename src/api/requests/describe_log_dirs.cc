@@ -43,6 +43,8 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   Directory out;
   out.number = shard.runtime().directory();
   if (shard.runtime().shard() == ShardId(0)) out.notices = security_notices(shard);
+  for (const auto& [what, notice] : shard.notices())
+    out.notices.push_back({what, notice.why, notice.is_problem});
   for (const group::Service* groups : shard.coordinators().all<group::Service>())
     out.has_share_groups |= groups->coordinator() != nullptr && !groups->table().shares().empty();
   out.failure = shard.directory_failure();
@@ -131,7 +133,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       }
       directory.troubles.insert(directory.troubles.end(), one->troubles.begin(),
                                 one->troubles.end());
-      if (!one->notices.empty()) response.notices = one->notices;
+      response.notices.insert(response.notices.end(), one->notices.begin(), one->notices.end());
       response.has_share_groups |= one->has_share_groups;
       directory.is_full = directory.is_full || one->full;
       if (one->space) {

@@ -59,6 +59,7 @@ void RaftDriver::start() {
   d.store.on_durable([&d](WalSequence sequence) { d.durable.on_durable(sequence); });
   d.store.on_hole([&d](const PartitionKey& key) { d.repairs.want(key); });
   d.runtime.spawn(d.scope, "raft/repairs", [&d](Task& task) { d.repairs.run(task); });
+  d.runtime.spawn(d.scope, "raft/histories", [&d](Task& task) { d.histories.run(task); });
   d.runtime.spawn(d.scope, "raft/doubts", [&d](Task& task) { d.doubts.run(task); });
   if (d.runtime.shard() == ShardId(0))
     d.runtime.spawn(d.scope, "raft/unclean", [&d](Task& task) { run_unclean_start(task, d); });
@@ -123,6 +124,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
     d.doubts.begin(g, std::move(stored), effects);
   d.carry_out(g, effects);
   d.early_pre_votes.answer(g);
+  d.histories.suspect(g);
   if (g.needs_repair()) d.repairs.want(key);
   d.deadlines.update(g);
   return group;
@@ -190,6 +192,7 @@ Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body
   if (state_->stopping) return fail(Errc::kUnavailable, "this broker is stopping");
   if (service == "entries") return state_->repairs.serve_entries(task, std::move(body));
   if (service == "compacted") return state_->snapshots.serve_compacted(task, std::move(body));
+  if (service == "sums") return state_->histories.serve(task, body);
   if (service == "transfer") return serve_transfer(task, *state_, std::move(body));
   if (service == "give-up") return serve_give_up(task, *state_, std::move(body));
   if (service == "log-end") return serve_log_end(*state_, std::move(body));
@@ -220,6 +223,7 @@ void RaftDriver::on_link(BrokerId node, bool up) {
   }
   for (auto& [key, group] : d.groups) {
     RaftGroupState& g = *group->state_;
+    if (up) d.histories.on_link_up(g, node);
     if (g.raft.role() != Role::kLeader && !(up && g.raft.in_doubt())) continue;
     Effects effects;
     g.raft.link_reset(node, d.runtime.now(), effects);
@@ -297,8 +301,10 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
     payloads = *std::move(split);
     if (Result<> filled = fill_configurations(*request, payloads); !filled)
       return dropped(filled.error());
-    if (Result<> whole = verify_batches(*request, payloads); !whole)
+    if (Result<> whole = verify_batches(*request, payloads); !whole) {
+      ++peers.damaged;
       return dropped(fail(whole.error(), g->log.name()).error());
+    }
   }
   const Instant now = runtime.now();
   // A vote depends on the last leader contact, so report heartbeats to Raft first.

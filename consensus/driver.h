@@ -126,6 +126,13 @@ class RaftGroup {
   const std::string& quarantine() const;
   /// Describes this replica's problem and the remedy under way; empty if healthy.
   std::string trouble() const;
+  /// A committed entry that another voter holds with other contents (driver_histories.h).
+  std::optional<LogIndex> disputed_entry() const;
+  /// Group 0 only: describes the other replicas that have lately reported such an entry. Their
+  /// brokers may be unable to answer clients. Empty if there are none.
+  std::string disputes_of_others() const;
+  /// Puts this replica in quarantine, because its owner has found that `invariant` is broken.
+  void put_in_quarantine(std::string_view invariant, const std::string& detail);
 
   /// Leader only: gives `entries` their index and term, queues them for this disk and for the
   /// followers, and returns the last one's place. Does not wait. Errors: kNotLeader.
@@ -215,8 +222,8 @@ class RaftDriver {
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
   void on_sender_gone(BrokerId node);
   /// Answers the calls of other drivers, each on the shard of its group: kServices.
-  static constexpr std::array<std::string_view, 6> kServices{"snapshot", "compacted", "entries",
-                                                             "transfer", "give-up",   "log-end"};
+  static constexpr std::array<std::string_view, 7> kServices{
+      "snapshot", "compacted", "entries", "transfer", "give-up", "log-end", "sums"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
   /// replica on `to`. The response comes once it has stepped down. The service's errors:

@@ -69,24 +69,6 @@ void note_members(const RaftGroupState& g, const EntryMeta& entry, const Configu
   });
 }
 
-void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std::string& detail) {
-  DriverState& d = g.driver;
-  g.quarantine = invariant;
-  d.runtime.note(kNoteQuarantine, [&](Note& note) {
-    note.says("puts {} in quarantine for {}: {}", g.key.text(), invariant, detail)
-        .about(subject::log(g.key.text()))
-        .value("role", 0);
-  });
-  d.runtime.log().error("raft",
-                        "{} is in quarantine here: {}; {}. This replica neither votes nor serves, "
-                        "and the other replicas continue without it",
-                        g.log.name(), invariant, detail);
-  d.deadlines.update(g);
-  d.heartbeats.relist(g.key);
-  g.events.on_role(Role::kFollower, g.raft.term(), kNoBroker);
-  if (d.owner.on_quarantine) d.owner.on_quarantine(g.key, g.quarantine);
-}
-
 void accept_entries(RaftGroupState& g, const effect::Accept& accept, const AppendRequest& request,
                     std::span<const Slice> payloads) {
   std::vector<Entry> entries;
@@ -175,6 +157,7 @@ void commit_entries(RaftGroupState& g, LogIndex index) {
     g.uncommitted.pop_front();
   }
   g.log.set_committed(index);
+  g.driver.histories.on_commit(g);
   g.events.on_commit(index, g.commit_offset);
 }
 
@@ -262,6 +245,24 @@ void carry_out_one(RaftGroupState& g, const Effect& e, const AppendRequest* requ
 }
 
 }  // namespace
+
+void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std::string& detail) {
+  DriverState& d = g.driver;
+  g.quarantine = invariant;
+  d.runtime.note(kNoteQuarantine, [&](Note& note) {
+    note.says("puts {} in quarantine for {}: {}", g.key.text(), invariant, detail)
+        .about(subject::log(g.key.text()))
+        .value("role", 0);
+  });
+  d.runtime.log().error("raft",
+                        "{} is in quarantine here: {}; {}. This replica neither votes nor serves, "
+                        "and the other replicas continue without it",
+                        g.log.name(), invariant, detail);
+  d.deadlines.update(g);
+  d.heartbeats.relist(g.key);
+  g.events.on_role(Role::kFollower, g.raft.term(), kNoBroker);
+  if (d.owner.on_quarantine) d.owner.on_quarantine(g.key, g.quarantine);
+}
 
 void DriverState::carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request,
                             std::span<const Slice> payloads) {

@@ -67,6 +67,7 @@ const Raft& RaftGroup::raft() const { return state_->raft; }
 
 std::string RaftGroup::trouble() const {
   const RaftGroupState& g = *state_;
+  if (g.history.dispute) return g.history.dispute->text;
   if (!g.quarantine.empty())
     return fmt::format(
         "it has stopped, because it received data that breaks an invariant ({}): restart its "
@@ -83,6 +84,17 @@ std::string RaftGroup::trouble() const {
       "another replica",
       holes.front().first.value, holes.front().second.value - 1,
       holes.size() > 1 ? fmt::format(" and {} more ranges", holes.size() - 1) : "");
+}
+
+std::optional<LogIndex> RaftGroup::disputed_entry() const {
+  if (!state_->history.dispute) return std::nullopt;
+  return state_->history.dispute->index;
+}
+
+std::string RaftGroup::disputes_of_others() const { return state_->driver.histories.reported(); }
+
+void RaftGroup::put_in_quarantine(std::string_view invariant, const std::string& detail) {
+  taffrail::put_in_quarantine(*state_, invariant, detail);
 }
 
 const Log& RaftGroup::log() const { return state_->log; }

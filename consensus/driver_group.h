@@ -7,6 +7,7 @@
 
 #include "consensus/driver.h"
 #include "consensus/driver_caching.h"
+#include "consensus/driver_histories.h"
 #include "runtime/sync.h"
 #include "storage/compacted_file.h"
 
@@ -62,6 +63,7 @@ struct RaftGroupState {
   const std::shared_ptr<GroupUses> uses = std::make_shared<GroupUses>();
   std::optional<ReplicaId> asked_to_lead;  ///< The last target (RaftGroup::hand_over).
   Instant ask_next;
+  HistoryProgress history;
 };
 
 /// Identifies a group across waits.
@@ -69,6 +71,9 @@ struct GroupRef {
   PartitionKey key;
   uint64_t incarnation = 0;
 };
+
+/// Stops the replica until its broker restarts. It then neither votes nor serves.
+void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std::string& detail);
 
 /// Raft's view of the log: the terms and memberships that storage keeps in memory.
 Result<LogView> view_of(const Log& log, const Configuration& bootstrap);

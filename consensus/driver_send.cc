@@ -21,10 +21,15 @@ void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Mess
   ByteWriter head;
   head.sized(encoded);
   Chain parts;
-  parts.reserve(1 + entries.size());
+  parts.reserve(2 + entries.size());
   parts.push_back(Slice(head.view()));
-  for (const Entry& entry : entries)
-    if (!entry.payload.empty()) parts.push_back(entry.payload);
+  // The follower verifies batches (I-R17), so the link need not read the last run of them again.
+  size_t summed = entries.size();
+  while (summed > 0 && entries[summed - 1].meta.kind == EntryKind::kBatch) --summed;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (i == summed) parts.emplace_back();
+    if (!entries[i].payload.empty()) parts.push_back(entries[i].payload);
+  }
   if (entries.empty()) return driver_.peers.send(to.node, PeerKind::kRaft, std::move(parts));
   // Only AppendSenders sends entries, and it waits for space.
   driver_.peers.send_paced(to.node, PeerKind::kRaft, std::move(parts));

@@ -61,6 +61,7 @@ struct DriverState {
   RaftDoubts doubts{*this};
   SnapshotExchange snapshots{*this};
   LogRepairs repairs{*this};
+  HistoryChecks histories{*this};
   Scope scope;
 };
 

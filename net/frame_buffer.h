@@ -50,6 +50,8 @@ class FrameBuffer {
   void shrink();
   /// Bytes received and not yet handed out.
   size_t pending() const { return end_ - begin_; }
+  /// Those bytes. The view is valid until the next call.
+  ByteView peek() const { return buffer_.view().subspan(begin_, pending()); }
   /// Bytes of memory held, excluding buffers pinned by returned frames and untouched pages of a
   /// large buffer.
   size_t capacity() const;

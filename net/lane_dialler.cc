@@ -153,10 +153,11 @@ Result<std::shared_ptr<PeerStream>> LaneDialler::dial(Task& task, const LaneRout
   hello.from = route.self;
   hello.meant = route.peer.replica.node;
   hello.reason = encode_offer({.takes_pieces = options_.piece_bytes > 0});
+  hello.summed = options_.sums;
   hello.lane = LaneName{route.link, runtime_.shard(), number};
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
-  const Greeting back = TRY(decode_greeting(frame));
+  const Greeting back = TRY(decode_greeting(frame, options_.damaged));
   if (back.kind == GreetingKind::kRefusal)
     return fail(Errc::kRefused, fmt::format("refused: {}", escaped(back.reason)));
   if (back.kind != GreetingKind::kWelcome || !is_same_process(back.from, route.peer))
@@ -164,7 +165,7 @@ Result<std::shared_ptr<PeerStream>> LaneDialler::dial(Task& task, const LaneRout
   // The secret may have changed during the waits.
   if (is_removed_secret(stream->secret_id(), secret_.get()))
     return fail(Errc::kRefused, "the secret that it has proved was removed");
-  stream->trust(decode_offer(back.reason).takes_pieces);
+  stream->trust(decode_offer(back.reason).takes_pieces, back.summed);
   return stream;
 }
 

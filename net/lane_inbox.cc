@@ -61,10 +61,9 @@ Result<> LaneInbox::read(Task& task, const Reader& reader) {
     const CallHead call = TRY(decode_call_head(body));
     if (call.service != kPingService) return fail(Errc::kCorrupt, "a call asks for a service");
     // A lane has no other answers, so it needs no queue and no fiber for them.
-    Outbox answer;
-    answer.add(PeerKind::kAnswer, {encode_answer_head(call.id, nullptr)});
-    for (const Slice& part : answer.take(answer.size()))
-      TRY(reader.stream->write(task, part, runtime_.now() + options_.stall_max));
+    const Chain answer{encode_answer_head(call.id, nullptr)};
+    TRY(reader.stream->write_frame(task, PeerKind::kAnswer, answer,
+                                   runtime_.now() + options_.stall_max));
   }
 }
 

@@ -35,6 +35,7 @@ struct LaneCounts {
   uint64_t down = 0;
   uint64_t breaks = 0;       ///< Lanes that have ended while their link was up. It only grows.
   ByteCount sent_bytes = 0;  ///< The size of all messages that were given to lanes.
+  uint64_t damaged = 0;      ///< PeerChannel::damaged, which includes the links.
 };
 
 /// A node's identity, as sent in the handshake.
@@ -64,6 +65,9 @@ class PeerChannel {
 
   /// Queues a message; lost without a word when the link is down or breaks. `parts` are not copied,
   /// but for small ones. Messages keep their order while a link lives.
+  ///
+  /// In a kRaft message, an empty part says that the receiver verifies every byte of the later
+  /// parts by itself. The frame's checksum then leaves them out.
   virtual void send(BrokerId to, PeerKind kind, Chain parts) = 0;
   /// Like send(), for a sender that calls await_space() before it sends again. Such a message does
   /// not count towards the limit of the queue, so it never resets the link, whatever its size.
@@ -77,7 +81,7 @@ class PeerChannel {
   /// greeted.
   virtual NodeShape shape_of(BrokerId node) const = 0;
   /// Shard 0 dials no lanes.
-  virtual LaneCounts lanes() const { return {}; }
+  virtual LaneCounts lanes() const { return {.damaged = damaged}; }
 
   /// Calls a service and waits for the response. The call may take effect even if none arrives.
   /// `deadline` is for the service: a large answer that was made in time may take as long as the
@@ -86,6 +90,9 @@ class PeerChannel {
   /// way), kTooLarge, kNotFound (no such service there), and what the service itself answered.
   virtual Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                              Instant deadline) = 0;
+
+  /// The number of messages that have reached this shard with a wrong checksum.
+  uint64_t damaged = 0;
 };
 
 }  // namespace taffrail

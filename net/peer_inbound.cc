@@ -33,11 +33,12 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
     return fail(Errc::kRefused, std::move(why));
   }
   heard_ = true;
-  const Result<Greeting> hello = decode_greeting(frame);
+  const Result<Greeting> hello = decode_greeting(frame, context_.options.damaged);
   // Answer a peer with an unsupported version, but not one that speaks another protocol.
   if (!hello && hello.error().code != Errc::kUnsupported) return std::unexpected(hello.error());
   Greeting back;
   back.from = context_.self;
+  back.summed = context_.options.sums && (!hello || hello->summed);
   back.reason = hello ? refusal(*hello) : hello.error().message;
   if (hello) lane_ = hello->lane;
   if (lane_ && back.reason.empty()) back.reason = admit_lane(*hello);
@@ -55,7 +56,7 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   TRY(stream_.write(task, encode_greeting(back), deadline));
   if (!welcome) return fail(Errc::kRefused, std::move(back.reason));
   is_link_ = is_link;
-  stream_.trust(offer.takes_pieces);
+  stream_.trust(offer.takes_pieces, back.summed);
   return {};
 }
 

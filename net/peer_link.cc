@@ -93,13 +93,14 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   Greeting hello;
   hello.from = context.self;
   hello.meant = meant;
+  hello.summed = context.options.sums;
   hello.reason = context.offer();
   TRY(stream->write(task, encode_greeting(hello), deadline));
   const Slice frame = TRY(stream->read(task, deadline));
   // The secret may have changed while we waited.
   if (std::string why = context.forbids(*stream); !why.empty())
     return fail(Errc::kRefused, std::move(why));
-  Greeting back = TRY(decode_greeting(frame));
+  Greeting back = TRY(decode_greeting(frame, context.options.damaged));
   if (meant != kNoBroker || !cluster_mismatch(context.self, back.from).empty())
     context.meet(back.from, to);
   if (back.kind == GreetingKind::kRefusal)
@@ -114,7 +115,7 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
     return fail(Errc::kRefused, std::move(why));
   const PeerOffer offer = decode_offer(back.reason);
   welcome = {back.from, offer.link};
-  stream->trust(offer.takes_pieces);
+  stream->trust(offer.takes_pieces, back.summed);
   return stream;
 }
 

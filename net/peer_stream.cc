@@ -31,11 +31,16 @@ bool may_pass(PeerKind kind) {
 
 }  // namespace
 
-void Outbox::add(PeerKind kind, Chain parts) {
+void Outbox::add(PeerKind kind, Chain parts, bool summed) {
   const size_t body = chain_size(parts);
   CHECK(body < UINT32_MAX, "the sender keeps to the size of a frame");
-  small_.u32(static_cast<uint32_t>(body + 1));
-  small_.u8(static_cast<uint8_t>(kind));
+  if (summed) {
+    write_summed_head(small_, kind, parts);
+    size_ += kFrameSumsBytes;
+  } else {
+    small_.u32(static_cast<uint32_t>(body + 1));
+    small_.u8(static_cast<uint8_t>(kind));
+  }
   for (Slice& part : parts) {
     if (part.size() <= kCopyMax) {
       small_.bytes(part);
@@ -90,7 +95,8 @@ PeerStream::PeerStream(Runtime& runtime, const PeerOptions& options, MovingStrea
       socket_(std::move(moving.socket)),
       secret_id_(std::move(moving.secret_id)),
       in_(std::move(moving.in)),
-      in_pieces_(moving.in_pieces) {
+      in_pieces_(moving.in_pieces),
+      summed_(moving.summed) {
   if (auto* tls = dynamic_cast<TlsConnection*>(socket_.get()))
     tls->adopt(runtime);
   else
@@ -101,7 +107,7 @@ MovingStream PeerStream::detach() {
   CHECK(!closed_ && accepted_ == 0 && pieces_.empty(), "only a fresh stream moves");
   closed_ = true;
   socket_->detach();
-  return {std::move(socket_), std::move(in_), secret_id_, in_pieces_};
+  return {std::move(socket_), std::move(in_), secret_id_, in_pieces_, summed_};
 }
 
 TlsConnection& PeerStream::wrap(crypto::TlsContextPtr secret) {
@@ -147,13 +153,26 @@ Result<Slice> PeerStream::read(Task& task, Instant deadline) {
 
 Result<std::optional<Slice>> PeerStream::next_frame() {
   for (;;) {
-    std::optional<Slice> frame = TRY(in_.next());
+    std::optional<Slice> frame = TRY(summed_ ? next_verified() : in_.next());
     if (!frame || !in_pieces_ || frame->empty() ||
         frame->view()[0] != static_cast<uint8_t>(PeerKind::kPiece))
       return frame;
     frame = TRY(add_piece(frame->sub(1, frame->size() - 1)));
     if (frame) return frame;
   }
+}
+
+// I-N2: no byte of a frame is used before its checksum has matched.
+Result<std::optional<Slice>> PeerStream::next_verified() {
+  if (in_.pending() < kFrameSumsBytes) return std::nullopt;
+  if (has_intact_length(in_.peek())) {
+    const std::optional<Slice> frame = TRY(in_.next());
+    if (!frame) return std::nullopt;
+    if (has_intact_body(*frame))
+      return frame->sub(kFrameSumsBytes, frame->size() - kFrameSumsBytes);
+  }
+  if (options_.damaged != nullptr) ++*options_.damaged;
+  return fail(Errc::kCorrupt, "a message was damaged in transit: its checksum does not match");
 }
 
 // Returns the large frame if this piece completes it. Memory follows what has arrived, not the
@@ -178,8 +197,10 @@ Result<std::optional<Slice>> PeerStream::add_piece(Slice piece) {
   });
 }
 
-void PeerStream::trust(bool other_takes_pieces) {
-  in_.set_frame_size_max(options_.frame_size_max);
+void PeerStream::trust(bool other_takes_pieces, bool summed) {
+  // TLS authenticates every byte.
+  summed_ = summed && secret_id_.empty();
+  in_.set_frame_size_max(options_.frame_size_max + (summed_ ? kFrameSumsBytes : 0));
   in_pieces_ = other_takes_pieces && options_.piece_bytes > 0;
 }
 
@@ -189,6 +210,12 @@ ByteCount PeerStream::frame_size_max() const {
 
 Result<> PeerStream::write(Task& task, const Slice& bytes, Instant deadline) {
   return socket_->write(task, bytes, deadline);
+}
+
+Result<> PeerStream::write_frame(Task& task, PeerKind kind, Chain parts, Instant deadline) {
+  Outbox frame;
+  frame.add(kind, std::move(parts), summed_);
+  return socket_->write(task, frame.take(frame.size()), deadline);
 }
 
 bool PeerStream::send(PeerKind kind, Chain parts, Pacing pacing) {
@@ -201,13 +228,15 @@ bool PeerStream::send(PeerKind kind, Chain parts, Pacing pacing) {
   to_write_.notify_one();
   const bool large = in_pieces_ && body > options_.piece_bytes * kWholeUpToPieces;
   if (!large_.empty() && !large && pacing == Pacing::kNone && may_pass(kind)) {
-    passing_.add(kind, std::move(parts));
+    passing_.add(kind, std::move(parts), summed_);
     return true;
   }
-  const Span span{accepted_, accepted_ + kFrameHeadBytes + body};
+  // Each piece of a large frame has its own checksums.
+  const bool summed = summed_ && !large;
+  const Span span{accepted_, accepted_ + kFrameHeadBytes + (summed ? kFrameSumsBytes : 0) + body};
   accepted_ = span.end;
   if (large) large_.emplace_back().begin = span.begin;
-  (large ? large_.back().rest : out_).add(kind, std::move(parts));
+  (large ? large_.back().rest : out_).add(kind, std::move(parts), summed);
   if (pacing == Pacing::kPaced) {
     paced_.push_back(span);
     paced_bytes_ += span.end - span.begin;
@@ -242,7 +271,7 @@ std::pair<Chain, ByteCount> PeerStream::next_write() {
   }
   Outbox& rest = large_.front().rest;
   const ByteCount bytes = std::min(options_.piece_bytes, rest.size());
-  passing_.add(PeerKind::kPiece, rest.take(bytes));
+  passing_.add(PeerKind::kPiece, rest.take(bytes), summed_);
   if (rest.size() == 0) large_.pop_front();
   return {passing_.take(passing_.size()), bytes};
 }

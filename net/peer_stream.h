@@ -26,7 +26,7 @@ class Outbox {
  public:
   static constexpr size_t kCopyMax = 512;
 
-  void add(PeerKind kind, Chain parts);
+  void add(PeerKind kind, Chain parts, bool summed = false);
   /// Takes the first `max` bytes, splitting a slice if necessary.
   Chain take(size_t max);
   void clear();
@@ -48,6 +48,7 @@ struct MovingStream {
   FrameBuffer in;
   std::string secret_id;
   bool in_pieces = false;
+  bool summed = false;
 };
 
 class PeerStream {
@@ -73,13 +74,16 @@ class PeerStream {
   std::string plain_because;
 
   /// The next frame without its length. After kTimedOut it may be called again; any other error
-  /// ends the stream. Errors: kTimedOut, kClosed, kCancelled, kCorrupt (a length past the limit).
+  /// ends the stream. Errors: kTimedOut, kClosed, kCancelled, kCorrupt (a length past the limit,
+  /// or a wrong checksum).
   Result<Slice> read(Task& task, Instant deadline);
   /// Past the queue: for the greeting.
   Result<> write(Task& task, const Slice& bytes, Instant deadline);
+  /// Writes one whole frame on a stream that has no writer's fiber.
+  Result<> write_frame(Task& task, PeerKind kind, Chain parts, Instant deadline);
   /// After the handshake: allows frames of the full configured size, and pieces if both ends take
-  /// them.
-  void trust(bool other_takes_pieces);
+  /// them. `summed`: Greeting::summed of the welcome.
+  void trust(bool other_takes_pieces, bool summed);
   bool in_pieces() const { return in_pieces_; }
   /// The largest frame that the other end takes.
   ByteCount frame_size_max() const;
@@ -122,6 +126,7 @@ class PeerStream {
 
   TlsConnection& wrap(std::shared_ptr<const crypto::TlsContext> secret);
   Result<std::optional<Slice>> next_frame();
+  Result<std::optional<Slice>> next_verified();
   Result<std::optional<Slice>> add_piece(Slice piece);
   ByteCount queued_unpaced() const;
   std::pair<Chain, ByteCount> next_write();
@@ -135,6 +140,7 @@ class PeerStream {
   uint32_t reads_ = 0;
   uint64_t received_ = 0;
   bool in_pieces_ = false;
+  bool summed_ = false;
   Chain pieces_;                  ///< What has arrived of a large frame, without its length,
   ByteCount pieces_missing_ = 0;  ///< and how much has not.
   Outbox out_;

@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 
+#include "base/crc32c.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -38,9 +39,25 @@ Errc errc_of(uint8_t code) {
 
 Slice to_slice(ByteWriter out) { return Slice(out.view()); }
 
-}  // namespace
+// A greeting's checksum is two words at the start of its text, which earlier releases skip. Either
+// word announces it, so that damage to one word does not switch the checksums off.
+constexpr std::string_view kSumsWord = "sums=1 ";
+constexpr std::string_view kCrcWord = "crc=";
+constexpr size_t kSumWordsSize = kSumsWord.size() + kCrcWord.size() + 9;
 
-Slice encode_greeting(const Greeting& greeting) {
+bool has_sum_words(std::string_view text) {
+  return text.size() >= kSumWordsSize &&
+         (text.starts_with(kSumsWord) || text.substr(kSumsWord.size()).starts_with(kCrcWord));
+}
+
+uint32_t crc_of_lengths(uint32_t length, uint32_t covered) {
+  std::array<uint8_t, 8> bytes{};
+  const uint64_t both = uint64_t{length} << 32 | covered;
+  for (size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<uint8_t>(both >> (56 - 8 * i));
+  return crc32c(bytes);
+}
+
+Slice greeting_with(const Greeting& greeting, const std::string& sum_words) {
   ByteWriter out;
   out.u32(0);
   out.u32(kMagic);
@@ -57,7 +74,7 @@ Slice encode_greeting(const Greeting& greeting) {
   out.u64(greeting.from.incarnation);
   out.u16(static_cast<uint16_t>(greeting.from.shards));
   out.i32(greeting.meant.value);
-  out.sized(std::string_view(greeting.reason).substr(0, kReasonSizeMax));
+  out.sized(sum_words + greeting.reason.substr(0, kReasonSizeMax));
   if (version != kPeerFormatVersion) out.u8(static_cast<uint8_t>(greeting.from.more_disks.size()));
   for (const DiskId& disk : greeting.from.more_disks) {
     out.u64(disk.high);
@@ -72,7 +89,15 @@ Slice encode_greeting(const Greeting& greeting) {
   return to_slice(std::move(out));
 }
 
-Result<Greeting> decode_greeting(ByteView frame) {
+}  // namespace
+
+Slice encode_greeting(const Greeting& greeting) {
+  Slice bare = greeting_with(greeting, {});
+  if (!greeting.summed) return bare;
+  return greeting_with(greeting, fmt::format("{}{}{:08x} ", kSumsWord, kCrcWord, crc32c(bare)));
+}
+
+Result<Greeting> decode_greeting(ByteView frame, uint64_t* damaged) {
   ByteReader in(frame);
   if (in.u32() != kMagic || !in.ok())
     return fail(Errc::kCorrupt, "the peer is not a Taffrail broker");
@@ -113,7 +138,44 @@ Result<Greeting> decode_greeting(ByteView frame) {
                     (more > 0 || version != kPeerFormatOfDirectories);
   if (!in.done() || kind < 1 || kind > 3 || !fits)
     return fail(Errc::kCorrupt, "the greeting is malformed");
-  return greeting;
+  greeting.summed = has_sum_words(greeting.reason);
+  if (!greeting.summed) return greeting;
+  greeting.reason.erase(0, kSumWordsSize);
+  if (std::ranges::equal(encode_greeting(greeting).view().subspan(4), frame)) return greeting;
+  if (damaged != nullptr) ++*damaged;
+  return fail(Errc::kCorrupt, "the greeting was damaged in transit: its checksum does not match");
+}
+
+void write_summed_head(ByteWriter& out, PeerKind kind, const Chain& parts) {
+  const auto kind_byte = static_cast<uint8_t>(kind);
+  uint32_t crc = crc32c(ByteView(&kind_byte, 1));
+  uint32_t covered = 1;
+  for (const Slice& part : parts) {
+    if (part.empty() && kind == PeerKind::kRaft) break;
+    crc = crc32c(part, crc);
+    covered += static_cast<uint32_t>(part.size());
+  }
+  const auto length = static_cast<uint32_t>(kFrameSumsBytes + 1 + chain_size(parts));
+  out.u32(length);
+  out.u32(covered);
+  out.u32(crc_of_lengths(length, covered));
+  out.u32(crc);
+  out.u8(kind_byte);
+}
+
+bool has_intact_length(ByteView start) {
+  ByteReader in(start);
+  const ByteView lengths = in.bytes(8);
+  return in.u32() == crc32c(lengths) && in.ok();
+}
+
+bool has_intact_body(ByteView frame) {
+  ByteReader in(frame);
+  const uint32_t covered = in.u32();
+  in.u32();
+  const uint32_t crc = in.u32();
+  const ByteView bytes = in.bytes(covered);
+  return in.ok() && crc32c(bytes) == crc;
 }
 
 std::string encode_offer(const PeerOffer& offer) {

@@ -55,17 +55,30 @@ struct Greeting {
   BrokerId meant = kNoBroker;
   std::string reason;  ///< In a refusal, why. Otherwise a PeerOffer.
   std::optional<LaneName> lane = std::nullopt;
+  /// The greeting carries a checksum. If the hello and the welcome both do, so do all later frames,
+  /// unless TLS protects them.
+  bool summed = false;
 };
 
 /// The frame, length included.
 Slice encode_greeting(const Greeting& greeting);
 /// From a frame without its length. Errors: kCorrupt (not a greeting), kUnsupported (of a newer
-/// format).
-Result<Greeting> decode_greeting(ByteView frame);
+/// format). A wrong checksum is also counted in `damaged`.
+Result<Greeting> decode_greeting(ByteView frame, uint64_t* damaged = nullptr);
 /// Why these two do not talk; empty if they do. Two clusters that are both known have to be one.
 std::string cluster_mismatch(const PeerIdentity& self, const PeerIdentity& other);
 /// Whether two greetings come from the same run of a node. Its cluster may have been set between.
 bool is_same_process(const PeerIdentity& a, const PeerIdentity& b);
+
+/// The checksums of a frame lie between its length and its kind.
+inline constexpr uint32_t kFrameSumsBytes = 12;
+/// Writes the length, the checksums and the kind of a frame whose body is `parts`.
+void write_summed_head(ByteWriter& out, PeerKind kind, const Chain& parts);
+/// Checks the first kFrameSumsBytes of a frame, which begin with its length. A reader that believed
+/// a damaged length could wait for ever.
+bool has_intact_length(ByteView start);
+/// Checks the kind and the body of a frame, which is given without its length.
+bool has_intact_body(ByteView frame);
 
 /// A frame on a link. After it, the Raft messages of one shard travel on a lane, or on the link
 /// again.

@@ -174,7 +174,7 @@ PeerLink* Peers::State::link(BrokerId node) {
 }
 
 Peers::Peers(Runtime& runtime, PeerOptions options)
-    : state_(new State{{runtime, options, *this, {}, {}, 1, {}}}) {}
+    : state_(new State{{runtime, options.counting_in(*this), *this, {}, {}, 1, {}}}) {}
 
 Peers::~Peers() = default;
 
@@ -336,16 +336,12 @@ Result<Slice> Peers::call_address(Task& task, const Endpoint& to, std::string_vi
   constexpr uint64_t kOnlyCall = 1;
   Welcome welcome;
   const auto stream = TRY(dial_peer(task, state_->context, to, kNoBroker, deadline, welcome));
-  ByteWriter head;
   const Slice call = encode_call_head(kOnlyCall, service);
   const size_t size = 1 + call.size() + chain_size(body);
   if (size > state_->context.options.frame_size_max)
     return fail(Errc::kTooLarge, fmt::format("a call of {} bytes is too large", size));
-  head.u32(static_cast<uint32_t>(size));
-  head.u8(static_cast<uint8_t>(PeerKind::kCall));
-  head.bytes(call);
-  TRY(stream->write(task, Slice(head.view()), deadline));
-  for (const Slice& part : body) TRY(stream->write(task, part, deadline));
+  body.insert(body.begin(), call);
+  TRY(stream->write_frame(task, PeerKind::kCall, std::move(body), deadline));
   Slice frame = TRY(stream->read(task, deadline));
   if (!frame.empty() && frame.view()[0] == static_cast<uint8_t>(PeerKind::kAnswerFollows))
     frame = TRY(stream->read(task, deadline));

@@ -44,6 +44,17 @@ struct PeerOptions {
   ByteCount piece_bytes = 512_KiB;
   /// Whether this node tells a node with several shards that it may dial lanes.
   bool offers_lanes = true;
+  /// Whether greetings and frames carry checksums, if the other side supports them too.
+  bool sums = true;
+  /// Counts wrong checksums, unless it is null.
+  uint64_t* damaged = nullptr;
+
+  /// These options for connections of the shard that `channel` belongs to, which outlives them.
+  PeerOptions counting_in(PeerChannel& channel) const {
+    PeerOptions options = *this;
+    options.damaged = &channel.damaged;
+    return options;
+  }
 };
 
 class Peers final : public PeerChannel {

@@ -85,6 +85,12 @@ struct LocatedBatches {
   Offset next_offset;  ///< The offset after the last batch.
 };
 
+/// The checksums of consecutive entries. Each covers an entry's fields and its payload.
+struct EntrySums {
+  LogIndex first;
+  std::vector<uint32_t> sums = {};
+};
+
 /// The files of a log that recovery has opened.
 struct RecoveredFiles {
   std::vector<std::shared_ptr<Segment>> segments;   ///< Ascending.
@@ -296,6 +302,10 @@ class Log {
                                                         Offset end, Offset from = Offset(0));
   /// All of one entry but its payload; may read a chunk's header. Errors: as read_entries.
   Result<EntryMeta> read_meta(Task& task, LogIndex index);
+  /// The checksums of committed entries from `from` up to, at most, `end`. If the entry at `from`
+  /// is deleted, compacted or unreadable, there are none, and `first` is the next entry to try.
+  /// Cost: the header of one chunk at most, and no payload. Errors: kCancelled, kIo.
+  Result<EntrySums> read_sums(Task& task, LogIndex from, LogIndex end);
 
   /// Reads and verifies the chunks of segments that begin at entry `from` or later, until `bytes`
   /// of them are read; a bad one becomes a hole (holes(), Store::on_hole).

@@ -169,6 +169,7 @@ constexpr LeastRate kLeastRates[] = {
     {"elect", 75},
     {"retire", 75},
     {"garble", 250},
+    {"two histories", 250},
     {"throttle", 60, Among::kWithoutLogins},
     {"stop_balancer", 120, Among::kWithoutLogins},
     {"crowd_disk", 120, Among::kWithoutLogins},

@@ -136,7 +136,7 @@ void Controller::stop(Task& task) {
   s.scope.join(task);
   s.changed.notify_all();
   while (s.callers > 0) s.last_left.wait_through(task);
-  if (s.group != nullptr) s.driver.remove(kMetadataPartition);
+  s.driver.remove(kMetadataPartition);
   s.group = nullptr;
 }
 

@@ -261,15 +261,11 @@ std::optional<Term> Controller::State::applied_term(LogIndex index) const {
 
 // Never a CHECK: entries come from other brokers, and this one may be the one that is right.
 void Controller::State::put_in_quarantine(const std::string& why) {
-  const std::string invariant = "I-M2 what is committed applies";
-  runtime.log().error("controller",
-                      "this broker's replica of the metadata is in quarantine: {}; {}", invariant,
-                      why);
-  driver.remove(kMetadataPartition);
+  // The driver keeps the group, and so finds out whether another history is the cause.
+  if (group != nullptr) group->put_in_quarantine("I-M2 what is committed applies", why);
   group = nullptr;
   speculative.reset();
   changed.notify_all();
-  if (driver.on_quarantine) driver.on_quarantine(kMetadataPartition, invariant);
 }
 
 Result<> Controller::State::take_snapshot(Task& task) {

@@ -107,6 +107,9 @@ constexpr Metric kLaneBreaks{
     "Number of lanes that broke while the link to their broker stayed up."};
 constexpr Metric kLaneBytes{"taffrail_lane_sent_bytes_total", "counter", "",
                             "Bytes that this broker has sent on lanes."};
+constexpr Metric kDamagedMessages{
+    "taffrail_damaged_messages_total", "counter", "",
+    "Number of messages from other nodes whose checksum did not match."};
 constexpr Metric kHandshakes{"taffrail_tls_handshakes_total", "counter", "result",
                              "Number of TLS handshakes of clients. The result is ok or failed."};
 constexpr Metric kUnadmitted{
@@ -167,6 +170,7 @@ constexpr std::array kMetrics{kBuild,
                               kLanes,
                               kLaneBreaks,
                               kLaneBytes,
+                              kDamagedMessages,
                               kHandshakes,
                               kUnadmitted,
                               kLogins,
@@ -340,6 +344,7 @@ void print_lanes(const BrokerFacts& facts, Exposition& out) {
   for (const ShardFacts& shard : facts.shards) {
     all.up += shard.lanes.up;
     all.down += shard.lanes.down;
+    all.damaged += shard.lanes.damaged;
     all.breaks += shard.lanes.breaks;
     all.sent_bytes += shard.lanes.sent_bytes;
   }
@@ -348,6 +353,7 @@ void print_lanes(const BrokerFacts& facts, Exposition& out) {
   out.add({{"state", "down"}}, all.down);
   print_one(kLaneBreaks, all.breaks, out);
   print_one(kLaneBytes, all.sent_bytes, out);
+  print_one(kDamagedMessages, all.damaged, out);
 }
 
 void print_security(const BrokerFacts& facts, Exposition& out) {

@@ -23,6 +23,7 @@ PeerOptions peer_options(const NodeConfig& config) {
   options.queue_max /= scale;
   options.piece_bytes = config.format_limit < 3 ? 0 : options.piece_bytes / scale;
   options.offers_lanes = config.format_limit >= 3;
+  options.sums = config.format_limit >= 5;
   return options;
 }
 

@@ -27,6 +27,7 @@ class RaftGate final : public PeerChannel {
   }
   bool connected(BrokerId node) const override { return open_ && links_.connected(node); }
   NodeShape shape_of(BrokerId node) const override { return links_.shape_of(node); }
+  LaneCounts lanes() const override { return {.damaged = damaged + links_.damaged}; }
   Result<Slice> call(Task& task, BrokerId to, std::string_view service, Chain body,
                      Instant deadline) override {
     if (!open_) return fail(Errc::kClosed, "this broker is still starting");

@@ -45,7 +45,7 @@ Result<R> ask_home(Task& task, Runtime& runtime, const Remote<NodeHome>& home, c
 RemotePeers::RemotePeers(Runtime& runtime, Remote<NodeHome> home, const PeerOptions& options)
     : runtime_(runtime),
       home_(std::move(home)),
-      dialler_(std::make_unique<LaneDialler>(runtime, options)) {
+      dialler_(std::make_unique<LaneDialler>(runtime, options.counting_in(*this))) {
   dialler_->send_switch = [this](BrokerId to, Slice body) {
     add({to, PeerKind::kLaneSwitch, {std::move(body)}});
   };
@@ -105,7 +105,11 @@ NodeShape RemotePeers::shape_of(BrokerId node) const {
   return it == links_.end() ? NodeShape() : it->second.shape;
 }
 
-LaneCounts RemotePeers::lanes() const { return dialler_->counts(); }
+LaneCounts RemotePeers::lanes() const {
+  LaneCounts counts = dialler_->counts();
+  counts.damaged = damaged;
+  return counts;
+}
 
 Result<Slice> RemotePeers::call(Task& task, BrokerId to, std::string_view service, Chain body,
                                 Instant deadline) {

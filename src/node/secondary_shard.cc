@@ -16,7 +16,7 @@ namespace taffrail {
 
 std::unique_ptr<LaneInbox> make_lane_inbox(BrokerShard& shard) {
   return std::make_unique<LaneInbox>(
-      shard.runtime(), peer_options(shard.config()),
+      shard.runtime(), peer_options(shard.config()).counting_in(shard.channel()),
       [&shard](PeerKind kind, ByteView body) {
         return RaftDriver::shard_for(kind, body, shard.runtime().shape());
       },

@@ -57,6 +57,7 @@ class BrokerShard final : public BrokerContext {
   }
   const Admission& admission() const override { return *admission_; }
   std::vector<BrokerId> plain_links() const override;
+  PeerChannel& channel() const { return peers_; }
   LaneCounts lanes() const override { return peers_.lanes(); }
   BrokerId id() const override { return config_.id; }
   const ClusterId& cluster() const override { return identity_.cluster; }

@@ -1,5 +1,6 @@
 #include "sim/kafka/aimed/link_strikes.h"
 
+#include "node/peer_options.h"
 #include "node/shard.h"
 #include "partition/partition.h"
 #include "partition/queues.h"
@@ -200,6 +201,12 @@ void garble(Stage& stage, const Fault& fault) {
   stage.world.net().on_the_way = [=, &stage](uint32_t from, uint32_t to, Slice& bytes) {
     if (to != receiver || from > last_broker || stage.world.now() >= end || stage.nemesis.healed())
       return;
+    // A broker that plays an earlier release has no checksums outside records.
+    const auto has_sums = [&](uint32_t machine) {
+      taffrail::Node* node = stage.cluster.node(machine - stage.cluster.broker(0).value);
+      return node != nullptr && peer_options(node->context().config()).sums;
+    };
+    if (fault.amount != 0 && !(has_sums(from) && has_sums(to))) return;
     Stream& draws = stage.draws(fault);
     if (!draws.hits(1, fault.amount == 0 ? 3 : 30, "this segment is garbled")) return;
     const std::optional<size_t> place = fault.amount == 0

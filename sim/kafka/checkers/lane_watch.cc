@@ -22,7 +22,12 @@ class MessageOrder {
   void on_arrival(const Slice& body) {
     ByteReader in(body);
     const Result<RaftEnvelope> envelope = decode_envelope(in.sized());
-    if (!envelope || found) return;
+    if (found) return;
+    if (!envelope) {
+      found = violated("I-N2 payloads verified", "a damaged message reaches Raft: {}",
+                       envelope.error().text());
+      return;
+    }
     Flow& flow = flows_[{envelope->group, envelope->from, envelope->to}];
     const std::string text = text_of(*envelope);
     const auto next = flow.sent.begin() + flow.passed;
@@ -34,6 +39,10 @@ class MessageOrder {
                        "broker {} gets a message of {} from broker {} after a later one",
                        envelope->to.node.value, envelope->group.text(), envelope->from.node.value)
                   .about(subject::log(envelope->group.text()));
+    } else {
+      found = violated("I-N2 payloads verified",
+                       "broker {} gets a message of {} that broker {} has not sent",
+                       envelope->to.node.value, envelope->group.text(), envelope->from.node.value);
     }
   }
 
@@ -61,8 +70,7 @@ class LaneWatch final : public Activity {
       : cluster_(cluster),
         also_told_(cluster.on_sent),
         must_return_(scenario.has(KafkaFault::kBreakLane) && scenario.run == RunKind::kSurvivable) {
-    // A flipped bit may turn a message into an earlier one.
-    if (!scenario.has(KafkaFault::kBreakLane) || scenario.has(KafkaFault::kGarble)) return;
+    if (!scenario.has(KafkaFault::kBreakLane) && !scenario.has(KafkaFault::kGarble)) return;
     cluster.on_sent = [this](const PartitionKey& key, const RaftSent& sent) {
       order_->on_sent(key, sent);
       listen_on(static_cast<uint32_t>(sent.to.node.value) - 1);

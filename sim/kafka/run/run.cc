@@ -5,6 +5,7 @@
 #include "base/internal_topics.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/checkers/absence_watch.h"
+#include "sim/kafka/checkers/dispute_watch.h"
 #include "sim/kafka/checkers/lane_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/themes/registry.h"
@@ -100,6 +101,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
       run.settle();
       run.judge();
     }
+    run.split_history();
     run.sum_up(options);
   }
   read_world(*world, report);
@@ -221,6 +223,7 @@ void Run::add_activities() {
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
+  activities_.push_back(make_dispute_watch(cluster_));
   activities_.push_back(make_lane_watch(cluster_, scenario_));
 }
 

@@ -37,6 +37,8 @@ class Run {
   /// Replaces the last three after more faults than a cluster survives. Nothing has to recover
   /// then, but what brokers say must still be true.
   void judge_safety_only();
+  /// Some runs end with two histories of one log, which the brokers have to report.
+  void split_history();
   /// Completes the report.
   void sum_up(const RunOptions& options);
 

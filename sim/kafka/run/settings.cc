@@ -277,6 +277,8 @@ constexpr RunSetting kRunSettings[] = {
                    [](Stream& draws, const Scenario&) -> int64_t {
                      return draws.hits(7, 8, "they are quick");
                    }),
+    // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
+    number_setting("end.two_histories", 0, 0, 2, has_to_recover, now_and_then<12, 1, 2>),
     switch_setting("end.power_cut", has_to_recover),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

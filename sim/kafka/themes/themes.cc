@@ -54,7 +54,8 @@ void add_to_general(Scenario& s, Tape& tape) {
   if (play.one_in(8)) {
     at_some_time();
     const uint32_t receiver = play.broker();
-    play.add(KafkaFault::kGarble, {receiver}, play.ms(100, 3'000));
+    play.add(KafkaFault::kGarble, {receiver}, play.ms(100, 3'000),
+             static_cast<int64_t>(s.seed % 2));
   }
   s.odd_batches = play.one_in(12) && s.run == RunKind::kSurvivable;
   // The victims of other damage are drawn beforehand, and a broker that leaves shrinks group 0.

@@ -65,6 +65,10 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   if (const std::string trouble = metadata == nullptr ? std::string() : metadata->trouble();
       !trouble.empty())
     out.troubles.push_back({kMetadataTopic, 0, trouble, {}});
+  if (const std::string others =
+          metadata == nullptr ? std::string() : metadata->disputes_of_others();
+      !others.empty())
+    out.notices.push_back({"two histories", others, true});
   if (const std::string trouble = shard.controller().trouble(); !trouble.empty())
     out.troubles.push_back({kMetadataTopic, 0, trouble, {}});
   if (!shard.runtime().is_first_of_directory()) return out;

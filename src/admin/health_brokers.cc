@@ -108,6 +108,7 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
     const std::string name = broker_name(health.broker.id);
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
+                   : trouble.what.starts_with("there are two histories") ? "two histories"
                    : is_due_to_caching(trouble)                          ? "replica in doubt"
                                                                          : "replica damaged",
                    fmt::format("{} on {}", trouble.of.text(), name), trouble.what,

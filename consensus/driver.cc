@@ -122,6 +122,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   Effects effects;
   if (log.possibly_longer() || log.hard_state_doubtful())
     d.doubts.begin(g, std::move(stored), effects);
+  if (log.last_index() > LogIndex{}) g.raft.skip_to_term(least_term, now, effects);
   d.carry_out(g, effects);
   d.early_pre_votes.answer(g);
   d.histories.suspect(g);

@@ -249,6 +249,10 @@ class RaftDriver {
 
   /// What group 0 knows of a partition's replicas. May be empty. Must not wait.
   std::function<Assignment(const PartitionKey&)> assignment_of;
+  /// If set, it is called before entries of group 0 may be given up. An error prevents that.
+  std::function<Result<>(Task&)> before_metadata_loss;
+  /// A replica that is added with entries skips the terms below this one.
+  Term least_term;
   /// Limits the rate at which learners are filled (consensus/driver_throttle.h). May be null. It
   /// outlives the driver.
   ReplicaThrottle* throttle = nullptr;

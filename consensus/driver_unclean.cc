@@ -140,8 +140,11 @@ void run_unclean_start(Task& task, DriverState& driver) {
     std::string why = driver.doubts.trouble(*g);
     if (why.empty()) continue;
     if (driver.options.unclean) {
-      const Result<> done =
-          elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
+      const auto& announce = driver.owner.before_metadata_loss;
+      Result<> done = announce ? announce(task) : Result<>();
+      if (done)
+        done =
+            elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
       if (done) continue;
       why = fmt::format("--unclean has had no effect yet: {}", done.error().message);
     } else {

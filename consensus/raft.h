@@ -138,6 +138,10 @@ class Raft {
   /// to commit (doubt.cc). `term_lost`: the term, the vote and the membership may be lost too,
   /// because an earlier version kept them in the log alone.
   void begin_doubt(std::optional<StoredMembers> stored, bool term_lost, Instant now, Effects& out);
+  /// Adopts `term` if it is higher. That is always safe, because any message may have this effect.
+  void skip_to_term(Term term, Instant now, Effects& out) {
+    if (term > term_) become_follower(term, std::nullopt, now, out);
+  }
   /// Counts from the next poll on, and for make_survivors_the_voters().
   void set_assignment(Assignment assignment) { assignment_ = std::move(assignment); }
   /// While set, this replica votes and follows, and does not campaign: it could not do a leader's

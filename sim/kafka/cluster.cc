@@ -79,10 +79,10 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
         if (on_step) on_step(key, sent);
         if (on_sent && sent != nullptr) on_sent(key, *sent);
       });
-      runtime.spawn(p->scope, "main", [p, &runtime](Task& task) {
+      runtime.spawn(p->scope, "main", [this, p, &runtime](Task& task) {
         const Result<> started = p->node.start(task);
         if (started) {
-          p->serving = true;
+          p->serving = has_served_ = true;
         } else if (started.error().code != Errc::kCancelled) {
           // Exit with the reason, as a real process would. The supervisor restarts it.
           runtime.stop_node("the node did not start: " + started.error().text());
@@ -108,6 +108,7 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   config.internal = {{name, internal_ports_[i]}, {name, internal_ports_[i]}};
   config.seeds.clear();
   for (uint32_t seed = 0; seed < seed_count(); ++seed) config.seeds.push_back(internal(seed));
+  config.is_new_cluster = !has_served_ && seed_count() > 1;
   if (!options_.credentials) config.security.internal_plaintext = true;
   // Most tests rely on replicas staying where they are. `adjust` or taffrail.balance turns it on.
   config.balances = false;

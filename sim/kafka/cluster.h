@@ -143,6 +143,7 @@ class SimCluster {
   std::vector<bool> unclean_;     ///< Likewise.
   std::vector<int16_t> format_limits_;
   std::vector<uint16_t> internal_ports_;
+  bool has_served_ = false;  ///< Until then, several seeds know that their cluster is new.
   std::vector<NodeId> brokers_;
   std::vector<NodeId> clients_;
   std::vector<std::weak_ptr<Process>> processes_;

@@ -22,6 +22,8 @@ void add_user(Subcommand root);
 void add_acl(Subcommand root);
 void add_cluster(Subcommand root);
 void add_secure(Subcommand root);
+void add_backup(Subcommand root);
+void add_restore(Subcommand root);
 void add_probe(Subcommand root);
 void add_inspect(Subcommand root);
 void add_bench(Subcommand root);

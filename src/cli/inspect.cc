@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "cli/commands.h"
+#include "cli/disk_path.h"
 
 namespace taffrail::cli {
 namespace {
@@ -13,27 +14,6 @@ struct Inspect {
   std::string file;
   uint64_t rows = 100;
 };
-
-// Commands run with the root directory as their Disk, whose paths have neither a leading '/' nor
-// "..".
-std::string disk_path(const std::string& current_directory, const std::string& file) {
-  const std::string whole = file.starts_with('/') ? file : current_directory + "/" + file;
-  std::vector<std::string> parts;
-  size_t at = 0;
-  while (at < whole.size()) {
-    const size_t end = std::min(whole.find('/', at), whole.size());
-    const std::string part = whole.substr(at, end - at);
-    at = end + 1;
-    if (part.empty() || part == ".") continue;
-    if (part != "..")
-      parts.push_back(part);
-    else if (!parts.empty())
-      parts.pop_back();
-  }
-  std::string path;
-  for (const std::string& part : parts) path += (path.empty() ? "" : "/") + part;
-  return path;
-}
 
 std::string_view kind_name(EntryKind kind) {
   switch (kind) {

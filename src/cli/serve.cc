@@ -216,6 +216,7 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
       at && plan.config.http.host.empty())
     plan.config.http = TRY(Endpoint::parse(*at));
   plan.config.unclean = options.unclean;
+  plan.config.is_new_cluster = options.is_new_cluster;
   plan.config.program_version = program_version();
   return plan;
 }
@@ -359,6 +360,11 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   std::vector<std::string> warnings;
   (is_new ? refusals : warnings) = find_listener_mistakes(config);
   warnings.insert(warnings.end(), config.config_errors.begin(), config.config_errors.end());
+  const ClusterId generation = stored_identity(task, session.host, config.data_dirs.front())
+                                   .value_or(NodeIdentity())
+                                   .cluster;
+  if (const Result<> same = check_generation(config, generation); !same)
+    refusals.push_back(same.error().message);
   if (std::string owner = find_other_owner(task, session.host, config); !owner.empty())
     refusals.push_back(std::move(owner));
   if (std::string others = find_other_clusters(task, session, config, *credentials);
@@ -382,6 +388,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
                 {"data", fmt::format("{}", fmt::join(config.data_dirs, ", "))},
                 {"without data yet",
                  empty.empty() ? Value() : Value(fmt::format("{}", fmt::join(empty, ", ")))}};
+  if (!generation.is_zero()) fields.emplace_back("generation", generation.text());
   add_security_fields(*plan, fields);
   if (const GatewayConfig& gateway = config.gateway; !gateway.bind.host.empty())
     fields.emplace_back(
@@ -441,18 +448,25 @@ LogLevel log_level_of(std::string_view name) {
                            : LogLevel::kInfo;
 }
 
-void add_serve(Subcommand root) {
-  const Subcommand c = root.add("serve", "Run one node of a cluster");
-  const auto o = std::make_shared<ServeFlags>();
-  c.option("--config", o->serve.config_file,
+void add_node_flags(Subcommand c, Serve& serve) {
+  c.option("--config", serve.config_file,
            "A node.toml, or Kafka's server.properties (default: Kafka's environment variables, "
            "such as KAFKA_NODE_ID, or else /etc/taffrail/node.toml)")
       .completes(kFileNames);
-  c.option("--set", o->serve.set,
+  c.option("--set", serve.set,
            "Override a setting of the file: KEY=VALUE, such as node.id=2. May be repeated");
+}
+
+void add_serve(Subcommand root) {
+  const Subcommand c = root.add("serve", "Run one node of a cluster");
+  const auto o = std::make_shared<ServeFlags>();
+  add_node_flags(c, o->serve);
   c.flag("--unclean", o->serve.unclean,
          "Elect a metadata leader although acknowledged data may be lost. Use only if the other "
          "replicas are permanently gone");
+  c.flag("--new-cluster", o->serve.is_new_cluster,
+         "Create a cluster without first listening for an existing one. Use only for the first "
+         "start of all nodes");
   c.flag("--stop-with-input", o->stop_with_input, "Stop when standard input is closed");
   c.option(
        "--nodes-on-machine", o->serve.nodes_on_machine,

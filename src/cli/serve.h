@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/command.h"
+#include "cli/subcommand.h"
 
 namespace taffrail {
 struct NodeShards;
@@ -23,7 +24,10 @@ struct Serve {
   /// its name is, and no KAFKA_ variable is read.
   std::optional<std::map<std::string, std::string>> script_overrides = {};
   uint32_t nodes_on_machine = 1;  ///< Machine::nodes.
+  bool is_new_cluster = false;    ///< NodeConfig::is_new_cluster.
 };
+/// Declares --config and --set.
+void add_node_flags(Subcommand c, Serve& serve);
 /// Merges the file and the flags. Errors: kInvalid with file, line and column.
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options);
 /// Serves on shard 0 until it is stopped. The other shards register in `shards`.

@@ -95,6 +95,7 @@ class LocalCluster {
   std::vector<Child> children_;
   client::ClusterOptions client_;  ///< Without addresses.
   Endpoint gateway_;               ///< Without a host: there is none.
+  bool is_new_ = false;            ///< This run has made the files of all nodes.
   bool some_ended_ = false;
 };
 
@@ -239,6 +240,7 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
   for (Child& child : children_) child.config.seeds = seeds;
   TRY(plan_gateway_address(task));
   if (options_.secure) children_.front().config.gateway.bind = gateway_;
+  is_new_ = true;
   return write_files(task);
 }
 
@@ -265,6 +267,7 @@ Result<> LocalCluster::start_all(Task& task) {
                          child.file(),
                          "--stop-with-input",
                          fmt::format("--nodes-on-machine={}", children_.size())};
+    if (is_new_) process.arguments.emplace_back("--new-cluster");
     // An empty variable leaves the setting of node.toml in force.
     const bool is_first = &child == &children_.front();
     process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"

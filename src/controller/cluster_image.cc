@@ -93,6 +93,11 @@ int64_t PartitionRecord::joined_at(const ReplicaId& replica) const {
 }
 
 bool ClusterImage::apply(const MetadataRecord& record, LogIndex index) {
+  if (std::holds_alternative<CreateTopic>(record) ||
+      std::holds_alternative<AddPartitions>(record) ||
+      std::holds_alternative<MovePartition>(record) ||
+      std::holds_alternative<RegisterBroker>(record))
+    index = LogIndex(revision_at(index.value));
   return std::visit([&](const auto& r) { return apply_one(r, index); }, record);
 }
 
@@ -191,6 +196,7 @@ Result<> ClusterImage::read_balancing(ByteReader& in) {
 // The records that restore what encode_core() leaves out. They are applied at index 0.
 std::vector<MetadataRecord> ClusterImage::later_records() const {
   std::vector<MetadataRecord> records;
+  if (rewound_ != Rewound{}) records.push_back(rewound_);
   return records;
 }
 

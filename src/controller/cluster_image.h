@@ -46,7 +46,7 @@ struct BrokerRecord {
 struct PartitionRecord {
   /// The preferred leader first. While it moves: where it moves to.
   std::vector<ReplicaId> replicas;
-  int64_t revision = 0;  ///< Index of the record that set it; older ones are refused.
+  int64_t revision = 0;  ///< See ClusterImage::revision_at(); older ones are refused.
 
   // Only set where the replicas were ever changed.
 
@@ -189,6 +189,15 @@ struct AllocateProducerIds {
   int64_t count = 0;
   bool operator==(const AllocateProducerIds&) const = default;
 };
+/// The metadata has gone back in time (controller/rewinds.h). Replaces the last such record.
+struct Rewound {
+  int64_t revision_base = 0;      ///< An assignment's revision is this plus its entry's index.
+  int64_t first_producer_id = 0;  ///< Lower ones may have had epochs that are forgotten.
+  int32_t first_schema_id = 0;    ///< Lower ones may have been given out.
+  ClusterId generation = {};      ///< That of the last restore, if any.
+  std::vector<BrokerId> restored = {};  ///< The brokers that have entered it from a backup.
+  bool operator==(const Rewound&) const = default;
+};
 /// Changes or reorders a partition's replicas. The old ones stay until the move is done.
 struct MovePartition {
   TopicId topic;
@@ -278,7 +287,7 @@ using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
-                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement>;
+                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -310,6 +319,10 @@ class ClusterImage {
   /// Whether a log of some partition is, may be or shall be on a broker, whatever its disk.
   bool has_replicas_on(BrokerId id) const;
   int64_t next_producer_id() const { return next_producer_id_; }
+  /// All zero if the metadata has never gone back.
+  const Rewound& rewound() const { return rewound_; }
+  /// The revision that a record at `index` would give to an assignment.
+  int64_t revision_at(int64_t index) const { return rewound_.revision_base + index; }
 
   /// The state as a snapshot, and back. Errors: kCorrupt, kUnsupported.
   Slice encode() const;
@@ -323,6 +336,7 @@ class ClusterImage {
   bool apply_one(const AddPartitions& record, LogIndex index);
   bool apply_one(const SetConfigs& record, LogIndex index);
   bool apply_one(const AllocateProducerIds& record, LogIndex index);
+  bool apply_one(const Rewound& record, LogIndex index);
   bool apply_one(const MovePartition& record, LogIndex index);
   bool apply_one(const FinishMove& record, LogIndex index);
   bool apply_one(const UnregisterBroker& record, LogIndex index);
@@ -355,6 +369,7 @@ class ClusterImage {
   security::Rules rules_;
   int64_t rules_revision_ = 0;
   security::Accounts accounts_;
+  Rewound rewound_;
   int64_t next_producer_id_ = 0;
 };
 

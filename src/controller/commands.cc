@@ -28,6 +28,7 @@ const CommandTable& command_table() {
     COMMAND(alter_configs);
     COMMAND(register_broker);
     COMMAND(allocate_producer_ids);
+    COMMAND(rewind);
     COMMAND(move_partitions);
     COMMAND(finish_move);
     COMMAND(describe_quorum);

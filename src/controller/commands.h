@@ -69,6 +69,11 @@ struct RegisterBrokerCommand {
 struct AllocateProducerIdsCommand {
   BrokerId broker;
 };
+/// A broker reports that the metadata has gone back. It needs format level 5.
+struct RewindCommand {
+  BrokerId broker;
+  ClusterId generation;  ///< The one that a restore has begun; zero after a recovery.
+};
 /// AlterPartitionReassignments.
 struct MovePartitionsCommand {
   struct Partition {
@@ -172,12 +177,14 @@ struct BalanceCommand {
   std::vector<Move> moves;
 };
 
-using ControllerCommand = std::variant<
-    CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand, AlterConfigsCommand,
-    RegisterBrokerCommand, AllocateProducerIdsCommand, MovePartitionsCommand, FinishMoveCommand,
-    DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
-    AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
-    CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand, BalanceCommand>;
+using ControllerCommand =
+    std::variant<CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand,
+                 AlterConfigsCommand, RegisterBrokerCommand, AllocateProducerIdsCommand,
+                 MovePartitionsCommand, FinishMoveCommand, DescribeQuorumCommand,
+                 UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
+                 AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand,
+                 AlterCredentialsCommand, CreateTokenCommand, ChangeTokenCommand,
+                 RemoveExpiredTokensCommand, BalanceCommand, RewindCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 
@@ -244,7 +251,9 @@ struct DecisionContext {
   std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
   /// The brokers' numbers of shards, as far as they are known. Placement spreads leaders over them.
   std::map<BrokerId, uint32_t> shards = {};
-  ConfigMap static_configs = {};  ///< ControllerOptions::static_configs of the deciding broker.
+  ConfigMap static_configs = {};   ///< ControllerOptions::static_configs of the deciding broker.
+  WallTime now = {};               ///< The clock of the deciding broker.
+  bool is_first_id_block = false;  ///< This leader has allocated no producer ids in its term.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

@@ -376,6 +376,8 @@ DecisionContext Controller::State::decision_context() {
   context.limits = options.limits;
   context.static_configs = options.static_configs;
   context.quorum = quorum();
+  context.now = runtime.wall_now();
+  context.is_first_id_block = speculative->next_producer_id() == inherited_producer_id;
   return context;
 }
 
@@ -521,6 +523,7 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
   }
   speculative = std::move(next);
   speculative_term = term;
+  inherited_producer_id = speculative->next_producer_id();
   return {};
 }
 

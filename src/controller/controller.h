@@ -79,6 +79,8 @@ class Controller final : public ClusterView {
   std::function<std::map<BrokerId, FormatSupport>()> formats;
   /// Answers trouble().
   std::function<std::string()> find_trouble;
+  /// The metadata may have gone back, and this broker has not reported that yet.
+  bool owes_rewind = false;
 
  private:
   struct State;

@@ -109,6 +109,7 @@ struct Controller::State final : GroupEvents {
 
   std::optional<ClusterImage> speculative;
   Term speculative_term;
+  int64_t inherited_producer_id = 0;  ///< The next producer id when that term began.
   RecentChanges changes;              ///< Those that are applied.
   RecentChanges speculative_changes;  ///< Those that only `speculative` had when they were noted.
 

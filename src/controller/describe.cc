@@ -34,6 +34,9 @@ class RecordText {
   std::string operator()(const AllocateProducerIds& r) const {
     return fmt::format("allocate {} producer ids to n{}", r.count, r.broker.value);
   }
+  std::string operator()(const Rewound& r) const {
+    return fmt::format("continue after a rewind with revisions above {}", r.revision_base);
+  }
   std::string operator()(const MovePartition& r) const {
     std::string text = fmt::format("move {} to", partition(r.topic, r.partition));
     for (const ReplicaId& replica : r.replicas) text += fmt::format(" n{}", replica.node.value);
@@ -115,7 +118,8 @@ std::string_view command_name(const ControllerCommand& command) {
       "RegisterBroker", "AllocateProducerIds", "MovePartitions",      "FinishMove",
       "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",      "ChangeVoter",
       "AlterQuotas",    "CreateRules",         "DeleteRules",         "AlterCredentials",
-      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens", "Balance"};
+      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens", "Balance",
+      "Rewind"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

@@ -45,6 +45,7 @@ class AffectedBy {
   Affected operator()(const AddRule& r) const { return {rule(r.rule)}; }
   Affected operator()(const RemoveRule& r) const { return {rule(r.rule)}; }
   Affected operator()(const SetCredential& r) const { return {"user " + r.user}; }
+  Affected operator()(const Rewound&) const { return {}; }
   Affected operator()(const SetSaltKey&) const { return {"salt key"}; }
   Affected operator()(const SetToken& r) const { return {"token " + r.token.id}; }
   Affected operator()(const RemoveToken& r) const { return {"token " + r.id}; }

@@ -144,6 +144,9 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "The balancer fills no disk beyond this percentage, and moves replicas off a disk that is "
      "five points fuller. It is set for all brokers.",
      1, 90},
+    {"taffrail.retention.paused", kBoolean, "false", "", true,
+     "Whether retention, compaction and expiry delete nothing. The cluster sets it for all brokers "
+     "after a restore, and after a recovery that may have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
      "Set by `cluster drain` to leaders, which moves the broker's leaderships away. Set by "
      "`cluster decommission` to replicas, which moves its replicas away and then unregisters it.",

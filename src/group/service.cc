@@ -261,7 +261,7 @@ bool Service::sweep(Task& task) {
   const bool expires = expiry_wanted_ && coordinator_->has_expired(runtime().wall_now());
   expiry_wanted_ = expires;
   if (unknown.empty() && !expires) return true;
-  const Result<Clearance> cleared = partition().clearances().obtain(task);
+  const Result<Clearance> cleared = partition().clearances().obtain_to_delete(task);
   if (!cleared || in != reign()) return false;
   expiry_wanted_ = false;
   deleted_ = unknown;

@@ -31,6 +31,7 @@ void add_reports(QueueLinks& links, const std::string& group, bool in_detail, Qu
 }  // namespace
 
 void Service::begin_orders() {
+  coordinator_->shares().set_serial_skip(static_cast<int64_t>(runtime().random().below(1 << 28)));
   orders_ = std::make_unique<QueueOrders>(
       table_.shares(), links_,
       [this] { return std::pair(partition().key(), EntryId{applied(), term()}); },

@@ -163,7 +163,7 @@ void ShareGroup::open_queues(Effects& out) {
       lacking.push_back(*topic);
   if (lacking.empty()) return;
   ShareQueues queues = queues_;
-  queues.take_serial(context_.applied);
+  queues.take_serial(context_.applied, context_.serial_skip);
   for (const Topic& topic : lacking) queues.open_missing(topic);
   store(queues, out);
 }
@@ -229,7 +229,7 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
   if (!state_.epoch)
     emit(ShareEpochRecord{id_, protocol::ShareGroupMetadataValue{epoch(), 0, {}}}, out);
   ShareQueues queues = queues_;
-  queues.take_serial(context_.applied);
+  queues.take_serial(context_.applied, context_.serial_skip);
   for (const QueueReset& one : resets)
     queues.open(one.topic, one.partition,
                 one.offset == kNoOffset ? QueueStart::kByPolicy : QueueStart::kAtOffset,
@@ -239,7 +239,7 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
 
 std::vector<ErrorCode> ShareGroup::drop(const std::vector<TopicId>& topics, Effects& out) {
   ShareQueues queues = queues_;
-  queues.take_serial(context_.applied);
+  queues.take_serial(context_.applied, context_.serial_skip);
   std::vector<ErrorCode> codes;
   bool changed = false;
   for (const TopicId& id : topics) {
@@ -282,7 +282,7 @@ void ShareGroup::open_added_partitions(Effects& out) {
   const auto added = added_partitions();
   if (added.empty()) return;
   ShareQueues queues = queues_;
-  queues.take_serial(context_.applied);
+  queues.take_serial(context_.applied, context_.serial_skip);
   for (const auto& [topic, index] : added) queues.open(topic, index, QueueStart::kEarliest);
   store(queues, out);
 }

@@ -42,7 +42,8 @@ class ShareGroup {
   struct Context {
     const Options& options;
     const Topics& topics;
-    LogIndex applied = {};  ///< The table holds all up to this entry.
+    LogIndex applied = {};    ///< The table holds all up to this entry.
+    int64_t serial_skip = 0;  ///< For ShareQueues::take_serial().
   };
   struct Beat : Call {
     const Request& request;

@@ -67,6 +67,7 @@ class ShareGroups {
   void appended(const Effects& effects, LogIndex index);
   void refused(const Effects& effects, Instant now);
   void applied(LogIndex index);
+  void set_serial_skip(int64_t skip) { context_.serial_skip = skip; }
   LogIndex depends_on(const std::string& group) const;
 
  private:

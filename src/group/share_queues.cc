@@ -64,8 +64,8 @@ std::optional<ShareQueues::Value> ShareQueues::value() const {
   return out;
 }
 
-void ShareQueues::take_serial(LogIndex applied) {
-  last_serial_ = std::max(last_serial_, static_cast<int64_t>(applied.value)) + 1;
+void ShareQueues::take_serial(LogIndex applied, int64_t skip) {
+  last_serial_ = std::max(last_serial_, static_cast<int64_t>(applied.value)) + 1 + skip;
 }
 
 ShareQueues::OfTopic& ShareQueues::come_to(const Topic& topic) {

@@ -51,7 +51,9 @@ class ShareQueues {
 
   /// Begins a decision, whose orders share a serial. The serial exceeds the coordinator's `applied`
   /// index, so it differs from every serial that a deleted group of the same name has sent.
-  void take_serial(LogIndex applied);
+  /// Each leader skips another random number of serials, because a log that has lost its end uses
+  /// indexes again.
+  void take_serial(LogIndex applied, int64_t skip);
   void open(const Topic& topic, int32_t partition, QueueStart start, Offset offset = kNoOffset);
   /// Opens the queues that the topic lacks. Those of partitions that were added after the group
   /// came to the topic start at their first record.

@@ -103,6 +103,10 @@ Result<Chain> ClusterSurvey::serve(const std::function<Result<Chain>()>& answer)
 }
 
 Result<Chain> ClusterSurvey::serve_present(Task& task) {
+  // Below that level no report can come, and queues and groups need this answer too.
+  if (controller_.owes_rewind &&
+      feature_level(controller_.image(), kFormatVersion) >= kOperationsFormatLevel)
+    return fail(Errc::kUnavailable, "the metadata may have gone back, which is not recorded yet");
   const Result<Present> present = find_present(task);
   if (!present) return std::unexpected(present.error());
   ByteWriter out;

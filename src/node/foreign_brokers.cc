@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/founding.h"
+#include "node/lineage.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -61,7 +62,9 @@ std::string different_clusters_text(const ClusterId& own,
 
 std::string ForeignBrokers::trouble(const ClusterId& own,
                                     const std::vector<Endpoint>& seeds) const {
-  const std::vector<Broker> all = recent(own);
+  std::vector<Broker> all = recent(own);
+  // Other generations of this cluster have a finding of their own.
+  std::erase_if(all, [&](const Broker& one) { return are_related(one.cluster, own); });
   if (all.empty()) return {};
   const auto is_seed = [&](const Broker& one) { return std::ranges::count(seeds, one.at) > 0; };
   if (seeds.size() > 1 && std::ranges::any_of(all, is_seed))

@@ -30,6 +30,11 @@ Endpoint read_endpoint(ByteReader& in) {
 
 // Empty if it may.
 std::string why_it_may_not_found(const FoundingLimits& limits) {
+  if (!limits.belongs_to.is_zero() && limits.is_declared)
+    return fmt::format(
+        "this node is empty, and will not found a new cluster because cluster.generation is {}. "
+        "Name a running broker in cluster.seeds, or remove cluster.generation to found a cluster",
+        limits.belongs_to.text());
   if (!limits.belongs_to.is_zero())
     return fmt::format(
         "this node's first data directory is empty, but its other directories belong to cluster "
@@ -61,19 +66,59 @@ std::string why_seeds_disagree(const std::vector<SeedAnswer>& answers) {
 FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const NodeIdentity& self,
                              const std::vector<ForeignBrokers::Broker>& callers,
                              std::vector<Endpoint>& members) {
+  std::vector<SeedAnswer> answers;
   for (const ForeignBrokers::Broker& caller : callers) {
     if (caller.at.host.empty()) continue;
     const auto answer = discover(task, peers, caller.at, runtime.now() + kAnswersWithin);
     if (!answer || answer->identity.cluster != caller.cluster) continue;
     members.insert(members.begin(), caller.at);
-    return decide_founding(self, {}, {}, {{caller.at, answer}});
+    answers.push_back({caller.at, answer});
   }
+  if (!answers.empty()) return decide_founding(self, {}, {}, answers);
   FoundingDecision wait;
   wait.waiting_for = fmt::format(
       "an address of cluster {}, whose node {} is trying to connect to this node: name a running "
       "broker in cluster.seeds",
       callers.front().cluster.text(), callers.front().node.value);
   return wait;
+}
+
+// What an empty node has heard. The service "discover" shares it, and may outlive the founding.
+struct Listening {
+  const ForeignBrokers& foreign;
+  ClusterId belongs_to;
+  Instant until;
+  // A cluster that has dialled this node is not forgotten when it falls silent.
+  std::vector<ForeignBrokers::Broker> callers = {};
+
+  bool was_dialled() {
+    auto recent = foreign.recent({});
+    if (!belongs_to.is_zero())
+      std::erase_if(recent, [this](const auto& one) { return one.cluster != belongs_to; });
+    if (!recent.empty()) callers = std::move(recent);
+    return !callers.empty();
+  }
+};
+
+// Whether the seeds cannot lead this node to a cluster. A node that is no seed waits for those that
+// are down, because a caller may only have an old address.
+bool are_seeds_empty(const std::vector<SeedAnswer>& answers, const Endpoint& internal) {
+  const bool is_seed = std::ranges::count(answers, internal, &SeedAnswer::seed) > 0;
+  return std::ranges::all_of(answers, [&](const SeedAnswer& seed) {
+    return seed.answer ? seed.answer->identity.cluster.is_zero()
+                       : is_seed || seed.answer.error().code == Errc::kBusy;
+  });
+}
+
+Result<> check_belongs(const FoundingLimits& limits, const ClusterId& found) {
+  if (limits.belongs_to.is_zero() || found == limits.belongs_to) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("{} {}, but its seeds belong to cluster {}. Correct {} or cluster.seeds",
+                          limits.is_declared ? "this node's cluster.generation is"
+                                             : "this node's first data directory is empty, and its "
+                                               "other directories belong to cluster",
+                          limits.belongs_to.text(), found.text(),
+                          limits.is_declared ? "that setting" : "the data directories"));
 }
 
 // Gives a new cluster its ids, or checks that the cluster to be joined is the one that was meant.
@@ -316,18 +361,27 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                                    const FoundingLimits& limits, const ForeignBrokers& foreign) {
   std::sort(seeds.begin(), seeds.end());
   const std::string forbidden = why_it_may_not_found(limits);
-  const Instant listened = runtime.now() + (seeds.size() == 1 ? limits.listen_for : Duration{});
+  const Instant listened = runtime.now() + limits.listen_for;
+  const auto heard = std::make_shared<Listening>(Listening{foreign, limits.belongs_to, listened});
   // Capture by value: a call may still be running after this function returns.
   const auto serve_discover = [&] {
-    Result<Chain> answer = Chain{encode_discover({self, internal, seeds})};
-    // The other seeds must not take this node for an empty one, and found a cluster with it.
-    if (self.cluster.is_zero() && !forbidden.empty()) answer = fail(Errc::kUnavailable, forbidden);
-    peers.serve("discover", [answer](Task&, const PeerIdentity&, Slice) { return answer; });
+    peers.serve("discover",
+                [&runtime, heard, forbidden, is_empty = self.cluster.is_zero(),
+                 answer = encode_discover({self, internal, seeds})](
+                    Task&, const PeerIdentity& asker, Slice) -> Result<Chain> {
+                  // The other seeds must not take this node for an empty one, and found a cluster
+                  // with it.
+                  if (!is_empty || !asker.cluster.is_zero()) return Chain{answer};
+                  if (!forbidden.empty()) return fail(Errc::kBusy, forbidden);
+                  if (heard->was_dialled())
+                    return fail(Errc::kBusy, "it is joining a cluster that dials it");
+                  if (runtime.now() < heard->until)
+                    return fail(Errc::kBusy, "it first listens for an existing cluster");
+                  return Chain{answer};
+                });
   };
   serve_discover();
   std::string said;
-  // A cluster that has dialled this node is not forgotten when it falls silent.
-  std::vector<ForeignBrokers::Broker> callers;
   for (;;) {
     std::vector<SeedAnswer> answers;
     for (const Endpoint& seed : seeds) {
@@ -340,9 +394,8 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     }
     FoundingDecision decision = decide_founding(self, internal, seeds, answers);
     std::vector<Endpoint> members = seeds;
-    if (auto recent = foreign.recent({}); !recent.empty()) callers = std::move(recent);
-    if (decision.kind == FoundingDecision::Kind::kFound && !callers.empty()) {
-      decision = ask_callers(task, runtime, peers, self, callers, members);
+    if (heard->was_dialled() && are_seeds_empty(answers, internal)) {
+      decision = ask_callers(task, runtime, peers, self, std::vector(heard->callers), members);
       if (task.cancelled()) return fail(Errc::kCancelled);
     }
     if (decision.kind == FoundingDecision::Kind::kFound && runtime.now() < listened) {
@@ -351,13 +404,6 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
     }
     if (decision.kind == FoundingDecision::Kind::kFound && !forbidden.empty())
       return fail(Errc::kInvalid, forbidden);
-    if (decision.kind != FoundingDecision::Kind::kWait && !limits.belongs_to.is_zero() &&
-        decision.identity.cluster != limits.belongs_to)
-      return fail(Errc::kInvalid,
-                  fmt::format("this node's first data directory is empty, and its other "
-                              "directories belong to cluster {}, but its seeds belong to cluster "
-                              "{}. Correct the data directories or cluster.seeds",
-                              limits.belongs_to.text(), decision.identity.cluster.text()));
     if (decision.kind == FoundingDecision::Kind::kWait) {
       if (decision.waiting_for != said)
         runtime.log().info("node", "waiting for {}", decision.waiting_for);
@@ -365,6 +411,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
       TRY(runtime.sleep_for(task, 200_ms));
       continue;
     }
+    TRY(check_belongs(limits, decision.identity.cluster));
     TRY(name_cluster(runtime, limits.alias, decision));
     // Before it is written down: another id is all that this node may need.
     if (decision.kind == FoundingDecision::Kind::kJoin)

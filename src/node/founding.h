@@ -6,7 +6,8 @@
 // nobody's list of voters, so it never founds while another has data, and never votes with a memory
 // that it lost.
 //
-// A lone seed has nobody to ask. It first listens for a cluster that dials it, and joins that.
+// All seeds may have lost their disks while other nodes have kept theirs. So an empty node first
+// listens. A seed that a cluster dials joins that cluster, and never answers as an empty one.
 #pragma once
 
 #include <functional>
@@ -51,13 +52,15 @@ FoundingDecision decide_founding(const NodeIdentity& self, const Endpoint& inter
 
 /// What a node whose first data directory names no cluster may do.
 struct FoundingLimits {
-  /// The cluster that its other directories name, if any. It joins no other, and founds none.
+  /// The cluster that it is known to be in, if any. It joins no other, and founds none.
   ClusterId belongs_to;
   bool may_found = true;  ///< The setting node.new.
-  /// How long a lone seed listens before it founds.
+  /// How long it listens before it founds, or answers as an empty node.
   Duration listen_for;
   /// The NodeIdentity::alias of a cluster that it founds. It joins no cluster that has another.
   std::string alias = {};
+  /// `belongs_to` comes from cluster.generation, and not from its other directories.
+  bool is_declared = false;
 };
 
 /// Asks until the node is in a cluster, and makes that durable. Logs what it waits for. Errors:

@@ -303,6 +303,7 @@ void Node::State::on_applied(const Entry* entry) {
   members_wake_.notify_all();
   retiring_->on_applied();
   formats_->on_applied();
+  if (registered_) show_pause();
   shard_.balancer()->on_applied(entry);
   const BrokerRecord* self = controller_->image().find_broker(config_.id);
   if (registered_ && self != nullptr && self->replica != identity_.replica)

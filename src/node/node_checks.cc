@@ -85,6 +85,14 @@ Result<> check_credentials(const NodeConfig& config, const security::Credentials
   return {};
 }
 
+Result<> check_generation(const NodeConfig& config, const ClusterId& stored) {
+  if (config.generation.is_zero() || stored.is_zero() || config.generation == stored) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("cluster.generation is {}, but this node's data belongs to generation "
+                          "{}. Correct the setting or the data directories",
+                          config.generation.text(), stored.text()));
+}
+
 Result<> check_not_empty(Task& task, Runtime& runtime, const NodeConfig& config) {
   if (config.may_be_new) return {};
   for (const std::string_view file : {kIdentityFile, kIdentityCopyFile})

@@ -27,4 +27,8 @@ Result<> check_credentials(const NodeConfig& config, const security::Credentials
 /// before. Writes nothing. Errors: kIo, with the remedy.
 Result<> check_not_empty(Task& task, Runtime& runtime, const NodeConfig& config);
 
+/// Errors: kInvalid if cluster.generation names another generation than `stored`, which is zero for
+/// a new directory.
+Result<> check_generation(const NodeConfig& config, const ClusterId& stored);
+
 }  // namespace taffrail

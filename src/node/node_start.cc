@@ -45,6 +45,7 @@ Result<> Node::State::start(Task& task) {
     return fail(lock.error(), "the data directory is in use by another process");
   if (!lock) return fail(lock.error(), "the data directory cannot be used");
   lock_ = *std::move(lock);
+  TRY(load_lineage(task));
   identity_ = TRY(load_identity(task, runtime_, config_.id));
   runtime_.note(kNoteStart, [&](Note& note) {
     note.says(
@@ -53,6 +54,7 @@ Result<> Node::State::start(Task& task) {
         identity_.cluster.is_zero() ? "no cluster yet" : "cluster " + identity_.cluster.text());
   });
   if (identity_.left) return std::unexpected(decommissioned(config_.id, config_.data_dirs));
+  TRY(check_generation(config_, identity_.cluster));
   // These mistakes are fatal only for a new node, so existing setups keep working.
   for (const std::string& mistake : find_listener_mistakes(config_)) {
     if (identity_.cluster.is_zero()) return fail(Errc::kInvalid, mistake);
@@ -66,8 +68,10 @@ Result<> Node::State::start(Task& task) {
   TRY(open_shards(task));
   TRY(start_peers(task));
   TRY(keep_cluster(task));
+  TRY(enter_generation(task));
   TRY(start_group_zero(task));
   TRY(register_self(task));
+  TRY(report_rewinds(task));
   if (!known_cluster_) (void)formats_->wait(task, runtime_.now() + kFirstFormatWait);
   if (task.cancelled()) return fail(Errc::kCancelled);
   accept_clients();
@@ -169,6 +173,7 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.on_greeting = [this](const PeerIdentity& who, const Endpoint& at) {
     addresses_.note(who, at);
     if (!registered_ || who.cluster != identity_.cluster) foreign_.note(who, at);
+    watch_generations(who.cluster);
   };
   for (const std::string_view service : RaftDriver::kServices)
     peers_.serve(std::string(service), [this, service](Task& t, const PeerIdentity&, Slice body) {
@@ -192,8 +197,14 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.advertise(internal);
   addresses_.set_own(internal, identity_.cluster.is_zero());
   if (identity_.cluster.is_zero()) {
-    const FoundingLimits limits{TRY(cluster_of_other_directories()), config_.may_be_new,
-                                time_between_dials(config_), config_.cluster_alias};
+    const ClusterId stored = TRY(cluster_of_other_directories());
+    TRY(check_generation(config_, stored));
+    const FoundingLimits limits{
+        .belongs_to = stored.is_zero() ? config_.generation : stored,
+        .may_found = config_.may_be_new,
+        .listen_for = config_.is_new_cluster ? Duration{} : time_between_dials(config_),
+        .alias = config_.cluster_alias,
+        .is_declared = stored.is_zero()};
     identity_ = TRY(join_or_found(task, runtime_, peers_, identity_, internal, config_.seeds,
                                   limits, foreign_));
     peers_.set_identity(greeting());
@@ -268,6 +279,7 @@ Result<> Node::State::start_group_zero(Task& task) {
     if (node_.on_metadata) node_.on_metadata(entry);
   };
   controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
+  TRY(watch_for_loss(task, *log, voters));
   TRY(controller_->start(task, voters));
   learn_addresses();
   metadata_loaded_ = true;

@@ -14,6 +14,7 @@
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
 #include "node/identity.h"
+#include "node/lineage.h"
 #include "node/node.h"
 #include "node/peer_options.h"
 #include "node/raft_gate.h"
@@ -63,6 +64,17 @@ struct Node::State {
   void share_credentials();
   int16_t format_level() const { return std::min(config_.format_limit, kFormatLevelMax); }
 
+  // node_rewinds.cc
+  Result<> load_lineage(Task& task);
+  Result<> save_lineage(Task& task, const Lineage& next);
+  Result<> enter_generation(Task& task);
+  Result<> watch_for_loss(Task& task, const Log& log, Configuration members);
+  Result<> report_rewind(Task& task);
+  Result<> report_rewinds(Task& task);
+  void show_pause();
+  std::string find_other_generations() const;
+  void watch_generations(const ClusterId& heard);
+
   // The other shards.
   bool alone() const { return runtime_.shard_count() == 1; }
   bool all_arrived() const { return shards_->secondaries.size() + 1 == runtime_.shard_count(); }
@@ -92,6 +104,8 @@ struct Node::State {
   const NodeConfig config_;
   const std::shared_ptr<NodeShards> shards_;
   NodeIdentity identity_;
+  Lineage lineage_;
+  bool watches_generations_ = false;
   uint64_t incarnation_ = 0;
   std::unique_ptr<DirectoryLock> lock_;
   ForeignBrokers foreign_;

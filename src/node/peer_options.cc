@@ -17,7 +17,7 @@ bool is_on_loopback(const NodeConfig& config) {
 
 PeerOptions peer_options(const NodeConfig& config) {
   PeerOptions options;
-  // Dialling is cheap there, and a lone seed listens for as long as a pause between dials lasts.
+  // Dialling is cheap there, and an empty seed listens for as long as a pause between dials lasts.
   if (is_on_loopback(config)) options.redial_max = 200_ms;
   const uint32_t scale = std::min(config.storage.scale_down, kLinkScaleMax);
   options.queue_max /= scale;

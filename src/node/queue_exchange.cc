@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/internal_topics.h"
+#include "consensus/driver.h"
+#include "controller/features.h"
 #include "node/queue_requests.h"
 #include "runtime/log.h"
 
@@ -29,6 +31,16 @@ void note_queue_order(Runtime& runtime, const QueueOrderMessage& message, Broker
         .about(subject::group(message.group))
         .value("to", to.value);
   });
+}
+
+// The membership is a committed one, so no later leader of that log has an older one.
+int64_t revision_of_coordinator(BrokerContext& broker, const queue::Coordinator& coordinator) {
+  Partition* partition = broker.find_partition(coordinator.partition);
+  if (partition == nullptr || partition->group() == nullptr ||
+      feature_level(broker.controller().image(), kFormatVersion) < kOperationsFormatLevel)
+    return 0;
+  const LogView& log = partition->group()->raft().log();
+  return log.configuration_at(std::max(coordinator.applied.index, log.prefix().index)).revision;
 }
 
 }  // namespace
@@ -100,6 +112,7 @@ void QueueExchange::prepare(Request& request) {
   if (!request.sent) return;
   if (auto* order = std::get_if<QueueOrderMessage>(&request.message.body)) {
     std::tie(order->coordinator.partition, order->coordinator.applied) = request.waiter.source();
+    order->coordinator.revision = revision_of_coordinator(broker_, order->coordinator);
     note_queue_order(broker_.runtime(), *order, request.sent->first.first);
   }
   // Each copy of dead letters would be appended. They go again only after a verdict, or by a new

@@ -26,9 +26,7 @@ void write_queue_body(ByteWriter& out, const QueueOrderMessage& message) {
   out.u8(message.order.drops ? 1 : 0);
   out.u8(static_cast<uint8_t>(message.order.start));
   out.i64(message.order.offset.value);
-  write_key(out, message.coordinator.partition);
-  out.i64(message.coordinator.applied.index.value);
-  out.i64(message.coordinator.applied.term.value);
+  message.coordinator.encode(out);
 }
 
 void write_queue_body(ByteWriter& out, const QueueQuestion& question) {
@@ -97,12 +95,9 @@ void read_queue_body(ByteReader& in, QueueOrderMessage& message) {
   const uint8_t start = in.u8();
   message.order.start = static_cast<group::QueueStart>(start);
   message.order.offset = Offset(in.i64());
-  message.coordinator.partition = read_key(in);
-  EntryId& applied = message.coordinator.applied;
-  applied.index = LogIndex(in.i64());
-  applied.term = Term(in.i64());
+  message.coordinator = queue::Coordinator::decode(in);
   if (message.group.empty() || start > static_cast<uint8_t>(group::QueueStart::kAtOffset) ||
-      message.order.serial < 0 || applied.index.value < 0 || applied.term.value < 0)
+      message.order.serial < 0 || message.coordinator.applied.term.value < 0)
     in.fail();
 }
 

@@ -330,7 +330,8 @@ Partition* BrokerShard::find_partition(const PartitionKey& key) {
 
 Result<ProducerId> BrokerShard::new_producer_id(Task& task, Instant deadline) {
   const Mutex::Lock held = TRY(producer_ids_.lock(task, deadline));
-  if (producer_ids_left_ == 0) {
+  if (producer_ids_left_ == 0 ||
+      next_producer_id_ < cluster_->image().rewound().first_producer_id) {
     const ControllerReply reply =
         TRY(cluster_->submit(task, AllocateProducerIdsCommand{config_.id}, deadline));
     if (reply.producer_id_count <= 0)

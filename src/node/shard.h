@@ -236,6 +236,7 @@ class BrokerShard final : public BrokerContext {
   std::shared_ptr<Balancer> balancer_;     ///< On shard 0.
   ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
   TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
+  bool owes_rewind_ = false;    ///< Controller::owes_rewind, at the last survey.
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   ScanBudget scans_{runtime_};
   const std::unique_ptr<SchemaFollower> schemas_;

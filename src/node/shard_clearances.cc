@@ -91,12 +91,16 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
   const WallTime own = runtime_.wall_now();
   if (!answer)
     outcome_ = fail(Errc::kUnavailable, answer.error().text());
+  else if (is_paused && is_paused())
+    outcome_ = Clearance{WallTime{}, true};
   else
     outcome_ = Clearance{*answer ? std::min(own, (*answer)->reached) : WallTime{}};
   runtime_.note(kNoteClearance, [&](Note& note) {
     if (!answer)
       note.says("allows no deletion, because its metadata is not confirmed: {}",
                 answer.error().text());
+    else if (outcome_->is_paused)
+      note.says("allows no deletion, because retention is paused");
     else if (!*answer)
       note.says("has its metadata confirmed for a deletion, but no time of a majority");
     else

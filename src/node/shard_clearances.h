@@ -25,6 +25,8 @@ class ShardClearances final : public Clearances {
   void learn_time();
   /// Set once group 0's leader has answered, even if it could not tell the time.
   Event& time_tried() { return time_tried_; }
+  /// If set, it is asked for Clearance::is_paused once the metadata is current.
+  std::function<bool()> is_paused;
 
   Result<Clearance> obtain(Task& task) override;
   WallTime stamp() override;

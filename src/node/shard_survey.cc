@@ -1,6 +1,7 @@
 // How a shard reaches the survey on shard 0, and what it does before it grants a clearance. The
 // search for orphaned transactions starts here too, because it needs both.
 #include "base/check.h"
+#include "controller/rewinds.h"
 #include "node/orphaned_transactions.h"
 #include "node/raft_gate.h"
 #include "node/shard.h"
@@ -25,6 +26,7 @@ void BrokerShard::start_clearances() {
       });
     });
   }
+  clearances_.is_paused = [this] { return owes_rewind_ || is_retention_paused(cluster_->image()); };
   runtime_.spawn(scope_, "node/clearances", [this](Task& t) { clearances_.run(t); });
   runtime_.spawn(scope_, "txn/orphans",
                  [this](Task& t) { OrphanedTransactions(*this, peers_, clearances_).run(t); });
@@ -33,13 +35,16 @@ void BrokerShard::start_clearances() {
 // Shard 0 posts the entries that it applies before it posts the answer, so they are applied here
 // when the answer comes.
 Result<std::optional<MajorityTime>> BrokerShard::survey(Task& task, bool and_apply) {
-  Question<Result<std::optional<MajorityTime>>> question(runtime_);
+  Question<std::pair<Result<std::optional<MajorityTime>>, bool>> question(runtime_);
   shards_.front().post(runtime_, [and_apply, answer = question.answer()](BrokerShard& home) {
     home.run("node/survey", [&home, and_apply, answer](Task& t) {
-      answer.give(home.runtime_, home.survey_->ask(t, and_apply));
+      auto time = home.survey_->ask(t, and_apply);
+      answer.give(home.runtime_,
+                  std::pair(std::move(time), static_cast<Controller*>(home.cluster_)->owes_rewind));
     });
   });
-  const auto answer = TRY(question.wait(task, runtime_.now() + 3_s));
+  const auto [answer, owes_rewind] = TRY(question.wait(task, runtime_.now() + 3_s));
+  owes_rewind_ = owes_rewind;
   // The reconciler may be busy with a partition that is slow to open.
   if (answer && and_apply) give_configs();
   return answer;

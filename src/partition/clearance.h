@@ -19,6 +19,9 @@ struct Clearance {
   /// A majority of the cluster's clocks has reached it, and so has this broker's. It is 0 if too
   /// few brokers have told their time; then nothing is old.
   WallTime time;
+  /// The metadata is current, but may have lost changes (controller/rewinds.h). Nothing may be
+  /// deleted, and `time` is 0.
+  bool is_paused = false;
 };
 
 /// One for each shard. It outlives the shard's partitions.
@@ -29,6 +32,13 @@ class Clearances {
   /// change that was acknowledged before the call. Concurrent callers share one question. Takes a
   /// few seconds at most. Errors: kUnavailable, kTimedOut, kCancelled.
   virtual Result<Clearance> obtain(Task& task) = 0;
+  /// As obtain(), for a deletion that does not rest on the time alone. Errors: also kBusy while
+  /// deletion is paused.
+  Result<Clearance> obtain_to_delete(Task& task) {
+    const Clearance cleared = TRY(obtain(task));
+    if (cleared.is_paused) return fail(Errc::kBusy, "retention is paused");
+    return cleared;
+  }
   /// The time to store with data whose age will count: this broker's clock, unless that is known to
   /// be behind the majority's. A stamp that is too late only delays a deletion.
   virtual WallTime stamp() = 0;

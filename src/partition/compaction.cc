@@ -121,7 +121,7 @@ CompactionScan Compaction::scan_log(WallTime time) const {
 // Returns the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
 // that nothing is compacted.
 Result<WallTime> Compaction::obtain_clearance(Task& task) {
-  const Result<Clearance> cleared = p_.options.clearances->obtain(task);
+  const Result<Clearance> cleared = p_.options.clearances->obtain_to_delete(task);
   if (!cleared || !p_.config.compacts()) return fail(Errc::kBusy);
   return cleared->time;
 }

@@ -143,7 +143,7 @@ void QueueLeader::begin_letters(const Led& led, Instant now) {
 // without. This broker's metadata may be old, so that needs a clearance.
 Result<> QueueLeader::end_without_letters(Task& task, const Led& led,
                                           std::span<const queue::Outcome> dying) {
-  TRY(p_.options.clearances->obtain(task));
+  TRY(p_.options.clearances->obtain_to_delete(task));
   if (led->is_closed) return {};
   reconfigure(led);
   if (!led->decider.config().dead_letter_topic.empty()) return {};

@@ -161,7 +161,7 @@ void Retention::check(Task& task) {
     // A census can outlast the pause, and the rest of housekeeping must still get its turn.
     due_at_ = std::max(due_at_, runtime.now() + kLeastPause);
   }
-  const Result<Clearance> cleared = p_.options.clearances->obtain(task);
+  const Result<Clearance> cleared = p_.options.clearances->obtain_to_delete(task);
   const auto again =
       cleared ? scan_log(task, cleared->time, has_all_queues && p_.term == term) : std::nullopt;
   if (!again || !again->cut() || again->cut()->start < scan->cut()->start) {

@@ -115,11 +115,15 @@ struct DescribeConfigsResponse {
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   std::vector<Resource> results = {};
+  /// Taffrail only: after a restore, the least id that the schema registry may give out.
+  int32_t first_schema_id = 0;
+  static constexpr int16_t kFirstSchemaIdTag = 10'010;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("throttle_time_ms", self.throttle_time_ms);
     walk("results", self.results);
+    walk("first_schema_id", self.first_schema_id, since(4).tag(kFirstSchemaIdTag).ignorable());
   }
   bool operator==(const DescribeConfigsResponse&) const = default;
 };

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <array>
+#include <utility>
 
 #include "base/key_bytes.h"
 #include "base/varint.h"
@@ -51,6 +52,7 @@ Status Status::decode(ByteReader& in) {
 
 void Coordinator::encode(ByteWriter& out) const {
   write_key(out, partition);
+  if (revision > 0) out.i64(-revision);
   out.i64(applied.index.value);
   out.i64(applied.term.value);
 }
@@ -58,7 +60,10 @@ void Coordinator::encode(ByteWriter& out) const {
 Coordinator Coordinator::decode(ByteReader& in) {
   Coordinator coordinator;
   coordinator.partition = read_key(in);
-  coordinator.applied.index = LogIndex(in.i64());
+  int64_t number = in.i64();
+  if (number < 0 && number != INT64_MIN) coordinator.revision = -std::exchange(number, in.i64());
+  if (number < 0) in.fail();
+  coordinator.applied.index = LogIndex(number);
   coordinator.applied.term = Term(in.i64());
   return coordinator;
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "base/bytes.h"
@@ -69,10 +70,14 @@ struct Outcome {
 struct Coordinator {
   PartitionKey partition;  ///< Its partition of __consumer_offsets.
   EntryId applied;         ///< The last entry that it had applied when it made the order.
+  /// The revision of its membership at that entry; 0 below format level 5.
+  int64_t revision = 0;
 
-  /// Terms count first, because an unclean election uses indexes again.
-  bool is_behind(EntryId other) const {
-    return std::pair(applied.term, applied.index) < std::pair(other.term, other.index);
+  /// An unclean election uses indexes again, and terms too if all disks were lost. New disks come
+  /// with a new revision.
+  bool is_behind(const Coordinator& other) const {
+    return std::tie(revision, applied.term, applied.index) <
+           std::tie(other.revision, other.applied.term, other.applied.index);
   }
   void encode(ByteWriter& out) const;
   static Coordinator decode(ByteReader& in);

@@ -17,7 +17,7 @@ OrderBook::Verdict OrderBook::judge(const Change& order, size_t queues_max) cons
 }
 
 void OrderBook::record(const Change& order) {
-  fences_[order.coordinator.partition] = order.coordinator.applied;
+  fences_[order.coordinator.partition] = order.coordinator;
   if (order.kind == Change::Kind::kOpen)
     serials_[order.group] = order.serial;
   else

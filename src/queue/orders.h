@@ -41,7 +41,7 @@ class OrderBook {
 
  private:
   std::map<std::string, int64_t, std::less<>> serials_;
-  std::map<PartitionKey, EntryId> fences_;
+  std::map<PartitionKey, Coordinator> fences_;
 };
 
 }  // namespace taffrail::queue

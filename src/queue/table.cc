@@ -77,7 +77,7 @@ Change restatement_of(const std::string& group, const Queue& queue, uint64_t con
 }
 
 void Table::apply(const Change& change) {
-  if (change.is_order()) fences_[change.coordinator.partition] = change.coordinator.applied;
+  if (change.is_order()) fences_[change.coordinator.partition] = change.coordinator;
   if (change.kind == Change::Kind::kDrop) return void(queues_.erase(change.group));
   if (change.makes_queue())
     queues_[change.group] = {.serial = change.serial, .configs = change.configs};
@@ -124,7 +124,7 @@ ByteCount Table::encoded_bytes_min() const {
 Slice Table::encode() const {
   ByteWriter out;
   out.u32(static_cast<uint32_t>(fences_.size()));
-  for (const auto& [partition, applied] : fences_) Coordinator{partition, applied}.encode(out);
+  for (const auto& [partition, fence] : fences_) fence.encode(out);
   out.u32(static_cast<uint32_t>(queues_.size()));
   for (const auto& [group, queue] : queues_) {
     out.sized(group);
@@ -144,7 +144,7 @@ Result<Table> Table::decode(ByteView bytes) {
   Table table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const Coordinator fence = Coordinator::decode(in);
-    if (!table.fences_.emplace(fence.partition, fence.applied).second) in.fail();
+    if (!table.fences_.emplace(fence.partition, fence).second) in.fail();
   }
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const auto [it, is_new] = table.queues_.try_emplace(in.sized_text());

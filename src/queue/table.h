@@ -57,7 +57,7 @@ class Table {
   const Queues& queues() const { return queues_; }
   const Queue* find(std::string_view group) const;
   /// The newest order that was carried out, for each partition of __consumer_offsets.
-  const std::map<PartitionKey, EntryId>& fences() const { return fences_; }
+  const std::map<PartitionKey, Coordinator>& fences() const { return fences_; }
   /// True if no order has ever reached the partition.
   bool empty() const { return queues_.empty() && fences_.empty(); }
 
@@ -72,7 +72,7 @@ class Table {
 
  private:
   Queues queues_;
-  std::map<PartitionKey, EntryId> fences_;
+  std::map<PartitionKey, Coordinator> fences_;
 };
 
 }  // namespace taffrail::queue

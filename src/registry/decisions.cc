@@ -105,7 +105,7 @@ Outcome<int32_t> choose_id(const Table& table, const Addition& addition) {
     return refuse(42205, fmt::format("The registry has given out the highest id, {}. A new schema "
                                      "needs an unused id and the mode IMPORT",
                                      INT32_MAX));
-  return table.highest_id() + 1;
+  return std::max(table.highest_id() + 1, addition.least_id);
 }
 
 }  // namespace

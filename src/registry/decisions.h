@@ -33,6 +33,7 @@ struct Addition {
   Definition definition;
   std::optional<int32_t> id = {};
   std::optional<int32_t> version = {};
+  int32_t least_id = 0;  ///< For an id that the registry chooses.
 };
 
 /// Whether the subject's mode and config allow a new version, with or without an id of the

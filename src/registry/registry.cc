@@ -174,11 +174,12 @@ Outcome<std::optional<Version>> Registry::State::try_add(Task& task, const Acces
     const auto reasons = TRY(candidate.find_incompatibilities(task, std::nullopt));
     if (!reasons.empty()) return refuse_incompatible(subject, candidate.level(), reasons);
   }
-  const Addition addition = TRY(candidate.addition(task));
+  Addition addition = TRY(candidate.addition(task));
   std::optional<Version> added;
   TRY(store.commit(task, access.deadline, [&](const Table& table) -> Outcome<Batch> {
     added.reset();
     if (!candidate.is_current(table)) return Batch();
+    addition.least_id = store.least_id();
     return decide_add(table, addition, added.emplace());
   }));
   runtime.note(added ? kNoteRegister : kNoteRecheck, [&](Note& note) {

@@ -255,10 +255,15 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   const TopicLeader leader = TRY(TopicLeader::find(task, cluster, topic_, write.deadline));
   if (leader.topic_id() != *decided_on) return fail(Errc::kUnavailable, "the topic was replaced");
   if (!write.is_topic_checked) {
-    const std::string found = obstacle_of(TRY(leader.settings(task, write.deadline)));
+    const TopicLeader::Settings settings = TRY(leader.settings(task, write.deadline));
+    const std::string found = obstacle_of(settings);
     if (!found.empty()) write.result = refuse(42205, "The registry is read-only: " + found);
     if (write.result) return {};
     write.is_topic_checked = true;
+    if (settings.least_id > least_id_) {
+      least_id_ = settings.least_id;
+      return {};
+    }
   }
   // A leader without the config refuses every base offset but 0, which it takes for no condition.
   // So offset 0 gets a record that does no harm wherever it lands.

@@ -28,6 +28,8 @@ class Store {
   const Table& table() const { return follower_.table(); }
   const Follower& follower() const { return follower_; }
   const std::string& topic() const { return topic_; }
+  /// The least id for a new schema. commit() decides again if it has changed.
+  int32_t least_id() const { return least_id_; }
   /// Empty until a broker has responded.
   std::string cluster_id() const { return cluster_ ? cluster_->cluster_id() : ""; }
   /// The address of the topic's leader. Nothing if the topic is missing or the last read failed.
@@ -65,6 +67,7 @@ class Store {
   ClusterPtr cluster_;
   bool needs_new_cluster_ = false;
   uint32_t failed_reads_ = 0;  ///< In a row.
+  int32_t least_id_ = 0;
   bool is_reading_ = false;
   uint64_t catch_ups_begun_ = 0;
   uint64_t last_catch_up_done_ = 0;

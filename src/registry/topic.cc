@@ -116,6 +116,7 @@ Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline
   if (response.results.size() != 1) return client::mismatched_response("DescribeConfigs");
   TRY(check_code(response.results[0].error_code, topic_, response.results[0].error_message));
   Settings settings;
+  settings.least_id = response.first_schema_id;
   for (const auto& config : response.results[0].configs) {
     const std::string value = config.value.value_or("");
     // The broker has checked that the value is "true" or "false", in any case.

@@ -44,6 +44,7 @@ class TopicLeader {
     bool checks_offsets = false;
     /// Why no registry can keep its schemas in this topic; empty if it can.
     std::string defect;
+    int32_t least_id = 0;  ///< Lower ids may have been given out before a restore.
   };
   Result<Settings> settings(Task& task, Instant deadline) const;
 

@@ -114,6 +114,10 @@ struct NodeConfig {
   std::vector<Endpoint> seeds;
   /// The id that a cluster reports to clients if this node founds it. See NodeIdentity::alias.
   std::string cluster_alias;
+  /// If it is not zero, the node founds no cluster, and runs only in this generation of one.
+  ClusterId generation;
+  /// All nodes are known to be new, so this start does not listen for an existing cluster.
+  bool is_new_cluster = false;
 
   uint32_t shards = 1;
   int32_t poll_us = -1;            ///< How long a shard polls before it sleeps; -1: by the machine.

@@ -181,6 +181,25 @@ NodeSetting cluster_alias() {
           [](const NodeConfig& c, const std::string&) { return c.cluster_alias; }};
 }
 
+NodeSetting cluster_generation() {
+  return {"cluster.generation",
+          "",
+          "text",
+          "",
+          "",
+          "The generation of the cluster, as `taffrail serve --check` prints it on a node with "
+          "data. If it is set, the node joins no other cluster, and never creates one.",
+          {},
+          [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+            c.generation = Uuid::parse(TRY(text_of_given(g)));
+            if (c.generation.is_zero()) return refuse_setting(g, "an id of 22 characters");
+            return {};
+          },
+          [](const NodeConfig& c, const std::string&) {
+            return c.generation.is_zero() ? std::string() : c.generation.text();
+          }};
+}
+
 NodeSetting consumer_migration() {
   constexpr const char* kPolicies = "upgrade, downgrade, bidirectional or disabled";
   return {"groups.consumer_migration",
@@ -285,6 +304,7 @@ std::vector<NodeSetting> node_settings() {
              "seconds"),
       cluster_seeds(),
       cluster_alias(),
+      cluster_generation(),
       address(
           {"internal.bind", "listeners"}, kRequired,
           [](NodeConfig& c, const std::string&) -> Endpoint& { return c.internal.bind; },

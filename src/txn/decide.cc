@@ -30,10 +30,11 @@ bool is_repeated(const Transaction& known, const Identity& producer) {
   return known.last != Identity{} && producer == known.last;
 }
 
-/// The producer has its next epoch, or the next id where its epochs have run out.
-Decision raise_epoch(Transaction next, const Identity& last, const Moment& moment) {
+/// The producer has its next epoch, or the next id where its epochs have run out or may repeat.
+Decision raise_epoch(Transaction next, const Identity& last, const Moment& moment,
+                     ProducerId least = ProducerId(0)) {
   const Identity had = next.current();
-  if (had.epoch >= kEpochMax) {
+  if (had.epoch >= kEpochMax || had.producer < least) {
     if (moment.spare == kNoProducer) return wait_for(Wait::kForSpare);
     next.producer = {moment.spare, ProducerEpoch(0)};
   } else {
@@ -96,7 +97,7 @@ Decision init(const Transaction* known, const InitRequest& request, const Moment
   Transaction next = *known;
   next.status = Status::kEmpty;
   next.timeout_ms = request.timeout_ms;
-  return raise_epoch(std::move(next), last, moment);
+  return raise_epoch(std::move(next), last, moment, request.least_producer);
 }
 
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment) {

@@ -46,6 +46,8 @@ struct InitRequest {
   Identity has;
   int32_t timeout_ms = 0;
   ProducerEpoch first_epoch{0};  ///< For an id that is new.
+  /// The epochs of lower producer ids may have gone back, so the id gets a new one.
+  ProducerId least_producer{0};
 };
 Decision init(const Transaction* known, const InitRequest& request, const Moment& moment);
 

@@ -25,13 +25,13 @@ void copy_tree(DiskImage& from, DiskImage& to, const std::string& directory, Str
   CHECK(to.sync_names(directory).has_value(), "a directory that was just made can be synced");
 }
 
+}  // namespace
+
 DiskImage copy_of(SimDisk& disk, Stream& draws) {
   DiskImage copy;
   copy_tree(disk.image(), copy, "", draws);
   return copy;
 }
-
-}  // namespace
 
 // Only in a cluster that nothing else troubles is every hand-over bound to work.
 std::set<PartitionKey> NodeStrikes::transferable(uint32_t broker) const {

@@ -35,4 +35,7 @@ class NodeStrikes {
   std::vector<NodeId> copies_;
 };
 
+/// A durable copy of the files that a process would read from the disk.
+DiskImage copy_of(SimDisk& disk, Stream& draws);
+
 }  // namespace taffrail::sim

@@ -11,6 +11,7 @@
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/workloads/balancing.h"
 #include "sim/kafka/workloads/bulk.h"
+#include "sim/kafka/workloads/drills.h"
 #include "sim/kafka/workloads/fleeting.h"
 #include "sim/kafka/workloads/idle_ids.h"
 #include "sim/kafka/workloads/inheritor.h"
@@ -208,6 +209,7 @@ void Run::add_activities() {
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
   if (scenario_.has(KafkaFault::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_orphan(cluster_, copies));
+  activities_.push_back(make_rewind_operator(cluster_, settings_.get<Drill>("end.drill")));
   add_queues();
   activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {

@@ -279,6 +279,8 @@ constexpr RunSetting kRunSettings[] = {
                    }),
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
     number_setting("end.two_histories", 0, 0, 2, has_to_recover, now_and_then<12, 1, 2>),
+    // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
+    number_setting("end.drill", 0, 0, 3, nullptr, now_and_then<10, 1, 3>),
     switch_setting("end.power_cut", has_to_recover),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

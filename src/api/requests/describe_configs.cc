@@ -130,6 +130,7 @@ protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& 
       if (!message.include_documentation) config.documentation.reset();
     }
   }
+  response.first_schema_id = broker.controller().image().rewound().first_schema_id;
   return response;
 }
 

@@ -20,7 +20,9 @@ Outcome<protocol::InitProducerIdResponse> init_producer_id(
         .has = message.producer_id.value < 0
                    ? txn::Identity{}
                    : txn::Identity{message.producer_id, message.producer_epoch},
-        .timeout_ms = message.transaction_timeout_ms};
+        .timeout_ms = message.transaction_timeout_ms,
+        .least_producer =
+            ProducerId(request.broker.controller().image().rewound().first_producer_id)};
     if (init.timeout_ms <= 0 ||
         init.timeout_ms > request.broker.config().transactions.timeout_max.ms()) {
       response.error_code = ErrorCode::kInvalidTransactionTimeout;

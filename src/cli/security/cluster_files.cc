@@ -98,6 +98,15 @@ void add_security_settings(NodeConfig& config) {
   config.listeners.at(kSecureListener).security.mechanisms.clear();
 }
 
+Result<crypto::KeyPair> read_authority(Task& task, Host& host, Entropy& entropy,
+                                       const std::string& directory) {
+  const TlsSources files{.certificate = {"the authority", directory + "/ca.pem"},
+                         .key = {"the authority's key", directory + "/ca.key"}};
+  return *TRY(read_tls_options(entropy, files, [&](const Source& source) {
+            return read_source(task, host, source);
+          })).own;
+}
+
 }  // namespace
 
 Result<> write_secure_cluster(Task& task, Session& session, const std::string& directory,
@@ -157,17 +166,20 @@ Result<> write_secure_cluster(Task& task, Session& session, const std::string& d
   return {};
 }
 
+Result<std::string> issue_node_certificate(Task& task, Session& session,
+                                           const std::string& directory, const NodeConfig& config) {
+  Entropy& entropy = session.runtime.entropy();
+  const crypto::KeyPair authority = TRY(read_authority(task, session.host, entropy, directory));
+  return node_pem(entropy, authority,
+                  certificate_of_node(session.runtime, config, kCertificateDays));
+}
+
 Result<std::vector<RenewedCertificate>> renew_certificates(Task& task, Session& session,
                                                            const std::string& directory,
                                                            int64_t days) {
   Host& host = session.host;
   Entropy& entropy = session.runtime.entropy();
-  const TlsSources files{.certificate = {"the authority", directory + "/ca.pem"},
-                         .key = {"the authority's key", directory + "/ca.key"}};
-  const crypto::KeyPair authority =
-      *TRY(read_tls_options(entropy, files, [&](const Source& source) {
-         return read_source(task, host, source);
-       })).own;
+  const crypto::KeyPair authority = TRY(read_authority(task, host, entropy, directory));
   const WallTime last =
       TRY(crypto::describe_certificates(entropy, authority.chain_pem)).front().not_after;
   // Nothing is written until every certificate has been made.

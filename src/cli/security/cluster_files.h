@@ -32,6 +32,10 @@ struct NodeFiles {
 Result<> write_secure_cluster(Task& task, Session& session, const std::string& directory,
                               std::vector<NodeFiles>& nodes, int64_t days);
 
+/// The contents of a node.pem for the addresses of `config`, from the authority in `directory`.
+Result<std::string> issue_node_certificate(Task& task, Session& session,
+                                           const std::string& directory, const NodeConfig& config);
+
 struct RenewedCertificate {
   std::string file;
   std::vector<std::string> hosts;

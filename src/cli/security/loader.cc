@@ -58,16 +58,6 @@ Result<std::vector<std::string>> parse_secrets(std::string_view text) {
   return secrets;
 }
 
-/// A certificate without alternative names counts as valid, because clients then try its subject.
-bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host) {
-  if (certificate.hosts.empty() || host.empty() || host == "0.0.0.0" || host == "::") return true;
-  const std::string name = lower_case(host);
-  const std::string wildcard = "*" + name.substr(std::min(name.find('.'), name.size()));
-  return std::ranges::any_of(certificate.hosts, [&](const std::string& each) {
-    return lower_case(each) == name || lower_case(each) == wildcard;
-  });
-}
-
 /// Makes everything in a set of credentials but its users. It touches no state of the shard.
 struct KeyLoader {
   Entropy& entropy;
@@ -162,6 +152,15 @@ struct KeyLoader {
 };
 
 }  // namespace
+
+bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host) {
+  if (certificate.hosts.empty() || host.empty() || host == "0.0.0.0" || host == "::") return true;
+  const std::string name = lower_case(host);
+  const std::string wildcard = "*" + name.substr(std::min(name.find('.'), name.size()));
+  return std::ranges::any_of(certificate.hosts, [&](const std::string& each) {
+    return lower_case(each) == name || lower_case(each) == wildcard;
+  });
+}
 
 Result<Passwords> parse_users_file(std::string_view text) {
   Passwords passwords;

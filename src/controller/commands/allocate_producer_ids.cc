@@ -1,6 +1,7 @@
 #include <fmt/core.h>
 
 #include "controller/command_table.h"
+#include "controller/rewinds.h"
 
 namespace taffrail {
 
@@ -10,7 +11,7 @@ namespace {
 
 Decision decide_allocate_producer_ids(const ClusterImage& image,
                                       const AllocateProducerIdsCommand& command,
-                                      const DecisionContext&) {
+                                      const DecisionContext& context) {
   Decision out;
   ItemReply& reply = out.reply.items.emplace_back();
   if (image.find_broker(command.broker) == nullptr) {
@@ -18,14 +19,19 @@ Decision decide_allocate_producer_ids(const ClusterImage& image,
     reply.message = fmt::format("Broker {} is not registered.", command.broker.value);
     return out;
   }
-  if (image.next_producer_id() > INT64_MAX - kProducerIdBlock) {
+  // Nothing shows a restore that only unpacked directories, so every block begins above the floor.
+  // A counter that is ahead of the clock would repeat itself, and a restore brings a new leader.
+  int64_t skip = std::max<int64_t>(wide_floor(context.now) - image.next_producer_id(), 0);
+  if (skip == 0 && context.is_first_id_block)
+    skip = static_cast<int64_t>(context.random->below(kRandomSkipMax));
+  if (image.next_producer_id() > INT64_MAX - kProducerIdBlock - skip) {
     reply.error = ErrorCode::kUnknownServerError;
     reply.message = "Exhausted all producer ids.";
     return out;
   }
-  out.reply.first_producer_id = image.next_producer_id();
+  out.reply.first_producer_id = image.next_producer_id() + skip;
   out.reply.producer_id_count = kProducerIdBlock;
-  out.records.push_back(AllocateProducerIds{command.broker, kProducerIdBlock});
+  out.records.push_back(AllocateProducerIds{command.broker, skip + kProducerIdBlock});
   return out;
 }
 

@@ -14,6 +14,7 @@
 #include "controller/features.h"
 #include "controller/group_configs.h"
 #include "controller/retiring.h"
+#include "controller/rewinds.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -108,7 +109,7 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kTopic && is_retired_topic_config(change.name)) return std::nullopt;
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
-       bounds_group_configs(change.name)))
+       change.name == kRetentionPausedConfig || bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);

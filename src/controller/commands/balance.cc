@@ -15,7 +15,8 @@ namespace {
 bool has_moved_since(const ClusterImage& image, int64_t index) {
   for (const auto& [id, topic] : image.topics())
     for (const PartitionRecord& partition : topic.partitions)
-      if (partition.revision > index && !partition.founders.empty()) return true;
+      if (partition.revision - image.revision_at(0) > index && !partition.founders.empty())
+        return true;
   return false;
 }
 
@@ -32,7 +33,7 @@ std::expected<MovePartition, std::string> balancing_record(
     const std::optional<std::string>& pause) {
   const PartitionKey key{move.topic, move.partition};
   const PartitionRecord* partition = image.find_partition(key);
-  if (partition == nullptr || partition->revision > planned_at)
+  if (partition == nullptr || partition->revision - image.revision_at(0) > planned_at)
     return std::unexpected("the partition has changed meanwhile");
   if (!move.replicas) {
     if (!partition->moving() || !partition->by_balancer)

@@ -1,0 +1,311 @@
+#include "sim/kafka/workloads/drills.h"
+
+#include <set>
+
+#include "client/coordinator_link.h"
+#include "controller/controller.h"
+#include "controller/rewinds.h"
+#include "node/lineage.h"
+#include "protocol/init_producer_id.h"
+#include "record/builder.h"
+#include "sim/kafka/aimed/node_strikes.h"
+#include "sim/kafka/workloads/client_activity.h"
+
+namespace taffrail::sim {
+namespace {
+
+// Asks through the broker itself, so that it needs no rights and no client's connection.
+void resume_retention(SimCluster& cluster) {
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    const Controller* controller = cluster.serving(i) ? cluster.node(i)->controller() : nullptr;
+    if (controller == nullptr || !controller->is_leader() ||
+        !is_retention_paused(controller->image()))
+      continue;
+    BrokerContext& broker = cluster.node(i)->context();
+    broker.run("operator/resume", [&broker](Task& task) {
+      AlterConfigsCommand command;
+      command.resources.push_back(
+          {4, "", {{std::string(kRetentionPausedConfig), AlterConfigsCommand::Op::kDelete, {}}}});
+      (void)broker.controller().submit(task, command, broker.runtime().now() + 1_s);
+    });
+  }
+}
+
+class DrillRun final : public ClientActivity {
+ public:
+  explicit DrillRun(SimCluster& cluster)
+      : ClientActivity(cluster, 1, 86'400_s), draws_(world_.stream(StreamKind::kWorkload)) {}
+  void start() override {}
+  void restore(bool by_command);
+  void empty_seeds();
+
+ private:
+  struct Writer {
+    ProducerId id = kNoProducer;
+    int32_t sequence = 0;
+  };
+
+  template <class... Args>
+  bool expect(bool holds, fmt::format_string<Args...> what, Args&&... args) {
+    if (!holds)
+      blame(violated("generations", "{}", fmt::format(what, std::forward<Args>(args)...)));
+    return !look();
+  }
+  bool settle(const std::vector<NodeId>& who = {});
+  void as_client(const std::function<Result<>(Client&)>& attempt);
+  ProducerId init_producer(const std::optional<std::string>& transactional_id);
+  void write(Writer& writer);
+  void copy_disks(NodeId from, NodeId to);
+  void run_command(NodeId machine);
+  Partition& leader(const client::TopicPartition& of) const;
+  void judge_generation(uint32_t missed, Term epoch_before);
+
+  Stream& draws_;
+  const client::TopicPartition place_{"drill", 0};
+  const client::TopicPartition brief_{"brief", 0};
+  std::set<std::pair<ProducerId, ProducerEpoch>> given_;
+};
+
+bool DrillRun::settle(const std::vector<NodeId>& who) {
+  const auto why = cluster_.await_settled(60_s, who);
+  return expect(!why, "the cluster of a drill does not settle: {}", why.value_or(""));
+}
+
+void DrillRun::as_client(const std::function<Result<>(Client&)>& attempt) {
+  if (look()) return;
+  spawn("drill/client", [&](Client& c) {
+    Result<> done = attempt(c);
+    for (const Instant end = c.in(20_s); !done && c.runtime.now() < end && rest(c, 100_ms);)
+      done = attempt(c);
+    if (!done) expect(false, "a client of a drill fails: {}", done.error().text());
+  });
+  blame(await_clients());
+}
+
+ProducerId DrillRun::init_producer(const std::optional<std::string>& transactional_id) {
+  protocol::InitProducerIdResponse told;
+  as_client([&](Client& c) -> Result<> {
+    protocol::InitProducerIdRequest request;
+    request.transactional_id = transactional_id;
+    request.transaction_timeout_ms = 60'000;
+    if (transactional_id) {
+      client::CoordinatorLink link(c.view, *transactional_id,
+                                   protocol::CoordinatorType::kTransaction);
+      const auto answer = link.ask(c.task, request, c.in(2_s), /*version_max=*/5);
+      link.close(c.task);
+      told = TRY(answer);
+    } else {
+      const Connection connection = TRY(connect(c, place_));
+      told = TRY(connection->call(c.task, request, c.in(2_s)));
+    }
+    return told.error_code == protocol::ErrorCode::kNone ? Result<>() : fail(Errc::kUnavailable);
+  });
+  expect(given_.insert({told.producer_id, told.producer_epoch}).second,
+         "producer id {} is given out twice with epoch {}", told.producer_id.value,
+         told.producer_epoch.value);
+  return told.producer_id;
+}
+
+Partition& DrillRun::leader(const client::TopicPartition& of) const {
+  const PartitionKey key{id_of_topic(of.topic), 0};
+  (void)world_.run_until([&] { return cluster_.leader_of(key).has_value(); }, 60_s);
+  return *cluster_.node(cluster_.leader_of(key).value())->find_partition(key);
+}
+
+// A record is stored at the log's end, or refused. A refused producer starts anew.
+void DrillRun::write(Writer& writer) {
+  if (writer.id == kNoProducer) writer = {init_producer(std::nullopt)};
+  if (look()) return;
+  const Offset end = leader(place_).view().log_end;
+  as_client([&](Client& c) -> Result<> {
+    using enum protocol::ErrorCode;
+    BatchBuilder builder({.producer_id = writer.id,
+                          .producer_epoch = ProducerEpoch(0),
+                          .base_sequence = Sequence(writer.sequence)});
+    builder.add(c.runtime.wall_now().ms, "key", "value");
+    const Connection connection = TRY(connect(c, place_));
+    const auto answer =
+        TRY(connection->call(c.task, produce_request(place_, builder.finish()), c.in(2_s), 12));
+    const auto& told = answer.responses.at(0).partition_responses.at(0);
+    if (told.error_code == kOutOfOrderSequenceNumber || told.error_code == kUnknownProducerId) {
+      writer = {};
+      return {};
+    }
+    if (told.error_code != kNone) return fail(Errc::kUnavailable);
+    ++writer.sequence;
+    expect(told.base_offset == end,
+           "a record is acknowledged at offset {} of a log that ended at {}",
+           told.base_offset.value, end.value);
+    return {};
+  });
+}
+
+void DrillRun::copy_disks(NodeId from, NodeId to) {
+  for (uint32_t d = 0; d < world_.disk_count(from); ++d)
+    world_.disk(to, d).image() = copy_of(world_.disk(from, d), draws_);
+}
+
+// The power fails during the first attempt, or after it.
+void DrillRun::run_command(NodeId machine) {
+  std::vector<DataDirectory> directories;
+  for (uint32_t d = 0; d < world_.disk_count(machine); ++d)
+    directories.push_back({world_.disk(machine, d)});
+  for (const Duration limit : {1_us * draws_.draw_between(1, 20'000, "until the cut"), 60_s}) {
+    world_.start(machine);
+    Result<ClusterId> begun;
+    const auto command = [&](Task& task, Runtime&) {
+      begun = begin_generation(task, directories, "drill");
+    };
+    if (world_.try_fiber(machine, command, limit) && !begun)
+      expect(false, "the restore fails: {}", begun.error().text());
+    world_.power_cut(machine);
+  }
+}
+
+void DrillRun::restore(bool by_command) {
+  as_client([&](Client& c) {
+    const bool made =
+        create(c, {place_.topic, 1, 3}) && create(c, {brief_.topic, 1, 3, {{"retention.ms", "1"}}});
+    return made ? Result<>() : fail(Errc::kUnavailable);
+  });
+  std::vector<Writer> writers(3);
+  if (!settle()) return;
+  write(writers[0]);
+  if (by_command) init_producer("drill");
+  if (!settle()) return;
+  const std::string id = cluster_.node(0)->context().cluster_for_clients();
+  std::vector<NodeId> backups;
+  for (uint32_t i = 0; i < 3; ++i) {
+    const uint32_t disks = world_.disk_count(cluster_.broker(i));
+    backups.push_back(world_.add_node({.shards = disks, .disks = disks}));
+    world_.kill(cluster_.broker(i));
+    copy_disks(cluster_.broker(i), backups[i]);
+  }
+  for (uint32_t i = 0; i < 3; ++i) world_.restart(cluster_.broker(i));
+  if (!settle()) return;
+  write(writers[0]);
+  write(writers[1]);
+  if (by_command) init_producer("drill");
+  const Term epoch = leader(place_).epoch();
+
+  const auto missed = static_cast<uint32_t>(by_command ? draws_.draw(3, "who misses it") : 3);
+  std::vector<NodeId> restored;
+  for (uint32_t i = 0; i < 3; ++i) {
+    if (i == missed) continue;
+    world_.kill(restored.emplace_back(cluster_.broker(i)));
+    if (by_command) run_command(backups[i]);
+    copy_disks(backups[i], cluster_.broker(i));
+  }
+  if (by_command) world_.kill(cluster_.broker(missed));
+  for (const NodeId machine : restored) world_.restart(machine);
+  if (by_command)
+    world_.after(1_ms * draws_.draw_between(0, 1'000, "until it returns"),
+                 [this, missed] { world_.restart(cluster_.broker(missed)); });
+  if (!settle(restored)) return;
+  for (int left = 8; left > 0; --left) write(writers[draws_.draw(3, "writer")]);
+  if (by_command) judge_generation(missed, epoch);
+  for (uint32_t i = 0; i < 3 && !look(); ++i)
+    expect(cluster_.node(i)->context().cluster_for_clients() == id,
+           "broker {} tells clients another cluster id after the restore", i + 1);
+}
+
+void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
+  init_producer("drill");
+  as_client([&](Client& c) -> Result<> {
+    BatchBuilder builder({});
+    builder.add(c.runtime.wall_now().ms - 60'000, "key", "value");
+    const Connection connection = TRY(connect(c, brief_));
+    const auto answer =
+        TRY(connection->call(c.task, produce_request(brief_, builder.finish()), c.in(2_s), 12));
+    const auto code = answer.responses.at(0).partition_responses.at(0).error_code;
+    return code == protocol::ErrorCode::kNone ? Result<>() : fail(Errc::kUnavailable);
+  });
+  world_.run_for(5_s);
+  if (!expect(!cluster_.serving(missed), "broker {} has missed the restore, and serves",
+              missed + 1))
+    return;
+  expect(cluster_.node((missed + 1) % 3)->context().notices().contains("former generation"),
+         "no finding names broker {}, which has missed the restore", missed + 1);
+  expect(leader(place_).epoch() > epoch_before, "the leader epoch {} is used again",
+         leader(place_).epoch().value);
+  expect(leader(brief_).view().log_start == Offset(0), "retention deletes after a restore");
+  resume_retention(cluster_);
+  world_.wipe(cluster_.broker(missed));
+  world_.restart(cluster_.broker(missed));
+  world_.run_for(3_s);
+  if (settle()) expect(leader(brief_).view().log_start > Offset(0), "retention does not resume");
+}
+
+void DrillRun::empty_seeds() {
+  if (!settle()) return;
+  const auto all_vote = [this] {
+    for (uint32_t i = 0; i < 5; ++i)
+      if (const Configuration& members = cluster_.replica(i, kMetadataPartition)->configuration();
+          members.joint() || members.voters.size() < 5)
+        return false;
+    return true;
+  };
+  if (!expect(world_.run_until(all_vote, 60_s), "five brokers do not become voters")) return;
+  world_.run_for(500_ms);
+  const ClusterId generation = cluster_.node(0)->context().cluster();
+  for (uint32_t i = 0; i < cluster_.seed_count(); ++i) {
+    world_.wipe(cluster_.broker(i));
+    world_.after(1_ms * draws_.draw_between(1, 6'000, "until it returns"),
+                 [this, i] { world_.restart(cluster_.broker(i)); });
+  }
+  expect(cluster_.await_serving(60_s), "seeds with new disks do not start");
+  for (uint32_t i = 0; i < cluster_.seed_count() && !look(); ++i)
+    expect(cluster_.node(i)->context().cluster() == generation,
+           "broker {} has founded a second cluster with its new disk", i + 1);
+}
+
+class RewindOperator final : public Activity {
+ public:
+  RewindOperator(SimCluster& cluster, Drill drill) : cluster_(cluster), drill_(drill) {}
+
+  void start() override {
+    resume_retention(cluster_);
+    cluster_.world().after(200_ms, [this] { start(); });
+  }
+  void stop() override {}
+  bool stopped() const override { return true; }
+  std::vector<Violation> judge() override {
+    const std::optional<Violation> wrong = run_drill(drill_, cluster_.world().seed());
+    has_run_ = true;
+    return wrong ? std::vector{*wrong} : std::vector<Violation>();
+  }
+  void count(std::map<std::string, uint64_t>& reached) const override {
+    if (has_run_ && drill_ != Drill::kNone)
+      ++reached[drill_ == Drill::kEmptySeeds ? "emptied seeds" : "restores"];
+  }
+
+ private:
+  SimCluster& cluster_;
+  const Drill drill_;
+  bool has_run_ = false;
+};
+
+}  // namespace
+
+std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
+  if (drill == Drill::kNone) return std::nullopt;
+  World world(seed);
+  ClusterOptions options;
+  options.brokers = drill == Drill::kEmptySeeds ? 5 : 3;
+  options.seeds = drill == Drill::kEmptySeeds ? 2 : 3;
+  options.config.data_dirs.resize(1 + world.stream(StreamKind::kKnobs, 1).draw(2, "directories"));
+  options.config.storage.wal_segment_bytes = 256_KiB;
+  options.config.storage.scale_down = 256;
+  options.config.transactions.partitions = 1;
+  options.config.housekeeping_interval = 500_ms;
+  SimCluster cluster(world, options);
+  DrillRun run(cluster);
+  drill == Drill::kEmptySeeds ? run.empty_seeds() : run.restore(drill == Drill::kRestore);
+  return world.failure() ? world.failure() : run.look();
+}
+
+std::unique_ptr<Activity> make_rewind_operator(SimCluster& cluster, Drill drill) {
+  return std::make_unique<RewindOperator>(cluster, drill);
+}
+
+}  // namespace taffrail::sim

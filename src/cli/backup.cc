@@ -1,0 +1,144 @@
+// taffrail backup FILE: everything that a stopped node needs to run again, in one archive.
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/backup/archive.h"
+#include "cli/commands.h"
+#include "cli/completion.h"
+#include "cli/disk_path.h"
+#include "cli/kafka/node.h"
+#include "cli/node_file.h"
+#include "cli/security/sources.h"
+#include "cli/serve.h"
+#include "posix/output_path.h"
+#include "posix/owners.h"
+
+namespace taffrail::cli {
+namespace {
+
+struct Backup {
+  std::string file;
+  Serve serve;
+};
+
+Result<> archive_tree(Task& task, Session& session, ArchiveWriter& archive, const std::string& path,
+                      const std::string& name) {
+  const auto names = session.host.list_directory(task, "/" + path);
+  if (!names && names.error().code != Errc::kNotFound) return std::unexpected(names.error());
+  if (!names) {
+    const auto file = TRY(session.runtime.disk().open(task, path, OpenMode::kRead));
+    return archive.add(task, name, *file);
+  }
+  TRY(archive.add(task, name + "/", ""));
+  for (const std::string& each : *names)
+    TRY(archive_tree(task, session, archive, path + "/" + each, name + "/" + each));
+  return {};
+}
+
+// The node's file, the files that it names, and the login for commands if that lies beside it.
+Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, const Serve& serve,
+                          const NodePlan& plan) {
+  Host& host = session.host;
+  std::string file = serve.config_file;
+  if (file.empty() && serve.set.empty() && !TRY(node_of_kafka(task, host, "", {})).is_whole)
+    file = kInstalledFile;
+  std::set<std::string> named;
+  if (const auto& sources = plan.credential_sources) {
+    named = sources->files_with_secrets;
+    for (const auto& some : {sources->secret_sources(), sources->public_sources()})
+      for (const Source& source : some) named.insert(source.path);
+    for (const auto& [listener, trusted] : sources->broker_authorities)
+      named.insert({trusted.store.path, trusted.password.path});
+  }
+  std::set<std::string> paths;
+  for (const std::string& path : named)
+    if (!path.empty() && TRY(host.path_exists(task, path)))
+      paths.insert(disk_path(host.current_directory(), path));
+  std::string folder;
+  if (!file.empty()) {
+    file = disk_path(host.current_directory(), file);
+    folder = file.substr(0, file.rfind('/') + 1);
+    paths.insert(file);
+    if (TRY(host.path_exists(task, "/" + folder + "client.properties")))
+      paths.insert(folder + "client.properties");
+  }
+  for (const std::string& path : paths) {
+    const bool is_beside = !file.empty() && path.starts_with(folder);
+    const std::string kind(path == file ? kNodeFileMember
+                           : is_beside  ? kBesideMember
+                                        : kElsewhereMember);
+    const std::string text = TRY(host.read_whole_file(task, "/" + path, 16_MiB));
+    TRY(archive.add(task, kind + path.substr(is_beside ? folder.size() : 0), text));
+  }
+  return {};
+}
+
+Result<ByteCount> write_backup(Task& task, Session& session, const std::string& path,
+                               const Serve& serve, const NodePlan& plan) {
+  TRY(session.host.write_private_file(task, "/" + path, "", IfExists::kReplace));
+  const auto file = TRY(session.runtime.disk().open(task, path, OpenMode::kWrite));
+  ArchiveWriter archive(*file);
+  const std::vector<std::string>& paths = plan.config.data_dirs;
+  TRY(archive.add(task, std::string(kOwnerMember),
+                  posix::owner_of(fmt::format("{}/{}", paths.front(), kIdentityFile))));
+  TRY(archive_settings(task, session, archive, serve, plan));
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const DataDirectory directory = directory_at(session, paths[i]);
+    const std::vector<std::string> names = TRY(session.host.list_directory(task, paths[i]));
+    for (const std::string& name : names)
+      if (is_node_data(name))
+        TRY(archive_tree(task, session, archive, directory.path(name), data_member(i) + name));
+  }
+  return archive.finish(task);
+}
+
+Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
+  const NodePlan plan = TRY(serve_config(task, session, options.serve));
+  std::vector<std::unique_ptr<DirectoryLock>> locks;
+  ClusterId generation;
+  for (const std::string& path : plan.config.data_dirs) {
+    const DataDirectory directory = directory_at(session, path);
+    const Result<NodeIdentity> identity = directory.identity(task);
+    if (!identity) return fail(identity.error(), fmt::format("{} holds no node's data", path));
+    if (locks.empty()) generation = identity->cluster;
+    if (generation.is_zero() || identity->cluster != generation || identity->left ||
+        identity->replica.node != plan.config.id || identity->directory != locks.size() ||
+        identity->directories != plan.config.data_dirs.size() ||
+        TRY(directory.lineage(task)).stage == Lineage::Stage::kRestoring)
+      return fail(Errc::kInvalid, fmt::format("{} is not the complete data directory {} of node {} "
+                                              "of a cluster, so a backup could not be restored",
+                                              path, locks.size() + 1, plan.config.id.value));
+    locks.push_back(TRY(lock_stopped_node(task, directory)));
+  }
+  // An earlier backup is replaced only by a complete one.
+  Disk& disk = session.runtime.disk();
+  const std::string path =
+      disk_path(session.host.current_directory(), TRY(posix::resolve_output_path(options.file)));
+  const std::string unfinished = path + ".new";
+  const Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
+  if (!size) {
+    (void)disk.remove(task, unfinished);
+    return std::unexpected(size.error());
+  }
+  TRY(disk.rename(task, unfinished, path));
+  TRY(disk.sync_directory(task, parent_of_disk_path(path)));
+  TRY(session.out.fields(task, {{"node", int64_t{plan.config.id.value}},
+                                {"generation", generation.text()},
+                                {"file", options.file},
+                                {"bytes", static_cast<int64_t>(*size)}}));
+  TRY(session.out.say(task, "next   start no node until every node has its backup"));
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void add_backup(Subcommand root) {
+  const Subcommand c =
+      root.add("backup", "Write the data, settings and secrets of a stopped node to a file");
+  Backup& o = c.runs(&back_up);
+  c.option("FILE", o.file, "The archive to write or replace").required().completes(kFileNames);
+  add_node_flags(c, o.serve);
+}
+
+}  // namespace taffrail::cli

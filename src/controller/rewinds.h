@@ -1,0 +1,36 @@
+// What keeps a cluster safe after its metadata has gone back in time, by a restore or a recovery.
+//
+// Counters go back with the metadata, while clients and logs still hold their later values. The
+// clock does not go back, so each counter continues above a floor that is derived from the time.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+#include "controller/cluster_image.h"
+
+namespace taffrail {
+
+/// The cluster config that a Rewound record comes with. A lost entry may have lengthened a
+/// retention, so nothing is deleted by config or time until the operator removes it.
+inline constexpr std::string_view kRetentionPausedConfig = "taffrail.retention.paused";
+inline bool is_retention_paused(const ClusterImage& image) {
+  return is_config_true(image.cluster_configs(), kRetentionPausedConfig);
+}
+
+/// The floor of producer ids and revisions: 1,000 for each millisecond. Whatever the clock says, it
+/// leaves room below 2^53, above which JSON's readers lose digits.
+constexpr int64_t wide_floor(WallTime now) {
+  return std::clamp<int64_t>(now.ms, 0, 8'000'000'000'000) * 1000;
+}
+/// The floor of leader epochs and schema ids: one for each second since September 2020. Whatever
+/// the clock says, it leaves room below 2^31.
+constexpr int32_t narrow_floor(WallTime now) {
+  return static_cast<int32_t>(
+      std::clamp<int64_t>(now.ms / 1000 - 1'600'000'000, 10'000, 2'000'000'000));
+}
+/// A counter that is ahead of wide_floor() skips up to so many values at random instead.
+inline constexpr uint64_t kRandomSkipMax = uint64_t{1} << 30;
+
+}  // namespace taffrail

@@ -38,6 +38,8 @@ constexpr uint32_t kFaultOfThemesOneIn = 500;
 constexpr LeastRate kLeastRates[] = {
     {"elections", 3},
     {"campaigns retried early", 30},
+    {"restores", 100},
+    {"emptied seeds", 200},
     {"heartbeat differences", 10},
     {"recoveries", 3},
     {"truncations", 20},

@@ -112,7 +112,9 @@ NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   if (!options_.credentials) config.security.internal_plaintext = true;
   // Most tests rely on replicas staying where they are. `adjust` or taffrail.balance turns it on.
   config.balances = false;
+  config.controller_only = i < options_.controllers;
   if (options_.adjust) options_.adjust(i, config);
+  if (config.controller_only) config.listeners.clear();
   return config;
 }
 
@@ -231,7 +233,8 @@ client::ClusterOptions SimCluster::bootstrap() const {
   options.connection.observe = observe_clients;
   options.connection.security = options_.client_security;
   options.connection.salted_password = salted_password_;
-  for (const NodeId id : brokers_) options.bootstrap.push_back({world_.name(id), kKafkaPort});
+  for (uint32_t i = options_.controllers; i < options_.brokers; ++i)
+    options.bootstrap.push_back({world_.name(brokers_[i]), kKafkaPort});
   return options;
 }
 

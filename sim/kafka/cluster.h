@@ -35,6 +35,7 @@ struct ClusterOptions {
       credentials = nullptr;
   /// The TLS and the login of clients that start from SimCluster::bootstrap().
   std::shared_ptr<const client::ClientSecurity> client_security = nullptr;
+  uint32_t controllers = 0;  ///< So many of the first `brokers` are controllers only.
 };
 
 class SimCluster {
@@ -49,6 +50,7 @@ class SimCluster {
 
   World& world() { return world_; }
   uint32_t broker_count() const { return options_.brokers; }
+  uint32_t controller_count() const { return options_.controllers; }
   /// Shards of its last start, or of the next one if that was set meanwhile.
   uint32_t shards_of(uint32_t i) const { return shards_[i]; }
   /// From its next start on: NodeConfig::unclean.

@@ -55,7 +55,7 @@ Result<ClusterFigures> collect_figures(Task& task, client::Cluster& cluster,
   ClusterFigures figures;
   Survey survey(cluster);
   std::vector<BrokerId> answering;
-  for (const BrokerId id : presence.alive) {
+  for (const BrokerId id : presence.alive_brokers()) {
     BrokerFigures& broker = figures.brokers[id];
     const auto version = presence.versions.find(id);
     if (version == presence.versions.end()) {

@@ -62,6 +62,8 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   for (const BrokerHealth& health : brokers)
     for (const client::ReplicaTrouble& trouble : health.troubles)
       (is_due_to_caching(trouble) ? caching : damaged).insert(trouble.of);
+  for (const BrokerHealth& health : presence.controllers)
+    if (!health.troubles.empty()) damaged.insert({kMetadataTopic, 0});
   // Half of the time: without a leader of the metadata the other checks must still run.
   const Instant give_up = cluster.runtime().now() + (deadline - cluster.runtime().now()) / 2;
   const Result<MetadataQuorum> quorum = presence.missing_voters().empty()
@@ -70,6 +72,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   if (task.cancelled()) return fail(Errc::kCancelled);
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   check_links(presence, findings);
+  check_controllers(presence, findings);
   check_brokers(presence, topics, findings);
   if (quorum)
     check_quorum(*quorum, alive, findings);
@@ -78,8 +81,8 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   size_t partitions = 0;
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   report_unready(readiness, brokers, quorum, findings);
-  check_configs(task, cluster, alive, readiness, std::min(deadline, cluster.runtime().now() + 2_s),
-                findings);
+  check_configs(task, cluster, presence.alive_brokers(), readiness,
+                std::min(deadline, cluster.runtime().now() + 2_s), findings);
   check_decommissions(task, cluster, brokers, topics,
                       std::min(deadline, cluster.runtime().now() + 2_s), findings);
   const BalancedReplicas filled =

@@ -10,6 +10,7 @@
 #include "base/internal_topics.h"
 #include "base/printable.h"
 #include "controller/config_layers.h"
+#include "controller/deletion_settings.h"
 
 namespace taffrail::admin {
 namespace {
@@ -97,6 +98,12 @@ bool is_due_to_caching(const client::ReplicaTrouble& trouble) {
   return trouble.what.contains(kWriteCachingConfig);
 }
 
+const char* finding_of(const client::ReplicaTrouble& trouble) {
+  if (trouble.what.starts_with("there is a second cluster")) return "second cluster";
+  if (trouble.what.starts_with("there are two histories")) return "two histories";
+  return is_due_to_caching(trouble) ? "replica in doubt" : "replica damaged";
+}
+
 // Absent brokers come first, because they often cause the other findings.
 void check_brokers(const Presence& presence, const std::vector<client::TopicView>& topics,
                    Findings& findings) {
@@ -107,12 +114,8 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
     for (const client::ReplicaTrouble& trouble : health.troubles)
-      findings.bad(trouble.what.starts_with("there is a second cluster") ? "second cluster"
-                   : trouble.what.starts_with("there are two histories") ? "two histories"
-                   : is_due_to_caching(trouble)                          ? "replica in doubt"
-                                                                         : "replica damaged",
-                   fmt::format("{} on {}", trouble.of.text(), name), trouble.what,
-                   is_due_to_caching(trouble) ? trouble.of.topic : std::string());
+      findings.bad(finding_of(trouble), fmt::format("{} on {}", trouble.of.text(), name),
+                   trouble.what, is_due_to_caching(trouble) ? trouble.of.topic : std::string());
     for (const std::string& directory : health.failed_directories)
       findings.bad("directory failed", fmt::format("{} {}", name, printable(directory)),
                    "its replicas have stopped: repair or replace the disk, and restart the broker");
@@ -157,28 +160,33 @@ void report_unready(const Readiness& readiness, const std::vector<BrokerHealth>&
       findings.bad("metadata voter behind", broker_name(member.broker), unready->why);
 }
 
-// As in Kafka, the leader's config deletes on all replicas. The brokers differ during every rolling
-// change of their files, so this is a note.
+// The brokers differ during every rolling change of their files, so this is a note. Releases before
+// 0.5 describe no differences, and apply their own values.
 void check_configs(Task& task, client::Cluster& cluster, const std::set<BrokerId>& alive,
                    const Readiness& readiness, Instant deadline, Findings& findings) {
   std::map<std::string, std::map<std::string, std::vector<BrokerId>>> values;
+  ConfigMap differences;
   for (const BrokerId id : alive) {
     if (readiness.silent.contains(id)) continue;
     const auto configs = client::ClusterAdmin(cluster).configs(task, id, deadline);
     if (!configs) continue;
     for (const client::ConfigEntry& config : *configs) {
       report_config_errors(id, config, findings);
+      if (config.name.starts_with(kDifferencePrefix))
+        differences[config.name.substr(kDifferencePrefix.size())] = config.value.value_or("");
       if (decides_deletion(config.name) || config.name == "offsets.retention.minutes")
         values[config.name][config.value.value_or("")].push_back(id);
     }
   }
+  for (const auto& [name, text] : differences)
+    findings.note("configs differ", printable(name), printable(text));
   for (const auto& [name, brokers_by_value] : values) {
-    if (brokers_by_value.size() < 2) continue;
+    if (brokers_by_value.size() < 2 || differences.contains(name)) continue;
     std::string text;
     for (const auto& [value, brokers] : brokers_by_value)
       text += fmt::format("{} on broker {}; ", printable(value), list_of(brokers));
     findings.note("configs differ", name,
-                  text + "each partition's leader applies its own value to all replicas");
+                  text + "a leader before version 0.5 applies its own value to all replicas");
   }
 }
 

@@ -14,6 +14,8 @@
 namespace taffrail::admin {
 
 // health_brokers.cc
+const char* finding_of(const client::ReplicaTrouble& trouble);
+void check_controllers(const Presence& presence, Findings& findings);
 void check_links(const Presence& presence, Findings& findings);
 bool is_due_to_caching(const client::ReplicaTrouble& trouble);
 void check_brokers(const Presence& presence, const std::vector<client::TopicView>& topics,

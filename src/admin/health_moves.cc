@@ -79,13 +79,13 @@ void check_held_moves(Task& task, client::Cluster& cluster,
 void check_blocked_balancing(Task& task, client::Cluster& cluster, const Presence& presence,
                              const std::vector<client::TopicView>& topics, Instant deadline,
                              Findings& findings) {
-  if (presence.alive.size() < presence.brokers.size()) return;
+  if (presence.alive_brokers().size() < presence.brokers.size()) return;
   std::map<BrokerId, int64_t> replicas;
   for (const client::TopicView& topic : topics)
     for (const PartitionView& p : topic.partitions)
       for (const BrokerId id : p.replicas) ++replicas[id];
   std::set<int64_t> counts;
-  for (const BrokerId id : presence.alive) counts.insert(replicas[id]);
+  for (const BrokerId id : presence.alive_brokers()) counts.insert(replicas[id]);
   if (counts.empty() || *counts.rbegin() - *counts.begin() <= 1) return;
   const auto status = client::BalanceAdmin(cluster).describe(task, deadline);
   if (status && status->state == "blocked")

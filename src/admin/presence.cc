@@ -6,6 +6,7 @@
 #include <map>
 
 #include "admin/words.h"
+#include "base/internal_topics.h"
 #include "protocol/describe_cluster.h"
 
 namespace taffrail::admin {
@@ -44,7 +45,9 @@ Endpoint address_in(const BrokerAnswer::Broker& broker) {
 bool does_not_hear(BrokerId id, BrokerId other, const BrokerAnswers& answers) {
   const auto answer = answers.find(id);
   return answer != answers.end() &&
-         std::ranges::count(answer->second.brokers, other, &BrokerAnswer::Broker::broker_id) > 0 &&
+         (std::ranges::count(answer->second.brokers, other, &BrokerAnswer::Broker::broker_id) > 0 ||
+          std::ranges::count(answer->second.controllers, other,
+                             &BrokerAnswer::Controller::node_id) > 0) &&
          !heard_in(answer->second).contains(other);
 }
 
@@ -85,6 +88,20 @@ BrokerAnswers ask_each_broker(Task& task, client::Cluster& cluster, const std::s
   return answers;
 }
 
+void add_controller(const BrokerAnswer::Controller& node, Presence& presence) {
+  const BrokerId id = node.node_id;
+  client::BrokerHealth health{{id, {}, node.rack}, presence.alive.contains(id)};
+  if (node.is_leaving) health.retire = "replicas";
+  if (!node.trouble.empty()) health.troubles.push_back({{kMetadataTopic, 0}, node.trouble});
+  for (const BrokerAnswer::Notice& notice : node.notices)
+    health.notices.push_back({notice.what, notice.why, notice.is_problem});
+  presence.controllers.push_back(std::move(health));
+  if (node.heard.empty()) return;
+  for (const BrokerId other : presence.alive)
+    if (other != id && std::ranges::count(node.heard, other) == 0)
+      presence.broken_links.emplace(std::min(id, other), std::max(id, other));
+}
+
 // `answers` is not empty.
 Presence presence_in(const BrokerAnswers& answers) {
   const auto rank = [&](const BrokerAnswers::value_type& one) {
@@ -109,10 +126,17 @@ Presence presence_in(const BrokerAnswers& answers) {
   }
   std::ranges::sort(presence.brokers, {}, [](const auto& health) { return health.broker.id; });
   presence.broken_links = broken_links_in(presence, answers);
+  for (const BrokerAnswer::Controller& node : seen.controllers) add_controller(node, presence);
   return presence;
 }
 
 }  // namespace
+
+std::set<BrokerId> Presence::alive_brokers() const {
+  std::set<BrokerId> ids = alive;
+  for (const client::BrokerHealth& health : controllers) ids.erase(health.broker.id);
+  return ids;
+}
 
 bool Presence::is_broken(BrokerId a, BrokerId b) const {
   return broken_links.contains({std::min(a, b), std::max(a, b)});

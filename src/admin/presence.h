@@ -20,7 +20,9 @@ struct Presence {
   std::string cluster_id;
   /// All that are registered, by id. Only `broker` and `alive` are filled in.
   std::vector<client::BrokerHealth> brokers;
-  std::set<BrokerId> alive;
+  /// The nodes that are controllers only, as the witness describes them. They have no address.
+  std::vector<client::BrokerHealth> controllers;
+  std::set<BrokerId> alive;    ///< Brokers and controllers.
   std::set<BrokerId> cut_off;  ///< They answer, but are not in contact with the witness.
   /// The pairs of running brokers in which at least one does not hear the other, lower id first.
   std::set<std::pair<BrokerId, BrokerId>> broken_links;
@@ -32,6 +34,8 @@ struct Presence {
   /// An entry for each broker that has answered. Versions before 0.3.0 and Kafka give no text.
   std::map<BrokerId, std::string> versions;
 
+  /// `alive` without the controllers.
+  std::set<BrokerId> alive_brokers() const;
   bool is_broken(BrokerId a, BrokerId b) const;
   /// The size of the largest subset of `members` without a broken link. One broker that hears all
   /// others is not enough for an election, because its log may be too short to get their votes.

@@ -91,8 +91,9 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
   Presence presence = TRY(find_presence(task, cluster, deadline));
   TRY(admin.add_details(task, presence.brokers, deadline));
   const std::vector<BrokerHealth>& brokers = presence.brokers;
-  if (std::none_of(brokers.begin(), brokers.end(),
-                   [&](const auto& health) { return health.broker.id == id; }))
+  const auto is_meant = [&](const BrokerHealth& health) { return health.broker.id == id; };
+  if (std::ranges::none_of(brokers, is_meant) &&
+      std::ranges::none_of(presence.controllers, is_meant))
     return fail(Errc::kNotFound, fmt::format("broker {} is not registered", id.value));
   Findings findings;
   // The replicas of a silent broker do not count, even if they are still in an in-sync set.
@@ -101,6 +102,8 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   for (const BrokerId silent : readiness.silent) alive.erase(silent);
+  for (const BrokerHealth& health : presence.controllers)
+    if (!health.troubles.empty()) alive.erase(health.broker.id);
   check_quorum_without(quorum, id, alive, presence, readiness, findings);
   for (const client::TopicView& topic : topics) {
     std::optional<size_t> least;

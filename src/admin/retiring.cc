@@ -7,6 +7,7 @@
 
 #include "admin/placement.h"
 #include "admin/words.h"
+#include "protocol/describe_cluster.h"
 #include "protocol/list_partition_reassignments.h"
 
 namespace taffrail::admin {
@@ -26,12 +27,15 @@ Result<> set_retirement(Task& task, client::Cluster& cluster, BrokerId id,
 Result<bool> await_departure(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline) {
   client::ClusterAdmin admin(cluster);
   for (;;) {
-    const std::vector<BrokerHealth> brokers = TRY(admin.brokers(task, deadline));
-    const auto found =
-        std::ranges::find(brokers, id, [](const auto& one) { return one.broker.id; });
-    if (found == brokers.end()) return true;
-    // A broker that is down cannot unregister itself.
-    if (!found->alive) (void)admin.unregister(task, id, deadline);
+    using Nodes = protocol::DescribeClusterResponse;
+    const Nodes nodes = TRY(admin.contacts(task, std::nullopt, deadline));
+    const auto broker = std::ranges::find(nodes.brokers, id, &Nodes::Broker::broker_id);
+    const bool is_broker = broker != nodes.brokers.end();
+    if (!is_broker && std::ranges::count(nodes.controllers, id, &Nodes::Controller::node_id) == 0)
+      return true;
+    // A node that is down cannot unregister itself.
+    if (is_broker ? broker->is_fenced : !lists(nodes.heard, id))
+      (void)admin.unregister(task, id, deadline);
     if (task.cancelled()) return fail(Errc::kCancelled);
     if (cluster.runtime().now() + kProgressPause >= deadline) return false;
     TRY(cluster.runtime().sleep_for(task, kProgressPause));

@@ -8,6 +8,7 @@
 
 #include "api/common.h"
 #include "controller/config_layers.h"
+#include "controller/deletion_settings.h"
 #include "controller/setting_keys.h"
 #include "settings/node_settings.h"
 
@@ -103,6 +104,9 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
         {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
          ConfigType::kString,
          "Configuration errors that would stop a new broker from starting, one on each line."});
+  for (const auto& [name, text] : describe_differences(broker.controller().image()))
+    out.push_back({fmt::format("{}{}", kDifferencePrefix, name), text, ConfigType::kString,
+                   "How this setting differs between the brokers, and which value applies."});
   if (!broker.config().gateway.bind.host.empty())
     out.push_back({"taffrail.gateway.url",
                    node.gateway.bind.host.empty()
@@ -116,17 +120,38 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
   return out;
 }
 
+Synonym from_other_broker(std::string_view name, std::string value) {
+  return {fmt::format("{}{}", kOtherBrokerPrefix, name),
+          std::move(value),
+          ConfigSource::kStaticBrokerConfig,
+          {}};
+}
+
+NodeConfig with_longest_expiries(BrokerContext& broker) {
+  const Expiries longest = longest_expiries(broker.controller().image());
+  NodeConfig node = broker.config();
+  node.groups.offsets_retention = std::max(node.groups.offsets_retention, longest.offsets);
+  node.producer_expiration = std::max(node.producer_expiration, longest.producers);
+  node.transactions.id_expiration =
+      std::max(node.transactions.id_expiration, longest.transactional_ids);
+  return node;
+}
+
 /// A broker's own settings and their defaults.
 class StaticConfigs {
  public:
   explicit StaticConfigs(BrokerContext& broker)
-      : own_(static_configs(broker, broker.config())), unset_(static_configs(broker, {})) {}
+      : acting_(static_configs(broker, with_longest_expiries(broker))),
+        own_(static_configs(broker, broker.config())),
+        unset_(static_configs(broker, {})) {}
 
   const std::vector<StaticConfig>& all() const { return own_; }
   /// Appends where the value of all()[i] comes from.
   void add_synonyms(size_t i, Config& config) const {
     const StaticConfig& own = own_[i];
     const std::string& unset = unset_[i].value;
+    if (acting_[i].value != own.value)
+      config.synonyms.push_back(from_other_broker(own.name, acting_[i].value));
     if (own.value != unset)
       config.synonyms.push_back({own.name, own.value, ConfigSource::kStaticBrokerConfig, {}});
     if (own.value == unset || !unset.empty())
@@ -134,6 +159,7 @@ class StaticConfigs {
   }
 
  private:
+  std::vector<StaticConfig> acting_;
   std::vector<StaticConfig> own_;
   std::vector<StaticConfig> unset_;
 };
@@ -158,8 +184,15 @@ ConfigSource source_of(const ConfigLayer& layer) {
 /// that was set for all brokers.
 void add_broker_synonyms(BrokerContext& broker, std::string_view name, bool cluster_wide,
                          Config& config) {
-  for (const ConfigLayer& layer : config_layers(broker.controller().image(), broker.id(),
-                                                broker.config().static_configs, name))
+  const ClusterImage& image = broker.controller().image();
+  // Tools repeat a change until they read it back, so a broker shows a value that was set for it.
+  const bool reads_back =
+      config.name == name && image.settings().configs_of(broker.id()).contains(name);
+  if (auto kept = kept_by_others(image, broker.id(), broker.config().static_configs, name);
+      kept && !cluster_wide && !reads_back)
+    config.synonyms.push_back(from_other_broker(name, *std::move(kept)));
+  for (const ConfigLayer& layer :
+       config_layers(image, broker.id(), broker.config().static_configs, name))
     if (!cluster_wide || layer.source == ConfigLayer::kAllBrokers)
       config.synonyms.push_back({std::string(name), layer.value, source_of(layer), {}});
 }

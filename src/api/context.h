@@ -99,6 +99,9 @@ class BrokerContext {
   /// Errors: as RaftDriver::give_up_question and PeerChannel::call.
   virtual Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
                                   Instant deadline) = 0;
+  /// Calls a service of another node that takes no question. Errors: as PeerChannel::call.
+  virtual Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
+                                 Instant deadline) = 0;
   /// Asks the balancer, which runs on the leader of group 0. Errors: kUnavailable, kNotLeader, and
   /// as PeerChannel::call.
   virtual Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) = 0;

@@ -2,12 +2,28 @@
 
 #include "api/internal_topics.h"
 #include "api/jobs.h"
+#include "controller/roles.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {
 namespace {
 
 constexpr size_t kUnderwayMax = 10'000;
+
+// The leader of the metadata supplies the defaults. Separate controllers often lack the brokers'
+// settings, so those apply where they were changed, as in Kafka.
+NewTopic topic_on_first_use(BrokerContext& broker, const std::string& name) {
+  NewTopic topic{name};
+  const ClusterImage& image = broker.controller().image();
+  if (controller_only_nodes(image).empty()) return topic;
+  const NodeConfig& own = broker.config();
+  const NodeConfig unset;
+  if (own.default_partitions != unset.default_partitions)
+    topic.partition_count = own.default_partitions;
+  if (own.default_replication_factor != unset.default_replication_factor)
+    topic.replication_factor = replicas_by_default(image, {}, own.default_replication_factor);
+  return topic;
+}
 
 void create_all(Task& task, BrokerContext& broker, const std::vector<std::string>& names) {
   CreateTopicsCommand command;
@@ -16,9 +32,7 @@ void create_all(Task& task, BrokerContext& broker, const std::vector<std::string
       ensure_internal_topic(task, broker, name, broker.runtime().now() + 5_s);
       continue;
     }
-    NewTopic topic;
-    topic.name = name;
-    command.topics.push_back(std::move(topic));
+    command.topics.push_back(topic_on_first_use(broker, name));
   }
   if (command.topics.empty()) return;
   const Result<ControllerReply> reply =

@@ -5,6 +5,7 @@
 
 #include "api/common.h"
 #include "base/check.h"
+#include "controller/roles.h"
 
 namespace taffrail::handlers {
 
@@ -48,6 +49,8 @@ PartitionView view_partition(BrokerContext& broker, const TopicRecord& topic, si
 
 BrokerId controller_for_clients(BrokerContext& broker, const std::vector<BrokerId>& alive) {
   const BrokerId leader = broker.controller().leader();
+  // Clients send requests to this node, so it must be a broker.
+  if (is_controller_only(broker.controller().image(), leader)) return broker.id();
   return std::binary_search(alive.begin(), alive.end(), leader) ? leader : broker.id();
 }
 

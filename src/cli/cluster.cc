@@ -67,6 +67,12 @@ Result<ExitCode> cluster_show(Task& task, Session& session) {
         const admin::ClusterFigures figures = TRY(admin::collect_figures(task, cluster, presence));
         TRY(session.out.say(task, fmt::format("cluster {}", printable(presence.cluster_id))));
         TRY(session.out.table(task, table_of_brokers(presence, figures, session.out.json())));
+        for (const client::BrokerHealth& node : presence.controllers)
+          TRY(session.out.say(
+              task, fmt::format("node {} is a controller only{}", node.broker.id.value,
+                                !node.alive                             ? ", and is away"
+                                : node.broker.id == presence.controller ? ", and leads the metadata"
+                                                                        : "")));
         for (const std::string& sentence : figures.missing)
           TRY(session.out.note(task, printable(sentence)));
         const std::string missing = presence.missing_voters();

@@ -1,7 +1,9 @@
 // taffrail cluster config: shows and changes the dynamic configs of brokers.
+#include "admin/retention_preview.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/given_configs.h"
+#include "cli/retention_question.h"
 #include "cli/with_cluster.h"
 #include "client/cluster_admin.h"
 
@@ -13,6 +15,7 @@ struct ClusterConfig {
   std::vector<std::string> set;     ///< "key=value".
   std::vector<std::string> remove;  ///< "key".
   bool all = false;                 ///< Include defaults.
+  bool yes = false;
 };
 
 std::string_view source_name(protocol::ConfigSource source) {
@@ -47,7 +50,12 @@ Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfi
                                        : security::Operation::kAlterConfigs),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         client::ClusterAdmin admin(cluster);
-        if (!changes.empty()) TRY(admin.alter_configs(task, broker, changes, deadline));
+        if (!changes.empty()) {
+          TRY(cluster.connect_any(task, deadline));
+          const auto loss = admin::preview_broker_change(task, cluster, broker, changes);
+          deadline = TRY(confirm_retention(task, session, loss, options.yes));
+          TRY(admin.alter_configs(task, broker, changes, deadline));
+        }
         TRY(note_idle_configs(task, session, changes));
         TRY(note_retention_below_segment(task, session, changes, "log.", [&] {
           return configs_in_force(task, cluster, broker, deadline);
@@ -82,6 +90,7 @@ void add_cluster_config(Subcommand cluster) {
   c.option("--broker", o.broker, "Broker id (default: all brokers)");
   c.option("-C,--config", o.set, kSetConfigHelp);
   c.option("--default", o.remove, kResetConfigHelp);
+  c.flag("--yes", o.yes, kRetentionYesHelp);
   c.flag("--all", o.all, "Also show defaults and values from the broker's file");
 }
 

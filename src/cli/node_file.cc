@@ -35,7 +35,8 @@ std::optional<std::string> match(std::string_view pattern, std::string_view key)
 /// The key for a property of Kafka: "node.id" for "broker.id". Empty if there is none such.
 std::string key_of_kafka(std::string_view property, const std::vector<NodeSetting>& all) {
   // Older names, and those that stand for several keys here.
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kOthers{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> kOthers{{
+      {"process.roles", "node.controller_only"},
       {"broker.id", "node.id"},
       {"log.dir", "node.data"},
       {"listeners", "listen.PLAINTEXT.bind"},
@@ -157,12 +158,17 @@ Result<> check_complete(const NodeConfig& c, std::string_view file) {
     missing = "cluster.seeds";
   else if (c.internal.bind.host.empty())
     missing = "internal.bind";
-  else if (c.listeners.empty())
+  else if (c.listeners.empty() && !c.controller_only)
     missing = "listen.PLAINTEXT.bind";
   for (const auto& [name, listener] : c.listeners)
     if (listener.bind.host.empty()) missing = fmt::format("listen.{}.bind", name);
   if (!missing.empty())
     return fail(Errc::kInvalid, fmt::format("{}: {} is missing", file, missing));
+  if (c.controller_only && (!c.listeners.empty() || !c.gateway.bind.host.empty()))
+    return fail(
+        Errc::kInvalid,
+        fmt::format("{}: a node that is a controller only serves no clients: remove {}", file,
+                    c.listeners.empty() ? "gateway.bind" : "listen." + c.listeners.begin()->first));
   if (c.raft.election_min > c.raft.election_max)
     return fail(Errc::kInvalid,
                 fmt::format("{}: raft.election_min_ms is above raft.election_max_ms", file));

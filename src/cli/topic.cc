@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "admin/raft_state.h"
+#include "admin/retention_preview.h"
 #include "base/internal_topics.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -11,6 +12,7 @@
 #include "cli/completion.h"
 #include "cli/given_configs.h"
 #include "cli/place.h"
+#include "cli/retention_question.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
@@ -37,6 +39,7 @@ struct TopicAlter {
   std::vector<std::string> set;     ///< "key=value".
   std::vector<std::string> remove;  ///< "key".
   int32_t partitions = 0;           ///< The new total; 0: as it is.
+  bool yes = false;
 };
 
 struct TopicGrow {
@@ -241,6 +244,9 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
         if (!unknown.empty() && !changes.at(unknown))
           return std::unexpected(with_config_meant({Errc::kInvalid, {}}, unknown));
         if (!changes.empty()) {
+          TRY(cluster.connect_any(task, deadline));
+          const auto loss = admin::preview_topic_change(task, cluster, options.name, changes);
+          deadline = TRY(confirm_retention(task, session, loss, options.yes));
           const Result<> changed = admin.alter_topic(task, options.name, changes, deadline);
           if (!changed) return std::unexpected(with_config_meant(changed.error(), unknown));
         }
@@ -381,6 +387,7 @@ void add_topic_alter(Subcommand topic) {
   add_topic_name(c, o.name);
   c.option("-C,--config", o.set, kSetConfigHelp);
   c.option("--default", o.remove, kResetConfigHelp);
+  c.flag("--yes", o.yes, kRetentionYesHelp);
   c.option("-p,--partitions", o.partitions, "The new total number of partitions")
       .range(1, kTopicPartitionsMax);
 }

@@ -31,6 +31,9 @@ struct BrokerRecord {
   std::map<std::string, Endpoint> listeners;  ///< Advertised address by listener name.
   std::optional<std::string> rack;
   std::vector<DiskId> more_disks = {};  ///< Its second data directory, and so on.
+  /// Its role (controller/roles.h), or its settings that decide deletion (deletion_settings.h).
+  /// Empty for a release before 0.5. Names and values contain neither ";" nor "=".
+  ConfigMap settings = {};
   bool operator==(const BrokerRecord&) const = default;
 
   uint32_t directories() const { return static_cast<uint32_t>(1 + more_disks.size()); }

@@ -1,7 +1,6 @@
 #include "controller/config_layers.h"
 
 #include <algorithm>
-#include <array>
 
 #include "controller/features.h"
 
@@ -9,9 +8,6 @@ namespace taffrail {
 namespace {
 
 constexpr std::string_view kPolicyConfig = "log.cleanup.policy";
-constexpr std::array<std::string_view, 5> kDeletionConfigs{
-    "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", kPolicyConfig,
-    "log.retention.bytes", "log.retention.ms"};
 
 /// A confirmation is stored beside its value, so that one record changes both. It is not the name
 /// of a config, so clients can neither set it nor see it.
@@ -19,7 +15,8 @@ std::string confirmation_of(std::string_view name) {
   return std::string("taffrail.confirmed.").append(name);
 }
 
-/// Whether `value` of one of kDeletionConfigs keeps all that `other` keeps, and more.
+}  // namespace
+
 bool keeps_more(std::string_view name, std::string_view value, std::string_view other) {
   if (name == kPolicyConfig) {
     const std::vector<std::string_view> fewer = config_list(value);
@@ -34,8 +31,6 @@ bool keeps_more(std::string_view name, std::string_view value, std::string_view 
   const int64_t other_limit = config_number(other);
   return other_limit >= 0 && (limit < 0 || limit > other_limit);
 }
-
-}  // namespace
 
 std::vector<ConfigLayer> config_layers(const ClusterImage& image, BrokerId broker,
                                        const ConfigMap& statics, std::string_view name) {

@@ -8,6 +8,7 @@
 // other. An upgrade thus neither ignores a longer retention nor drops one.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -31,6 +32,11 @@ std::vector<ConfigLayer> config_layers(const ClusterImage& image, BrokerId broke
 /// The first layer of every config that has one.
 ConfigMap acting_configs(const ClusterImage& image, BrokerId broker, const ConfigMap& statics = {});
 
+inline constexpr std::array<std::string_view, 5> kDeletionConfigs{
+    "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", "log.cleanup.policy",
+    "log.retention.bytes", "log.retention.ms"};
+/// Whether `value` of one of kDeletionConfigs keeps all that `other` keeps, and more.
+bool keeps_more(std::string_view name, std::string_view value, std::string_view other);
 /// Whether the broker config `name` decides which records are deleted.
 bool decides_deletion(std::string_view name);
 /// Whether `cluster` holds a value of `name` that decides deletion and is not confirmed.

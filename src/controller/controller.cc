@@ -345,10 +345,11 @@ Result<Chain> Controller::State::serve(Task& task, ByteView body) {
   if (!leads()) return fail(Errc::kNotLeader);
   Decided decided = TRY(decide_here(
       task, command, since, runtime.now() + Duration::from_ms(std::max<int64_t>(left_ms, 0))));
-  // The asker waits until it has applied the index. A broker that is refused for its format level
-  // may be no member of group 0, and would wait for ever.
+  // The asker waits until it has applied the index. A node that is refused for its format level
+  // or its role may be no member of group 0, and would wait for ever.
   if (std::holds_alternative<RegisterBrokerCommand>(command) && decided.reply &&
-      decided.reply->items.front().error == protocol::ErrorCode::kUnsupportedVersion)
+      (decided.reply->items.front().error == protocol::ErrorCode::kUnsupportedVersion ||
+       decided.reply->items.front().error == protocol::ErrorCode::kInvalidRegistration))
     decided.index = LogIndex(0);
   ByteWriter head;
   head.u8(decided.reply ? kControllerFormat : kControllerFormatOfSince);

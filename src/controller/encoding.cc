@@ -24,6 +24,29 @@ Endpoint read_endpoint(ByteReader& in) {
   return at;
 }
 
+// A broker's settings are stored as the host of a listener of this name, which no real listener can
+// have. Every release keeps such a listener, so the settings need no format level: no broker is
+// ever registered without them, even in a new cluster or during an upgrade. Earlier releases list
+// it in DescribeQuorum, where Java's client accepts only names in capitals.
+constexpr const char* kSettingsListener = "TAFFRAIL.SETTINGS";
+
+Endpoint pack_settings(const ConfigMap& settings) {
+  Endpoint packed;
+  for (const auto& [name, value] : settings) packed.host += fmt::format("{}={};", name, value);
+  return packed;
+}
+
+ConfigMap unpack_settings(std::string_view text) {
+  ConfigMap settings;
+  for (size_t end = text.find(';'); end != std::string_view::npos; end = text.find(';')) {
+    const std::string_view pair = text.substr(0, end);
+    if (const size_t equals = pair.find('='); equals != std::string_view::npos)
+      settings.emplace(pair.substr(0, equals), pair.substr(equals + 1));
+    text.remove_prefix(end + 1);
+  }
+  return settings;
+}
+
 }  // namespace
 
 uint32_t read_count(ByteReader& in, size_t element_bytes) {
@@ -87,8 +110,10 @@ void write_broker(ByteWriter& out, const BrokerRecord& broker) {
   write_replica(out, broker.replica);
   out.u64(broker.incarnation);
   write_endpoint(out, broker.internal);
-  out.u32(static_cast<uint32_t>(broker.listeners.size()));
-  for (const auto& [name, at] : broker.listeners) {
+  std::map<std::string, Endpoint> listeners = broker.listeners;
+  if (!broker.settings.empty()) listeners[kSettingsListener] = pack_settings(broker.settings);
+  out.u32(static_cast<uint32_t>(listeners.size()));
+  for (const auto& [name, at] : listeners) {
     out.sized(name);
     write_endpoint(out, at);
   }
@@ -107,6 +132,10 @@ BrokerRecord read_broker(ByteReader& in) {
     if (!broker.listeners.empty() && name <= broker.listeners.rbegin()->first) spoil(in);
     if (in.ok())
       broker.listeners.emplace_hint(broker.listeners.end(), std::move(name), std::move(at));
+  }
+  if (const auto packed = broker.listeners.extract(kSettingsListener)) {
+    broker.settings = unpack_settings(packed.mapped().host);
+    if (broker.settings.empty() || pack_settings(broker.settings) != packed.mapped()) spoil(in);
   }
   broker.rack = read_optional_text(in);
   return broker;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "controller/features.h"
 #include "controller/placement.h"
+#include "controller/roles.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -81,7 +82,8 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
                          context.shards.contains(id) ? context.shards.at(id) : 1});
   if (static_cast<size_t>(replicas) > brokers.size()) {
     const std::ptrdiff_t to_come = founders_to_come(image, context.quorum);
-    const size_t retiring = image.brokers().size() - brokers.size();
+    const size_t retiring =
+        image.brokers().size() - controller_only_nodes(image).size() - brokers.size();
     return refused(fmt::format(
         "The target replication factor of {} cannot be reached because only {} broker(s) are "
         "registered{}{}.",
@@ -131,12 +133,7 @@ OrRefusal<std::vector<PartitionRecord>> place_by_hand(
             kError,
             fmt::format("The manual partition assignment includes the broker {} more than once.",
                         id.value));
-      if (image.find_broker(id) == nullptr)
-        return refuse(
-            kError,
-            fmt::format("The manual partition assignment includes broker {}, but no such broker "
-                        "is registered.",
-                        id.value));
+      if (const auto why = why_not_assignable(image, id)) return refuse(kError, *why);
     }
     if (replicas == 0) replicas = brokers.size();
     if (brokers.size() != replicas)

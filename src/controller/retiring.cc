@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "controller/deletion_settings.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 
@@ -102,6 +103,7 @@ std::optional<std::string> why_it_cannot_retire(const ClusterImage& image, Broke
   if (retirement_of(after, broker) != Retirement::kReplicas ||
       retirement_of(image, broker) == Retirement::kReplicas)
     return std::nullopt;
+  if (const auto loss = why_it_must_stay(after, broker)) return *loss + ".";
   std::vector<BrokerId> registered;
   std::string retiring;
   size_t staying = 0;

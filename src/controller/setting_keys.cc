@@ -8,6 +8,7 @@
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
 #include "controller/features.h"
+#include "controller/roles.h"
 #include "security/identity.h"
 
 namespace taffrail {
@@ -291,7 +292,7 @@ Retirement retirement_of(const ClusterImage& image, BrokerId broker) {
 }
 
 bool takes_replicas(const ClusterImage& image, BrokerId broker) {
-  return retirement_of(image, broker) == Retirement::kNone;
+  return retirement_of(image, broker) == Retirement::kNone && !is_controller_only(image, broker);
 }
 
 }  // namespace taffrail

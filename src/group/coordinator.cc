@@ -624,6 +624,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
   if (state != State::kEmpty && !subscribed) return {};
+  const Duration retention =
+      std::max(options_.offsets_retention, topics_.longest_offsets_retention());
   std::vector<TopicPartition> out;
   for (const auto& [at, value] : stored.offsets) {
     if (subscribed && subscribed->contains(at.topic)) continue;
@@ -632,9 +634,8 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
     if (stored.consumers.epoch || stored.streams.epoch)
       base = std::max(base, value.commit_timestamp);
-    const bool over = value.expire_timestamp >= 0
-                          ? wall.ms >= value.expire_timestamp
-                          : wall.ms - base >= options_.offsets_retention.ms();
+    const bool over = value.expire_timestamp >= 0 ? wall.ms >= value.expire_timestamp
+                                                  : wall.ms - base >= retention.ms();
     if (over) out.push_back(at);
   }
   return out;

@@ -44,6 +44,8 @@ class Topics {
   /// For each partition the racks that its replicas stand in, sorted and each one once.
   virtual std::vector<std::vector<std::string>> racks(const TopicId& id) const = 0;
   virtual Settings settings_of(std::string_view group) const = 0;
+  /// The longest retention of offsets that any broker has. It overrides a shorter option.
+  virtual Duration longest_offsets_retention() const { return {}; }
 
   /// The options that act on `group`: `options`, overridden by the configs of the group and of the
   /// broker.

@@ -16,8 +16,13 @@ namespace {
 constexpr size_t kHttpLoginsMax = 8;
 
 Result<security::Identity> log_in(Task& task, BrokerContext& broker, const Request& request) {
-  // Such a cluster cannot identify anyone, so the rights of User:ANONYMOUS decide.
-  if (std::ranges::all_of(broker.config().listeners, [](const auto& listener) {
+  // Such a cluster cannot identify anyone, so the rights of User:ANONYMOUS decide. A controller has
+  // no listeners, so there a secret between the nodes shows a secured cluster.
+  const bool controller_identifies =
+      broker.config().controller_only &&
+      (!request.authorization.empty() || broker.credentials()->internal != nullptr);
+  if (!controller_identifies &&
+      std::ranges::all_of(broker.config().listeners, [](const auto& listener) {
         return listener.second.security.protocol == security::Protocol::kPlaintext;
       }))
     return security::Identity();

@@ -1,6 +1,7 @@
 #include "node/image_topics.h"
 
 #include "controller/config_layers.h"
+#include "controller/deletion_settings.h"
 
 namespace taffrail {
 namespace {
@@ -18,6 +19,10 @@ void override_group_times(const ClusterImage& image, const NodeConfig& node,
 }
 
 }  // namespace
+
+Duration ImageTopics::longest_offsets_retention() const {
+  return cluster_ == nullptr ? Duration{} : longest_expiries(cluster_->image()).offsets;
+}
 
 group::ShareOptions ImageTopics::share_options(std::string_view group,
                                                const group::ShareOptions& options) const {

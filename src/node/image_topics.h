@@ -56,6 +56,7 @@ class ImageTopics final : public group::Topics {
     const GroupSettings set = group_settings(cluster_->image(), group, "consumer");
     return {set.session_timeout, set.heartbeat_interval, set.assignment_interval};
   }
+  Duration longest_offsets_retention() const override;
   group::ShareOptions share_options(std::string_view group,
                                     const group::ShareOptions& options) const override;
   group::StreamsOptions streams_options(std::string_view group,

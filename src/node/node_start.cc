@@ -4,7 +4,10 @@
 
 #include <algorithm>
 
+#include "api/controller_reports.h"
 #include "base/check.h"
+#include "controller/deletion_settings.h"
+#include "controller/roles.h"
 #include "node/founding.h"
 #include "node/lone_founder.h"
 #include "node/node_checks.h"
@@ -182,6 +185,13 @@ Result<> Node::State::start_peers(Task& task) {
   peers_.serve("brokers", [this](Task&, const PeerIdentity& asker, Slice body) {
     return serve_addresses(asker, body);
   });
+  if (config_.controller_only)
+    peers_.serve(std::string(kControllerReportService),
+                 [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
+                   if (!joined_ || stopped_)
+                     return fail(Errc::kUnavailable, "this node is starting or stopping");
+                   return controller_report(shard_);
+                 });
   serve_other_run(peers_);
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
@@ -362,6 +372,14 @@ Result<> Node::State::register_self(Task& task) {
   command.broker.internal = advertised(config_.internal, peers_.local());
   command.broker.rack = config_.rack;
   command.broker.more_disks = identity_.more_disks;
+  if (config_.controller_only) {
+    command.broker.settings = controller_only_settings();
+    command.format_level = format_level();
+  } else if (format_level() >= kOperationsFormatLevel) {
+    command.broker.settings = deletion_settings(
+        config_.static_configs, {config_.groups.offsets_retention, config_.producer_expiration,
+                                 config_.transactions.id_expiration});
+  }
   TRY(bind_listeners(task));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound_->at(name));
@@ -378,6 +396,9 @@ Result<> Node::State::register_self(Task& task) {
       command.format_level = format_level();
       continue;
     }
+    if (config_.controller_only && !reply && reply.error().code == Errc::kCorrupt)
+      return fail(reply.error(),
+                  "a cluster with separate controllers needs version 0.5 or later on every node");
     // The controller accepts a new disk once the disk that it replaces has been silent for a while.
     const bool wait = refused == protocol::ErrorCode::kDuplicateBrokerRegistration;
     if (!wait) refused_since.reset();
@@ -413,6 +434,9 @@ void Node::State::accept_clients() {
   runtime_.note(kNoteServe, [](Note& note) { note.says("begins to accept clients"); });
   shard_.accept_clients();
   post_to_secondaries([](SecondaryShard& secondary) { secondary.shard().accept_clients(); });
+  if (config_.controller_only)
+    runtime_.log().info("node", "node {} is a controller only, and serves no clients",
+                        config_.id.value);
   for (const auto& [name, listener] : config_.listeners)
     runtime_.log().info("node", "broker {} serves {} on {}", config_.id.value, name,
                         shard_.listener(name).text());

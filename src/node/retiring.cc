@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "controller/deletion_settings.h"
 #include "controller/retiring.h"
 #include "controller/setting_keys.h"
 #include "protocol/enums.h"
@@ -69,6 +70,7 @@ void Retiring::run_leaving(Task& task) {
   while (await_retirement(task, [&] { return me() || gone(); })) {
     if (gone()) return leave_(task);
     if (!me() || controller_.image().has_replicas_on(self_.node)) continue;
+    if (why_it_must_stay(controller_.image(), self_.node)) continue;
     const RaftGroup* group = driver_.find(kMetadataPartition);
     if (group == nullptr || group->configuration().is_voter(self_)) continue;
     // Should this broker be killed before its disk remembers that it left, its next start asks the

@@ -7,6 +7,7 @@
 #include "api/audit.h"
 #include "api/dispatch.h"
 #include "api/logins.h"
+#include "controller/deletion_settings.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
 #include "node/assignment.h"
@@ -113,6 +114,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   identity_.alias = node.alias;
   cluster_ = &cluster;
   image_topics_.set(cluster, config_);
+  clearances_.set_expiries(longest_expiries(cluster.image()));
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);
@@ -217,6 +219,7 @@ void BrokerShard::on_applied() {
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
+  if (cluster_ != nullptr) clearances_.set_expiries(longest_expiries(cluster_->image()));
   if (cluster_ != nullptr) queues_->on_applied();
   configs_given_ = false;
   if (survey_) survey_->on_applied();
@@ -265,6 +268,11 @@ std::vector<BrokerId> BrokerShard::recent_brokers() {
       recent.push_back(id);
   }
   return without_apart(std::move(recent));
+}
+
+Result<Slice> BrokerShard::ask_node(Task& task, BrokerId node, std::string_view service,
+                                    Instant deadline) {
+  return peers_.call(task, node, service, {}, deadline);
 }
 
 void BrokerShard::on_sender_gone(BrokerId node) {

@@ -72,6 +72,8 @@ class BrokerShard final : public BrokerContext {
   const coordinator::Registry& coordinators() const override { return *coordinators_; }
   std::vector<BrokerId> alive_brokers() override;
   std::vector<BrokerId> recent_brokers() override;
+  Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
+                         Instant deadline) override;
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                      Instant deadline) override;

@@ -32,6 +32,8 @@ class ShardClearances final : public Clearances {
   WallTime stamp() override;
   WallTime agreed_time() override;
   std::optional<WallTime> ceiling() const override;
+  Expiries expiries() const override { return expiries_; }
+  void set_expiries(const Expiries& expiries) { expiries_ = expiries; }
 
  private:
   /// The majority's time, by the answers so far and the monotonic clock.
@@ -53,6 +55,7 @@ class ShardClearances final : public Clearances {
   Instant time_asked_;
   Duration first_retry_ = 100_ms;  ///< The next pause while the time is unknown.
   Instant warn_at_ = Instant::never();
+  Expiries expiries_;
   bool stopped_ = false;
   Event time_tried_;
   WaitQueue wake_;

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "controller/config_layers.h"
+#include "controller/deletion_settings.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
@@ -80,7 +80,7 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 }
 
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  const ConfigMap broker = acting_configs(cluster_->image(), config_.id, config_.static_configs);
+  const ConfigMap broker = keeping_configs(cluster_->image(), config_.id, config_.static_configs);
   TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
   // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
   if (feature_level(cluster_->image(), kFormatVersion) < 3)

@@ -24,6 +24,13 @@ struct Clearance {
   bool is_paused = false;
 };
 
+/// The times after which unused state is deleted.
+struct Expiries {
+  Duration offsets = {};
+  Duration producers = {};
+  Duration transactional_ids = {};
+};
+
 /// One for each shard. It outlives the shard's partitions.
 class Clearances {
  public:
@@ -48,6 +55,9 @@ class Clearances {
   /// A time that neither this broker's clock nor a majority of the clocks has passed. Nothing until
   /// the cluster has told its time.
   virtual std::optional<WallTime> ceiling() const = 0;
+  /// The longest that any broker has registered, by this shard's metadata. They override shorter
+  /// settings of this broker (controller/deletion_settings.h).
+  virtual Expiries expiries() const { return {}; }
 };
 
 }  // namespace taffrail

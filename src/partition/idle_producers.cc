@@ -18,18 +18,22 @@ constexpr int64_t kQuietPerExpiration = 8;
 /// So many producers are examined in one turn, and named in one entry.
 constexpr size_t kProducersPerTurn = 4096;
 
+Duration expiration_in(const PartitionOptions& options) {
+  return std::max(options.producer_expiration, options.clearances->expiries().producers);
+}
+
 }  // namespace
 
 void IdleProducers::sample_progress() {
   const Instant now = p_.runtime.now();
-  while (!samples_.empty() && now - samples_.front().second > p_.options.producer_expiration) {
+  while (!samples_.empty() && now - samples_.front().second > expiration_in(p_.options)) {
     idle_through_ = samples_.front().first;
     samples_.erase(samples_.begin());
   }
   const LogIndex sampled = samples_.empty() ? idle_through_ : samples_.back().first;
   if (p_.producers.size() == 0 || p_.table_reaches.index <= sampled) return;
   // The entries of a dropped sample count as applied at the next sample, which is later.
-  const int64_t spacing_ms = p_.options.producer_expiration.ms() / kSamplesPerExpiration;
+  const int64_t spacing_ms = expiration_in(p_.options).ms() / kSamplesPerExpiration;
   if (samples_.size() >= 2 && (now - samples_[samples_.size() - 2].second).ms() < spacing_ms)
     samples_.pop_back();
   samples_.emplace_back(p_.table_reaches.index, now);
@@ -37,7 +41,7 @@ void IdleProducers::sample_progress() {
 
 bool IdleProducers::is_idle_by_date(const ProducerState& producer, WallTime time) const {
   const LogIndex last = producer.last_entry.index;
-  const int64_t expiration_ms = p_.options.producer_expiration.ms();
+  const int64_t expiration_ms = expiration_in(p_.options).ms();
   const int64_t horizon_ms = time.ms - expiration_ms;
   if (p_.retention.arrivals() && p_.retention.arrivals()->of(last, INT64_MAX) < horizon_ms)
     return true;
@@ -87,7 +91,7 @@ void IdleProducers::note_proposal(const std::vector<std::pair<ProducerId, EntryI
     note.says(
         "proposes to forget {} producers of {} that were idle for {} ms: entries up to {} are that "
         "old, {}",
-        expired.size(), p_.key.text(), p_.options.producer_expiration.ms(), idle_through_.value,
+        expired.size(), p_.key.text(), expiration_in(p_.options).ms(), idle_through_.value,
         cleared ? fmt::format("and dates count up to the clearance, {}", cleared->ms)
                 : "and no date counts");
     for (const auto& [id, newest] : expired) note.about(subject::producer(id.value));

@@ -46,6 +46,7 @@ struct DescribeClusterResponse {
   static constexpr int16_t kVotersTag = 10'012;
   static constexpr int16_t kMetadataLeaderTag = 10'013;
   static constexpr int16_t kProgramVersionTag = 10'014;
+  static constexpr int16_t kControllersTag = 10'020;
 
   static constexpr Api kApi{.key = ApiKey::kDescribeCluster,
                             .name = "DescribeClusterResponse",
@@ -70,6 +71,43 @@ struct DescribeClusterResponse {
     bool operator==(const Broker&) const = default;
   };
 
+  /// Taffrail's own: a finding that a controller makes about itself.
+  struct Notice {
+    std::string what = {};
+    std::string why = {};
+    bool is_problem = false;
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("what", self.what);
+      walk("why", self.why);
+      walk("is_problem", self.is_problem);
+    }
+    bool operator==(const Notice&) const = default;
+  };
+
+  /// Taffrail's own: a node that is a controller only, which clients cannot ask.
+  struct Controller {
+    BrokerId node_id = kNoBroker;
+    std::optional<std::string> rack = {};
+    bool is_leaving = false;
+    // The other fields are empty unless the controller has answered the broker.
+    std::vector<BrokerId> heard = {};
+    std::string trouble = {};  ///< What is wrong with its replica of the metadata.
+    std::vector<Notice> notices = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("node_id", self.node_id);
+      walk("rack", self.rack);
+      walk("is_leaving", self.is_leaving);
+      walk("heard", self.heard);
+      walk("trouble", self.trouble);
+      walk("notices", self.notices);
+    }
+    bool operator==(const Controller&) const = default;
+  };
+
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;
   std::optional<std::string> error_message = {};
@@ -85,6 +123,7 @@ struct DescribeClusterResponse {
   std::vector<BrokerId> voters = {};  ///< The brokers that vote on the metadata.
   BrokerId metadata_leader = kNoBroker;
   std::string program_version = {};  ///< Such as "0.3.0"; empty if the broker does not report it.
+  std::vector<Controller> controllers = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -101,6 +140,7 @@ struct DescribeClusterResponse {
     walk("voters", self.voters, since(2).tag(kVotersTag).ignorable());
     walk("metadata_leader", self.metadata_leader, since(2).tag(kMetadataLeaderTag).ignorable());
     walk("program_version", self.program_version, since(2).tag(kProgramVersionTag).ignorable());
+    walk("controllers", self.controllers, since(2).tag(kControllersTag).ignorable());
   }
   bool operator==(const DescribeClusterResponse&) const = default;
 };

@@ -101,8 +101,10 @@ struct NodeConfig {
   /// An empty data directory is a new disk. False: it is one that is missing, and the node does not
   /// start.
   bool may_be_new = true;
+  /// The node keeps only the cluster's metadata, and has no `listeners` (controller/roles.h).
+  bool controller_only = false;
 
-  /// By name, as clients are told: "PLAINTEXT". At least one.
+  /// By name, as clients are told: "PLAINTEXT". A broker has at least one.
   std::map<std::string, ListenerConfig> listeners;
   /// Where the other brokers find this one. Not for clients.
   ListenerConfig internal;

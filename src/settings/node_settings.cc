@@ -274,6 +274,9 @@ std::vector<NodeSetting> node_settings() {
   std::vector<NodeSetting> rows = {
       node_id(),
       node_rack(),
+      flag({"node.controller_only"}, FIELD(controller_only),
+           "Whether the node keeps only the cluster's metadata, as with Kafka's "
+           "process.roles=controller. It then has no partitions and no listener for clients."),
       node_data(),
       flag({"node.new"}, FIELD(may_be_new),
            "Whether the node may start on an empty data directory. Set it to false after the first "

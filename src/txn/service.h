@@ -130,6 +130,7 @@ class Service final : public coordinator::Replica {
   void order_markers(const std::string& id);
   void finish(const std::string& id);
   void time_out(const std::string& id);
+  Duration id_expiration();
   void forget_unused(WallTime wall);
 
   const Options& options_;

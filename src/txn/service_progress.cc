@@ -202,11 +202,15 @@ void Service::on_time(Instant now) {
   }
 }
 
+Duration Service::id_expiration() {
+  return std::max(options_.id_expiration, partition().clearances().expiries().transactional_ids);
+}
+
 void Service::check_expiry() {
+  const Duration expiration = id_expiration();
   const WallTime own = runtime().wall_now();
-  const bool due = std::ranges::any_of(table_.all(), [&](const auto& known) {
-    return is_over(known.second, own, options_.id_expiration);
-  });
+  const bool due = std::ranges::any_of(
+      table_.all(), [&](const auto& known) { return is_over(known.second, own, expiration); });
   if (!due || std::exchange(expires_, true)) return;
   run("txn/expiry", [this](Task& task) {
     // Without a clearance the next check tries again.
@@ -217,16 +221,15 @@ void Service::check_expiry() {
 }
 
 void Service::forget_unused(WallTime wall) {
+  const Duration expiration = id_expiration();
   for (const auto& [id, transaction] : table_.all()) {
-    if (leading_.pending.contains(id) || !is_over(transaction, wall, options_.id_expiration))
-      continue;
+    if (leading_.pending.contains(id) || !is_over(transaction, wall, expiration)) continue;
     runtime().note(kNoteExpire, [&](Note& note) {
       about_transaction(note, id, transaction.producer)
           .says(
               "expires transactional id {} ({}): it was last used {} ms ago, and "
               "transactional.id.expiration.ms is {}",
-              id, text_of(transaction.producer), wall.ms - transaction.updated_ms,
-              options_.id_expiration.ms());
+              id, text_of(transaction.producer), wall.ms - transaction.updated_ms, expiration.ms());
     });
     // If the log refuses a record, the next check continues here.
     if (write(id, std::nullopt) != ErrorCode::kNone) return;

@@ -27,6 +27,10 @@ std::optional<Violation> ClusterWatch::check_now() {
   }
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;
+    if (i < cluster_.controller_count() && !cluster_.node(i)->partitions().empty())
+      return violated("replica-on-controller",
+                      "node {} is a controller only, and has a replica of {}", i + 1,
+                      cluster_.node(i)->partitions().front()->key().text());
     for (const Partition* partition : cluster_.node(i)->partitions())
       if (partition->is_leader() && partition->group() != nullptr)
         committed_[partition->key()] = partition->group()->commit();

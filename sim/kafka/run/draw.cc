@@ -120,6 +120,7 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   ClusterOptions& shape = cluster.options;
   shape.brokers = scenario.brokers;
   shape.clients = scenario.clients;
+  shape.controllers = set.get<uint32_t>("controllers");
   shape.seeds = std::min(scenario.seeds, scenario.brokers);
   if (shape.seeds == 0 && scenario.brokers > kSmallClusterMax) shape.seeds = kSmallClusterMax;
   shape.config = broker_config(scenario, set);

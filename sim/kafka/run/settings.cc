@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -264,6 +265,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
 
     // The balancer runs (sim/kafka/workloads/balancing.h).
+    number_setting("controllers", 0, 0, 5, may_have_controllers),
     switch_setting("balance", may_balance),
     word_setting("balance.racks", kRackWords, balances),
 

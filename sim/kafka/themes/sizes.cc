@@ -7,6 +7,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
@@ -24,6 +25,7 @@ void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
   s.brokers = draws.hits(1, 30, "five brokers") ? 5 : changing ? 4 : 3;
   s.partitions = draws.hits(1, 3, "two partitions") ? 2 : 1;
   grow_some_clusters(s, tape);
+  add_controllers_to_some(s, tape);
   const Profile profile{.run = s.run,
                         .servers = s.brokers,
                         .replicas = s.run == RunKind::kLiveness ? s.brokers : 3,
@@ -83,7 +85,7 @@ void shorten_waits(Scenario& s, Stream& draws) {
   if (!draws.hits(1, 16, "a majority may be lost")) s.stated["end.lost_majority"] = 0;
   if (!draws.hits(1, 2, "the power may fail at the end")) s.stated["end.power_cut"] = 0;
   if (draws.hits(1, 8, "brokers may start late")) return;
-  for (uint32_t broker = 1; broker <= s.brokers; ++broker)
+  for (uint32_t broker = 1; broker <= std::min(s.brokers, kSmallClusterMax); ++broker)
     s.stated[fmt::format("start.n{}", broker)] = 0;
 }
 

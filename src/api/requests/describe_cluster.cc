@@ -4,6 +4,7 @@
 
 #include "api/access.h"
 #include "api/common.h"
+#include "api/controller_reports.h"
 #include "api/partition_view.h"
 #include "consensus/driver.h"
 #include "runtime/remote.h"
@@ -23,11 +24,7 @@ protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
   if (metadata == nullptr) return response;
   response.broker_id = first_shard.id();
   response.program_version = first_shard.config().program_version;
-  const Duration lately = first_shard.config().raft.election_max;
-  for (const auto& [id, record] : first_shard.controller().image().brokers())
-    if (const auto heard = driver->last_heard(id);
-        id == first_shard.id() || (heard && first_shard.runtime().now() - *heard < lately))
-      response.heard.push_back(id);
+  response.heard = nodes_heard_by(first_shard);
   for (const ReplicaId& voter : metadata->configuration().voters)
     response.voters.push_back(voter.node);
   response.metadata_leader = metadata->leader();
@@ -62,13 +59,19 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
       response.brokers.push_back({id, address->host, address->port, record.rack, !is_alive, {}});
   }
   if (!message.include_contacts) return response;
-  return Outcome<protocol::DescribeClusterResponse>::later([&broker, response](Task& task) {
-    Question<protocol::DescribeClusterResponse> question(broker.runtime());
-    broker.post(ShardId(0), [response, answer = question.answer()](BrokerContext& first_shard) {
-      answer.give(first_shard.runtime(), with_contacts(first_shard, response));
-    });
-    return question.wait(task, broker.runtime().now() + 10_s).value_or(response);
-  });
+  const bool may_describe = Access(broker, request.connection, "DescribeCluster")
+                                .shows(on_cluster(security::Operation::kDescribe));
+  return Outcome<protocol::DescribeClusterResponse>::later(
+      [&broker, response, may_describe](Task& task) {
+        Question<protocol::DescribeClusterResponse> question(broker.runtime());
+        broker.post(ShardId(0), [response, answer = question.answer()](BrokerContext& first_shard) {
+          answer.give(first_shard.runtime(), with_contacts(first_shard, response));
+        });
+        auto seen = question.wait(task, broker.runtime().now() + 10_s).value_or(response);
+        seen.controllers =
+            describe_controllers(task, broker, may_describe ? seen.heard : std::vector<BrokerId>());
+        return seen;
+      });
 }
 
 }  // namespace taffrail::handlers

@@ -2,6 +2,7 @@
 
 #include "api/quorum.h"
 #include "consensus/driver.h"
+#include "controller/roles.h"
 #include "runtime/remote.h"
 
 namespace taffrail::handlers {
@@ -51,6 +52,8 @@ DescribeQuorumResponse described(BrokerContext& broker, const QuorumView& quorum
     if (version < 2 || record == nullptr || !member.voter) continue;
     auto& node = response.nodes.emplace_back();
     node.node_id = member.replica.node;
+    if (is_controller_only(*record))
+      node.listeners.push_back({"CONTROLLER", record->internal.host, record->internal.port, {}});
     for (const auto& [name, at] : record->listeners)
       node.listeners.push_back({name, at.host, at.port, {}});
   }

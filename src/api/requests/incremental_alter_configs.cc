@@ -7,6 +7,7 @@
 
 #include "api/altered_configs.h"
 #include "controller/config_layers.h"
+#include "controller/deletion_settings.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -20,41 +21,46 @@ bool edits_policy(const AlterConfigsCommand::Change& change) {
          (change.name == "cleanup.policy" || change.name == kBrokerPolicy);
 }
 
-/// Whether the resource has no cleanup policy of its own and inherits this broker's static one.
-bool inherits_static_policy(BrokerContext& broker, const AlterConfigsCommand::Resource& resource) {
+/// The cleanup policy that the resource inherits from single brokers, if it does.
+std::optional<std::string> inherited_policy(BrokerContext& broker,
+                                            const AlterConfigsCommand::Resource& resource) {
   using Type = protocol::ConfigResourceType;
   const ClusterImage& image = broker.controller().image();
   const auto type = static_cast<Type>(resource.type);
   BrokerId of = broker.id();
   if (type == Type::kTopic) {
     const TopicRecord* topic = image.find_topic(std::string_view(resource.name));
-    if (topic == nullptr || topic->configs.contains("cleanup.policy")) return false;
+    if (topic == nullptr || topic->configs.contains("cleanup.policy")) return std::nullopt;
   } else if (type != Type::kBroker) {
-    return false;
+    return std::nullopt;
   } else if (resource.name.empty()) {
-    return !image.cluster_configs().contains(kBrokerPolicy);
+    if (image.cluster_configs().contains(kBrokerPolicy)) return std::nullopt;
   } else {
     of = BrokerId(static_cast<int32_t>(config_number(resource.name)));
+    if (image.settings().configs_of(of).contains(kBrokerPolicy)) return std::nullopt;
   }
-  return config_layers(image, of, broker.config().static_configs, kBrokerPolicy).front().source ==
-         ConfigLayer::kStatic;
+  const ConfigMap& statics = broker.config().static_configs;
+  if (auto kept = kept_by_others(image, of, statics, kBrokerPolicy)) return kept;
+  const std::vector<ConfigLayer> layers = config_layers(image, of, statics, kBrokerPolicy);
+  if (layers.empty() || layers.front().source == ConfigLayer::kAllBrokers) return std::nullopt;
+  return layers.front().value;
 }
 
-/// Submits `command`. The controller does not know static configs and would edit the default
-/// policy, which is "delete". So an edit of an inherited static policy is sent as the resulting
-/// list.
+/// Submits `command`. The controller would edit the policy for all brokers or the default, which is
+/// "delete". So an edit of another inherited policy is sent as the resulting list.
 Result<ControllerReply> submit_changes(Task& task, BrokerContext& broker,
                                        AlterConfigsCommand command) {
   const Instant deadline = broker.runtime().now() + 30_s;
-  const auto policy = broker.config().static_configs.find(kBrokerPolicy);
-  if (policy == broker.config().static_configs.end())
-    return broker.controller().submit(task, command, deadline);
   // The image must show a policy that was set through another broker just before.
-  TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));
+  if (std::ranges::any_of(command.resources, [](const auto& resource) {
+        return std::ranges::any_of(resource.changes, edits_policy);
+      }))
+    TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));
   for (auto& resource : command.resources)
     for (auto& change : resource.changes) {
-      if (!edits_policy(change) || !inherits_static_policy(broker, resource)) continue;
-      std::vector<std::string_view> list = config_list(policy->second);
+      const auto policy = edits_policy(change) ? inherited_policy(broker, resource) : std::nullopt;
+      if (!policy) continue;
+      std::vector<std::string_view> list = config_list(*policy);
       for (const std::string_view element : config_list(*change.value))
         if (change.op == AlterConfigsCommand::Op::kSubtract)
           std::erase(list, element);

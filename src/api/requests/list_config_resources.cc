@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/common.h"
+#include "controller/roles.h"
 
 namespace taffrail::handlers {
 
@@ -28,7 +29,8 @@ Outcome<protocol::ListConfigResourcesResponse> list_config_resources(
         break;
       case Type::kBroker:
       case Type::kBrokerLogger:
-        for (const auto& [id, broker] : image.brokers()) add(std::to_string(id.value));
+        for (const auto& [id, broker] : image.brokers())
+          if (!is_controller_only(broker)) add(std::to_string(id.value));
         break;
       case Type::kGroup:
         for (const auto& [name, configs] : image.settings().groups) add(name);

@@ -33,7 +33,7 @@ class Placement {
       : t_(translation), host_name_(host_name) {}
 
   Result<> run() {
-    TRY(check_roles());
+    TRY(read_roles());
     TRY(read_id());
     TRY(read_listeners());
     TRY(read_protocols());
@@ -52,12 +52,12 @@ class Placement {
   }
 
  private:
-  Result<> check_roles() {
+  Result<> read_roles() {
     const std::vector<std::string> roles = kafka_list(t_.get("process.roles", "broker"));
-    if (std::ranges::count(roles, "broker") == 0)
-      return t_.refuse("process.roles",
-                       "every Taffrail node is a broker, and some are also controllers; leave this "
-                       "node out, and name brokers in controller.quorum.voters");
+    controller_only_ = std::ranges::count(roles, "broker") == 0;
+    if (controller_only_ && roles != std::vector<std::string>{"controller"})
+      return t_.refuse("process.roles", "the only valid roles are broker and controller");
+    if (controller_only_) return t_.set("node.controller_only", true, "process.roles");
     if (std::ranges::count(roles, "broker") + std::ranges::count(roles, "controller") <
         std::ssize(roles))
       t_.object("process.roles", "the only valid roles are broker and controller");
@@ -169,8 +169,8 @@ class Placement {
     if (!doubtful.empty() && mapped.contains(doubtful)) t_.object(kMap, mistake);
     // The internal port carries what Kafka sends on both listeners. A broker that is no controller
     // has the controllers' protocol only in the map.
-    found.links_are_protected =
-        !found.of_clients.contains(between) || found.of_clients[between] != kPlain;
+    found.links_are_protected = !controller_only_ && (!found.of_clients.contains(between) ||
+                                                      found.of_clients[between] != kPlain);
     for (const std::string& name : controllers)
       found.links_are_protected |=
           security::parse_protocol(mapped.contains(name) ? mapped[name] : name).value_or(kPlain) !=
@@ -208,6 +208,11 @@ class Placement {
         if (told != nullptr) internal_advertised_ = *told;
         continue;
       }
+      if (controller_only_)
+        return t_.refuse(bound_by_,
+                         fmt::format("{} is not in controller.listener.names, and a node with "
+                                     "process.roles=controller serves no clients",
+                                     name));
       if (find_listener(bound_, name) != &at)
         return t_.refuse(bound_by_, fmt::format("{} is named twice", name));
       const Endpoint outside = told != nullptr     ? *told
@@ -218,7 +223,7 @@ class Placement {
         TRY(t_.set(fmt::format("listen.{}.advertise", name), outside.text(), advertised_by_));
       if (!inside_ || name == between) inside_ = outside;
     }
-    if (inside_) return {};
+    if (inside_ || (controller_only_ && internal_)) return {};
     return t_.refuse(bound_by_, "there is only a controller listener; add a listener for clients");
   }
 
@@ -266,7 +271,9 @@ class Placement {
         (seeds.front().host == "localhost" || seeds.front().host == "127.0.0.1"))
       told = seeds.front();
     if (!told)
-      told = is_everywhere(*internal_) ? Endpoint{inside_->host, internal_->port} : *internal_;
+      told = is_everywhere(*internal_)
+                 ? Endpoint{inside_ ? inside_->host : host_name_(), internal_->port}
+                 : *internal_;
     if (alone) seeds = {*told};
     TRY(t_.set("internal.bind", internal_->text(), bound_by_));
     if (*told != *internal_) TRY(t_.set("internal.advertise", told->text(), advertised_by_));
@@ -308,6 +315,7 @@ class Placement {
 
   KafkaTranslation& t_;
   const std::function<std::string()>& host_name_;
+  bool controller_only_ = false;
   std::optional<int64_t> id_;
   KafkaListeners bound_;
   KafkaListeners advertised_;

@@ -20,6 +20,7 @@ class GatewayPlanner {
       : config_(config), gateway_(config.gateway), sources_(sources) {}
 
   Result<> run(Entropy& entropy, const std::string& directory, const KafkaSecurity* kafka) {
+    if (config_.controller_only) return {};
     const bool is_named = !gateway_.listener.empty();
     name_ = is_named ? gateway_.listener : best_listener();
     if (!config_.listeners.contains(name_))

@@ -244,7 +244,7 @@ class SecurityPlanner {
             super_users));
       return {};
     }
-    if (security_.allow_without_rules) return {};
+    if (security_.allow_without_rules || config_.controller_only) return {};
     if (security_.super_users.empty())
       return refuse(
           "access rules are on, and nobody could create the first rule: name a principal "

@@ -7,6 +7,7 @@
 #include "controller/assignments.h"
 #include "controller/balancing.h"
 #include "controller/command_table.h"
+#include "controller/roles.h"
 
 namespace taffrail {
 namespace {
@@ -49,6 +50,8 @@ std::expected<MovePartition, std::string> balancing_record(
   for (const BrokerId id : move.replicas.value_or(brokers_of(partition->original))) {
     const BrokerRecord* broker = image.find_broker(id);
     if (broker == nullptr) return std::unexpected("one of the brokers is not registered");
+    if (is_controller_only(*broker))
+      return std::unexpected("one of the nodes is a controller only");
     record.replicas.push_back(broker->replica_of(key));
   }
   if (!well_placed(key, record.replicas, image.brokers()) || record.replicas == partition->replicas)

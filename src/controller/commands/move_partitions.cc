@@ -8,6 +8,7 @@
 #include "controller/assignments.h"
 #include "controller/command_table.h"
 #include "controller/new_partitions.h"
+#include "controller/roles.h"
 
 namespace taffrail {
 
@@ -30,12 +31,8 @@ std::optional<std::vector<ReplicaId>> placed(const ClusterImage& image, const Pa
       refuse(reply, kError,
              fmt::format("The manual partition assignment includes the broker {} more than once.",
                          id.value));
-    } else if (broker == nullptr) {
-      refuse(
-          reply, kError,
-          fmt::format("The manual partition assignment includes broker {}, but no such broker is "
-                      "registered.",
-                      id.value));
+    } else if (const auto why = why_not_assignable(image, id)) {
+      refuse(reply, kError, *why);
     } else {
       replicas.push_back(broker->replica_of(key));
     }

@@ -6,6 +6,7 @@
 #include "controller/assignments.h"
 #include "controller/command_table.h"
 #include "controller/features.h"
+#include "controller/roles.h"
 
 namespace taffrail {
 
@@ -44,6 +45,10 @@ Decision decide_register_broker(const ClusterImage& image, const RegisterBrokerC
   if (other_lives) {
     reply.error = ErrorCode::kDuplicateBrokerRegistration;
     reply.message = second_node_text(replica.node, known->internal);
+    return out;
+  }
+  if (const auto why = why_role_is_refused(image, command.broker)) {
+    refuse(reply, ErrorCode::kInvalidRegistration, *why);
     return out;
   }
   if (known == nullptr || *known != command.broker)
@@ -97,6 +102,12 @@ void add_register_broker(CommandTable& table) {
         },
         [when](const auto& self) { return self.format_level != 0 && when(self); });
   };
+  // A leader of an earlier release would take a controller for a broker. It refuses these kinds.
+  add_with_level(35, plain, [=](const auto& self) {
+    return is_controller_only(self.broker) && has_one(self);
+  });
+  add_with_level(36, with_directories,
+                 [](const auto& self) { return is_controller_only(self.broker); });
   add_with_level(15, plain, has_one);
   add_with_level(16, with_directories, has_several);
   table.command<RegisterBrokerCommand>(5, decide_register_broker, plain, has_one);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/command_table.h"
+#include "controller/deletion_settings.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -36,6 +37,8 @@ Decision decide_unregister_broker(const ClusterImage& image, const UnregisterBro
            fmt::format("Broker {} is alive: stop it, or let `taffrail cluster decommission {}` "
                        "stop and remove it",
                        id.value, id.value));
+  } else if (const auto why = why_it_must_stay(image, id)) {
+    refuse(reply, ErrorCode::kInvalidRequest, *why);
   } else {
     out.records.push_back(UnregisterBroker{id});
   }

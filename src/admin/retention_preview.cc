@@ -1,0 +1,234 @@
+#include "admin/retention_preview.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "admin/survey.h"
+#include "base/printable.h"
+#include "client/config_admin.h"
+#include "controller/deletion_settings.h"
+
+namespace taffrail::admin {
+namespace {
+
+using protocol::ConfigSource;
+
+// The changes that concern retention, by the names of topic configs. Empty if one is invalid.
+RetentionChanges changes_of_retention(const RetentionChanges& all, const std::string& prefix) {
+  RetentionChanges changes;
+  for (const char* name : {"cleanup.policy", "retention.bytes", "retention.ms"}) {
+    const auto change = all.find(prefix + name);
+    if (change == all.end()) continue;
+    if (change->second && !check_topic_config(name, *change->second)) return {};
+    changes[name] = change->second;
+  }
+  return changes;
+}
+
+// Records of several topics.
+class RecordTally {
+ public:
+  void add(const std::string& topic, int64_t records) {
+    if (records <= 0) return;
+    records_ += records;
+    topics_.emplace_back(-records, topic);
+  }
+  bool empty() const { return topics_.empty(); }
+
+  std::string text() {
+    constexpr size_t kNamed = 5;
+    const std::string count = fmt::format("{} record{}", records_, records_ == 1 ? "" : "s");
+    if (topics_.size() == 1)
+      return fmt::format("{} of topic {}", count, printable(topics_.front().second));
+    std::ranges::sort(topics_);
+    std::vector<std::string> largest;
+    for (size_t i = 0; i < std::min(kNamed, topics_.size()); ++i)
+      largest.push_back(fmt::format("{}: {}", printable(topics_[i].second), -topics_[i].first));
+    return fmt::format("{} of {} topics ({}{})", count, topics_.size(), fmt::join(largest, ", "),
+                       topics_.size() > kNamed ? ", ..." : "");
+  }
+
+ private:
+  int64_t records_ = 0;
+  std::vector<std::pair<int64_t, std::string>> topics_;  ///< With negated counts, for sorting.
+};
+
+class RetentionPreview {
+ public:
+  explicit RetentionPreview(Survey& survey) : survey_(survey) {}
+
+  /// With `are_inherited`, the topic's own configs override `changes`.
+  Result<> add(Task& task, const client::TopicView& topic, const RetentionChanges& changes,
+               bool are_inherited) {
+    ConfigMap before;
+    ConfigMap after;
+    for (const SurveyedConfig& config : TRY(survey_.topic_configs(task, topic.name))) {
+      if (!config.value) continue;
+      before[config.name] = after[config.name] = *config.value;
+      const auto change = changes.find(config.name);
+      const bool is_own = config.source == ConfigSource::kTopicConfig;
+      if (change == changes.end() || (are_inherited && is_own)) continue;
+      if (change->second)
+        after[config.name] = *change->second;
+      else if (is_own && config.inherited)
+        after[config.name] = *config.inherited;
+      else if (is_own)
+        after.erase(config.name);
+    }
+    count(task, topic, TopicConfig::from(before), TopicConfig::from(after));
+    return {};
+  }
+
+  void add_uncounted(const client::TopicView& topic) { uncounted_ += topic.partitions.size(); }
+
+  std::string text() {
+    std::vector<std::string> parts;
+    if (!deleted_.empty())
+      parts.push_back(
+          fmt::format("deletes {} {}", is_estimate_ ? "about" : "up to", deleted_.text()));
+    if (!compacted_.empty())
+      parts.push_back(
+          fmt::format("keeps only the newest record of each key among {}", compacted_.text()));
+    if (uncounted_ > 0)
+      parts.push_back(fmt::format("may delete records in {} partition(s) that could not be counted",
+                                  uncounted_));
+    return parts.empty() ? "" : fmt::format("this change {}", fmt::join(parts, ", and "));
+  }
+
+ private:
+  void count(Task& task, const client::TopicView& topic, const TopicConfig& before,
+             const TopicConfig& after) {
+    const auto tightens = [&](int64_t TopicConfig::* limit) {
+      return after.deleted && after.*limit >= 0 &&
+             (!before.deleted || before.*limit < 0 || after.*limit < before.*limit);
+    };
+    const int64_t now_ms = survey_.cluster().runtime().wall_now().ms;
+    const bool by_age = tightens(&TopicConfig::retention_ms) && after.retention_ms < now_ms;
+    const bool by_size = tightens(&TopicConfig::retention_bytes);
+    const bool compacts = after.compacted && !before.compacted;
+    if (!by_age && !by_size && !compacts) return;
+    std::vector<SurveyedPartition> partitions;
+    append_partitions(topic, partitions);
+    survey_.add_offsets(task, partitions);
+    if (by_size) survey_.add_sizes(task, partitions);
+    std::vector<std::optional<FoundOffset>> young(partitions.size(), FoundOffset{0});
+    // Records that expire while a person reads the answer must count too.
+    if (by_age)
+      young = survey_.offsets_at(task, partitions, now_ms - after.retention_ms + kReadingTimeMs);
+    int64_t deleted = 0;
+    int64_t all = 0;
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      const SurveyedPartition& p = partitions[i];
+      if (p.begin && p.begin == p.end) continue;
+      if (!p.begin || !p.end || !young[i] || (by_size && !p.size_bytes)) {
+        ++uncounted_;
+        continue;
+      }
+      const int64_t records = std::max<int64_t>(*p.end - *p.begin, 0);
+      const int64_t old = young[i]->offset < 0
+                              ? records
+                              : std::clamp<int64_t>(young[i]->offset - *p.begin, 0, records);
+      const int64_t excess =
+          excess_records(records, p.size_bytes.value_or(0), after.retention_bytes);
+      is_estimate_ |= excess > old;
+      deleted += std::max(old, excess);
+      all += records;
+    }
+    deleted_.add(topic.name, deleted);
+    if (compacts) compacted_.add(topic.name, all - deleted);
+  }
+
+  // The estimate takes all records of a partition to have the same size.
+  static int64_t excess_records(int64_t records, int64_t size_bytes, int64_t limit_bytes) {
+    if (limit_bytes < 0 || size_bytes <= limit_bytes) return 0;
+    const double kept = static_cast<double>(limit_bytes) / static_cast<double>(size_bytes);
+    return records - static_cast<int64_t>(kept * static_cast<double>(records));
+  }
+
+  static constexpr int64_t kReadingTimeMs = 10'000;
+
+  Survey& survey_;
+  RecordTally deleted_;
+  RecordTally compacted_;
+  size_t uncounted_ = 0;
+  bool is_estimate_ = false;
+};
+
+// A broker's own value once the layer `changed` has `value`. With kUnknown, no layer changes.
+std::string own_value_after(const protocol::DescribeConfigsResponse::Config& config,
+                            ConfigSource changed, const std::optional<std::string>& value) {
+  // The sources of broker configs are numbered in their order of precedence.
+  std::map<ConfigSource, std::string> layers;
+  for (const auto& synonym : config.synonyms)
+    if (synonym.name == config.name && synonym.value)
+      layers.emplace(synonym.source, *synonym.value);
+  layers.erase(changed);
+  if (value && changed != ConfigSource::kUnknown) layers[changed] = *value;
+  return layers.empty() ? std::string(find_topic_config_by_synonym(config.name)->default_value)
+                        : layers.begin()->second;
+}
+
+// The values that topics inherit after the change. A broker that is down may keep more.
+Result<RetentionChanges> inherited_after(Task& task, Survey& survey, std::optional<BrokerId> broker,
+                                         const RetentionChanges& changes) {
+  RetentionChanges inherited;
+  Error last{Errc::kUnavailable, "no broker is alive"};
+  const BrokerList brokers = TRY(survey.brokers(task));
+  for (const BrokerId id : brokers.alive()) {
+    const auto configs =
+        client::ConfigAdmin(survey.cluster())
+            .describe(task, {protocol::ConfigResourceType::kBroker, std::to_string(id.value)},
+                      survey.cluster().runtime().now() + 2_s);
+    if (!configs) {
+      last = configs.error();
+      continue;
+    }
+    ConfigSource changed = ConfigSource::kDynamicDefaultBrokerConfig;
+    if (broker)
+      changed = broker == id ? ConfigSource::kDynamicBrokerConfig : ConfigSource::kUnknown;
+    for (const auto& config : *configs)
+      for (const auto& [name, value] : changes) {
+        if (config.name != "log." + name) continue;
+        const std::string own = own_value_after(config, changed, value);
+        inherited[name] = keeping_both(config.name, own, inherited[name].value_or(own));
+      }
+  }
+  if (inherited.empty()) return std::unexpected(last);
+  return inherited;
+}
+
+}  // namespace
+
+Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
+                                         const std::string& topic,
+                                         const RetentionChanges& changes) {
+  const RetentionChanges relevant = changes_of_retention(changes, "");
+  if (relevant.empty()) return std::string();
+  Survey survey(cluster);
+  RetentionPreview preview(survey);
+  const client::TopicView view = TRY(survey.topic(task, topic));
+  TRY(preview.add(task, view, relevant, /*are_inherited=*/false));
+  return preview.text();
+}
+
+Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
+                                          std::optional<BrokerId> broker,
+                                          const RetentionChanges& changes) {
+  const RetentionChanges relevant = changes_of_retention(changes, "log.");
+  if (relevant.empty()) return std::string();
+  Survey survey(cluster);
+  RetentionPreview preview(survey);
+  const RetentionChanges inherited = TRY(inherited_after(task, survey, broker, relevant));
+  for (const client::TopicView& topic : TRY(survey.topics(task))) {
+    const Result<> added = preview.add(task, topic, inherited, /*are_inherited=*/true);
+    if (added || added.error().code == Errc::kNotFound) continue;
+    if (added.error().code != Errc::kRefused) return std::unexpected(added.error());
+    preview.add_uncounted(topic);
+  }
+  return preview.text();
+}
+
+}  // namespace taffrail::admin

@@ -1,0 +1,189 @@
+#include "controller/deletion_settings.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "controller/config_layers.h"
+#include "controller/roles.h"
+#include "controller/setting_keys.h"
+
+namespace taffrail {
+namespace {
+
+constexpr std::string_view kPolicySetting = "log.cleanup.policy";
+
+struct ExpirySetting {
+  std::string_view name;
+  std::string_view kafka;  ///< The property of Kafka that sets it.
+  Duration Expiries::* field;
+};
+constexpr std::array kExpirySettings{
+    ExpirySetting{"groups.retention_ms", "offsets.retention.minutes", &Expiries::offsets},
+    ExpirySetting{"topics.producer_expiration_ms", "producer.id.expiration.ms",
+                  &Expiries::producers},
+    ExpirySetting{"transactions.id_expiration_ms", "transactional.id.expiration.ms",
+                  &Expiries::transactional_ids}};
+
+std::vector<std::string_view> deletion_setting_names() {
+  std::vector<std::string_view> names(kDeletionConfigs.begin(), kDeletionConfigs.end());
+  for (const ExpirySetting& expiry : kExpirySettings) names.push_back(expiry.name);
+  return names;
+}
+
+// Values of the same meaning get the same spelling.
+std::string canonical_setting(std::string_view name, std::string_view value) {
+  if (name != kPolicySetting) return std::to_string(std::max<int64_t>(config_number(value), -1));
+  const std::vector<std::string_view> listed = config_list(value);
+  const std::set<std::string_view> policies(listed.begin(), listed.end());
+  return fmt::format("{}", fmt::join(policies, ","));
+}
+
+std::string own_setting(const ClusterImage& image, BrokerId broker, const ConfigMap& statics,
+                        std::string_view name) {
+  const std::vector<ConfigLayer> layers = config_layers(image, broker, statics, name);
+  if (!layers.empty()) return canonical_setting(name, layers.front().value);
+  const TopicConfigKey* key = find_topic_config_by_synonym(name);
+  return key == nullptr ? "0" : std::string(key->default_value);
+}
+
+using ValuesOfBrokers = std::map<BrokerId, std::string>;
+
+ValuesOfBrokers registered_values(const ClusterImage& image, std::string_view name) {
+  ValuesOfBrokers values;
+  for (const auto& [id, record] : image.brokers())
+    if (!record.settings.empty() && !is_controller_only(record))
+      values[id] = own_setting(image, id, record.settings, name);
+  return values;
+}
+
+// `values` is not empty.
+std::string keeping_all(std::string_view name, const ValuesOfBrokers& values) {
+  std::string most = values.begin()->second;
+  for (const auto& [id, value] : values) most = keeping_both(name, most, value);
+  return most;
+}
+
+std::string_view shown_setting(std::string_view value) {
+  return value.empty() ? "an empty list" : value;
+}
+
+std::string how_to_settle(const ClusterImage& image, std::string_view name) {
+  if (const auto* expiry = std::ranges::find(kExpirySettings, name, &ExpirySetting::name);
+      expiry != kExpirySettings.end())
+    return fmt::format("First restart a remaining broker with the same {} ({})", name,
+                       expiry->kafka);
+  std::string text = fmt::format(
+      "First choose the value for all brokers with `taffrail cluster config -C {}=VALUE`", name);
+  for (const auto& [id, configs] : image.settings().brokers)
+    if (configs.contains(name))
+      text += fmt::format(", and run `taffrail cluster config --broker {} --default {}`", id.value,
+                          name);
+  return text;
+}
+
+std::optional<std::string> loss_without(const ClusterImage& image, BrokerId broker,
+                                        std::string_view name) {
+  ValuesOfBrokers staying = registered_values(image, name);
+  const auto own = staying.extract(broker);
+  // Without any other broker there is no record to delete.
+  if (own.empty() || staying.empty()) return std::nullopt;
+  const auto leaves = [&](const auto& other) {
+    return retirement_of(image, other.first) == Retirement::kReplicas;
+  };
+  if (!std::ranges::all_of(staying, leaves)) std::erase_if(staying, leaves);
+  const std::string after = keeping_all(name, staying);
+  const std::string before = keeping_both(name, after, own.mapped());
+  if (before == after) return std::nullopt;
+  return fmt::format(
+      "Broker {} cannot leave, because {} would then change from {} to {}, which deletes more. {}",
+      broker.value, name, shown_setting(before), shown_setting(after), how_to_settle(image, name));
+}
+
+}  // namespace
+
+ConfigMap deletion_settings(const ConfigMap& statics, const Expiries& expiries) {
+  ConfigMap settings;
+  for (const auto& [name, value] : statics)
+    if (decides_deletion(name)) settings[name] = canonical_setting(name, value);
+  for (const ExpirySetting& expiry : kExpirySettings)
+    settings.emplace(expiry.name, std::to_string((expiries.*expiry.field).ms()));
+  return settings;
+}
+
+std::string keeping_both(std::string_view name, std::string_view a, std::string_view b) {
+  if (a == b) return std::string(a);
+  if (name != kPolicySetting) return std::string(keeps_more(name, b, a) ? b : a);
+  std::vector<std::string_view> common = config_list(a);
+  const std::vector<std::string_view> others = config_list(b);
+  const size_t removed = std::erase_if(
+      common, [&](std::string_view policy) { return std::ranges::count(others, policy) == 0; });
+  return removed == 0 ? std::string(a) : fmt::format("{}", fmt::join(common, ","));
+}
+
+std::optional<std::string> kept_by_others(const ClusterImage& image, BrokerId broker,
+                                          const ConfigMap& statics, std::string_view name) {
+  if (!decides_deletion(name)) return std::nullopt;
+  const ValuesOfBrokers values = registered_values(image, name);
+  if (values.empty()) return std::nullopt;
+  // Until this start is registered, the value of the broker's previous start counts as well.
+  const std::string own = own_setting(image, broker, statics, name);
+  std::string most = keeping_both(name, own, keeping_all(name, values));
+  if (most == own) return std::nullopt;
+  return most;
+}
+
+ConfigMap keeping_configs(const ClusterImage& image, BrokerId broker, const ConfigMap& statics) {
+  ConfigMap configs = acting_configs(image, broker, statics);
+  for (const std::string_view name : kDeletionConfigs)
+    if (auto kept = kept_by_others(image, broker, statics, name))
+      configs[std::string(name)] = *std::move(kept);
+  return configs;
+}
+
+Expiries longest_expiries(const ClusterImage& image) {
+  constexpr int64_t kLongestMs = Duration{INT64_MAX}.ms();
+  Expiries longest;
+  for (const auto& [id, record] : image.brokers())
+    for (const ExpirySetting& expiry : kExpirySettings)
+      if (const auto set = record.settings.find(expiry.name); set != record.settings.end()) {
+        const int64_t ms = std::clamp<int64_t>(config_number(set->second), 0, kLongestMs);
+        longest.*expiry.field = std::max(longest.*expiry.field, Duration::from_ms(ms));
+      }
+  return longest;
+}
+
+std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId broker) {
+  for (const std::string_view name : deletion_setting_names())
+    if (auto loss = loss_without(image, broker, name)) return loss;
+  return std::nullopt;
+}
+
+ConfigMap describe_differences(const ClusterImage& image) {
+  ConfigMap texts;
+  for (const std::string_view name : deletion_setting_names()) {
+    const ValuesOfBrokers values = registered_values(image, name);
+    std::map<std::string, std::vector<int32_t>> brokers;
+    for (const auto& [id, value] : values) brokers[value].push_back(id.value);
+    if (brokers.size() < 2) continue;
+    std::string& text = texts[std::string(name)];
+    for (const auto& [value, ids] : brokers)
+      text += fmt::format("{} on broker {}; ", shown_setting(value), fmt::join(ids, ","));
+    if (const auto deciding = brokers.find(keeping_all(name, values)); deciding != brokers.end())
+      text += fmt::format("the value of broker {} applies everywhere, because it keeps most",
+                          fmt::join(deciding->second, ","));
+    else
+      text += "they have no policy in common, so topics that inherit it keep every record";
+    for (const auto& [id, value] : values)
+      if (retirement_of(image, id) == Retirement::kReplicas)
+        if (const auto loss = loss_without(image, id, name)) text += ". " + *loss;
+  }
+  return texts;
+}
+
+}  // namespace taffrail

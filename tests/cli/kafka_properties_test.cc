@@ -394,7 +394,7 @@ TEST(KafkaSettings, UnsupportedRolesAndAddressesAreRefused) {
     return settings ? std::string("taken") : settings.error().message;
   };
   EXPECT_THAT(refused({{"process.roles", "controller"}}),
-              HasSubstr("every Taffrail node is a broker"));
+              HasSubstr("a node with process.roles=controller serves no clients"));
   EXPECT_THAT(refused({{"listeners", "localhost:9092"}}), HasSubstr("NAME://HOST:PORT"));
   EXPECT_THAT(refused({{"advertised.listeners", "PLAINTEXT://0.0.0.0:9092"}}),
               HasSubstr("clients cannot connect to 0.0.0.0:9092"));

@@ -166,7 +166,9 @@ class RaftGroup {
   /// was heard within an election timeout. Avoids the last failed target if there is another.
   /// Returns the target; nothing if there is none or the last attempt was recent: a transfer blocks
   /// appends, so they need time between attempts.
-  std::optional<ReplicaId> hand_over(const std::function<bool(BrokerId)>& fit);
+  /// Among the voters that hold all committed entries, it prefers the one with the lowest `load`.
+  std::optional<ReplicaId> hand_over(const std::function<bool(BrokerId)>& fit,
+                                     const std::function<int64_t(BrokerId)>& load = nullptr);
   /// Leader only: takes the next step to these members, if it is time for one
   /// (consensus/membership.h). True once they are the members by that revision or a later one, and
   /// that is committed: ask again until then. Does not wait. Errors: Raft::propose_configuration.

@@ -213,13 +213,16 @@ void RaftGroup::transfer_leadership(const ReplicaId& to) {
     g.driver.carry_out(g, effects);
 }
 
-std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)>& fit) {
+std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)>& fit,
+                                              const std::function<int64_t(BrokerId)>& load) {
   RaftGroupState& g = *state_;
   const Instant now = g.driver.runtime.now();
   const Duration timeout = g.raft.options().election_timeout_max;
   if (g.raft.transferring_to() || now < g.ask_next) return std::nullopt;
   const auto rank = [&](const MemberView& member) {
-    return std::pair(member.replica != g.asked_to_lead, member.match);
+    const bool is_current = load && member.match >= g.raft.commit();
+    return std::tuple(member.replica != g.asked_to_lead, is_current,
+                      is_current ? -load(member.replica.node) : 0, member.match);
   };
   std::optional<MemberView> best;
   for (const MemberView& member : members()) {

@@ -39,13 +39,24 @@ MembershipStep next_membership_step(const Configuration& now, LogIndex since, bo
     return {Kind::kChange, std::move(voters), std::move(learners)};
   }
 
+  // A node has one replica of a group, so a voter whose node has another caught-up replica is lost.
+  // The exchange is an ordinary joint change, and leaves the votes on the same nodes. The other
+  // learners get their votes together, because a majority in between might share a rack.
+  std::vector<ReplicaId> voting = now.voters;
+  for (ReplicaId& voter : voting)
+    for (const ReplicaId& successor : voters)
+      if (successor.node == voter.node && !votes(successor) && caught_up(successor))
+        voter = successor;
+  voting = sorted_replicas(std::move(voting));
+  if (std::ranges::count_if(voting, there) <= std::ssize(voting) / 2) voting = now.voters;
+
   std::vector<ReplicaId> learning;
   for (const auto* wanted : {&voters, &learners})
     std::copy_if(wanted->begin(), wanted->end(), std::back_inserter(learning),
-                 [&](const auto& r) { return !votes(r); });
+                 [&](const auto& r) { return !holds(voting, r); });
   learning = sorted_replicas(std::move(learning));
-  if (learning == now.learners) return {Kind::kWait};
-  return {Kind::kChange, now.voters, std::move(learning)};
+  if (voting == now.voters && learning == now.learners) return {Kind::kWait};
+  return {Kind::kChange, std::move(voting), std::move(learning)};
 }
 
 }  // namespace taffrail

@@ -31,7 +31,8 @@ inline constexpr int64_t kLearnerLagMax = 100;
 /// the entry of `now`, at `since`, or it would not vote (Raft::Options::joined). No voter is
 /// removed while most remaining voters are silent: they could not commit the change. Even unchanged
 /// members need an entry with `revision`, or a leader that knows an older assignment would still
-/// follow it. `settled`: Raft::members_settled.
+/// follow it. A lost disk's successor does not wait for other learners. `settled`:
+/// Raft::members_settled.
 MembershipStep next_membership_step(const Configuration& now, LogIndex since, bool settled,
                                     LogIndex commit, std::span<const MemberProgress> members,
                                     std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,

@@ -80,6 +80,7 @@ constexpr LeastRate kLeastRates[] = {
     {"replicas balanced", 40, Among::kWithoutLogins},
     {"leaders balanced", 80, Among::kWithoutLogins},
     {"balancer moves cancelled", 200, Among::kWithoutLogins},
+    {"replication factors changed", 300, Among::kWithoutLogins},
     {"racks repaired", 400, Among::kWithoutLogins},
     {"old topics included", 120, Among::kWithoutLogins},
     {"joins abandoned", 200, Among::kLarge},

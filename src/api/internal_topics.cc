@@ -1,6 +1,7 @@
 #include "api/internal_topics.h"
 
 #include "api/transactions.h"
+#include "controller/required_moves.h"
 
 namespace taffrail {
 
@@ -19,9 +20,20 @@ void ensure_internal_topic(Task& task, BrokerContext& broker, std::string_view n
   topic.name = name;
   topic.partition_count =
       offsets ? config.groups.offsets_partitions : config.transactions.partitions;
+  const auto possible = [&](int16_t wanted) {
+    return replicas_by_default(broker.controller().image(), *known->quorum, wanted);
+  };
   topic.replication_factor =
-      replicas_by_default(broker.controller().image(), *known->quorum,
-                          offsets ? config.groups.offsets_replicas : config.transactions.replicas);
+      possible(offsets ? config.groups.offsets_replicas : config.transactions.replicas);
+  if (topic.replication_factor < kInternalReplicas &&
+      possible(kInternalReplicas) == kInternalReplicas) {
+    broker.runtime().log().info(
+        offsets ? "group" : "txn",
+        "{} gets {} replicas instead of the configured {}, so that it stays "
+        "available while a broker is down",
+        name, kInternalReplicas, topic.replication_factor);
+    topic.replication_factor = kInternalReplicas;
+  }
   topic.configs = {{"cleanup.policy", "compact"},
                    {"compression.type", "producer"},
                    {"segment.bytes", std::to_string(offsets ? config.offsets_segment_bytes

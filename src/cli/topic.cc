@@ -16,6 +16,7 @@
 #include "cli/with_cluster.h"
 #include "cli/words.h"
 #include "client/cluster_admin.h"
+#include "controller/required_moves.h"
 #include "controller/setting_keys.h"
 #include "partition/topic_config.h"
 
@@ -40,6 +41,7 @@ struct TopicAlter {
   std::vector<std::string> remove;  ///< "key".
   int32_t partitions = 0;           ///< The new total; 0: as it is.
   bool yes = false;
+  int16_t replicas = 0;             ///< 0: as it is.
 };
 
 struct TopicGrow {
@@ -226,15 +228,34 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::s
       });
 }
 
+Result<> change_replicas(Task& task, Session& session, client::Admin& admin,
+                         const TopicAlter& options, Instant deadline) {
+  const Result<> changed = admin.alter_topic(
+      task, options.name, {{std::string(kReplicasConfig), std::to_string(options.replicas)}},
+      deadline);
+  if (!changed) return fail(changed.error(), "the number of replicas was not changed");
+  if (options.replicas < 3)
+    TRY(session.out.note(task,
+                         "note: with fewer than 3 replicas, one stopped broker ends the reads and "
+                         "writes of its partitions"));
+  return session.out.note(task,
+                          "note: the replicas change in the background; `taffrail cluster balance "
+                          "--wait` shows the progress");
+}
+
 Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& options) {
   const ConfigChanges changes = TRY(read_config_changes(options.set, options.remove));
-  if (changes.empty() && options.partitions == 0)
-    return fail(Errc::kInvalid,
-                "nothing to change: -C KEY=VALUE sets a config, --default KEY unsets it, "
-                "--partitions COUNT adds partitions");
+  if (changes.empty() && options.partitions == 0 && options.replicas == 0)
+    return fail(
+        Errc::kInvalid,
+        "nothing to change: -C KEY=VALUE sets a config, --default KEY unsets it, "
+        "--partitions COUNT adds partitions, --replicas COUNT changes the number of replicas");
   const std::string unknown = unknown_config(changes);
   Needs needs;
   if (!changes.empty()) needs = needs_on_topics(security::Operation::kAlterConfigs, {options.name});
+  if (options.replicas > 0)
+    needs = needs_on_topics(security::Operation::kAlterConfigs, {options.name}) +
+            needs_on_cluster(security::Operation::kAlter);
   if (options.partitions > 0)
     needs = needs + needs_on_topics(security::Operation::kAlter, {options.name});
   return with_cluster(
@@ -250,6 +271,7 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
           const Result<> changed = admin.alter_topic(task, options.name, changes, deadline);
           if (!changed) return std::unexpected(with_config_meant(changed.error(), unknown));
         }
+        if (options.replicas > 0) TRY(change_replicas(task, session, admin, options, deadline));
         if (options.partitions > 0)
           TRY(admin.grow_topic(task, options.name, options.partitions, deadline));
         TRY(session.out.fields(task, {{"changed", options.name}}));
@@ -382,12 +404,15 @@ void add_topic_rm(Subcommand topic) {
 }
 
 void add_topic_alter(Subcommand topic) {
-  const Subcommand c = topic.add("alter", "Change a topic's configs, or add partitions");
+  const Subcommand c =
+      topic.add("alter", "Change a topic's configs or replicas, or add partitions");
   TopicAlter& o = c.runs(&topic_alter);
   add_topic_name(c, o.name);
   c.option("-C,--config", o.set, kSetConfigHelp);
   c.option("--default", o.remove, kResetConfigHelp);
   c.flag("--yes", o.yes, kRetentionYesHelp);
+  c.option("-r,--replicas", o.replicas, "The new number of replicas of each partition")
+      .range(1, 1000);
   c.option("-p,--partitions", o.partitions, "The new total number of partitions")
       .range(1, kTopicPartitionsMax);
 }

@@ -7,6 +7,10 @@
 #include <span>
 #include <tuple>
 
+#include "controller/required_moves.h"
+#include "controller/roles.h"
+#include "controller/setting_keys.h"
+
 namespace taffrail {
 namespace {
 
@@ -23,6 +27,8 @@ class BalancePlanner {
  public:
   BalancePlanner(const ClusterLayout& layout, const Usage& usage, const PlanOptions& options);
   BalancePlan plan();
+  BalancePlan plan_required();
+  std::vector<BrokerId> plan_only_partition();
 
  private:
   enum Counted : uint8_t { kReplica, kLeader };
@@ -42,14 +48,14 @@ class BalancePlanner {
 
   void work(size_t steps);
   std::span<uint32_t> replicas(uint32_t p) {
-    return {placed_.data() + in_.partitions[p].first, placed_.data() + in_.partitions[p].end};
+    return {placed_.data() + in_.partitions[p].first, placed_.data() + ends_[p]};
   }
   std::span<const uint32_t> replicas_before(uint32_t p) const {
     return {in_.replicas.data() + in_.partitions[p].first,
             in_.replicas.data() + in_.partitions[p].end};
   }
   std::span<uint32_t> counted(Counted what, uint32_t p) {
-    return what == kLeader ? replicas(p).first(1) : replicas(p);
+    return what == kLeader && !replicas(p).empty() ? replicas(p).first(1) : replicas(p);
   }
   static bool has(std::span<const uint32_t> brokers, uint32_t broker) {
     return std::ranges::find(brokers, broker) != brokers.end();
@@ -59,11 +65,25 @@ class BalancePlanner {
   void count(uint32_t p, int32_t sign);
 
   Space* space_of(uint32_t p, uint32_t broker);
-  bool fits(uint32_t p, uint32_t to);
+  bool fits(uint32_t p, uint32_t to, uint32_t percent);
+  bool fits(uint32_t p, uint32_t to) { return fits(p, to, options_.disk_percent); }
+  bool is_live(uint32_t p, uint32_t broker);
+  bool has_racks() const {
+    return std::ranges::all_of(in_.brokers,
+                               [](const auto& broker) { return broker.rack.has_value(); });
+  }
   bool keeps_racks(uint32_t p, uint32_t from, uint32_t to);
   void move_replica(uint32_t p, uint32_t from, uint32_t to, BalanceGoal goal);
   void move_leader(uint32_t p, uint32_t to);
+  void remove_replica(uint32_t p, uint32_t from, BalanceGoal goal);
+  PlannedMove move_of(uint32_t p);
 
+  bool has_leaving(uint32_t p);
+  bool is_urgent(uint32_t p);
+  std::vector<uint32_t> targets(uint32_t p);
+  uint32_t best_target(uint32_t p, const std::vector<uint32_t>& among);
+  bool replace_leaving(uint32_t p);
+  bool resize(uint32_t p);
   bool spread_over_racks(uint32_t p);
   bool relieve_disks(uint32_t from);
   bool level_all(Counted what);
@@ -73,9 +93,11 @@ class BalancePlanner {
   bool shift_along_chain(const Leveling& job, uint32_t from, std::vector<bool>& done);
 
   const ClusterLayout& in_;
+  const Usage& usage_;
   const PlanOptions& options_;
   const uint32_t brokers_;
   std::vector<uint32_t> placed_;
+  std::vector<uint32_t> ends_;                     ///< By partition, in `placed_`.
   std::vector<std::optional<BalanceGoal>> goals_;  ///< By partition.
   std::vector<ByteCount> sizes_;                   ///< By partition.
   std::vector<uint32_t> rack_of_;                  ///< A broker without a rack has one to itself.
@@ -93,6 +115,7 @@ class BalancePlanner {
 BalancePlanner::BalancePlanner(const ClusterLayout& layout, const Usage& usage,
                                const PlanOptions& options)
     : in_(layout),
+      usage_(usage),
       options_(options),
       brokers_(static_cast<uint32_t>(layout.brokers.size())),
       placed_(layout.replicas),
@@ -118,6 +141,7 @@ BalancePlanner::BalancePlanner(const ClusterLayout& layout, const Usage& usage,
     if (topic.end - topic.first >= kTabulatedPartitionsMin)
       by_topic_[t] = {Counts(brokers_), Counts(brokers_)};
     for (uint32_t p = topic.first; p < topic.end; ++p) {
+      ends_.push_back(layout.partitions[p].end);
       count(p, 1);
       if (const PartitionUsage* known = usage.find(layout.key_of(p)))
         sizes_[p] = known->size.value_or(0);
@@ -157,24 +181,33 @@ void BalancePlanner::count(uint32_t p, int32_t sign) {
 }
 
 BalancePlanner::Space* BalancePlanner::space_of(uint32_t p, uint32_t broker) {
+  if (broker == kNowhere) return nullptr;
   std::vector<Space>& all = spaces_[broker];
   if (all.empty()) return nullptr;
   return &all[directory_of(in_.key_of(p), static_cast<uint32_t>(all.size()))];
 }
 
-bool BalancePlanner::fits(uint32_t p, uint32_t to) {
+bool BalancePlanner::is_live(uint32_t p, uint32_t broker) {
+  const Space* space = space_of(p, broker);
+  return in_.brokers[broker].is_alive && (space == nullptr || !space->disk.has_failed);
+}
+
+bool BalancePlanner::fits(uint32_t p, uint32_t to, uint32_t percent) {
+  if (!in_.brokers[to].accepts || usage_.strays.contains({in_.brokers[to].id, in_.key_of(p)}))
+    return false;
   const Space* space = space_of(p, to);
   const ByteCount more = has(replicas_before(p), to) ? 0 : space_for_copy(sizes_[p]);
-  return space == nullptr ||
-         space->disk.stays_within(options_.disk_percent, space->arriving + more);
+  return space == nullptr || space->disk.stays_within(percent, space->arriving + more);
 }
 
 bool BalancePlanner::keeps_racks(uint32_t p, uint32_t from, uint32_t to) {
   return rack_of_[from] == rack_of_[to] || in_rack(p, rack_of_[to]) < in_rack(p, rack_of_[from]);
 }
 
+// With `from` as kNowhere, the partition gains a replica.
 void BalancePlanner::move_replica(uint32_t p, uint32_t from, uint32_t to, BalanceGoal goal) {
   count(p, -1);
+  if (from == kNowhere) placed_[ends_[p]++] = kNowhere;
   *std::ranges::find(replicas(p), from) = to;
   count(p, 1);
   goals_[p] = std::min(goals_[p].value_or(goal), goal);
@@ -197,11 +230,122 @@ void BalancePlanner::move_leader(uint32_t p, uint32_t to) {
   held_[to].push_back(p);
 }
 
+void BalancePlanner::remove_replica(uint32_t p, uint32_t from, BalanceGoal goal) {
+  count(p, -1);
+  ends_[p] -= static_cast<uint32_t>(std::ranges::remove(replicas(p), from).size());
+  count(p, 1);
+  goals_[p] = goal;
+}
+
+PlannedMove BalancePlanner::move_of(uint32_t p) {
+  PlannedMove move{in_.key_of(p), {}, {}, goals_[p].value_or(BalanceGoal::kLeaders), sizes_[p]};
+  for (const uint32_t b : replicas_before(p)) move.from.push_back(in_.brokers[b].id);
+  for (const uint32_t b : replicas(p)) move.to.push_back(in_.brokers[b].id);
+  return move;
+}
+
+bool BalancePlanner::has_leaving(uint32_t p) {
+  return std::ranges::any_of(replicas_before(p),
+                             [&](uint32_t b) { return in_.brokers[b].is_leaving; });
+}
+
+bool BalancePlanner::is_urgent(uint32_t p) {
+  return has_leaving(p) || in_.topics[in_.partitions[p].topic].is_urgent;
+}
+
+// The brokers that could serve a further replica of the partition.
+std::vector<uint32_t> BalancePlanner::targets(uint32_t p) {
+  work(size_t{brokers_} * 8);
+  const uint32_t percent = is_urgent(p) ? kFullDiskPercent : options_.disk_percent;
+  std::vector<uint32_t> found;
+  for (uint32_t to = 0; to < brokers_; ++to) {
+    if (has(replicas(p), to) || !in_.brokers[to].accepts) continue;
+    if (fits(p, to, percent))
+      found.push_back(to);
+    else
+      without_space_.insert(in_.brokers[to].id);
+  }
+  return found;
+}
+
+// Ranks by the later goals, in their order, so that the replica need not move again.
+uint32_t BalancePlanner::best_target(uint32_t p, const std::vector<uint32_t>& among) {
+  return std::ranges::min(among, {}, [&](uint32_t to) {
+    const auto crowd = std::ranges::count_if(replicas(p), [&](uint32_t b) {
+      return rack_of_[b] == rack_of_[to] && !in_.brokers[b].is_leaving;
+    });
+    return std::tuple(crowd, !fits(p, to), in_topic(kReplica, in_.partitions[p].topic, to),
+                      totals_[kReplica][to], to);
+  });
+}
+
+// Returns false if a replica has nowhere to go.
+bool BalancePlanner::replace_leaving(uint32_t p) {
+  for (const uint32_t from : replicas_before(p)) {
+    if (!in_.brokers[from].is_leaving) continue;
+    if (replicas(p).size() > in_.partitions[p].wanted) {
+      remove_replica(p, from, BalanceGoal::kDecommission);
+      continue;
+    }
+    const std::vector<uint32_t> among = targets(p);
+    if (among.empty()) return false;
+    move_replica(p, from, best_target(p, among), BalanceGoal::kDecommission);
+  }
+  return true;
+}
+
+// A partition grows all the way or not at all, because two replicas are less available than one.
+bool BalancePlanner::resize(uint32_t p) {
+  const size_t wanted = in_.partitions[p].wanted;
+  const auto dispensable = [&](uint32_t b) {
+    return std::tuple(!in_.brokers[b].is_pinned, !is_live(p, b), in_rack(p, rack_of_[b]),
+                      in_topic(kReplica, in_.partitions[p].topic, b), totals_[kReplica][b]);
+  };
+  while (replicas(p).size() > wanted)
+    remove_replica(p, std::ranges::max(replicas(p), {}, dispensable), BalanceGoal::kFactor);
+  while (replicas(p).size() < wanted) {
+    const std::vector<uint32_t> among = targets(p);
+    if (replicas(p).size() + among.size() < wanted) return false;
+    move_replica(p, kNowhere, best_target(p, among), BalanceGoal::kFactor);
+  }
+  return true;
+}
+
+BalancePlan BalancePlanner::plan_required() {
+  std::vector<std::pair<std::ptrdiff_t, uint32_t>> by_danger;
+  for (uint32_t p = 0; p < in_.partitions.size(); ++p, work(4))
+    if (has_leaving(p) ||
+        (!in_.partitions[p].is_moving && replicas(p).size() != in_.partitions[p].wanted))
+      by_danger.emplace_back(
+          std::ranges::count_if(replicas(p), [&](uint32_t b) { return is_live(p, b); }), p);
+  std::ranges::sort(by_danger);
+  BalancePlan plan;
+  for (const auto& [live, p] : by_danger) {
+    without_space_.clear();
+    if (!(has_leaving(p) ? replace_leaving(p) : resize(p))) {
+      plan.stuck[has_leaving(p) ? BalanceGoal::kDecommission : BalanceGoal::kFactor].push_back(
+          in_.key_of(p));
+      plan.without_space.merge(without_space_);
+    }
+    if (goals_[p]) plan.moves.emplace_back(move_of(p)).is_urgent = is_urgent(p);
+  }
+  return plan;
+}
+
+std::vector<BrokerId> BalancePlanner::plan_only_partition() {
+  if (replicas(0).size() != in_.partitions[0].wanted)
+    resize(0);
+  else if (has_racks())
+    spread_over_racks(0);
+  return move_of(0).to;
+}
+
 // Moves one replica to a rack that has at least two fewer.
 bool BalancePlanner::spread_over_racks(uint32_t p) {
   const uint32_t topic = in_.partitions[p].topic;
   std::optional<std::tuple<int32_t, int32_t, int32_t, uint32_t, uint32_t>> best;
   for (const uint32_t from : replicas(p)) {
+    if (in_.brokers[from].is_pinned) continue;
     const int32_t crowd = in_rack(p, rack_of_[from]);
     work(4);
     for (uint32_t rack = 0; crowd > 1 && rack < racks_.size(); ++rack) {
@@ -379,12 +523,11 @@ bool BalancePlanner::shift_along_chain(const Leveling& job, uint32_t from,
 
 BalancePlan BalancePlanner::plan() {
   if (brokers_ < 2) return {};
-  const bool has_racks =
-      std::ranges::all_of(in_.brokers, [](const auto& broker) { return broker.rack.has_value(); });
+  const bool spreads = has_racks();
   for (bool changed = true; changed;) {
     changed = false;
     without_space_.clear();
-    for (uint32_t p = 0; has_racks && p < in_.partitions.size(); ++p)
+    for (uint32_t p = 0; spreads && p < in_.partitions.size(); ++p)
       while (!in_.partitions[p].is_moving && spread_over_racks(p)) changed = true;
     for (uint32_t b = 0; options_.relieves_disks && b < brokers_; ++b) changed |= relieve_disks(b);
     changed |= level_all(kReplica);
@@ -393,12 +536,10 @@ BalancePlan BalancePlanner::plan() {
 
   BalancePlan plan;
   plan.without_space = std::move(without_space_);
-  std::array<std::list<PlannedMove>, 4> by_goal;
+  std::array<std::list<PlannedMove>, static_cast<size_t>(BalanceGoal::kLeaders) + 1> by_goal;
   for (uint32_t p = 0; p < in_.partitions.size(); ++p, work(1)) {
     if (std::ranges::equal(replicas(p), replicas_before(p))) continue;
-    PlannedMove move{in_.key_of(p), {}, {}, *goals_[p], sizes_[p]};
-    for (const uint32_t b : replicas_before(p)) move.from.push_back(in_.brokers[b].id);
-    for (const uint32_t b : replicas(p)) move.to.push_back(in_.brokers[b].id);
+    PlannedMove move = move_of(p);
     if (std::ranges::is_permutation(move.from, move.to)) move.goal = BalanceGoal::kLeaders;
     by_goal[static_cast<size_t>(move.goal)].push_back(std::move(move));
     work(20);
@@ -407,23 +548,18 @@ BalancePlan BalancePlanner::plan() {
   return plan;
 }
 
-}  // namespace
-
-std::string_view name_of(BalanceGoal goal) {
-  constexpr std::string_view kNames[] = {"racks", "disks", "replicas", "leaders"};
-  return kNames[static_cast<size_t>(goal)];
-}
-
-ClusterLayout ClusterLayout::of(const ClusterImage& image) {
+ClusterLayout copy_layout(const ClusterImage& image, bool (*is_left_out)(const TopicRecord&)) {
   ClusterLayout layout;
   std::vector<BrokerId> ids;
   for (const auto& [id, broker] : image.brokers()) {
+    if (is_controller_only(image, id) && !image.has_replicas_on(id)) continue;
     layout.brokers.push_back({id, broker.rack});
     ids.push_back(id);
   }
+  const Requirements required(image);
   const auto size_of = [](const auto& list) { return static_cast<uint32_t>(list.size()); };
   for (const auto& [id, topic] : image.topics()) {
-    if (topic.placement != TopicPlacement::kAutomatic) continue;
+    if (is_left_out(topic)) continue;
     const uint32_t first = size_of(layout.partitions);
     for (const PartitionRecord& partition : topic.partitions) {
       const uint32_t first_replica = size_of(layout.replicas);
@@ -431,10 +567,38 @@ ClusterLayout ClusterLayout::of(const ClusterImage& image) {
       for (const ReplicaId& replica : partition.replicas)
         layout.replicas.push_back(
             static_cast<uint32_t>(std::ranges::lower_bound(ids, replica.node) - ids.begin()));
-      layout.partitions.push_back(
-          {size_of(layout.topics), first_replica, size_of(layout.replicas), partition.moving()});
+      const auto wanted = static_cast<uint32_t>(required.wanted_replicas(topic, partition));
+      layout.partitions.push_back({size_of(layout.topics), first_replica, size_of(layout.replicas),
+                                   partition.moving(), wanted});
+      layout.replicas.resize(std::max(size_of(layout.replicas), first_replica + wanted));
     }
-    layout.topics.push_back({id, first, size_of(layout.partitions)});
+    layout.topics.push_back(
+        {id, first, size_of(layout.partitions), keeps_cluster_state(topic.name)});
+  }
+  return layout;
+}
+
+}  // namespace
+
+std::string_view name_of(BalanceGoal goal) {
+  constexpr std::string_view kNames[] = {"decommission", "factor",   "racks",
+                                         "disks",        "replicas", "leaders"};
+  return kNames[static_cast<size_t>(goal)];
+}
+
+ClusterLayout ClusterLayout::of(const ClusterImage& image) {
+  return copy_layout(image, [](const TopicRecord& topic) {
+    return topic.placement != TopicPlacement::kAutomatic;
+  });
+}
+
+ClusterLayout ClusterLayout::with_requirements(const ClusterImage& image,
+                                               const std::vector<BrokerId>& alive) {
+  ClusterLayout layout = copy_layout(image, [](const TopicRecord&) { return false; });
+  for (Broker& broker : layout.brokers) {
+    broker.is_alive = std::ranges::binary_search(alive, broker.id);
+    broker.accepts = broker.is_alive && takes_replicas(image, broker.id);
+    broker.is_leaving = retirement_of(image, broker.id) == Retirement::kReplicas;
   }
   return layout;
 }
@@ -442,6 +606,23 @@ ClusterLayout ClusterLayout::of(const ClusterImage& image) {
 PartitionKey ClusterLayout::key_of(uint32_t partition) const {
   const Topic& topic = topics[partitions[partition].topic];
   return {topic.id, static_cast<int32_t>(partition - topic.first)};
+}
+
+BalancePlan plan_required_moves(const ClusterLayout& layout, const Usage& usage,
+                                const PlanOptions& options) {
+  return BalancePlanner(layout, usage, options).plan_required();
+}
+
+std::vector<BrokerId> plan_voters(std::vector<ClusterLayout::Broker> nodes, size_t present,
+                                  size_t wanted) {
+  ClusterLayout layout;
+  layout.brokers = std::move(nodes);
+  layout.topics.push_back({kMetadataPartition.topic, 0, 1});
+  layout.partitions.push_back(
+      {.end = static_cast<uint32_t>(present), .wanted = static_cast<uint32_t>(wanted)});
+  layout.replicas.resize(std::max(present, wanted));
+  std::iota(layout.replicas.begin(), layout.replicas.end(), 0);
+  return BalancePlanner(layout, {}, {}).plan_only_partition();
 }
 
 BalancePlan plan_balance(const ClusterLayout& layout, const Usage& usage,

@@ -123,12 +123,71 @@ std::optional<std::string> why_move_is_postponed(const Usage& usage, const Plann
   return std::nullopt;
 }
 
+bool is_copying(const ClusterImage& image, const Usage& usage, const RunningMove& move) {
+  const PartitionUsage* known = usage.find(move.key);
+  if (known == nullptr || !known->size || known->is_leader_damaged) return false;
+  // A move to a broker that leaves must not keep its own redirection waiting.
+  if (std::ranges::any_of(
+          move.to, [&](BrokerId id) { return retirement_of(image, id) == Retirement::kReplicas; }))
+    return false;
+  const auto has_space = [&](BrokerId id) {
+    return usage.serves(id, move.key) && usage.disk_of(id, move.key)->free > 0;
+  };
+  const std::vector<BrokerId> targets = added_brokers(move.from, move.to);
+  return !targets.empty() && std::ranges::all_of(targets, has_space) &&
+         std::ranges::count_if(move.to, has_space) > std::ssize(move.to) / 2;
+}
+
+std::optional<std::string> why_required_move_waits(const Usage& usage, const PlannedMove& move) {
+  const PartitionUsage* known = usage.find(move.key);
+  if (known == nullptr || !known->size) return "it has no leader";
+  // A partition gives replicas up only if those that stay are sound.
+  const bool shrinks = move.to.size() < move.from.size();
+  const auto serves = [&](BrokerId id) { return usage.serves(id, move.key); };
+  for (const BrokerId id : shrinks ? move.to : added_brokers(move.from, move.to))
+    if (!serves(id))
+      return fmt::format("broker {} is away, or its data directory has failed", id.value);
+  if (!shrinks) return std::nullopt;
+  if (known->is_damaged) return "one of its replicas is damaged";
+  if (!known->is_in_sync && std::ranges::all_of(move.from, serves))
+    return "not all of its replicas are in sync";
+  return std::nullopt;
+}
+
+// `usage` has the size of the partition, and the disks of its targets.
+void start_if_it_fits(const ClusterImage& image, const Usage& usage, PlannedMove move,
+                      ArrivingBytes& arriving, MoveCapacity& capacity, BalanceStep& step) {
+  const uint32_t percent = move.is_urgent ? kFullDiskPercent : balance_disk_percent(image);
+  move.size = *usage.find(move.key)->size;
+  const ByteCount needed = space_for_copy(move.size);
+  const std::vector<BrokerId> targets = added_brokers(move.from, move.to);
+  const auto lacks_space = [&](BrokerId to, ByteCount beside) {
+    return !usage.disk_of(to, move.key)->stays_within(percent, needed + beside);
+  };
+  const auto full = std::ranges::find_if(targets, [&](BrokerId to) {
+    return lacks_space(to, 0) || usage.strays.contains({to, move.key});
+  });
+  const auto busy = std::ranges::find_if(targets, [&](BrokerId to) {
+    return arriving.unknown.contains(to) || lacks_space(to, arriving.bytes[to]);
+  });
+  if (full != targets.end()) {
+    step.drop.push_back({move.key, fmt::format("broker {} has no space for it", full->value)});
+  } else if (busy != targets.end()) {
+    step.postpone.push_back(
+        {move.key, fmt::format("other moves may need the space on broker {}", busy->value)});
+  } else if (capacity.take(move, move.size)) {
+    for (const BrokerId to : targets) arriving.bytes[to] += needed;
+    step.start.push_back(std::move(move));
+  }
+}
+
 }  // namespace
 
 bool is_still_planned(const ClusterImage& image, const PlannedMove& move) {
   const PartitionRecord* partition = image.find_partition(move.key);
   if (partition == nullptr || partition->moving() || brokers_of(partition->replicas) != move.from)
     return false;
+  if (move.goal <= BalanceGoal::kFactor) return true;
   return image.find_topic(move.key.topic)->placement == TopicPlacement::kAutomatic;
 }
 
@@ -162,33 +221,30 @@ BalanceStep next_balancing_step(const StepInput& in) {
     if (auto why = why_move_is_cancelled(in, move, arriving))
       step.cancel.push_back({move.key, *std::move(why)});
 
-  const uint32_t percent = balance_disk_percent(in.image);
   MoveCapacity capacity(in.running, in.usage);
-  for (PlannedMove move : in.candidates) {
-    if (auto why = why_move_is_postponed(in.usage, move)) {
+  for (const PlannedMove& move : in.candidates) {
+    if (auto why = why_move_is_postponed(in.usage, move))
       step.postpone.push_back({move.key, *std::move(why)});
-      continue;
-    }
-    move.size = *in.usage.find(move.key)->size;
-    const ByteCount needed = space_for_copy(move.size);
-    const std::vector<BrokerId> targets = added_brokers(move.from, move.to);
-    const auto lacks_space = [&](BrokerId to, ByteCount beside) {
-      return !in.usage.disk_of(to, move.key)->stays_within(percent, needed + beside);
-    };
-    const auto full =
-        std::ranges::find_if(targets, [&](BrokerId to) { return lacks_space(to, 0); });
-    const auto busy = std::ranges::find_if(targets, [&](BrokerId to) {
-      return arriving.unknown.contains(to) || lacks_space(to, arriving.bytes[to]);
-    });
-    if (full != targets.end()) {
-      step.drop.push_back({move.key, fmt::format("broker {} has no space for it", full->value)});
-    } else if (busy != targets.end()) {
-      step.postpone.push_back(
-          {move.key, fmt::format("other moves may need the space on broker {}", busy->value)});
-    } else if (capacity.take(move, move.size)) {
-      for (const BrokerId to : targets) arriving.bytes[to] += needed;
-      step.start.push_back(std::move(move));
-    }
+    else
+      start_if_it_fits(in.image, in.usage, move, arriving, capacity, step);
+  }
+  return step;
+}
+
+BalanceStep next_required_step(const ClusterImage& image, const BalancePlan& plan,
+                               const MovesInProgress& running, const Usage& usage) {
+  std::vector<RunningMove> copying = running.required;
+  std::erase_if(copying, [&](const RunningMove& move) { return !is_copying(image, usage, move); });
+  MoveCapacity capacity(copying, usage);
+  ArrivingBytes arriving(all_moves(running), usage);
+  arriving.unknown.clear();  // Those partitions have no leader, so nothing arrives.
+  BalanceStep step;
+  for (const PlannedMove& move : plan.moves) {
+    if (step.start.size() == kCandidatesMax) break;
+    if (auto why = why_required_move_waits(usage, move))
+      step.postpone.push_back({move.key, *std::move(why)});
+    else
+      start_if_it_fits(image, usage, move, arriving, capacity, step);
   }
   return step;
 }

@@ -53,4 +53,12 @@ struct StepInput {
 };
 BalanceStep next_balancing_step(const StepInput& input);
 
+/// Chooses among the moves of plan_required_moves(), in their order, and cancels none.
+///
+/// Work that can proceed never waits for work that cannot. A partition without a leader starts no
+/// move, and a running move takes capacity only while it can copy. The moves of operators and of
+/// the balancer take none, because a throttle may stall them.
+BalanceStep next_required_step(const ClusterImage& image, const BalancePlan& plan,
+                               const MovesInProgress& running, const Usage& usage);
+
 }  // namespace taffrail

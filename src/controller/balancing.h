@@ -1,9 +1,10 @@
 // The configs of the balancer, and the states of the cluster in which it starts no move. Pure.
 //
-//     controller/balance_plan.h   computes all moves that lead to an even cluster
+//     controller/required_moves.h says which moves are needed even without balancing
+//     controller/balance_plan.h   computes those, and the moves that lead to an even cluster
 //     controller/balance_step.h   chooses the moves that may start now, and those to cancel
 //     commands/balance.cc         records them, unless the metadata has changed meanwhile
-//     node/balancer.h             runs these on the leader of group 0
+//     node/balancer.h             runs these on the leader of group 0, with node/required_mover.h
 //     node/moves.h                carries out the moves, on the partitions' leaders
 #pragma once
 
@@ -25,17 +26,21 @@ bool is_balancing_enabled(const ClusterImage& image, bool by_default);
 /// No move may fill a disk beyond this percentage.
 uint32_t balance_disk_percent(const ClusterImage& image);
 
-/// A move of the balancer that has not finished.
+/// A move that has not finished.
 struct RunningMove {
   PartitionKey key;
-  std::vector<BrokerId> from;
-  std::vector<BrokerId> to;  ///< Equal to `from` once the move is cancelled.
+  std::vector<BrokerId> from;  ///< Without the brokers whose new disks it fills.
+  std::vector<BrokerId> to;    ///< Equal to `from` once the move is cancelled.
 };
 
 struct MovesInProgress {
   std::vector<RunningMove> of_balancer;
-  std::string other;  ///< A partition that moves for another reason, as "orders-1"; or empty.
+  /// The moves that empty a broker, change a replication factor or fill a new disk.
+  std::vector<RunningMove> required;
+  std::vector<RunningMove> of_operators;
+  std::string other;  ///< A partition that the balancer does not move, as "orders-1"; or empty.
 };
+std::vector<RunningMove> all_moves(const MovesInProgress& moves);
 MovesInProgress moves_in_progress(const ClusterImage& image);
 
 /// Returns the reason, as a clause, if no move may start. `alive` is sorted.

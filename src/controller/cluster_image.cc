@@ -197,6 +197,9 @@ Result<> ClusterImage::read_balancing(ByteReader& in) {
 std::vector<MetadataRecord> ClusterImage::later_records() const {
   std::vector<MetadataRecord> records;
   if (rewound_ != Rewound{}) records.push_back(rewound_);
+  for (const auto& [id, topic] : topics_)
+    if (topic.replication_factor > 0)
+      records.push_back(SetReplicationFactor{id, topic.replication_factor});
   return records;
 }
 

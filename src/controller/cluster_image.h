@@ -91,6 +91,8 @@ struct TopicRecord {
   ConfigMap configs;
   TopicPlacement placement =
       TopicPlacement::kAutomatic;  ///< A CreateTopic record does not hold it.
+  /// What `topic alter --replicas` has asked for, or 0. A CreateTopic record does not hold it.
+  int16_t replication_factor = 0;
   bool operator==(const TopicRecord&) const = default;
 };
 
@@ -214,6 +216,12 @@ struct SetPlacement {
   TopicPlacement placement = TopicPlacement::kAutomatic;
   bool operator==(const SetPlacement&) const = default;
 };
+/// Sets TopicRecord::replication_factor.
+struct SetReplicationFactor {
+  TopicId topic;
+  int16_t factor = 0;
+  bool operator==(const SetReplicationFactor&) const = default;
+};
 /// The Raft group has the members that the record of `revision` asked for. Removed replicas may
 /// delete their logs.
 struct FinishMove {
@@ -290,7 +298,7 @@ using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
-                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound>;
+                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound, SetReplicationFactor>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -342,6 +350,7 @@ class ClusterImage {
   bool apply_one(const Rewound& record, LogIndex index);
   bool apply_one(const MovePartition& record, LogIndex index);
   bool apply_one(const FinishMove& record, LogIndex index);
+  bool apply_one(const SetReplicationFactor& record, LogIndex index);
   bool apply_one(const UnregisterBroker& record, LogIndex index);
   bool apply_one(const SetMetadataVote& record, LogIndex index);
   bool apply_one(const SetFeature& record, LogIndex index);

@@ -83,7 +83,7 @@ struct MovePartitionsCommand {
   };
   std::vector<Partition> partitions;
   bool may_change_count = true;  ///< Whether the number of replicas may change.
-  /// From format level 3 on: the cluster empties a broker, so the topics do not become manual.
+  /// Versions 0.3 and 0.4 empty a broker with it, so that the topics do not become manual.
   bool for_retirement = false;
 };
 /// From a partition's leader: the members of its group are those of this revision.
@@ -254,6 +254,7 @@ struct DecisionContext {
   ConfigMap static_configs = {};   ///< ControllerOptions::static_configs of the deciding broker.
   WallTime now = {};               ///< The clock of the deciding broker.
   bool is_first_id_block = false;  ///< This leader has allocated no producer ids in its term.
+  std::vector<BrokerId> unfit = {};  ///< Controller::unfit.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

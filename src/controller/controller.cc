@@ -379,6 +379,7 @@ DecisionContext Controller::State::decision_context() {
   context.quorum = quorum();
   context.now = runtime.wall_now();
   context.is_first_id_block = speculative->next_producer_id() == inherited_producer_id;
+  context.unfit = self.unfit;
   return context;
 }
 

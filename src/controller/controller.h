@@ -77,6 +77,8 @@ class Controller final : public ClusterView {
   std::function<std::vector<ReplicaId>()> alive_disks;
   /// The format levels that brokers have reported. Called for each decision.
   std::function<std::map<BrokerId, FormatSupport>()> formats;
+  /// The brokers with a full or failed disk, which new partitions avoid. The balancer measures it.
+  std::vector<BrokerId> unfit;
   /// Answers trouble().
   std::function<std::string()> find_trouble;
   /// The metadata may have gone back, and this broker has not reported that yet.

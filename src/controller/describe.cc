@@ -47,6 +47,9 @@ class RecordText {
                        r.placement == TopicPlacement::kAutomatic ? "include" : "exclude",
                        topic(r.topic), r.placement == TopicPlacement::kAutomatic ? "in" : "from");
   }
+  std::string operator()(const SetReplicationFactor& r) const {
+    return fmt::format("set the replication factor of topic {} to {}", topic(r.topic), r.factor);
+  }
   std::string operator()(const FinishMove& r) const {
     return "finish the move of " + partition(r.topic, r.partition);
   }

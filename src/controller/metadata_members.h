@@ -26,7 +26,12 @@ struct MetadataMembers {
 /// while one that could have it is away. A broker that was told to vote does, however many there
 /// are. Others are added from `alive` (sorted) while there are fewer than kMetadataVotersMax, so
 /// that the number is odd: an even number may lose no more than one less may.
+///
+/// The planner chooses them by racks (plan_voters). Nodes that are controllers only come first, and
+/// three of them vote without brokers. While all voters are alive, one voter at a time is exchanged
+/// for a controller, or for a better spread over racks.
 MetadataMembers wanted_metadata_members(const ClusterImage& image, const Configuration& now,
-                                        const std::vector<BrokerId>& alive);
+                                        const std::vector<BrokerId>& alive,
+                                        BrokerId leader = kNoBroker);
 
 }  // namespace taffrail

@@ -97,6 +97,13 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
     return refused(
         fmt::format("Only {} broker(s) that accept new replicas are alive, but {} are required.",
                     alive, needed));
+  // An unfit broker counts as away, so it gets only the replicas for which the others do not
+  // suffice.
+  const auto is_fit = [&](const PlacementBroker& broker) {
+    return broker.alive && std::ranges::count(context.unfit, broker.id) == 0;
+  };
+  if (std::ranges::count_if(brokers, is_fit) > replicas / 2)
+    for (PlacementBroker& broker : brokers) broker.alive = is_fit(broker);
   if (!loads) {
     loads.emplace();
     for (const auto& [id, topic] : image.topics())

@@ -30,6 +30,9 @@ class AffectedBy {
   Affected operator()(const MovePartition& r) const {
     return part(std::to_string(r.partition), topic(r.topic));
   }
+  Affected operator()(const SetReplicationFactor& r) const {
+    return part("factor", topic(r.topic));
+  }
   Affected operator()(const SetPlacement& r) const { return part("placement", topic(r.topic)); }
   Affected operator()(const RegisterBroker& r) const { return {broker(r.broker.replica.node)}; }
   Affected operator()(const UnregisterBroker& r) const { return {broker(r.broker)}; }

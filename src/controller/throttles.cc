@@ -36,7 +36,9 @@ ThrottleRates throttle_rates(const ClusterImage& image, const PartitionKey& key,
   const PartitionRecord* partition = image.find_partition(key);
   if (partition == nullptr) return {};
   ThrottleRates rates;
-  rates.is_for_balancer = partition->moving() && partition->by_balancer;
+  const bool is_resized = image.find_topic(key.topic)->replication_factor > 0 &&
+                          partition->replicas.size() > partition->original.size();
+  rates.is_for_balancer = partition->moving() && (partition->by_balancer || is_resized);
   const auto rate_of = [&](BrokerId broker, std::string_view rate_config, std::string_view list) {
     std::optional<ByteCount> rate = configured_rate(image, broker, rate_config);
     if (rates.is_for_balancer)

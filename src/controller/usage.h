@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -68,12 +69,19 @@ struct PartitionUsage {
 struct Usage {
   std::map<BrokerId, std::vector<DiskUsage>> disks;  ///< By data directory.
   std::map<PartitionKey, PartitionUsage> partitions;
+  /// Logs that their broker's metadata does not explain. A new replica would reopen such a log.
+  std::set<std::pair<BrokerId, PartitionKey>> strays = {};
 
   /// The disk on which `broker` keeps that partition; null if the broker has not answered.
   const DiskUsage* disk_of(BrokerId broker, const PartitionKey& key) const {
     const auto all = disks.find(broker);
     if (all == disks.end() || all->second.empty()) return nullptr;
     return &all->second[directory_of(key, static_cast<uint32_t>(all->second.size()))];
+  }
+  /// Whether `broker` has answered, and its data directory for that partition works.
+  bool serves(BrokerId broker, const PartitionKey& key) const {
+    const DiskUsage* disk = disk_of(broker, key);
+    return disk != nullptr && !disk->has_failed;
   }
   const PartitionUsage* find(const PartitionKey& key) const {
     const auto at = partitions.find(key);
@@ -87,5 +95,7 @@ inline ByteCount space_for_copy(ByteCount size) { return size + size / 8; }
 /// A disk is overfull this many percentage points above taffrail.balance.disk.percent. The gap
 /// keeps replicas from moving back and forth.
 inline constexpr uint32_t kOverfullPoints = 5;
+/// No replica is placed on a fuller disk, however urgent it is.
+inline constexpr uint32_t kFullDiskPercent = 95;
 
 }  // namespace taffrail

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "controller/features.h"
+#include "controller/roles.h"
 #include "node/balancer_status.h"
 #include "node/usage_survey.h"
 
@@ -18,22 +19,12 @@ const NoteKind kNoteBalanceCancel("balance.cancel");
 const NoteKind kNoteBalancePause("balance.pause");
 
 constexpr Duration kBalancerPoll = 1_s;
+constexpr Duration kBetweenDiskSurveys = 10_s;
 // Rounds are this far apart at least, because each of them walks all partitions.
 constexpr Duration kBetweenRounds = 50_ms;
 // In units of the balancer's interval: how long it stays out of an operator's way, how long new
 // topics can postpone a check, and how long a move waits for the repair of its leader.
 constexpr int64_t kLongIntervals = 10;
-
-std::string text_of_brokers(const std::vector<BrokerId>& brokers) {
-  std::string text;
-  for (const BrokerId id : brokers) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value);
-  return text;
-}
-
-std::string partition_name_in(const ClusterImage& image, const PartitionKey& key) {
-  const TopicRecord* topic = image.find_topic(key.topic);
-  return topic == nullptr ? key.text() : fmt::format("{}-{}", topic->name, key.partition);
-}
 
 // The first running move that needs a repair or a new disk before it can end.
 std::string why_moves_wait(const ClusterImage& image, const std::vector<RunningMove>& running,
@@ -74,6 +65,9 @@ std::string why_space_lacks(const std::set<BrokerId>& brokers, const Usage& usag
           ? std::string()
           : fmt::format("; broker {} cannot take replicas either",
                         text_of_brokers({std::next(brokers.begin()), brokers.end()}));
+  if (std::ranges::any_of(usage.strays, [&](const auto& stray) { return stray.first == id; }))
+    return fmt::format("broker {} has stray logs, which `taffrail trash ls` lists{}", id.value,
+                       others);
   ByteCount percent = 0;
   if (const auto disks = usage.disks.find(id); disks != usage.disks.end())
     for (const DiskUsage& disk : disks->second) {
@@ -94,17 +88,20 @@ Balancer::Balancer(BrokerContext& broker, Controller& controller, PeerChannel& p
       runtime_(broker.runtime()),
       controller_(controller),
       peers_(peers),
+      required_(broker, controller, peers),
       settle_time_(broker.config().raft.election_max * 2),
       interval_(broker.config().housekeeping_interval),
       brokers_changed_at_(runtime_.now()),
       planned_at_(runtime_.now()),
-      moved_at_(runtime_.now()) {
+      moved_at_(runtime_.now()),
+      disks_measured_at_(runtime_.now()) {
   (void)brokers_have_changed();
 }
 
 bool Balancer::brokers_have_changed() {
   std::map<BrokerId, std::optional<std::string>> racks;
-  for (const auto& [id, broker] : controller_.image().brokers()) racks[id] = broker.rack;
+  for (const auto& [id, broker] : controller_.image().brokers())
+    if (!is_controller_only(controller_.image(), id)) racks[id] = broker.rack;
   return std::exchange(racks_, racks) != racks;
 }
 
@@ -134,6 +131,10 @@ void Balancer::on_applied(const Entry* entry) {
     } else if (std::holds_alternative<RegisterBroker>(record) ||
                std::holds_alternative<UnregisterBroker>(record)) {
       may_change_brokers = true;
+      if (const auto* started = std::get_if<RegisterBroker>(&record))
+        std::erase(controller_.unfit, started->broker.replica.node);
+    } else if (std::holds_alternative<SetReplicationFactor>(record)) {
+      is_plan_due_ = true;
     } else if (placement == nullptr && !(configs != nullptr && configs->topic.is_zero()) &&
                !std::holds_alternative<SetBrokerConfigs>(record) &&
                !std::holds_alternative<SetFeature>(record)) {
@@ -156,10 +157,13 @@ void Balancer::run(Task& task) {
   while (!task.cancelled()) {
     has_changed_ = false;
     const uint64_t asked = questions_;
-    Instant due = Instant::never();
+    Instant due = required_.take_round(task, asked > answered_);
+    if (task.cancelled()) return;
     if (controller_.is_leader()) {
-      due = take_round(task, asked > answered_);
+      due = std::min(due, find_unfit_brokers(task));
+      due = std::min(due, take_round(task, asked > answered_));
     } else {
+      controller_.unfit.clear();
       plan_ = {};
       usage_ = {};
       absent_since_.clear();
@@ -181,6 +185,25 @@ void Balancer::run(Task& task) {
   }
 }
 
+Instant Balancer::find_unfit_brokers(Task& task) {
+  const ClusterImage& image = controller_.image();
+  if (image.brokers().size() < 2 || feature_level(image, kFormatVersion) < 3)
+    return Instant::never();
+  if (runtime_.now() >= disks_measured_at_ + kBetweenDiskSurveys) {
+    UsageQuestions questions;
+    for (const BrokerId id : broker_.alive_brokers()) questions[id] = {};
+    const Usage usage = survey_usage(task, broker_, peers_, questions);
+    const auto has_room = [](const DiskUsage& disk) {
+      return disk.stays_within(kFullDiskPercent, 0);
+    };
+    controller_.unfit.clear();
+    for (const auto& [id, disks] : usage.disks)
+      if (!std::ranges::all_of(disks, has_room)) controller_.unfit.push_back(id);
+    disks_measured_at_ = runtime_.now();
+  }
+  return disks_measured_at_ + kBetweenDiskSurveys;
+}
+
 Result<protocol::BalancingStatus> Balancer::describe(Task& task, Instant deadline) {
   const uint64_t question = ++questions_;
   has_changed_ = true;
@@ -198,13 +221,16 @@ Balancer::Situation Balancer::look() {
            std::ranges::binary_search(now.alive, absent.first);
   });
   for (const auto& [id, broker] : image.brokers())
-    if (!std::ranges::binary_search(now.alive, id)) absent_since_.emplace(id, runtime_.now());
+    if (!std::ranges::binary_search(now.alive, id) && !is_controller_only(image, id))
+      absent_since_.emplace(id, runtime_.now());
   if (!absent_since_.empty()) brokers_changed_at_ = runtime_.now();
   const Duration quiet = interval_ * kLongIntervals;
   if (runtime_.now() >= reassigned_at_ + quiet) reassigned_.clear();
   std::erase_if(reassigned_, [&](const TopicId& id) { return image.find_topic(id) == nullptr; });
 
   now.pause = why_balancing_pauses(image, now.moves, now.alive);
+  if (!now.pause && !required_.backlog().plan.moves.empty())
+    now.pause = "a topic is changing its number of replicas";
   // An operator who empties a broker topic by topic must not see it refilled.
   if (!now.pause && !reassigned_.empty())
     now.pause = fmt::format("the topic {} was reassigned manually less than {} seconds ago",
@@ -283,7 +309,10 @@ void Balancer::make_plan(Task& task, const Situation& now) {
     reserve_space(usage, now.moves.of_balancer);
     plan = plan_balance(layout, usage, options);
     // A blocked plan is followed by no step, and status() needs the figures that explain it.
-    if (!plan.without_space.empty()) usage_.disks = std::move(usage.disks);
+    if (!plan.without_space.empty()) {
+      usage_.disks = std::move(usage.disks);
+      usage_.strays = std::move(usage.strays);
+    }
   }
   plan_ = std::move(plan);
   postponed_.clear();
@@ -417,8 +446,32 @@ void Balancer::report_pause(const std::optional<std::string>& why) {
   if (is_busy_) runtime_.log().info("balancer", "balancing is paused, because {}", *why);
 }
 
+// Topics change their size before all balancing, even if that is stopped, so the status shows it.
+std::optional<protocol::BalancingStatus> Balancer::status_of_resizing(const Situation& now) {
+  const ClusterImage& image = controller_.image();
+  const RequiredMover::Backlog& backlog = required_.backlog();
+  std::vector<RunningMove> running = now.moves.required;
+  std::erase_if(running, [&](const RunningMove& move) {
+    return image.find_partition(move.key)->original.size() == move.to.size();
+  });
+  if (running.empty() &&
+      std::ranges::count(backlog.plan.moves, BalanceGoal::kFactor, &PlannedMove::goal) == 0 &&
+      !(backlog.plan.stuck.contains(BalanceGoal::kFactor) && now.is_enabled &&
+        now.moves.of_balancer.empty()))
+    return std::nullopt;
+  running.insert(running.end(), now.moves.of_balancer.begin(), now.moves.of_balancer.end());
+  protocol::BalancingStatus status = describe_plan(image, backlog.plan, running, backlog.usage);
+  status.reason = backlog.obstacle;
+  if (!running.empty() || backlog.obstacle.empty())
+    status.state = "balancing";
+  else
+    status.state = backlog.plan.without_space.empty() ? "paused" : "blocked";
+  return status;
+}
+
 protocol::BalancingStatus Balancer::status() {
   const Situation now = look();
+  if (auto resizing = status_of_resizing(now)) return *std::move(resizing);
   protocol::BalancingStatus status =
       describe_plan(controller_.image(), plan_, now.moves.of_balancer, usage_);
   const bool has_work = status.running_moves + status.waiting_moves > 0;

@@ -13,6 +13,7 @@
 #include "api/context.h"
 #include "controller/balance_step.h"
 #include "controller/controller.h"
+#include "node/required_mover.h"
 #include "protocol/list_partition_reassignments.h"
 #include "runtime/sync.h"
 
@@ -53,12 +54,16 @@ class Balancer {
   std::set<PartitionKey> track_damaged_leaders(const std::vector<RunningMove>& running);
   void submit(Task& task, int64_t planned_at, const BalanceStep& step);
   void report_pause(const std::optional<std::string>& why);
+  /// Renews Controller::unfit, and returns when that is due again.
+  Instant find_unfit_brokers(Task& task);
   protocol::BalancingStatus status();
+  std::optional<protocol::BalancingStatus> status_of_resizing(const Situation& now);
 
   BrokerContext& broker_;
   Runtime& runtime_;
   Controller& controller_;
   PeerChannel& peers_;
+  RequiredMover required_;
   /// No move starts until the brokers have stayed the same for this long.
   const Duration settle_time_;
   const Duration interval_;  ///< Between two checks of a cluster that was balanced.
@@ -79,6 +84,7 @@ class Balancer {
   Instant planned_at_;
   Instant next_plan_at_;  ///< A plan that started no move is not repeated before this.
   Instant moved_at_;
+  Instant disks_measured_at_;
   Usage usage_;  ///< As the last step measured it.
   std::string postponed_;
   std::optional<std::string> reported_pause_;

@@ -1,9 +1,12 @@
 #include "node/balancer_status.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <map>
 
 #include "controller/balance_step.h"
+#include "controller/roles.h"
 
 namespace taffrail {
 namespace {
@@ -17,6 +20,7 @@ MoveStatus describe_running(const ClusterImage& image, const RunningMove& move,
   out.is_running = true;
   const std::vector<BrokerId> targets = added_brokers(move.from, move.to);
   out.goal = move.from == move.to ? "cancel" : targets.empty() ? "leaders" : "replicas";
+  if (move.from.size() != move.to.size()) out.goal = name_of(BalanceGoal::kFactor);
   const PartitionUsage* known = usage.find(move.key);
   if (known == nullptr || !known->size) {
     out.total_bytes = targets.empty() ? 0 : -1;
@@ -31,11 +35,23 @@ MoveStatus describe_running(const ClusterImage& image, const RunningMove& move,
 
 }  // namespace
 
+std::string text_of_brokers(const std::vector<BrokerId>& brokers) {
+  std::string text;
+  for (const BrokerId id : brokers) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value);
+  return text;
+}
+
+std::string partition_name_in(const ClusterImage& image, const PartitionKey& key) {
+  const TopicRecord* topic = image.find_topic(key.topic);
+  return topic == nullptr ? key.text() : fmt::format("{}-{}", topic->name, key.partition);
+}
+
 protocol::BalancingStatus describe_plan(const ClusterImage& image, const BalancePlan& plan,
                                         const std::vector<RunningMove>& running,
                                         const Usage& usage) {
   std::map<BrokerId, protocol::BalancingStatus::Broker> brokers;
-  for (const auto& [id, broker] : image.brokers()) brokers[id].broker_id = id;
+  for (const auto& [id, broker] : image.brokers())
+    if (!is_controller_only(image, id)) brokers[id].broker_id = id;
   for (const auto& [id, topic] : image.topics())
     for (const PartitionRecord& partition : topic.partitions) {
       const auto& present = partition.moving() ? partition.original : partition.replicas;

@@ -9,6 +9,11 @@
 
 namespace taffrail {
 
+/// "1,2,3".
+std::string text_of_brokers(const std::vector<BrokerId>& brokers);
+/// "orders-1".
+std::string partition_name_in(const ClusterImage& image, const PartitionKey& key);
+
 /// Fills in the counts, the brokers and the moves. `usage` supplies the progress of `running`.
 protocol::BalancingStatus describe_plan(const ClusterImage& image, const BalancePlan& plan,
                                         const std::vector<RunningMove>& running,

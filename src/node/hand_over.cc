@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/random.h"
 #include "partition/partition.h"
 
 namespace taffrail {
@@ -15,7 +16,8 @@ constexpr Duration kStayingAnswer = 500_ms;
 // In this time the successors win and say so, and clients that ask here are sent to them.
 constexpr Duration kSuccessorsKnown = 100_ms;
 
-bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>& staying) {
+bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>& staying,
+                 Successors& successors) {
   const Instant now = runtime.now();
   group.stand_by(true);
   if (group.role() != Role::kLeader || !group.quarantine().empty()) return false;
@@ -26,7 +28,7 @@ bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>
            member.last_contact + timeout >= now;
   });
   if (static_cast<size_t>(heirs) * 2 <= group.configuration().voters.size()) return false;
-  if (const std::optional<ReplicaId> heir = group.hand_over(stays))
+  if (const std::optional<ReplicaId> heir = successors.hand_over(group, stays))
     runtime.note(kNoteHandOver, [&](Note& note) {
       const std::string log = group.log().key().text();
       note.says("hands the leadership of {} to n{} before it stops", log, heir->node.value)
@@ -51,14 +53,35 @@ std::vector<BrokerId> find_staying(Task& task, Runtime& runtime, PeerChannel& pe
 
 }  // namespace
 
+std::optional<ReplicaId> Successors::hand_over(RaftGroup& group,
+                                               const std::function<bool(BrokerId)>& fit) {
+  if (led_.empty())
+    for (const Partition* partition : shard_.partitions())
+      if (const RaftGroup* other = partition->group()) {
+        const auto& next = other->raft().transferring_to();
+        ++led_[next ? next->node : other->leader()];
+      }
+  // The partition breaks ties, or every shard would choose the same broker first.
+  constexpr int64_t kTies = 1024;
+  const PartitionKey key = group.log().key();
+  const std::optional<ReplicaId> heir = group.hand_over(fit, [&](BrokerId id) {
+    const uint64_t tie = mix64(key.topic.low + static_cast<uint64_t>(key.partition),
+                               static_cast<uint64_t>(id.value));
+    return led_[id] * kTies + static_cast<int64_t>(tie % kTies);
+  });
+  if (heir && key != kMetadataPartition) ++led_[heir->node];
+  return heir;
+}
+
 bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& staying) {
   shard.end_leader_return();
   if (shard.driver() == nullptr) return false;
   std::vector<RaftGroup*> groups{shard.driver()->find(kMetadataPartition)};
   for (Partition* partition : shard.partitions()) groups.push_back(partition->group());
+  Successors successors(shard);
   bool waits = false;
   for (RaftGroup* group : groups)
-    if (group != nullptr && pass_on_one(shard.runtime(), *group, staying)) waits = true;
+    if (group != nullptr && pass_on_one(shard.runtime(), *group, staying, successors)) waits = true;
   return waits;
 }
 

@@ -2,12 +2,27 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <optional>
 #include <vector>
 
 #include "net/peer_channel.h"
 #include "node/shard.h"
 
 namespace taffrail {
+
+/// Spreads the leaderships that a shard gives up, so that the other brokers lead equally many of
+/// its partitions. It is used without a wait.
+class Successors {
+ public:
+  explicit Successors(BrokerContext& shard) : shard_(shard) {}
+  /// As RaftGroup::hand_over.
+  std::optional<ReplicaId> hand_over(RaftGroup& group, const std::function<bool(BrokerId)>& fit);
+
+ private:
+  BrokerContext& shard_;
+  std::map<BrokerId, int64_t> led_;  ///< Counted at the first transfer.
+};
 
 /// Starts the transfer of each group that `shard` leads to one of the brokers in `staying`, and
 /// keeps its replicas from campaigning. A group is skipped if those brokers are no majority of it,

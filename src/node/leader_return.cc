@@ -20,8 +20,13 @@ constexpr int kPromptTriesMax = 10;
 
 class LeaderReturn {
  public:
-  LeaderReturn(BrokerContext& shard, const PeerChannel& peers, const std::function<bool()>& serving)
-      : shard_(shard), runtime_(shard.runtime()), peers_(peers), serving_(serving) {}
+  LeaderReturn(BrokerContext& shard, const PeerChannel& peers, const std::function<bool()>& serving,
+               const std::function<bool(const PartitionKey&)>& has_led)
+      : shard_(shard),
+        runtime_(shard.runtime()),
+        peers_(peers),
+        serving_(serving),
+        has_led_(has_led) {}
 
   void run(Task& task);
 
@@ -31,45 +36,44 @@ class LeaderReturn {
   bool could_lead(const Partition& partition) const;
   bool is_in_sync_and_linked(const Partition& partition) const;
   bool is_newly_preferred(const Partition& partition);
-  void take_all_back(Task& task, bool only_balanced);
+  void take_all_back(Task& task, bool only_new);
   bool take_back(Task& task, const PartitionKey& key, BrokerId leader);
 
   BrokerContext& shard_;
   Runtime& runtime_;
   const PeerChannel& peers_;
   const std::function<bool()>& serving_;
-  /// For the partitions that the balancer has made this replica's: the revision, and how often the
+  const std::function<bool(const PartitionKey&)>& has_led_;
+  /// For the partitions whose preferred replica is here: the revision, and how often the
   /// leadership was asked for since.
-  std::map<PartitionKey, std::pair<int64_t, int>> balanced_;
+  std::map<PartitionKey, std::pair<int64_t, int>> preferred_;
 };
 
 void LeaderReturn::run(Task& task) {
   const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
   Instant due = runtime_.now() + interval;
-  // The moves that ended before this start need no prompt return.
+  // A replica that was preferred before this start waits for the interval.
   for (const Partition* partition : shard_.partitions())
-    if (is_newly_preferred(*partition)) balanced_[partition->key()].second = kPromptTriesMax;
+    if (is_newly_preferred(*partition)) preferred_[partition->key()].second = kPromptTriesMax;
   while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
     const bool sound = has_sound_disk();
     const bool is_due = runtime_.now() >= due;
-    if (sound) take_all_back(task, /*only_balanced=*/!is_due);
+    if (sound) take_all_back(task, /*only_new=*/!is_due);
     if (!sound || is_due) due = runtime_.now() + interval;
   }
 }
 
-// After a move of the balancer the preferred replica does not wait for the interval. It tries until
+// A replica that has just become the preferred one does not wait for the interval. It tries until
 // it has led once, so that a later change of leader is not undone at once.
 bool LeaderReturn::is_newly_preferred(const Partition& partition) {
   const PartitionRecord* record = shard_.controller().image().find_partition(partition.key());
-  if (record == nullptr || !record->by_balancer || record->moving() ||
-      record->replicas.front().node != shard_.id())
+  if (record == nullptr || record->moving() || record->replicas.front().node != shard_.id())
     return false;
-  auto& [revision, tries] = balanced_[partition.key()];
+  auto& [revision, tries] = preferred_[partition.key()];
   if (std::exchange(revision, record->revision) != record->revision) tries = 0;
-  if (partition.is_leader()) tries = kPromptTriesMax;
-  if (tries == kPromptTriesMax) return false;
-  ++tries;
-  return true;
+  if (partition.is_leader() || (record->founders.empty() && has_led_(partition.key())))
+    tries = kPromptTriesMax;
+  return tries < kPromptTriesMax;
 }
 
 // A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.
@@ -111,12 +115,12 @@ bool LeaderReturn::is_in_sync_and_linked(const Partition& partition) const {
   });
 }
 
-void LeaderReturn::take_all_back(Task& task, bool only_balanced) {
-  std::erase_if(balanced_, [&](const auto& one) { return !shard_.find_partition(one.first); });
+void LeaderReturn::take_all_back(Task& task, bool only_new) {
+  std::erase_if(preferred_, [&](const auto& one) { return !shard_.find_partition(one.first); });
   std::vector<std::pair<PartitionKey, LogIndex>> wanted;
   for (const Partition* partition : shard_.partitions())
-    if ((is_newly_preferred(*partition) || !only_balanced) && !partition->is_leader() &&
-        is_preferred_here(*partition))
+    if ((is_newly_preferred(*partition) || !only_new) && !partition->is_leader() &&
+        is_preferred_here(*partition) && (!only_new || is_in_sync_and_linked(*partition)))
       wanted.emplace_back(partition->key(), partition->group()->commit());
   size_t returned = 0;
   for (const auto& [key, committed] : wanted) {
@@ -128,7 +132,7 @@ void LeaderReturn::take_all_back(Task& task, bool only_balanced) {
         take_back(task, key, shard_.leaders().find(key)->leader))
       ++returned;
   }
-  if (only_balanced ? returned > 0 : !wanted.empty())
+  if (only_new ? returned > 0 : !wanted.empty())
     runtime_.log().info(
         "node",
         "{} of {} leaderships have returned to this broker, which is their preferred replica",
@@ -137,6 +141,7 @@ void LeaderReturn::take_all_back(Task& task, bool only_balanced) {
 
 // Waits until the new leader serves, so that the next transfer does not overlap this one.
 bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leader) {
+  if (int& tries = preferred_[key].second; tries < kPromptTriesMax) ++tries;
   const Instant deadline = runtime_.now() + shard_.config().raft.election_max * 2;
   runtime_.note(kNoteReturn, [&](Note& note) {
     note.says("asks n{} for the leadership of {}, because it is the preferred replica",
@@ -155,8 +160,9 @@ bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leade
 }  // namespace
 
 void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
-                       const std::function<bool()>& serving) {
-  LeaderReturn(shard, peers, serving).run(task);
+                       const std::function<bool()>& serving,
+                       const std::function<bool(const PartitionKey&)>& has_led) {
+  LeaderReturn(shard, peers, serving, has_led).run(task);
 }
 
 }  // namespace taffrail

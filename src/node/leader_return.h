@@ -15,7 +15,10 @@ namespace taffrail {
 /// Runs on one shard, until the task is cancelled or `serving` gives false. After each interval of
 /// NodeConfig::leader_return_seconds in which the disk was neither slow nor full, it takes the
 /// shard's partitions back. A transfer blocks appends, so there is only one at a time.
+/// The preferred replica of a new or moved partition asks as soon as it is in sync. `has_led` says
+/// whether this shard has ever announced itself as the partition's leader.
 void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
-                       const std::function<bool()>& serving);
+                       const std::function<bool()>& serving,
+                       const std::function<bool(const PartitionKey&)>& has_led);
 
 }  // namespace taffrail

@@ -245,8 +245,8 @@ void Node::State::run_members(Task& task) {
     if (group != nullptr && group->commit_is_current() && retiring_->pass_on_group_zero()) {
       under_way = true;
     } else if (group != nullptr && group->commit_is_current()) {
-      MetadataMembers wanted =
-          wanted_metadata_members(controller_->image(), group->configuration(), alive_brokers());
+      MetadataMembers wanted = wanted_metadata_members(controller_->image(), group->configuration(),
+                                                       alive_brokers(), config_.id);
       const Result<bool> done =
           group->step_to_members(std::move(wanted.voters), std::move(wanted.learners), 0);
       under_way = !done || !*done;

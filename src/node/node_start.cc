@@ -304,7 +304,6 @@ Result<> Node::State::start_group_zero(Task& task) {
   runtime_.spawn(scope_, "node/formats",
                  [this](Task& t) { formats_->run(t, *controller_, *shard_.driver()); });
   runtime_.spawn(scope_, "node/members", [this](Task& t) { run_members(t); });
-  runtime_.spawn(scope_, "node/retiring", [this](Task& t) { retiring_->run_moves(t); });
   return {};
 }
 

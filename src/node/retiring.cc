@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "controller/deletion_settings.h"
-#include "controller/retiring.h"
 #include "controller/setting_keys.h"
 #include "protocol/enums.h"
 
@@ -28,34 +27,6 @@ std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
 Result<> Retiring::await_retirement(Task& task, const std::function<bool()>& wanted) {
   while (!wanted()) TRY(changed_.wait(task));
   return runtime_.sleep_for(task, kRetiringPoll);
-}
-
-void Retiring::run_moves(Task& task) {
-  size_t said = 0;
-  const auto somebody = [this] {
-    const auto& brokers = controller_.image().settings().brokers;
-    return std::any_of(brokers.begin(), brokers.end(), [this](const auto& broker) {
-      return retirement_of(controller_.image(), broker.first) == Retirement::kReplicas;
-    });
-  };
-  while (await_retirement(task, somebody)) {
-    if (controller_.is_leader()) {
-      const RetiringStep step = next_retiring_step(controller_.image(), alive_());
-      if (step.stuck != said && step.stuck > 0)
-        runtime_.log().warn(
-            "node",
-            "{} partitions, including {}, cannot be moved off the brokers that are being "
-            "decommissioned: every other broker is down or already has a replica of them. Start or "
-            "add a broker, or cancel a decommission with `taffrail cluster decommission ID --undo`",
-            step.stuck, step.first_stuck);
-      said = step.stuck;
-      // If the step fails, it is planned again from the next image.
-      if (!step.moves.partitions.empty())
-        (void)controller_.submit(task, step.moves, runtime_.now() + 5_s);
-    } else {
-      said = 0;
-    }
-  }
 }
 
 void Retiring::run_leaving(Task& task) {

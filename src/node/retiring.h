@@ -1,11 +1,11 @@
 // Brokers that are to be emptied (controller/setting_keys.h), seen from one of them.
 //
 //     taffrail.retire = leaders | replicas
-//       every shard of that broker    hands over what it leads (BrokerShard::run_movers) the leader
-//       of group 0         moves replicas, a few at a time      (run_moves)
-//                                     takes its vote in group 0 away (wanted_metadata_members)
-//       that broker                   once nothing is left on it, has itself unregistered, and ends
-//       (run_leaving), for good: its data directory remembers it
+//       each shard of that broker   hands over what it leads (BrokerShard::run_movers)
+//       the leader of group 0       moves its replicas (node/required_mover.h), and takes its vote
+//                                   in group 0 away (wanted_metadata_members)
+//       that broker                 has itself unregistered once it is empty, and ends for good
+//                                   (run_leaving)
 #pragma once
 
 #include <functional>
@@ -31,8 +31,6 @@ class Retiring {
         alive_(std::move(alive)),
         leave_(std::move(leave)) {}
 
-  /// On the leader of group 0, for as long as it is: a fiber of every node.
-  void run_moves(Task& task);
   /// A fiber of a registered node, until the cluster has forgotten it.
   void run_leaving(Task& task);
   /// Before this start registers: whether the cluster had done without this broker before it could

@@ -178,7 +178,9 @@ void BrokerShard::accept_clients() {
     for (auto& [name, server] : servers_) server->accept_clients();
     schemas_->on_accepting_clients();
     if (config_.leader_return)
-      run_leader_return(task, *this, peers_, [this] { return returns_leaders_; });
+      run_leader_return(
+          task, *this, peers_, [this] { return returns_leaders_; },
+          [this](const PartitionKey& key) { return leader_versions_.contains(key); });
   });
 }
 

@@ -8,8 +8,8 @@
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
+#include "node/hand_over.h"
 #include "node/moves.h"
-#include "node/retiring.h"
 #include "node/schema_follower.h"
 #include "node/shard.h"
 #include "node/shard_queues.h"
@@ -246,11 +246,14 @@ void BrokerShard::run_movers(Task& task) {
     std::vector<PartitionKey> moving;
     const bool retires = !takes_replicas(cluster_->image(), config_.id);
     const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
+    Successors successors(*this);
     for (const auto& [key, partition] : partitions_) {
       const PartitionRecord* record = cluster_->image().find_partition(key);
       if (retires && partition->is_leader() && partition->group() != nullptr) {
         under_way = under_way || record == nullptr || record->replicas.size() > 1;
-        (void)pass_on(*partition->group(), cluster_->image(), alive);
+        (void)successors.hand_over(*partition->group(), [&](BrokerId node) {
+          return takes_replicas(cluster_->image(), node) && std::ranges::binary_search(alive, node);
+        });
       }
       if (record == nullptr || !record->moving() || !partition->is_leader() ||
           partition->group() == nullptr)

@@ -360,7 +360,7 @@ std::vector<NodeSetting> node_settings() {
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
              "Number of replicas with which __consumer_offsets is created. A cluster with fewer "
-             "nodes uses fewer replicas."),
+             "nodes uses fewer replicas, and one with three brokers or more uses at least three."),
       size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
                  INT32_MAX, FIELD(offsets_segment_bytes),
                  "The segment.bytes with which __consumer_offsets is created."),
@@ -413,7 +413,7 @@ std::vector<NodeSetting> node_settings() {
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
           "Number of replicas with which __transaction_state is created. A cluster with fewer "
-          "nodes uses fewer replicas."),
+          "nodes uses fewer replicas, and one with three brokers or more uses at least three."),
       number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
              FIELD(transactions_min_in_sync),
              "The min.insync.replicas with which __transaction_state is created. 0 uses the "

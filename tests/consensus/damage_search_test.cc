@@ -66,6 +66,19 @@ TEST(DamageSearch, AVoterIsRefilledAndTheNextIsDamagedDuringOnePoll) {
                        "Ct C=D C=E Cs C=A C/B C0"});
 }
 
+// The move waits for D. After the exchange, A is elected and takes a record by B's vote alone.
+TEST(DamageSearch, ANewDiskVotesWhileAnotherLearnerIsAway) {
+  for (const char* from : {"As A=C A=B Ac", "As A=C A=B Ac As A=B A=C As A=B A=C Ar At A=B Aw"})
+    expect_safe({.new_voters = "ABD",
+                 .new_disk = 'B',
+                 .terms = 4,
+                 .damages = 2,
+                 .restarts = 2,
+                 .from = from,
+                 .states = 10'000,
+                 .walks = 300});
+}
+
 // Only the learner C still holds the record, and B claims the end of its log.
 TEST(DamageSearch, ALearnerHoldsTheFurthestLog) {
   expect_safe(

@@ -131,5 +131,36 @@ TEST(MetadataMembers, SomebodyAlwaysVotes) {
       replicas_on({1}));
 }
 
+// Nodes join one after the other. A letter names a rack, and a capital a node that is a controller
+// only.
+std::vector<ReplicaId> voters_after_joins(std::string_view nodes, int32_t down = 0) {
+  SmallCluster cluster(0);
+  Configuration now{.voters = replicas_on({1})};
+  for (int32_t id = 0; const char node : nodes) {
+    BrokerRecord record = broker_record(++id);
+    record.rack = std::string(1, static_cast<char>(std::tolower(node)));
+    if (std::isupper(node) != 0) record.settings["process.roles"] = "controller";
+    cluster.run(RegisterBrokerCommand{record});
+    cluster.alive.emplace_back(id);
+    if (id > 5) std::erase(cluster.alive, BrokerId(down));
+    for (int step = 0; step < 4; ++step)
+      now.voters = wanted_metadata_members(cluster.image, now, cluster.alive, BrokerId(1)).voters;
+  }
+  return now.voters;
+}
+
+TEST(MetadataMembers, VotersSpreadOverRacksWhileAllAreAlive) {
+  EXPECT_EQ(voters_after_joins("abcaabc"), replicas_on({1, 2, 3, 5, 6}));
+  EXPECT_EQ(voters_after_joins("abcaabc", /*down=*/2), replicas_on({1, 2, 3, 4, 5}));
+}
+
+TEST(MetadataMembers, ControllersVoteFirstButNeverOneAlone) {
+  EXPECT_EQ(voters_after_joins("Ab"), replicas_on({1, 2}));
+  EXPECT_EQ(voters_after_joins("aB"), replicas_on({1}));
+  EXPECT_EQ(voters_after_joins("ABCabc"), replicas_on({1, 2, 3}));
+  EXPECT_EQ(voters_after_joins("abcabC").back(), broker_record(6).replica);
+  EXPECT_EQ(voters_after_joins("abcABC"), replicas_on({4, 5, 6}));
+}
+
 }  // namespace
 }  // namespace taffrail

@@ -104,42 +104,6 @@ TEST(Retiring, NothingNewIsPlacedOnABrokerThatRetires) {
       << "not all of them";
 }
 
-TEST(Retiring, ReplicasMoveToWhereTheFewestAreInAnotherRack) {
-  SmallCluster cluster(5);
-  for (const auto& [id, rack] :
-       std::map<int32_t, std::string>{{1, "a"}, {2, "b"}, {3, "c"}, {4, "a"}, {5, "c"}}) {
-    BrokerRecord record = broker_record(id);
-    record.rack = rack;
-    cluster.run(RegisterBrokerCommand{record});
-  }
-  CreateTopicsCommand command;
-  command.topics.push_back(
-      {.name = "t", .assignments = {{0, {BrokerId(1), BrokerId(2), BrokerId(3)}}}});
-  ASSERT_EQ(cluster.run(command).items[0].error, ErrorCode::kNone);
-  ASSERT_EQ(retire(cluster, 3, "replicas"), ErrorCode::kNone);
-  const RetiringStep step = next_retiring_step(cluster.image, cluster.alive);
-  ASSERT_EQ(step.moves.partitions.size(), 1u);
-  const std::vector<BrokerId> to{BrokerId(1), BrokerId(2), BrokerId(5)};
-  EXPECT_EQ(*step.moves.partitions[0].replicas, to) << "rack c has nobody else of it";
-  cluster.run(step.moves);
-  EXPECT_TRUE(next_retiring_step(cluster.image, cluster.alive).moves.partitions.empty())
-      << "it is under way";
-  EXPECT_TRUE(cluster.image.has_replicas_on(BrokerId(3))) << "until it is there";
-}
-
-TEST(Retiring, AFewPartitionsMoveAtATimeAndNoneWithoutAPlace) {
-  SmallCluster cluster(4);
-  create(cluster, "t", 40, 3);
-  ASSERT_EQ(retire(cluster, 1, "replicas"), ErrorCode::kNone);
-  const RetiringStep step = next_retiring_step(cluster.image, cluster.alive);
-  EXPECT_EQ(step.moves.partitions.size(), kRetiringMovesMax);
-  EXPECT_EQ(step.stuck, 0u);
-  cluster.alive = {BrokerId(1)};
-  const RetiringStep none = next_retiring_step(cluster.image, cluster.alive);
-  EXPECT_TRUE(none.moves.partitions.empty());
-  EXPECT_GT(none.stuck, 0u);
-}
-
 TEST(Retiring, ABrokerWithoutAnotherPlaceForItsReplicasIsNotEmptied) {
   SmallCluster cluster(4);
   CreateTopicsCommand command;

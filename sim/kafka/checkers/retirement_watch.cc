@@ -8,7 +8,6 @@
 namespace taffrail::sim {
 
 std::string RetirementWatch::find_waiting(const ClusterImage& image) const {
-  constexpr size_t kMovesAtOnce = 8;  // As the manual says.
   const auto leaves = [&](const ReplicaId& replica) {
     return retirement_of(image, replica.node) == Retirement::kReplicas;
   };
@@ -20,18 +19,24 @@ std::string RetirementWatch::find_waiting(const ClusterImage& image) const {
         return true;
     return false;
   };
+  const auto serves = [&](const ReplicaId& replica) {
+    return cluster_.serving(static_cast<uint32_t>(replica.node.value) - 1);
+  };
   std::string waiting;
-  size_t moving_off = 0;
   for (const auto& [id, topic] : image.topics()) {
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionRecord& partition = topic.partitions[p];
-      if (partition.moving())
-        moving_off += std::ranges::any_of(partition.original, leaves) ? 1 : 0;
-      else if (std::ranges::any_of(partition.replicas, leaves) && has_heir(partition))
-        waiting = fmt::format("{}-{}", topic.name, p);
+      if (!cluster_.leader_of({id, static_cast<int32_t>(p)})) continue;
+      if (!partition.moving()) {
+        if (std::ranges::any_of(partition.replicas, leaves) && has_heir(partition))
+          waiting = fmt::format("{}-{}", topic.name, p);
+      } else if (std::ranges::any_of(partition.original, leaves) &&
+                 std::ranges::all_of(partition.replicas, serves)) {
+        return {};
+      }
     }
   }
-  return moving_off < kMovesAtOnce ? waiting : std::string();
+  return waiting;
 }
 
 std::optional<Violation> RetirementWatch::check_now() {

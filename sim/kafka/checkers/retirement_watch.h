@@ -1,6 +1,6 @@
 // A decommission goes on while it can: a replica on a leaving broker begins to move if a broker
-// that serves could take it, and fewer than eight partitions move off the leaving brokers. Other
-// moves, which may be stuck for good, must not hold it up.
+// that serves could take it, its partition has a leader, and no other is being copied off the
+// leaving brokers. Moves and partitions that are stuck must not hold it up.
 #pragma once
 
 #include <optional>

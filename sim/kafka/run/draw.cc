@@ -145,6 +145,10 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
       config.balances = true;
       if (racks != "none") config.rack = fmt::format("rack-{}", racks == "round" ? i % 3 : i / 2);
     };
+  if (set.on("placement.uneven_racks"))
+    shape.adjust = [](uint32_t i, NodeConfig& config) {
+      config.rack = std::string(1, "abcaabc"[i % 7]);
+    };
   if (inherits_configs(scenario)) shape.config.format_limit = 2;
   if (const auto level = set.get<int16_t>("upgrade.from_level"); level >= 0)
     shape.config.format_limit = level;

@@ -20,6 +20,7 @@
 #include "sim/kafka/workloads/odd_batches.h"
 #include "sim/kafka/workloads/orphan.h"
 #include "sim/kafka/workloads/outsize.h"
+#include "sim/kafka/workloads/placement.h"
 #include "sim/kafka/workloads/probes.h"
 #include "sim/kafka/workloads/raw_clients.h"
 #include "sim/kafka/workloads/recreation.h"
@@ -171,6 +172,7 @@ void Run::add_activities() {
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
   // It comes next, so that no replica moves while the others finish.
   if (settings_.on("balance")) activities_.push_back(make_balancing(cluster_, scenario_));
+  activities_.push_back(make_placement(cluster_, settings_, load.topic, scenario_.length));
   Audit* audit = settings_.on("audit") ? &add_audit() : nullptr;
   if (settings_.on("topic.write_caching")) add_caching(audit);
   if (keyring_) add_security();

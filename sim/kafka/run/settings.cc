@@ -268,6 +268,11 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("controllers", 0, 0, 5, may_have_controllers),
     switch_setting("balance", may_balance),
     word_setting("balance.racks", kRackWords, balances),
+    // See sim/kafka/workloads/placement.h.
+    switch_setting("placement.uneven_racks", [](const Scenario& s) { return !balances(s); }),
+    number_setting("placement.pairs", 0, 0, 1000, may_balance),
+    switch_setting("placement.factors", may_balance),
+    switch_setting("placement.prompt_votes", may_balance),
 
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",

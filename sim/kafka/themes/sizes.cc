@@ -8,6 +8,7 @@
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/controllers.h"
+#include "sim/kafka/themes/placement.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/themes.h"
@@ -118,6 +119,11 @@ Scenario small_scenario(uint64_t seed) {
   Trace unused;
   Tape tape(seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "small scenario"});
+  if (draw_placement(s, tape)) {
+    shorten_waits(s, draws);
+    limit_latencies(s, draws);
+    return s;
+  }
   draw_small_cluster(s, tape, draws);
   const char* clients = draw_small_work(s, draws);
   shorten_waits(s, draws);

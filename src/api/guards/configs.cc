@@ -5,6 +5,7 @@
 
 #include "api/guards/lists.h"
 #include "controller/group_configs.h"
+#include "controller/required_moves.h"
 #include "protocol/alter_configs.h"
 #include "protocol/describe_configs.h"
 #include "protocol/incremental_alter_configs.h"
@@ -46,6 +47,13 @@ bool changes_retirement(BrokerContext& broker, const auto& resource, bool replac
                              [](const auto& config) { return config.name == kRetireConfig; }) ||
          (replaces_all && !resource.resource_name.empty() &&
           broker.controller().image().settings().configs_of(id).contains(kRetireConfig));
+}
+
+// This is a reassignment, and needs the same right.
+bool changes_replication_factor(const auto& resource) {
+  return resource.resource_type == ConfigResourceType::kTopic &&
+         std::ranges::any_of(resource.configs,
+                             [](const auto& config) { return config.name == kReplicasConfig; });
 }
 
 /// The rights for a group's dead letters, which brokers write without a client.
@@ -149,6 +157,8 @@ Ruling<typename Message::Response> guard_config_changes(Guard& guard, Message& m
     auto denial = check_configs(guard, Operation::kAlterConfigs, resource);
     if (!denial) denial = dead_letters.check(resource, replaces_all);
     if (!denial && changes_retirement(guard.broker, resource, replaces_all))
+      denial = guard.check(on_cluster(Operation::kAlter));
+    if (!denial && changes_replication_factor(resource))
       denial = guard.check(on_cluster(Operation::kAlter));
     if (denial) return refused_configs<Out>(guard, resource, *denial);
     if (!message.validate_only) guard.audit(config_change_text(resource, replaces_all));

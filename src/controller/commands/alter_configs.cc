@@ -13,6 +13,7 @@
 #include "controller/coordinator_partitions.h"
 #include "controller/features.h"
 #include "controller/group_configs.h"
+#include "controller/required_moves.h"
 #include "controller/retiring.h"
 #include "controller/rewinds.h"
 #include "controller/setting_keys.h"
@@ -179,6 +180,7 @@ struct Altered {
   std::optional<Refusal> refusal;
   TopicId topic;
   std::optional<SetPlacement> placement = {};
+  std::optional<SetReplicationFactor> factor = {};
 };
 
 /// The resource that a name refers to, and its current configs.
@@ -313,6 +315,31 @@ Altered alter_with_placement(const ClusterImage& image, AlterConfigsCommand::Res
   return altered;
 }
 
+// The same holds for taffrail.replicas, which sets the replication factor.
+Altered alter_with_factor(const ClusterImage& image, AlterConfigsCommand::Resource resource,
+                          const DecisionContext& context) {
+  const auto at = std::ranges::find(resource.changes, kReplicasConfig, &Change::name);
+  if (resource.type != kTopicResource || at == resource.changes.end())
+    return alter_with_placement(image, std::move(resource), context);
+  const std::string text = at->op == Op::kSet ? at->value.value_or("") : "";
+  resource.changes.erase(at);
+  const auto refused = [](std::string why) {
+    return Altered{std::nullopt, Refusal{ErrorCode::kInvalidConfig, std::move(why)}, {}};
+  };
+  int16_t factor = 0;
+  const char* end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, factor).ptr != end || factor < 1 ||
+      std::ranges::count(resource.changes, kReplicasConfig, &Change::name) > 0)
+    return refused(fmt::format("{} can only be set, once, to a positive number of replicas.",
+                               kReplicasConfig));
+  Altered altered = alter_with_placement(image, std::move(resource), context);
+  if (altered.refusal) return altered;
+  const TopicRecord& topic = *image.find_topic(altered.topic);
+  if (auto why = why_factor_is_refused(image, topic, factor)) return refused(*std::move(why));
+  if (topic.replication_factor != factor) altered.factor = SetReplicationFactor{topic.id, factor};
+  return altered;
+}
+
 bool sets_share_filter(const AlterConfigsCommand::Resource& resource) {
   return resource.type == kGroupResource &&
          std::ranges::any_of(resource.changes, [](const Change& change) {
@@ -341,7 +368,7 @@ Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsComma
                                   kShareFilterConfig, kFiltersPerRequestMax);
       continue;
     }
-    Altered altered = alter_with_placement(image, resource, context);
+    Altered altered = alter_with_factor(image, resource, context);
     reply.topic = altered.topic;
     if (altered.refusal) {
       reply.error = altered.refusal->error;
@@ -349,6 +376,7 @@ Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsComma
     } else if (!command.validate_only) {
       if (altered.record) out.records.push_back(std::move(*altered.record));
       if (altered.placement) out.records.push_back(*altered.placement);
+      if (altered.factor) out.records.push_back(*altered.factor);
     }
   }
   return out;

@@ -9,6 +9,7 @@
 #include "controller/coordinator_partitions.h"
 #include "controller/features.h"
 #include "controller/new_partitions.h"
+#include "controller/required_moves.h"
 
 namespace taffrail {
 
@@ -48,7 +49,7 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
                   "Excessively large number of partitions per request.");
 
   // Use the topic's replication factor: fewer replicas would silently weaken it.
-  const size_t replicas = topic->partitions.front().replicas.size();
+  const size_t replicas = Requirements(image).wanted_replicas(*topic, topic->partitions.front());
   auto placed = wanted.assignments
                     ? place_by_hand(image, *wanted.assignments, replicas, context)
                     : place(image, added, static_cast<int16_t>(replicas), topic, loads, context);

@@ -70,6 +70,9 @@ void move_one(const ClusterImage& image, const MovePartitionsCommand& command,
     return refuse(
         reply, ErrorCode::kInvalidReplicationFactor,
         fmt::format("The replication factor is changed from {} to {}.", count, replicas->size()));
+  // The planner must not undo what an operator has assigned.
+  if (topic->replication_factor > 0 && std::ssize(*replicas) != topic->replication_factor)
+    records.push_back(SetReplicationFactor{topic->id, 0});
   // A move of the balancer with the same destination becomes the operator's, and is not cancelled.
   if (*replicas != partition->replicas || (partition->moving() && partition->by_balancer))
     records.push_back(MovePartition{topic->id, wanted.partition, *replicas});

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/random.h"
+#include "consensus/membership.h"
 
 namespace taffrail::testing {
 namespace {
@@ -23,11 +24,15 @@ class SearchState {
  public:
   explicit SearchState(const SearchOptions& options) : options_(&options) {
     Configuration first{.voters = replicas_named(options.voters)};
+    for (ReplicaId& voter : first.voters)
+      if (voter == replica(options.new_disk - 'A' + 1)) lost_ = voter = {voter.node, DiskId{6, 6}};
     for (const ReplicaId& member : replicas_named(options.new_voters))
       if (!first.is_voter(member)) first.learners.push_back(member);
     for (const ReplicaId& member : first.members()) {
+      if (member == lost_) continue;
       const Raft::Options raft{.self = member, .pre_vote = false, .check_quorum = false};
       nodes_.push_back(std::make_shared<TestNode>(raft, first, TestNode::Hooks{}));
+      if (lost_) nodes_.back()->assignment = {.revision = 0, .lost = {*lost_}};
       nodes_.back()->start(static_cast<uint64_t>(member.node.value), now_);
     }
     links_.resize(nodes_.size() * nodes_.size());
@@ -62,8 +67,9 @@ class SearchState {
       case 'w':
         return raft.accepts_appends() && records_ < options_->records;
       case 'c':
-        return !options_->new_voters.empty() && !changed_ && raft.members_settled() &&
-               raft.log().term_at(raft.commit()) == raft.term();
+        return !options_->new_voters.empty() &&
+               (lost_ ? next_step(raft).kind == MembershipStep::Kind::kChange : !changed_) &&
+               raft.members_settled() && raft.log().term_at(raft.commit()) == raft.term();
       case 'r':
         return restarts_ < options_->restarts;
       case 'u':
@@ -121,6 +127,15 @@ class SearchState {
   static size_t number(const ReplicaId& id) { return static_cast<size_t>(id.node.value - 1); }
   size_t link(size_t from, size_t to) const { return from * nodes_.size() + to; }
 
+  MembershipStep next_step(const Raft& raft) const {
+    if (raft.role() != Role::kLeader) return {};
+    std::vector<MemberProgress> members{{raft.self(), raft.durable(), true}};
+    for (const Progress& p : raft.progress()) members.push_back({p.replica, p.match, true});
+    return next_membership_step(raft.configuration(), raft.log().configuration_index(),
+                                raft.members_settled(), raft.commit(), members,
+                                replicas_named(options_->new_voters), {}, 0);
+  }
+
   void act(TestNode& node, size_t from, char what) {
     if (what == '>') {
       for (const Packet& packet : std::exchange(links_[link(from, number(node.id()))], {})) {
@@ -137,6 +152,9 @@ class SearchState {
       node.sync_all(now_);
     } else if (what == 'w') {
       node.propose(static_cast<uint64_t>(++records_), now_);
+    } else if (what == 'c' && lost_) {
+      const MembershipStep step = next_step(node.raft());
+      (void)node.configure(step.voters, step.learners, now_);
     } else if (what == 'c') {
       changed_ = node.configure(replicas_named(options_->new_voters), {}, now_).has_value();
     } else {
@@ -175,6 +193,13 @@ class SearchState {
              !log.configuration().joint() && log.contains(committed) &&
              log.configuration_index() <= committed.index;
     });
+    // The lost disk is the one harm that its membership can bear.
+    const auto counts_lost_disk = [&](const auto& node) {
+      const Configuration& members = node->raft().promised_members();
+      return members.is_voter(*lost_) && members.is_voter(node->id()) && members.is_voter(victim);
+    };
+    if (lost_ && victim.node != lost_->node && std::ranges::any_of(nodes_, counts_lost_disk))
+      return false;
     return survives(options_->new_voters) && (moved || survives(options_->voters));
   }
 
@@ -183,7 +208,7 @@ class SearchState {
     TestNode::Hooks hooks;
     hooks.send = [this](const TestNode&, Packet packet) {
       note(checker_.on_sent(packet.from, packet.to, std::get<Message>(packet.what), views()));
-      if (packet.to != packet.from)
+      if (packet.to != packet.from && packet.to != lost_)
         links_[link(number(packet.from), number(packet.to))].push_back(std::move(packet));
     };
     hooks.on_effect = [this](const TestNode&, const Effect& any) {
@@ -213,6 +238,7 @@ class SearchState {
   std::vector<std::vector<Packet>> links_;
   std::vector<uint32_t> votes_;  ///< For each candidate, a bit for each vote that it has received.
   GroupChecker checker_;
+  std::optional<ReplicaId> lost_;
   Instant now_;
   int records_ = 0;
   int damages_ = 0;

@@ -16,6 +16,9 @@ namespace taffrail::testing {
 struct SearchOptions {
   std::string voters = "ABC";
   std::string new_voters{};  ///< The step "change" moves to these. They start as learners.
+  /// This voter has lost its disk, and starts as a learner on a new one. Each "change" is then the
+  /// one that next_membership_step() chooses.
+  char new_disk = 0;
   int64_t terms = 3;
   int records = 1;
   int damages = 1;

@@ -43,6 +43,7 @@ void TestNode::start(uint64_t seed, Instant now) {
   ++incarnation_;
   log_ = image_.log;
   raft_.emplace(options_, image_.hard, log_.view, log_.view.prefix().index, seed, now);
+  raft_->set_assignment(assignment);
   if (!image_.in_doubt) return;
   Effects out;
   raft_->begin_doubt(image_.members, /*term_lost=*/false, now, out);

@@ -81,6 +81,8 @@ class TestNode {
   /// For a copy, which would otherwise report to the owner of the original.
   void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
 
+  Assignment assignment;  ///< Raft gets it at each start.
+
   void start(uint64_t seed, Instant now);
   /// While it is down: its disk loses all entries behind `kept`, and the next start knows that.
   void damage(LogIndex kept);

@@ -23,7 +23,7 @@ struct GrowingCluster : SmallCluster {
   void join(std::string_view rack = {}) {
     BrokerRecord record = broker_record(static_cast<int32_t>(alive.size()) + 1);
     if (!rack.empty()) record.rack = rack;
-    run(RegisterBrokerCommand{record, 3});
+    run(RegisterBrokerCommand{record, kFormatLevelMax});
     alive.push_back(record.replica.node);
   }
   TopicId create(const std::string& name, int32_t partitions, int16_t replicas) {

@@ -71,6 +71,10 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
                                             : fail(Errc::kUnavailable);
   if (task.cancelled()) return fail(Errc::kCancelled);
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+  const auto listed =
+      client::BalanceAdmin(cluster).moves(task, std::min(deadline, cluster.runtime().now() + 1_s));
+  if (!listed) findings.note("not checked", "moves", printable(listed.error().text()));
+  const client::ReplicaMoves moves = listed.value_or(client::ReplicaMoves());
   check_links(presence, findings);
   check_controllers(presence, findings);
   check_brokers(presence, topics, findings);
@@ -93,11 +97,12 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
     for (const PartitionView& p : topic.partitions) {
       ++partitions;
       check_partition(topic.name, p, presence, readiness, damaged.contains({topic.name, p.index}),
-                      caching.contains({topic.name, p.index}), filled, findings);
+                      caching.contains({topic.name, p.index}), filled, moves, findings);
     }
-  if (!damaged.empty())
-    check_held_moves(task, cluster, brokers, topics,
-                     std::min(deadline, cluster.runtime().now() + 1_s), findings);
+  check_held_moves(brokers, topics, moves, findings);
+  check_single_failures(presence, topics, moves, findings);
+  check_required_replicas(task, cluster, topics, std::min(deadline, cluster.runtime().now() + 1_s),
+                          findings);
   check_racks(brokers, findings);
   if (quorum && brokers.size() > 1) {
     check_balancing(task, cluster, std::min(deadline, cluster.runtime().now() + 1_s), findings);

@@ -110,19 +110,23 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
   for (const BrokerHealth& health : presence.brokers)
     if (const BrokerId id = health.broker.id; !health.alive && !presence.cut_off.contains(id))
       findings.bad("broker away", broker_name(id),
-                   "it has not responded recently: " + remedy_for_absence(presence, topics, id));
+                   "it has not responded recently: " + remedy_for_absence(presence, topics, id), {},
+                   broker_name(id));
   for (const BrokerHealth& health : presence.brokers) {
     const std::string name = broker_name(health.broker.id);
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(finding_of(trouble), fmt::format("{} on {}", trouble.of.text(), name),
-                   trouble.what, is_due_to_caching(trouble) ? trouble.of.topic : std::string());
+                   trouble.what, is_due_to_caching(trouble) ? trouble.of.topic : std::string(),
+                   is_due_to_caching(trouble) ? "caching" : "");
     for (const std::string& directory : health.failed_directories)
       findings.bad("directory failed", fmt::format("{} {}", name, printable(directory)),
                    "its replicas have stopped: repair or replace the disk, and restart the broker");
     for (const client::FullDirectory& directory : health.full_directories)
       report_full_directory(directory, name, findings);
+    std::set<std::pair<std::string_view, std::string_view>> seen;  // Each shard may report it.
     for (const client::SecurityNotice& notice : health.notices)
-      findings.all.push_back({notice.what, name, notice.why, notice.is_problem});
+      if (seen.emplace(notice.what, notice.why).second)
+        findings.all.push_back({notice.what, name, notice.why, notice.is_problem});
     if (health.retire == "leaders")
       findings.note(
           "draining", name,
@@ -139,7 +143,14 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
 void report_unready(const Readiness& readiness, const std::vector<BrokerHealth>& brokers,
                     const Result<MetadataQuorum>& quorum, Findings& findings) {
   for (const BrokerHealth& health : brokers)
-    if (readiness.silent.contains(health.broker.id))
+    if (const auto refusal = readiness.refusals.find(health.broker.id);
+        refusal != readiness.refusals.end())
+      findings.bad(
+          "broker unreachable", broker_name(health.broker.id),
+          fmt::format("it responds, but TLS or the login fails: {}. Other brokers work with the "
+                      "same client settings, so check this broker's certificate and users first",
+                      printable(refusal->second)));
+    else if (readiness.silent.contains(health.broker.id))
       findings.bad(
           "broker unreachable", broker_name(health.broker.id),
           fmt::format("the cluster counts it as alive, but it does not respond at its advertised "

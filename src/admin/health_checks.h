@@ -10,6 +10,7 @@
 #include "admin/findings.h"
 #include "admin/presence.h"
 #include "admin/readiness.h"
+#include "client/balance_admin.h"
 
 namespace taffrail::admin {
 
@@ -38,10 +39,9 @@ void check_decommissions(Task& task, client::Cluster& cluster,
                          const std::vector<client::TopicView>& topics, Instant deadline,
                          Findings& findings);
 void check_balancing(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings);
-void check_held_moves(Task& task, client::Cluster& cluster,
-                      const std::vector<client::BrokerHealth>& brokers,
-                      const std::vector<client::TopicView>& topics, Instant deadline,
-                      Findings& findings);
+void check_held_moves(const std::vector<client::BrokerHealth>& brokers,
+                      const std::vector<client::TopicView>& topics,
+                      const client::ReplicaMoves& moves, Findings& findings);
 void check_blocked_balancing(Task& task, client::Cluster& cluster, const Presence& presence,
                              const std::vector<client::TopicView>& topics, Instant deadline,
                              Findings& findings);
@@ -54,6 +54,14 @@ BalancedReplicas find_balanced_replicas(Task& task, client::Cluster& cluster,
 // health_partitions.cc
 void check_partition(const std::string& topic, const client::PartitionView& p,
                      const Presence& presence, const Readiness& readiness, bool damaged,
-                     bool caching, const BalancedReplicas& filled, Findings& findings);
+                     bool caching, const BalancedReplicas& filled,
+                     const client::ReplicaMoves& moves, Findings& findings);
+
+// health_risks.cc
+void check_single_failures(const Presence& presence, const std::vector<client::TopicView>& topics,
+                           const client::ReplicaMoves& moves, Findings& findings);
+void check_required_replicas(Task& task, client::Cluster& cluster,
+                             const std::vector<client::TopicView>& topics, Instant deadline,
+                             Findings& findings);
 
 }  // namespace taffrail::admin

@@ -49,29 +49,26 @@ void check_balancing(Task& task, client::Cluster& cluster, Instant deadline, Fin
 }
 
 // The damage itself is reported as a problem, so this is a note.
-void check_held_moves(Task& task, client::Cluster& cluster,
-                      const std::vector<BrokerHealth>& brokers,
-                      const std::vector<client::TopicView>& topics, Instant deadline,
-                      Findings& findings) {
-  const auto moves = client::BalanceAdmin(cluster).leaving_replicas(task, deadline);
-  if (!moves) return;
+void check_held_moves(const std::vector<BrokerHealth>& brokers,
+                      const std::vector<client::TopicView>& topics,
+                      const client::ReplicaMoves& moves, Findings& findings) {
   for (const BrokerHealth& health : brokers)
     for (const client::ReplicaTrouble& trouble : health.troubles) {
-      const auto move = moves->find(trouble.of);
-      if (move == moves->end() || move->second.empty()) continue;
+      const auto move = moves.find(trouble.of);
+      if (move == moves.end() || move->second.leaving.empty()) continue;
       const auto topic = std::ranges::find(topics, trouble.of.topic, &client::TopicView::name);
       const PartitionView* p = topic == topics.end() ? nullptr : topic->find(trouble.of.partition);
       if (p == nullptr || p->leader != health.broker.id) continue;
       findings.note(
           "move waits", partition_name(topic->name, *p),
-          move->second == std::vector{p->leader}
+          move->second.leaving == std::vector{p->leader}
               ? "the leader's replica is damaged, and cannot be copied until it is repaired"
               : fmt::format(
                     "the leader's replica is damaged, so the replica on broker {} is kept while it "
                     "may hold the only intact copy. Start that broker, with an empty data "
                     "directory only if its disk is lost. If it is running, undo any decommission "
                     "of it; `topic move {} {} --back` then makes it a source of the repair",
-                    list_of(move->second), printable(topic->name), p->index));
+                    list_of(move->second.leaving), printable(topic->name), p->index));
     }
 }
 

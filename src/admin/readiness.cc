@@ -105,6 +105,8 @@ class ReadinessCheck {
         reports = *std::move(answer);
       else if (reports.empty())
         out_.silent.insert(id);
+      if (out_.silent.contains(id) && answer.error().code == Errc::kRefused)
+        out_.refusals[id] = answer.error().message;
       // The first position that a leader reports stays the target, so that load cannot outrun it.
       for (const auto& [of, replica] : reports)
         if (replica.is_current_leader)

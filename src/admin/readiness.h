@@ -28,6 +28,8 @@ struct Readiness {
   std::map<std::pair<client::TopicPartition, BrokerId>, Unready> unready;
   /// Brokers that count as alive but did not answer, so nothing is known about their replicas.
   std::set<BrokerId> silent;
+  /// The error for each silent broker with which the TLS handshake or the login failed.
+  std::map<BrokerId, std::string> refusals;
 
   /// Null if nothing is known against the replica.
   const Unready* find(const client::TopicPartition& of, BrokerId on) const;

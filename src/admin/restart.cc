@@ -12,6 +12,7 @@
 #include "admin/words.h"
 #include "base/internal_topics.h"
 #include "base/printable.h"
+#include "client/balance_admin.h"
 
 namespace taffrail::admin {
 namespace {
@@ -83,6 +84,21 @@ void check_quorum_without(const MetadataQuorum& quorum, BrokerId away,
     findings.bad("metadata", "group 0", std::move(why));
 }
 
+/// Which majority of a moving partition would be lost with `away`. Empty if neither would.
+std::string majority_lost_in_move(const client::ReplicaMove& move,
+                                  const std::vector<BrokerId>& left, BrokerId away) {
+  for (const auto& [members, side] : {std::pair(&move.from, "from"), std::pair(&move.to, "to")}) {
+    const auto ready =
+        std::ranges::count_if(*members, [&](BrokerId id) { return lists(left, id); });
+    if (lists(*members, away) && ready * 2 <= std::ssize(*members))
+      return fmt::format(
+          "{} of the replicas that it moves {} ({}) would be in sync, and reads and writes need a "
+          "majority of them",
+          ready, side, list_of(*members));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id,
@@ -100,6 +116,7 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
   std::set<BrokerId> alive = presence.alive;
   const MetadataQuorum quorum = TRY(admin.quorum(task, deadline));
   const std::vector<client::TopicView> topics = TRY(cluster.list_topics(task, deadline));
+  client::ReplicaMoves moves = TRY(client::BalanceAdmin(cluster).moves(task, deadline));
   const Readiness readiness = TRY(check_readiness(task, cluster, brokers, topics, deadline));
   for (const BrokerId silent : readiness.silent) alive.erase(silent);
   for (const BrokerHealth& health : presence.controllers)
@@ -111,10 +128,10 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
       if (!lists(p.replicas, id)) continue;
       const std::string name = partition_name(topic.name, p);
       if (p.replicas.size() == 1) {
-        findings.bad(
-            "only replica", name,
-            "no other broker has a replica, so the partition could be neither read nor written",
-            topic.name);
+        findings.bad("only replica", name,
+                     "no other broker has a replica, so the partition could be neither read nor "
+                     "written; `taffrail topic alter TOPIC --replicas 3` adds replicas",
+                     topic.name);
         continue;
       }
       if (!least) least = TRY(least_in_sync(task, cluster, topic.name, deadline));
@@ -126,12 +143,19 @@ Result<Findings> check_restart(Task& task, client::Cluster& cluster, BrokerId id
         return other == id || !alive.contains(other) ||
                readiness.find({topic.name, p.index}, other) != nullptr;
       });
+      const client::ReplicaMove& move = moves[{topic.name, p.index}];
+      const std::string shortage =
+          fmt::format("{} of {} replicas would be in sync, and acks=all needs {}{}", left.size(),
+                      p.replicas.size(), needed,
+                      p.replicas.size() == 2 && move.to.empty() ? "; " + few_replicas_text(2)
+                      : left.size() * 2 <= p.replicas.size() ? "; without a majority, reads end too"
+                                                             : "");
       if (left.size() < needed)
         findings.bad("no writes", name,
-                     fmt::format("{} of {} replicas would be in sync, and acks=all needs {}{}",
-                                 left.size(), p.replicas.size(), needed,
-                                 unready_text(readiness, {topic.name, p.index}, p.replicas, id)),
-                     topic.name);
+                     shortage + unready_text(readiness, {topic.name, p.index}, p.replicas, id),
+                     topic.name, shortage);
+      else if (std::string lost = majority_lost_in_move(move, left, id); !lost.empty())
+        findings.bad("no writes", name, std::move(lost), topic.name);
       else if (std::string why = missing_contact(presence, left, needed); !why.empty())
         findings.bad("no writes", name, std::move(why), topic.name);
     }

@@ -41,4 +41,11 @@ std::string partitions_text(const std::vector<client::TopicPartition>& partition
   return out;
 }
 
+std::string few_replicas_text(size_t replicas, std::string_view topic) {
+  return fmt::format(
+      "with {}, one stopped broker ends reads and writes of a partition. On three or more brokers, "
+      "`taffrail topic alter {} --replicas 3` prevents that",
+      replicas == 1 ? "1 replica" : "2 replicas", printable(topic));
+}
+
 }  // namespace taffrail::admin

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/cluster_admin.h"
@@ -18,5 +19,7 @@ std::string list_of(const std::vector<BrokerId>& brokers);
 std::string some_of(std::vector<BrokerId> brokers, size_t count);
 /// "orders 0 1, payments 2".
 std::string partitions_text(const std::vector<client::TopicPartition>& partitions);
+/// What one stopped broker does to a topic with one or two `replicas`, and the remedy.
+std::string few_replicas_text(size_t replicas, std::string_view topic = "TOPIC");
 
 }  // namespace taffrail::admin

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -27,27 +26,17 @@ struct WatchHealth {
 using admin::Finding;
 using admin::Findings;
 
-/// Merges identical findings about a topic's partitions into one line.
-std::vector<Finding> by_topic(const std::vector<Finding>& all) {
+std::vector<Finding> one_line_per_cause(const Findings& findings) {
   std::vector<Finding> lines;
-  std::map<std::pair<std::string, std::string>, std::pair<size_t, size_t>> seen;
-  for (const Finding& one : all) {
-    const auto [place, fresh] = seen.try_emplace({one.what, one.of}, lines.size(), 0);
-    if (fresh || one.of.empty()) {
-      lines.push_back(one);
-      continue;
-    }
-    ++place->second.second;
-  }
-  for (const auto& [key, place] : seen)
-    if (const auto& [line, more] = place; more > 0)
-      lines[line].where += fmt::format(" and {} more", more);
+  for (const admin::MergedFinding& merged : admin::merge_by_cause(findings))
+    lines.emplace_back(merged.first).where = merged.places;
   return lines;
 }
 
 /// Prints the findings, and returns the number of problems among the printed lines.
 Result<size_t> print_findings(Task& task, Session& session, const Findings& findings) {
-  const std::vector<Finding> lines = session.out.json() ? findings.all : by_topic(findings.all);
+  const std::vector<Finding> lines =
+      session.out.json() ? findings.all : one_line_per_cause(findings);
   Table table{{"WHAT", "WHERE", "WHY"}, {}};
   if (session.out.json()) table.columns.emplace_back("SEVERITY");
   for (const Finding& line : lines) {

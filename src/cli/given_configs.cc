@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "admin/words.h"
 #include "cli/base/quantity.h"
 #include "controller/setting_keys.h"
 
@@ -69,6 +70,12 @@ Result<> note_retention_below_segment(
                   "segments are deleted, so a partition can keep that much more. To free "
                   "space, lower {0}segment.bytes or {0}retention.ms too",
                   prefix, config.retention_bytes, config.segment_bytes));
+}
+
+Result<> note_two_replicas(Task& task, Session& session, const std::string& topic,
+                           const client::CreatedTopic& made) {
+  if (made.replication_factor != 2) return {};
+  return session.out.note(task, "note: " + admin::few_replicas_text(2, topic));
 }
 
 }  // namespace taffrail::cli

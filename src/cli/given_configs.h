@@ -36,4 +36,9 @@ Result<> note_retention_below_segment(
     Task& task, Session& session, const ConfigChanges& changes, const std::string& prefix,
     const std::function<Result<std::vector<client::ConfigEntry>>()>& describe);
 
+/// Writes a note if a new topic has two replicas, which tolerate a failure in Kafka but not here.
+/// Errors: as Out::note.
+Result<> note_two_replicas(Task& task, Session& session, const std::string& topic,
+                           const client::CreatedTopic& made);
+
 }  // namespace taffrail::cli

@@ -125,14 +125,16 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
         task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
   }
   if (existing.error().code != Errc::kNotFound) return std::unexpected(existing.error());
-  TRY(admin.create_topic(task,
-                         {.name = name,
-                          .partitions = 1,
-                          .configs = {{enable, "true"},
-                                      {"cleanup.policy", "delete"},
-                                      {"retention.bytes", "-1"},
-                                      {"retention.ms", "-1"}}},
-                         step_deadline(session)));
+  const client::CreatedTopic made =
+      TRY(admin.create_topic(task,
+                             {.name = name,
+                              .partitions = 1,
+                              .configs = {{enable, "true"},
+                                          {"cleanup.policy", "delete"},
+                                          {"retention.bytes", "-1"},
+                                          {"retention.ms", "-1"}}},
+                             step_deadline(session)));
+  TRY(note_two_replicas(task, session, name, made));
   return admin::await_topic(task, cluster, name, step_deadline(session));
 }
 
@@ -237,13 +239,15 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
   TRY(apply_queue_changes(task, session, cluster, name, changes, topics));
   if (makes_topic) {
-    TRY(client::Admin(cluster).create_topic(task,
-                                            {.name = name,
-                                             .partitions = options.partitions.value_or(-1),
-                                             .configs = {{"cleanup.policy", "delete"},
-                                                         {"taffrail.share.headers", "true"},
-                                                         {"taffrail.share.retain", "true"}}},
-                                            step_deadline(session)));
+    const client::CreatedTopic made =
+        TRY(client::Admin(cluster).create_topic(task,
+                                                {.name = name,
+                                                 .partitions = options.partitions.value_or(-1),
+                                                 .configs = {{"cleanup.policy", "delete"},
+                                                             {"taffrail.share.headers", "true"},
+                                                             {"taffrail.share.retain", "true"}}},
+                                                step_deadline(session)));
+    TRY(note_two_replicas(task, session, name, made));
     TRY(admin::await_topic(task, cluster, name, step_deadline(session)));
   }
   if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)

@@ -133,11 +133,7 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
                                       {"partitions", int64_t{made.partitions}},
                                       {"replication factor", int64_t{made.replication_factor}}}));
         TRY(note_topic_configs(task, session, cluster, options.name, configs, deadline));
-        // The majority of two replicas is both of them.
-        if (made.replication_factor == 2)
-          TRY(session.out.note(task,
-                               "note: with 2 replicas, writes fail while either replica is down; 3 "
-                               "replicas tolerate the loss of one"));
+        TRY(note_two_replicas(task, session, options.name, made));
         return ExitCode::kOk;
       });
 }

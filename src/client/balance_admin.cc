@@ -1,5 +1,6 @@
 #include "client/balance_admin.h"
 
+#include <algorithm>
 #include <set>
 
 #include "client/admin_calls.h"
@@ -39,18 +40,25 @@ Result<protocol::BalancingStatus> BalanceAdmin::excluded_topics(Task& task, Inst
   return ask(task, false, deadline);
 }
 
-Result<std::map<TopicPartition, std::vector<BrokerId>>> BalanceAdmin::leaving_replicas(
-    Task& task, Instant deadline) {
+Result<ReplicaMoves> BalanceAdmin::moves(Task& task, Instant deadline) {
   const auto connection = TRY(cluster_.connect_any(task, deadline));
   protocol::ListPartitionReassignmentsRequest request;
   request.topics = std::nullopt;
   const auto answer = TRY(connection->call(task, request, deadline));
   TRY(calls::verdict(answer, "the reassignments"));
-  std::map<TopicPartition, std::vector<BrokerId>> leaving;
+  ReplicaMoves all;
   for (const auto& topic : answer.topics)
-    for (const auto& partition : topic.partitions)
-      leaving[{topic.name, partition.partition_index}] = partition.removing_replicas;
-  return leaving;
+    for (const auto& partition : topic.partitions) {
+      ReplicaMove& move = all[{topic.name, partition.partition_index}];
+      move.leaving = partition.removing_replicas;
+      for (const BrokerId id : std::set(partition.replicas.begin(), partition.replicas.end())) {
+        const bool joins = std::ranges::count(partition.adding_replicas, id) > 0;
+        const bool leaves = std::ranges::count(move.leaving, id) > 0;
+        if (leaves || !joins) move.from.push_back(id);
+        if (joins || !leaves) move.to.push_back(id);
+      }
+    }
+  return all;
 }
 
 Result<> BalanceAdmin::set_enabled(Task& task, bool enabled, Instant deadline) {

@@ -11,6 +11,14 @@
 
 namespace taffrail::client {
 
+/// The brokers of a moving partition. A broker whose disk is being replaced is in all three lists.
+struct ReplicaMove {
+  std::vector<BrokerId> from;  ///< After a move was redirected, it includes the earlier targets.
+  std::vector<BrokerId> to;
+  std::vector<BrokerId> leaving;
+};
+using ReplicaMoves = std::map<TopicPartition, ReplicaMove>;
+
 class BalanceAdmin {
  public:
   /// `cluster` outlives it.
@@ -20,9 +28,8 @@ class BalanceAdmin {
   Result<protocol::BalancingStatus> describe(Task& task, Instant deadline);
   /// Fills in only the topics that the balancer leaves alone. It needs no controller.
   Result<protocol::BalancingStatus> excluded_topics(Task& task, Instant deadline);
-  /// The brokers that each moving partition is leaving, whoever began the move.
-  Result<std::map<TopicPartition, std::vector<BrokerId>>> leaving_replicas(Task& task,
-                                                                           Instant deadline);
+  /// The moves in progress, whoever began them. It needs no controller.
+  Result<ReplicaMoves> moves(Task& task, Instant deadline);
   /// Starts or stops the balancer.
   Result<> set_enabled(Task& task, bool enabled, Instant deadline);
   /// Hands topics to the balancer, or takes them from it. After an error for one topic, others may

@@ -553,8 +553,8 @@ void Controller::State::log_caveats(const std::vector<MetadataRecord>& records) 
       // A majority of two replicas is both. The operator should learn that before one fails.
       if (topic.partitions.front().replicas.size() == 2)
         runtime.log().warn("controller",
-                           "topic {} has 2 replicas, so it accepts no writes while either is down; "
-                           "use 3 replicas to tolerate one failure",
+                           "topic {0} has 2 replicas, so one stopped broker ends reads and writes "
+                           "of a partition; `taffrail topic alter {0} --replicas 3` prevents that",
                            escaped(topic.name));
     } else if (const auto* of_broker = std::get_if<SetBrokerConfigs>(&record)) {
       log_inactive(of_broker->configs);

@@ -13,6 +13,16 @@ bool has_finding(const admin::Findings& findings, std::string_view what, std::st
   });
 }
 
+bool hides_fragile_partition(const admin::Findings& findings, const std::string& name,
+                             size_t replicas) {
+  const auto may_be_stale = [](const admin::Finding& found) {
+    return found.what == "no controller" || found.what == "link broken" ||
+           found.what == "metadata voter behind";
+  };
+  return name != "group 0" && replicas < 3 && std::ranges::none_of(findings.all, may_be_stale) &&
+         !has_finding(findings, "few replicas", name.substr(0, name.rfind('-')));
+}
+
 uint32_t index_of(BrokerId id) { return static_cast<uint32_t>(id.value) - 1; }
 
 }  // namespace
@@ -163,6 +173,9 @@ std::optional<Violation> PresenceWatch::judge(const admin::Findings& findings, I
     if (auto wrong = judge_broker(findings, index_of(id))) return wrong;
   for (const auto& [name, members] : groups)
     if (auto wrong = judge_group(findings, name, members)) return wrong;
+  for (const auto& [name, members] : groups)
+    if (brokers.size() > 1 && hides_fragile_partition(findings, name, members.size()))
+      return violated("false-health", "one failure stops {}, and health does not say so", name);
   for (const auto& [a, first] : brokers)
     for (const auto& [b, second] : brokers) {
       if (a >= b) continue;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "admin/words.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
@@ -163,6 +164,8 @@ Result<> create_for_kafka(Task& task, const ToolRun& run) {
   const auto made = client::Admin(run.cluster).create_topic(task, topic, run.deadline());
   if (!made && made.error().code == Errc::kExists && given.has("if-not-exists")) return {};
   if (!made) return std::unexpected(made.error());
+  if (made->replication_factor == 2)
+    TRY(run.warn(task, "WARNING: " + admin::few_replicas_text(2, topic.name) + "."));
   return run.print(task, fmt::format("Created topic {}.\n", topic.name));
 }
 

@@ -24,28 +24,6 @@ Outcome<int64_t> parameter_up_to(const Call& call, std::string_view name, int64_
                                  name, max, value));
 }
 
-/// A finding, and how many partitions have the same one.
-struct MergedFinding {
-  const admin::Finding* first;
-  int64_t count = 1;
-};
-
-// A broker that is down causes the same finding for thousands of partitions.
-std::vector<MergedFinding> merge_findings(const admin::Findings& findings) {
-  std::vector<MergedFinding> merged;
-  std::map<std::pair<std::string_view, std::string_view>, size_t> places;
-  for (const admin::Finding& finding : findings.all) {
-    size_t place = merged.size();
-    if (!finding.of.empty())
-      place = places.try_emplace({finding.what, finding.why}, place).first->second;
-    if (place == merged.size())
-      merged.push_back({&finding});
-    else
-      ++merged[place].count;
-  }
-  return merged;
-}
-
 }  // namespace
 
 Outcome<http::Response> get_overview(Task& task, Call& call) {
@@ -96,16 +74,16 @@ Outcome<http::Response> get_health(Task& task, Call& call) {
               "on all topics."
             : fmt::format("Some topics may not have been checked: {}.", sees_all.error().text()));
 
-  const std::vector<MergedFinding> merged = merge_findings(health->findings);
+  const std::vector<admin::MergedFinding> merged = admin::merge_by_cause(health->findings);
   std::vector<SortKey> keys;
   int64_t problems = 0;
-  for (const MergedFinding& finding : merged) {
-    keys.emplace_back(int64_t{finding.first->wrong ? 0 : 1});
-    problems += finding.first->wrong ? 1 : 0;
+  for (const admin::MergedFinding& finding : merged) {
+    keys.emplace_back(int64_t{finding.first.wrong ? 0 : 1});
+    problems += finding.first.wrong ? 1 : 0;
   }
   json::Array items;
   for (const size_t index : paging.visible(keys)) {
-    const admin::Finding& finding = *merged[index].first;
+    const admin::Finding& finding = merged[index].first;
     json::Object item;
     put(item, "severity", finding.wrong ? "problem" : "note");
     put(item, "what", finding.what);
@@ -113,6 +91,7 @@ Outcome<http::Response> get_health(Task& task, Call& call) {
     put(item, "why", finding.why);
     put(item, "topic", finding.of.empty() ? json::Value() : json::Value(finding.of));
     put(item, "count", merged[index].count);
+    put(item, "places", merged[index].places);
     items.emplace_back(std::move(item));
   }
   json::Object out = page_of(std::move(items), merged.size());

@@ -39,8 +39,8 @@ function drawHealth(health) {
     footer: health.total > health.items.length && h('div.pager', h('span', h('code', 'taffrail cluster health'), ` lists ${count(health.total - health.items.length)} more.`)),
     columns: [
       {title: 'Finding', cell: ({severity, what}) => badge(capitalized(what), severity === 'problem' ? 'bad' : 'info')},
-      {title: 'Where', cell: ({where, topic, count: places}) => [
-        topic ? link(href`topics/${topic}/partitions`, where) : where === 'group 0' ? 'metadata log' : where, places > 1 && ` and ${count(places - 1)} more`]},
+      {title: 'Where', cell: ({where, topic, places}) => [
+        topic ? link(href`topics/${topic}/partitions`, where) : where === 'group 0' ? 'metadata log' : where, places.slice(where.length)]},
       {title: 'Cause and remedy', class: 'wide', cell: ({why}) => explanation(why)},
     ],
   })];

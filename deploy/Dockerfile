@@ -12,6 +12,7 @@ COPY --from=build /rootfs/ /
 # The data directories once more with their owner, which a new volume takes over.
 COPY --from=build --chown=10001:10001 /rootfs/var/lib/ /var/lib/
 COPY --from=build --chown=10001:10001 /rootfs/bitnami/ /bitnami/
+COPY --from=build --chown=10001:10001 /rootfs/kafka/ /kafka/
 COPY --from=build --chown=10001:10001 /rootfs/tmp/ /tmp/
 USER 10001:10001
 VOLUME /var/lib/taffrail

@@ -220,4 +220,8 @@ Result<std::unique_ptr<Connection>> connect_tls(Task& task, Runtime& runtime,
   return connection;
 }
 
+bool is_unknown_authority(const Error& error) {
+  return error.message.contains("local issuer") || error.message.contains("self-signed");
+}
+
 }  // namespace taffrail

@@ -25,12 +25,18 @@ std::string rough_time(int64_t ms) {
 void add_credential_notices(BrokerContext& broker, SecurityNotices& out) {
   const security::Credentials& credentials = *broker.credentials();
   if (!credentials.trouble.empty())
-    out.push_back({"credentials not reloaded",
-                   credentials.trouble + ". The broker keeps its earlier keys and users, but could "
-                                         "not start with these files",
-                   true});
+    out.push_back(
+        {"credentials not reloaded",
+         credentials.trouble +
+             ". The broker keeps its earlier keys and users. Correct the files before it restarts",
+         true});
   if (const std::string& trouble = broker.logins().fetch_trouble; !trouble.empty())
     out.push_back({"token keys not fetched", trouble, true});
+  if (broker.config().security.tls_self_check)
+    for (const std::string& why : credentials.wrong_hosts)
+      out.push_back(
+          {"certificate misnamed",
+           why + ". Replace it, or set tls.self_check = false if no client checks host names"});
   for (const security::Credentials::Expiry& expiry : credentials.expiries) {
     const int64_t left_ms = expiry.at.ms - broker.runtime().wall_now().ms;
     if (left_ms < 0)

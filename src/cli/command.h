@@ -27,6 +27,7 @@ struct NodePlan {
   std::function<void(Task&, BrokerContext&)> once_serving = {};
   /// Null for a node without keys, users and secrets.
   std::shared_ptr<const CredentialSources> credential_sources = nullptr;
+  bool follows_image_files = false;  ///< See cli/kafka/image_files.h.
 };
 
 struct Invocation : Command {

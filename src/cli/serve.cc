@@ -6,15 +6,18 @@
 
 #include <algorithm>
 
+#include "admin/words.h"
 #include "api/gateway_access.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/gateway_child.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/node.h"
+#include "cli/node_draft.h"
 #include "cli/node_file.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
+#include "cli/security/own_certificate.h"
 #include "cli/version.h"
 #include "controller/config_layers.h"
 #include "monitoring/operations.h"
@@ -119,15 +122,6 @@ Result<> settle_objections(Task& task, Host& host, std::vector<std::string> obje
   return {};
 }
 
-/// Adds a hint if the file was meant to be read as Kafka's.
-Error explain_node_file_error(Error error, const std::string& file, std::string_view text) {
-  if (error.message.starts_with(file) && looks_like_kafka_file(text))
-    error.message +=
-        ". If this is Kafka's configuration, rename it: only a file that ends in "
-        "\".properties\" is read as such";
-  return error;
-}
-
 /// `kafka` is null for a node.toml, whose relative paths begin in `directory`.
 Result<> add_security(Task& task, Session& session, const std::string& directory,
                       const KafkaSecurity* kafka, NodePlan& plan) {
@@ -157,57 +151,44 @@ Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
           "config",
           "every user of this machine can read the data directory {0}: run `chmod o-rwx {0}`",
           printable(directory));
-  return loader->load(task);
+  const security::CredentialsPtr credentials = TRY(loader->load(task));
+  if (has_run(task, session.host, plan.config.data_dirs)) return credentials;
+  // A node that joins gets partitions within seconds. Founders have no running seeds to ask.
+  const ListenerConfig& own = plan.config.internal;
+  const bool joins =
+      std::ranges::count(plan.config.seeds,
+                         own.advertised.host.empty() ? own.bind : own.advertised) == 0;
+  std::string flaw = find_certificate_flaw(task, session.runtime, plan.config, *credentials, joins);
+  if (!flaw.empty()) return fail(Errc::kInvalid, std::move(flaw));
+  return credentials;
 }
 
 }  // namespace
 
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options) {
-  std::string file = options.config_file;
-  bool as_kafka = file.empty() || file.ends_with(".properties") || options.script_overrides;
-  KafkaNode kafka;
-  if (as_kafka)
-    kafka = TRY(node_of_kafka(task, session.host, file, options.script_overrides));
-  else if (std::string note = note_on_unread_variables(session.host); !note.empty())
-    kafka.settings.notes.push_back(std::move(note));
-  KafkaSettings& theirs = kafka.settings;
+  NodeDraft draft = TRY(draft_node(task, session.host, options));
+  KafkaSettings& theirs = draft.kafka.settings;
+  if (draft.config.default_replication_factor == 2)
+    theirs.notes.push_back("the default replication factor is 2; " + admin::few_replicas_text(2));
+  if (draft.file != options.config_file)
+    session.runtime.log().info("config", "the configuration is in {}", printable(draft.file));
   for (const std::string& note : theirs.notes)
     session.runtime.log().warn("config", "{}", printable(note));
-  if (as_kafka && !kafka.is_whole && options.set.empty()) {
-    if (!TRY(session.host.path_exists(task, kInstalledFile)))
-      return fail(
-          Errc::kInvalid,
-          fmt::format("no configuration found: give a node.toml or Kafka's server.properties with "
-                      "--config FILE, set Kafka's variables (KAFKA_NODE_ID, ...), or create {}",
-                      kInstalledFile));
-    file = kInstalledFile;
-    as_kafka = false;
-  }
-  const std::string text = as_kafka ? "" : TRY(session.host.read_whole_file(task, file, 1_MiB));
-  const std::string name = !file.empty() ? file : kafka.is_whole ? "KAFKA_..." : "command line";
-  for (GivenSetting& each : gateway_settings_of_variables(session.host))
-    theirs.settings.push_back(std::move(each));
-  std::set<std::string> given;
-  Result<NodeConfig> parsed = parse_node_file(text, name, options.set, &given, theirs.settings);
-  if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), name, text));
-  NodePlan plan{*std::move(parsed), kafka.is_whole || !theirs.static_configs.empty()};
+  NodePlan plan{std::move(draft.config), draft.kafka.is_whole || !theirs.static_configs.empty()};
+  plan.follows_image_files = draft.follows_image_files;
   plan.config.static_configs = std::move(theirs.static_configs);
   if (!theirs.topics.empty())
     plan.once_serving = [topics = theirs.topics](Task& t, BrokerContext& broker) {
       create_first_topics(t, broker, topics);
     };
-  // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
-  // Kafka has them where the command was typed.
-  const std::string directory = as_kafka ? "" : file.substr(0, file.rfind('/') + 1);
-  for (std::string& path : plan.config.data_dirs)
-    if (!path.starts_with('/')) path.insert(0, directory);
-  TRY(add_security(task, session, directory, kafka.is_whole ? &theirs.security : nullptr, plan));
+  TRY(add_security(task, session, draft.directory,
+                   draft.kafka.is_whole ? &theirs.security : nullptr, plan));
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
   const Machine machine{session.host.core_count(), session.host.memory_limit(),
                         session.host.physical_memory(), options.nodes_on_machine};
   const auto stored = stored_identity(task, session.host, plan.config.data_dirs.front());
-  fit_to_machine(plan.config, given, machine,
+  fit_to_machine(plan.config, draft.given, machine,
                  stored ? std::optional(stored->shards) : std::nullopt);
   if (const auto excess = find_memory_excess(plan.config, machine))
     session.runtime.log().warn("config", "{}", *excess);
@@ -232,6 +213,13 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     runtime.log().error("config", "{}", error);
   std::optional<CredentialLoader> loader;
   const security::CredentialsPtr credentials = TRY(load_credentials(task, session, plan, loader));
+  if (plan.follows_image_files) {
+    // Without the mark, a new node would drop the protection of those files at its next start.
+    const Result<> marked =
+        mark_as_following_image_files(task, session.host, plan.config.data_dirs);
+    if (!marked && !has_run(task, session.host, plan.config.data_dirs)) return marked;
+    if (!marked) runtime.log().warn("config", "{}", marked.error().text());
+  }
   if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
     runtime.log().warn(
         "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
@@ -253,6 +241,11 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   if (loader) {
     node.set_credentials(credentials);
     runtime.spawn(watchers, "serve/credentials", [&](Task& t) {
+      if (has_run(t, session.host, plan.config.data_dirs))
+        if (const std::string flaw =
+                find_certificate_flaw(t, runtime, plan.config, *credentials, true);
+            !flaw.empty())
+          runtime.log().error("config", "{}", printable(flaw));
       loader->watch(t,
                     [&](security::CredentialsPtr next) { node.set_credentials(std::move(next)); });
     });

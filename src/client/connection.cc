@@ -111,8 +111,7 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
   if (options.security && options.security->tls) {
     stream = connect_tls(task, runtime, *std::move(stream), options.security->tls, to.host,
                          connected_by);
-    if (!stream && (stream.error().message.contains("local issuer") ||
-                    stream.error().message.contains("self-signed")))
+    if (!stream && is_unknown_authority(stream.error()))
       stream.error().message += "; name its authority in ssl.truststore.location";
     if (!stream) return explain(stream.error());
   }

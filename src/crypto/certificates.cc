@@ -104,6 +104,28 @@ Result<std::vector<CertificateInfo>> describe_certificates(Entropy& entropy, std
   return all;
 }
 
+Result<bool> is_trusted_by(Entropy& entropy, std::string_view chain_pem,
+                           std::string_view trusted_pem) {
+  const UseLibrary use(entropy);
+  const std::vector<Certificate> chain = TRY(certificates_from_pem(chain_pem));
+  const std::vector<Certificate> trusted = TRY(certificates_from_pem(trusted_pem));
+  X509* current = chain.front().get();
+  const auto vouches = [&](const Certificate& other) {
+    return X509_check_issued(other.get(), current) == X509_V_OK &&
+           X509_verify(current, X509_get0_pubkey(other.get())) == 1;
+  };
+  const auto is_same = [&](const Certificate& other) {
+    return X509_cmp(other.get(), current) == 0;
+  };
+  for (size_t steps = 0; steps < chain.size(); ++steps) {
+    if (std::ranges::any_of(trusted, is_same) || std::ranges::any_of(trusted, vouches)) return true;
+    const auto next = std::ranges::find_if(chain, vouches);
+    if (next == chain.end()) break;
+    current = next->get();
+  }
+  return false;
+}
+
 Result<KeyPair> make_authority(Entropy& entropy, const NewCertificate& wanted) {
   const UseLibrary use(entropy);
   return make_certificate(entropy, wanted, nullptr, nullptr);

@@ -36,9 +36,14 @@ struct CertificateInfo {
   WallTime not_before;
   WallTime not_after;
   bool is_authority = false;
+  std::string issuer = {};  ///< In the form of `subject`.
 };
 /// One item for each certificate. Errors: kInvalid.
 Result<std::vector<CertificateInfo>> describe_certificates(Entropy& entropy, std::string_view pem);
+/// Whether the first certificate of `chain_pem` leads to a certificate of `trusted_pem`, through
+/// the rest of the chain. Times and names are not checked. Errors: kInvalid.
+Result<bool> is_trusted_by(Entropy& entropy, std::string_view chain_pem,
+                           std::string_view trusted_pem);
 
 struct NewCertificate {
   std::string common_name;

@@ -253,6 +253,7 @@ Result<std::string> to_pem(const EVP_PKEY& key) {
 Result<CertificateInfo> describe(X509& certificate) {
   CertificateInfo info;
   info.subject = TRY(java_name(X509_get_subject_name(&certificate)));
+  info.issuer = java_name(X509_get_issuer_name(&certificate)).value_or("");
   info.hosts = hosts_of(certificate);
   info.not_before = TRY(wall_time_of(X509_get0_notBefore(&certificate)));
   info.not_after = TRY(wall_time_of(X509_get0_notAfter(&certificate)));

@@ -78,6 +78,8 @@ struct SecurityConfig {
   /// Without a secret: the operator knows that links are not protected.
   bool internal_plaintext = false;
   bool http_tls = false;
+  bool tls_self_check =
+      true;  ///< Whether a certificate that clients would refuse stops a new node.
   OauthConfig oauth;
   Duration token_lifetime_max = 604'800_s;  ///< delegation.token.max.lifetime.ms.
   Duration token_renew_within = 86'400_s;   ///< delegation.token.expiry.time.ms.

@@ -33,6 +33,7 @@ struct Credentials {
   /// logs in with the first, and accepts all.
   std::vector<std::string> gateway_keys;
   /// By listener with TLS: the certificates by which this node verifies other brokers, as PEM.
+  /// The listener's own chain comes first.
   std::map<std::string, std::string> broker_authorities;
   /// What this node's gateway presents; nothing: plain HTTP.
   std::optional<crypto::TlsOptions> gateway_tls;
@@ -46,6 +47,8 @@ struct Credentials {
   /// Why the files as they are now could not be loaded. The values above are then the last good
   /// ones.
   std::string trouble;
+  /// A message for each listener whose certificate is not valid for its advertised address.
+  std::vector<std::string> wrong_hosts;
 };
 
 using CredentialsPtr = std::shared_ptr<const Credentials>;

@@ -67,8 +67,8 @@ TEST(ServeConfig, KeepsItsDataWhereTheVolumeIs) {
   Terminal t(2);
   t.host.set_variables["KAFKA_NODE_ID"] = "1";
   EXPECT_EQ(plan_of(t, {}).plan->config.data_dirs.front(), "/tmp/kafka-logs");
-  t.host.files["/proc/self/mounts"] =
-      "overlay / overlay rw 0 0\n/dev/sda1 /bitnami/kafka ext4 rw 0 0\n";
+  t.host.files["/proc/self/mountinfo"] =
+      "1 0 0:1 / / rw - overlay overlay rw\n2 1 8:1 /v /bitnami/kafka rw - ext4 /dev/sda1 rw\n";
   EXPECT_EQ(plan_of(t, {}).plan->config.data_dirs.front(), "/bitnami/kafka/data");
   t.host.set_variables["KAFKA_LOG_DIRS"] = "/mine";
   EXPECT_EQ(plan_of(t, {}).plan->config.data_dirs.front(), "/mine");
@@ -149,8 +149,9 @@ TEST(ServeConfig, NamesAVariableForTheDataDirectoryThatItIgnores) {
   t.host.files["s.properties"] = "node.id=4\nlog.dirs=/d\n";
   t.host.set_variables = {{"KAFKA_LOG_DIRS", "/other"}};
   EXPECT_TRUE(t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime&) {
-    EXPECT_THAT(node_of_kafka(task, t.host, "s.properties", std::nullopt).value().settings.notes,
-                testing::ElementsAre(HasSubstr("KAFKA_LOG_DIRS is ignored")));
+    EXPECT_THAT(
+        node_of_kafka(task, t.host, "s.properties", std::nullopt, {}).value().settings.notes,
+        testing::ElementsAre(HasSubstr("KAFKA_LOG_DIRS is ignored")));
   }));
 }
 
@@ -159,9 +160,10 @@ TEST(ServeConfig, NamesAVariableThatOverridesTheFile) {
   t.host.files["s.properties"] = "log.dirs=/d\nlog.retention.hours=168\n";
   t.host.set_variables = {{"KAFKA_LOG_RETENTION_HOURS", "1"}};
   EXPECT_TRUE(t.world.run_fiber(t.cluster.client(0), [&](Task& task, Runtime&) {
-    EXPECT_THAT(node_of_kafka(task, t.host, "s.properties", std::nullopt).value().settings.notes,
-                testing::ElementsAre("s.properties:2: log.retention.hours: it is overridden by "
-                                     "KAFKA_LOG_RETENTION_HOURS"));
+    EXPECT_THAT(
+        node_of_kafka(task, t.host, "s.properties", std::nullopt, {}).value().settings.notes,
+        testing::ElementsAre("s.properties:2: log.retention.hours: it is overridden by "
+                             "KAFKA_LOG_RETENTION_HOURS"));
   }));
   EXPECT_THAT(t.ok({"serve", "--check", "--config", "s.properties"}),
               testing::ContainsRegex("log.retention.ms +3600000\n"));

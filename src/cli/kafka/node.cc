@@ -12,8 +12,8 @@
 namespace taffrail::cli {
 namespace {
 
-/// The default data path of Kafka's container images, if a volume is mounted there. Data written
-/// elsewhere is lost with the container.
+/// The directory that versions before 0.5 chose for a node of variables; empty for Kafka's default.
+/// Volumes::place_data() starts from it, so that such a node finds its data.
 std::string volume_of_images(Task& task, Host& host) {
   const auto mounts = host.read_whole_file(task, "/proc/self/mounts", 4_MiB);
   for (const auto& [volume, data] :
@@ -40,12 +40,41 @@ struct PropertiesOnTop {
   KafkaProperties properties;
   bool name_broker = false;
   std::vector<std::string> notes;
+  bool names_directories = false;  ///< Here or in the file.
 };
 
-PropertiesOnTop read_kafka_variables(Host& host) {
+bool names_log_directories(const KafkaProperties& properties) {
+  return !text_of_property(properties, "log.dirs", text_of_property(properties, "log.dir")).empty();
+}
+
+/// Keeps the cluster's id, which is no line of the file, and the properties that Kafka lacks.
+void hide_variables(const std::string& file, PropertiesOnTop& top) {
+  std::vector<std::string> hidden;
+  std::erase_if(top.properties, [&](const auto& property) {
+    const std::string& key = property.first;
+    if (key == "cluster.id" || key.starts_with("internal.") || key == "security.acls" ||
+        key == "security.users.file")
+      return false;
+    hidden.push_back(property.second.origin);
+    return true;
+  });
+  if (!hidden.empty())
+    top.notes.push_back(
+        fmt::format("these variables are ignored, as in Bitnami's image, because {} exists: {}",
+                    file, fmt::join(hidden, ", ")));
+}
+
+PropertiesOnTop read_kafka_variables(Host& host, const ImageFiles& mounted) {
   PropertiesOnTop top;
-  top.properties = kafka_properties_of(host.variables("KAFKA_"));
-  top.name_broker = is_about_broker(top.properties);
+  auto variables = host.variables("KAFKA_");
+  for (const auto& from_file : mounted.variables) {
+    std::erase_if(variables,
+                  [&](const auto& one) { return one.first == from_file.first + "_FILE"; });
+    variables.emplace_back(from_file);
+  }
+  top.properties = kafka_properties_of(variables);
+  top.name_broker = is_about_broker(top.properties) || !mounted.properties.empty();
+  if (mounted.hides_variables) hide_variables(mounted.properties, top);
   if (const auto id = host.environment("CLUSTER_ID"); id && top.name_broker)
     top.properties.emplace("cluster.id", KafkaValue{std::string(java_trimmed(*id)), "CLUSTER_ID"});
   std::erase_if(top.properties, [&](const auto& property) {
@@ -73,22 +102,24 @@ Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
 }
 
 /// The host's name is looked up once at most.
-Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties) {
+Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties,
+                                        const ImageFiles& mounted) {
   std::string name;
   return settings_of_kafka(properties,
                            [&] {
                              if (name.empty()) name = host.host_name(task);
                              return name;
                            },
-                           {&task, &host});
+                           {&task, &host, mounted});
 }
 
-Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties) {
+Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties,
+                                          const ImageFiles& mounted) {
   listen_where_advertised(properties);
   const std::string volume = volume_of_images(task, host);
   if (!volume.empty() && !properties.contains("log.dir"))
     properties.emplace("log.dirs", KafkaValue{volume, "the mounted volume"});
-  return translate_on_host(task, host, properties);
+  return translate_on_host(task, host, properties, mounted);
 }
 
 /// Names each variable that replaces a value of the file. The values may be secrets.
@@ -101,12 +132,15 @@ void note_replaced_lines(const KafkaProperties& in_file, PropertiesOnTop& top) {
 }
 
 Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& file,
-                                     PropertiesOnTop& top) {
+                                     PropertiesOnTop& top, const ImageFiles& mounted) {
   const std::string text = TRY(host.read_whole_file(task, file, 1_MiB));
   if (const auto in_file = parse_kafka_properties(text, file)) note_replaced_lines(*in_file, top);
   const auto read = [&](PropertiesSyntax syntax) -> Result<KafkaProperties> {
     KafkaProperties properties = top.properties;
     properties.merge(TRY(parse_kafka_properties(text, file, syntax)));
+    if (!mounted.properties.empty() && top.properties.contains("advertised.listeners"))
+      listen_where_advertised(properties);
+    top.names_directories |= names_log_directories(properties);
     return properties;
   };
   const Result<KafkaProperties> java = read(PropertiesSyntax::kJava);
@@ -116,9 +150,9 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
   const bool is_stranded =
       has_run(task, host, old_places) && !(java && has_run(task, host, data_directories_of(*java)));
   Result<KafkaSettings> settings =
-      is_stranded ? translate_on_host(task, host, legacy) : fail(Errc::kNotFound);
+      is_stranded ? translate_on_host(task, host, legacy, mounted) : fail(Errc::kNotFound);
   if (!settings && !java) return std::unexpected(java.error());
-  if (!settings) return translate_on_host(task, host, *java);
+  if (!settings) return translate_on_host(task, host, *java, mounted);
   settings->objections.push_back(
       fmt::format("{}: an earlier version parsed this file differently from Java, and put the data "
                   "in {}. The node keeps parsing it that way. Set log.dirs to that directory, end "
@@ -130,17 +164,24 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
 }  // namespace
 
 Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
-                                const std::optional<Texts>& script_overrides) {
+                                const std::optional<Texts>& script_overrides,
+                                const ImageFiles& mounted) {
   PropertiesOnTop top;
-  if (!script_overrides) top = read_kafka_variables(host);
+  if (!script_overrides) top = read_kafka_variables(host, mounted);
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
     top.properties[key] = {std::string(java_trimmed(value)), "--override"};
-  KafkaNode node{.is_whole = !file.empty() || top.name_broker,
-                 .settings = TRY(!file.empty()     ? translate_file(task, host, file, top)
-                                 : top.name_broker ? translate_variables(task, host, top.properties)
-                                                   : tune_by_variables(top.properties))};
+  KafkaNode node{
+      .is_whole = !file.empty() || top.name_broker,
+      .settings = TRY(!file.empty()     ? translate_file(task, host, file, top, mounted)
+                      : top.name_broker ? translate_variables(task, host, top.properties, mounted)
+                                        : tune_by_variables(top.properties))};
   node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());
+  node.names_directories = top.names_directories || names_log_directories(top.properties);
   return node;
+}
+
+bool variables_define_broker(const Host& host) {
+  return is_about_broker(kafka_properties_of(host.variables("KAFKA_")));
 }
 
 std::string note_on_unread_variables(const Host& host) {

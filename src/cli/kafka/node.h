@@ -16,12 +16,16 @@ struct KafkaNode {
   /// configured elsewhere.
   bool is_whole = false;
   KafkaSettings settings;
+  bool names_directories = false;  ///< Whether log.dirs or log.dir is set.
 };
 /// Reads the properties file `file` (empty: none). Over it lie `script_overrides` if they are
-/// given (see Serve), and otherwise the variables KAFKA_.... Errors: as settings_of_kafka, and as
-/// Host::read_whole_file.
+/// given (see Serve), and otherwise the variables KAFKA_..., unless `mounted` hides them. Errors:
+/// as settings_of_kafka, and as Host::read_whole_file.
 Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
-                                const std::optional<Texts>& script_overrides);
+                                const std::optional<Texts>& script_overrides,
+                                const ImageFiles& mounted);
+/// Whether the variables KAFKA_... define a broker, and do not only tune one.
+bool variables_define_broker(const Host& host);
 
 /// Names the variables that would configure a broker; empty if there are none.
 std::string note_on_unread_variables(const Host& host);

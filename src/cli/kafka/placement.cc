@@ -43,11 +43,7 @@ class Placement {
       if (const Result<> set = t_.set("cluster.id", id, "cluster.id"); !set)
         t_.out.objections.push_back(set.error().message);
     const char* property = t_.get("log.dirs").empty() ? "log.dir" : "log.dirs";
-    if (t_.get(property).empty())
-      t_.out.notes.push_back(
-          fmt::format("log.dirs is not set, so the data is kept in {}, which the system may empty "
-                      "at any time",
-                      kDefaultLogDir));
+    if (t_.get(property).empty()) t_.out.notes.emplace_back(kDataInTmp);
     return t_.set("node.data", data_directories_of(t_.properties()), property);
   }
 

@@ -17,7 +17,8 @@ bool is_foreign_variable(const std::string& variable, const std::string& value) 
   constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"KAFKA_HOME", "KAFKA_VERSION", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_", "KAFKA_GC_",
        "KAFKA_JMX_", "KAFKA_LOG4J_", "KAFKA_TOOLS_", "KAFKA_PORT_", "KAFKA_SERVICE_",
-       "KAFKA_ENABLE_KRAFT", "KAFKA_DEBUG", "KAFKA_USER", "KAFKA_CERTIFICATE_", "KAFKA_TLS_"});
+       "KAFKA_ENABLE_KRAFT", "KAFKA_DEBUG", "KAFKA_USER", "KAFKA_CERTIFICATE_", "KAFKA_TLS_",
+       "KAFKA_MOUNTED_CONF_DIR"});
   if (variable == "KAFKA_PORT") return value.contains("://");
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return variable.starts_with(prefix); });
 }

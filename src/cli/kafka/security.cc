@@ -74,7 +74,11 @@ class SecurityTranslation {
   }
   Source file_in(std::string_view name) {
     const std::string property = find(name);
-    return {property, t_.get(property)};
+    const std::string path = t_.get(property);
+    if (machine_.host == nullptr || !path.starts_with(kBitnamiConfig) ||
+        machine_.host->path_exists(*machine_.task, path).value_or(false))
+      return {property, path};
+    return {property, machine_.files.bitnami_directory + path.substr(kBitnamiConfig.size())};
   }
   /// The images of Apache and Confluent replace the common property by a file that `variable`
   /// names.
@@ -124,12 +128,15 @@ class SecurityTranslation {
   }
   std::string of_bitnami(const std::string& variable, const std::string& otherwise = {}) const {
     if (!is_bitnami()) return "";
-    const std::string value = machine_.host->environment(variable).value_or("");
+    const auto& from_files = machine_.files.variables;
+    const std::string value = from_files.contains(variable)
+                                  ? from_files.at(variable)
+                                  : machine_.host->environment(variable).value_or("");
     return value.empty() ? otherwise : value;
   }
   Source file_of_bitnami(const std::string& name) const {
-    for (const char* directory :
-         {"/bitnami/kafka/config/certs/", "/opt/bitnami/kafka/config/certs/"})
+    for (const std::string& directory :
+         {machine_.files.bitnami_directory + "/certs/", std::string(kBitnamiConfig) + "/certs/"})
       if (machine_.host->path_exists(*machine_.task, directory + name).value_or(false))
         return {"the certificates of Bitnami's image", directory + name};
     return {};
@@ -189,6 +196,18 @@ class SecurityTranslation {
     return {};
   }
 
+  /// A site whose brokers check no host names has certificates that need not fit them.
+  Result<> read_name_check() {
+    const std::string name = "ssl.endpoint.identification.algorithm";
+    for (const std::string& property :
+         {name, fmt::format("listener.name.{}.{}", lower_case(listener_), name)})
+      if (t_.properties().contains(property) && t_.get(property).empty()) {
+        t_.used.insert(property);
+        return t_.set("tls.self_check", false, property);
+      }
+    return {};
+  }
+
   Result<> read_tls(security::Protocol protocol) {
     for (const char* name : {"ssl.engine.factory.class", "principal.builder.class"})
       TRY(check_class(find(name)));
@@ -212,6 +231,7 @@ class SecurityTranslation {
     if (is_bitnami()) add_stores_of_bitnami(tls);
     tls.suites = kafka_list(get("ssl.cipher.suites"));
     TRY(read_versions(tls));
+    TRY(read_name_check());
     TRY(read_client_auth(protocol, tls));
     return set_text(fmt::format("listen.{}.principal_rules", listener_),
                     find("ssl.principal.mapping.rules"));
@@ -228,7 +248,10 @@ class SecurityTranslation {
       remember_file_of(property);
       modules = security::parse_jaas_config(t_.get(property));
     } else if (machine_.host != nullptr) {
-      NamedJaasFile file = TRY(read_jaas_file_of_java(*machine_.task, *machine_.host));
+      const Source mounted{"the mounted JAAS file", machine_.files.jaas};
+      NamedJaasFile file =
+          TRY(mounted.is_set() ? read_jaas_file(*machine_.task, *machine_.host, mounted)
+                               : read_jaas_file_of_java(*machine_.task, *machine_.host));
       const std::string own = lower_case(listener_) + ".KafkaServer";
       modules = file.sections[file.sections.contains(own) ? own : "KafkaServer"];
       origin = file.path;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cli/kafka/first_topics.h"
+#include "cli/kafka/image_files.h"
 #include "cli/kafka/properties.h"
 #include "cli/security/node_security.h"
 #include "partition/topic_config.h"
@@ -22,6 +23,11 @@ namespace taffrail::cli {
 /// Ends an objection to a value that decides what is deleted. It applies only if the node starts.
 inline constexpr std::string_view kDeletesNothing =
     "; until it is corrected, this setting deletes nothing";
+
+/// The note for a node whose data is in Kafka's default directory.
+inline constexpr std::string_view kDataInTmp =
+    "log.dirs is not set, so the data is kept in /tmp/kafka-logs, which the system may empty at "
+    "any time";
 
 /// Each message begins with the file and line, or the variable, and Kafka's name of the property.
 struct KafkaSettings {
@@ -37,6 +43,7 @@ struct KafkaSettings {
 struct KafkaMachine {
   Task* task = nullptr;
   Host* host = nullptr;  ///< Null: nowhere.
+  ImageFiles files = {};
 };
 
 /// `host_name` gives what clients and other nodes are told where no address is advertised. It is

@@ -9,6 +9,7 @@
 #include "cli/security/gateway_plan.h"
 #include "cli/security/login_modules.h"
 #include "cli/security/node_security.h"
+#include "cli/security/own_certificate.h"
 
 namespace taffrail::cli {
 namespace {
@@ -115,7 +116,7 @@ Result<> write_secure_cluster(Task& task, Session& session, const std::string& d
   Entropy& entropy = session.runtime.entropy();
   // A client may trust several clusters, so their authorities must differ by name.
   const crypto::KeyPair authority = TRY(crypto::make_authority(
-      entropy, valid_for_days(session.runtime, "Taffrail CA " + new_secret(entropy).substr(0, 8),
+      entropy, valid_for_days(session.runtime, kOwnAuthorityName + new_secret(entropy).substr(0, 8),
                               kAuthorityDays)));
   const std::string secret = new_secret(entropy);
   const std::string token_key = new_secret(entropy);

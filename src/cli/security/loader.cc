@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/printable.h"
 #include "cli/kafka/java_properties.h"
+#include "cli/security/own_certificate.h"
 #include "cli/words.h"
 #include "security/gateway_login.h"
 #include "security/jwt.h"
@@ -65,6 +67,8 @@ struct KeyLoader {
   WallTime now;
   const security::Credentials* previous;  ///< Null at the start.
   security::Credentials& out;
+  std::map<std::string, std::string> chains;  ///< By listener. run() replaces the previous chains.
+  std::vector<std::string> new_authorities = {};  ///< A warning for each.
   std::vector<std::string> unused_keys = {};
   std::map<std::string, std::string> wrong_hosts = {};  ///< A message for each such listener.
 
@@ -109,15 +113,44 @@ struct KeyLoader {
     return naming("TLS of " + user, crypto::make_server_context(entropy, options));
   }
 
+  // The clients of `taffrail secure init` trust one authority, so another would lock them out.
+  // Other issuers change in the course of automatic renewals, which must not be held up.
+  Result<> check_authority(const Source& source, const std::string& old_chain,
+                           const std::string& chain, const std::string& announced) {
+    if (old_chain.empty() || TRY(crypto::is_trusted_by(entropy, chain, old_chain))) return {};
+    const auto before = TRY(crypto::describe_certificates(entropy, old_chain));
+    const crypto::CertificateInfo own = TRY(crypto::describe_certificates(entropy, chain)).at(0);
+    // A file without a chain has only the name of its issuer.
+    if (before.size() == 1 && own.issuer == before[0].issuer && own.issuer != own.subject)
+      return {};
+    const std::string change = fmt::format(
+        "{}: the new certificate is from another authority ({}) than the previous one ({})",
+        name_of_source(source), own.issuer, before[0].issuer);
+    if (is_made_by_secure(before[0]) &&
+        (announced.empty() || !TRY(crypto::is_trusted_by(entropy, chain, announced))))
+      return fail(Errc::kInvalid, change +
+                                      ", so clients would refuse it. Once they trust the new "
+                                      "authority, add it to the file of gateway.trusted");
+    new_authorities.push_back(change + "; clients that do not trust it will refuse this node");
+    return {};
+  }
+
   Result<> run(const CredentialSources& sources) {
+    std::map<std::string, std::string> old_chains = std::exchange(chains, {});
     crypto::TlsOptions options;
     for (const auto& [name, tls] : sources.listeners) {
       out.listeners[name] = TRY(server_context(tls, "listener " + name, options));
-      out.broker_authorities[name] = options.own->chain_pem;
+      out.broker_authorities[name] = chains[name] = options.own->chain_pem;
     }
-    for (const auto& [name, trusted] : sources.broker_authorities)
-      out.broker_authorities[name] +=
+    std::string announced;
+    for (const auto& [name, trusted] : sources.broker_authorities) {
+      const std::string pem =
           TRY(read_tls_options(entropy, {.trusted = trusted}, read)).trusted_pem;
+      out.broker_authorities[name] += pem;
+      announced += pem;
+    }
+    for (const auto& [name, tls] : sources.listeners)
+      TRY(check_authority(tls.certificate, old_chains[name], chains[name], announced));
     if (sources.http) out.http = TRY(server_context(*sources.http, "the HTTP endpoint", options));
     // The gateway makes its own context. This context only proves that it can.
     if (sources.gateway)
@@ -210,7 +243,7 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
     return source.path.empty() ? source.text : contents.at(source.path);
   };
   security::Credentials next;
-  KeyLoader keys{runtime_.entropy(), read, runtime_.wall_now(), good_.get(), next};
+  KeyLoader keys{runtime_.entropy(), read, runtime_.wall_now(), good_.get(), next, chains_};
   Result<> loaded;
   runtime_.compute(task, [&] { loaded = keys.run(sources_); });
   TRY(std::move(loaded));
@@ -223,6 +256,7 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
     runtime_.log().warn("config", "{}; clients that check the name will refuse it",
                         printable(message));
     with_wrong_host.insert(listener);
+    next.wrong_hosts.push_back(message);
   }
   for (const std::string& why : keys.unused_keys)
     runtime_.log().warn("config", "{}: {}", sources_.oauth_keys.setting, printable(why));
@@ -236,6 +270,9 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
   next.passwords.insert(passwords.begin(), passwords.end());
   for (const auto& [listener, users] : sources_.plain_users)
     next.plain_users[listener] = TRY(hash_users(task, users, hashed));
+  for (const std::string& warning : keys.new_authorities)
+    runtime_.log().warn("config", "{}", printable(warning));
+  chains_ = std::move(keys.chains);
   hashed_ = std::move(hashed);
   with_wrong_host_ = std::move(with_wrong_host);
   contents_ = std::move(contents);

@@ -44,6 +44,7 @@ class CredentialLoader {
   Hashed hashed_;  ///< The users of `good_`, so that only changed users are hashed again.
   /// The listeners whose certificate in `good_` is not valid for their address.
   std::set<std::string> with_wrong_host_;
+  std::map<std::string, std::string> chains_;  ///< The certificates of `good_`, by listener.
 };
 
 /// Reads lines "NAME=PASSWORD". Empty lines and lines that begin with '#' are skipped, and so are

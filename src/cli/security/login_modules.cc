@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "cli/security/sources.h"
-
 namespace taffrail::cli {
 
 Result<> check_login_modules(const std::vector<security::JaasModule>& modules) {
@@ -31,7 +29,12 @@ Result<NamedJaasFile> read_jaas_file_of_java(Task& task, Host& host) {
   path.erase(0, path.find_first_not_of("=\"'"));
   path = path.substr(0, path.find_first_of(" \t\r\n\"'"));
   if (path.starts_with("file:")) path = path_of_file_url(path);
-  auto sections = security::parse_jaas_file(TRY(read_source(task, host, {"KAFKA_OPTS", path})));
+  return read_jaas_file(task, host, {"KAFKA_OPTS", path});
+}
+
+Result<NamedJaasFile> read_jaas_file(Task& task, Host& host, const Source& source) {
+  const std::string& path = source.path;
+  auto sections = security::parse_jaas_file(TRY(read_source(task, host, source)));
   if (!sections) return fail(Errc::kInvalid, fmt::format("{}: {}", path, sections.error().message));
   return NamedJaasFile{path, *std::move(sections)};
 }

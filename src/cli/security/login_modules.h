@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/security/sources.h"
 #include "runtime/host.h"
 #include "security/jaas.h"
 
@@ -28,6 +29,8 @@ struct NamedJaasFile {
 };
 /// Reads the file that -Djava.security.auth.login.config names in KAFKA_OPTS. Errors: kInvalid.
 Result<NamedJaasFile> read_jaas_file_of_java(Task& task, Host& host);
+/// The same for a file that is named otherwise.
+Result<NamedJaasFile> read_jaas_file(Task& task, Host& host, const Source& source);
 
 /// The path of "file:/a" or "file:///a"; empty for any other text.
 std::string path_of_file_url(std::string_view url);

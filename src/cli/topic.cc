@@ -41,7 +41,7 @@ struct TopicAlter {
   std::vector<std::string> remove;  ///< "key".
   int32_t partitions = 0;           ///< The new total; 0: as it is.
   bool yes = false;
-  int16_t replicas = 0;             ///< 0: as it is.
+  int16_t replicas = 0;  ///< 0: as it is.
 };
 
 struct TopicGrow {

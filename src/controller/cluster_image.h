@@ -298,7 +298,8 @@ using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
-                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound, SetReplicationFactor>;
+                 SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
+                 SetReplicationFactor>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);

@@ -251,9 +251,9 @@ struct DecisionContext {
   std::map<BrokerId, FormatSupport> formats = {};  ///< As far as the brokers have answered.
   /// The brokers' numbers of shards, as far as they are known. Placement spreads leaders over them.
   std::map<BrokerId, uint32_t> shards = {};
-  ConfigMap static_configs = {};   ///< ControllerOptions::static_configs of the deciding broker.
-  WallTime now = {};               ///< The clock of the deciding broker.
-  bool is_first_id_block = false;  ///< This leader has allocated no producer ids in its term.
+  ConfigMap static_configs = {};     ///< ControllerOptions::static_configs of the deciding broker.
+  WallTime now = {};                 ///< The clock of the deciding broker.
+  bool is_first_id_block = false;    ///< This leader has allocated no producer ids in its term.
   std::vector<BrokerId> unfit = {};  ///< Controller::unfit.
 };
 

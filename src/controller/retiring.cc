@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "controller/deletion_settings.h"
 #include "controller/balance_plan.h"
+#include "controller/deletion_settings.h"
 #include "controller/roles.h"
 #include "controller/setting_keys.h"
 

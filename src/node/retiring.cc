@@ -16,13 +16,6 @@ constexpr Duration kAskAgain = 50_ms;
 
 }  // namespace
 
-std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
-                                 const std::vector<BrokerId>& alive) {
-  return group.hand_over([&](BrokerId node) {
-    return takes_replicas(image, node) && std::binary_search(alive.begin(), alive.end(), node);
-  });
-}
-
 // Polls while there is work; otherwise sleeps until the image changes.
 Result<> Retiring::await_retirement(Task& task, const std::function<bool()>& wanted) {
   while (!wanted()) TRY(changed_.wait(task));
@@ -85,8 +78,15 @@ Result<bool> Retiring::has_left(Task& task) {
 bool Retiring::pass_on_group_zero() {
   RaftGroup* group = driver_.find(kMetadataPartition);
   if (group == nullptr || group->role() != Role::kLeader) return false;
-  if (takes_replicas(controller_.image(), self_.node)) return false;
-  return pass_on(*group, controller_.image(), alive_()).has_value();
+  const auto stays = [this](BrokerId node) {
+    return retirement_of(controller_.image(), node) == Retirement::kNone;
+  };
+  if (stays(self_.node)) return false;
+  const std::vector<BrokerId> alive = alive_();
+  const auto may_lead = [&](BrokerId node) {
+    return stays(node) && std::ranges::binary_search(alive, node);
+  };
+  return group->hand_over(may_lead).has_value();
 }
 
 }  // namespace taffrail

@@ -55,9 +55,4 @@ class Retiring {
   WaitQueue changed_;
 };
 
-/// Transfers the leadership of `group` from this retiring broker to a live one that stays. Returns
-/// the target, if any.
-std::optional<ReplicaId> pass_on(RaftGroup& group, const ClusterImage& image,
-                                 const std::vector<BrokerId>& alive);
-
 }  // namespace taffrail

@@ -7,8 +7,8 @@
 #include "controller/assignments.h"
 #include "controller/balancing.h"
 #include "controller/command_table.h"
-#include "controller/roles.h"
 #include "controller/required_moves.h"
+#include "controller/roles.h"
 
 namespace taffrail {
 namespace {

@@ -7,8 +7,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/disk_path.h"
-#include "cli/kafka/node.h"
-#include "cli/node_file.h"
+#include "cli/node_draft.h"
 #include "cli/security/sources.h"
 #include "cli/serve.h"
 #include "posix/output_path.h"
@@ -40,9 +39,7 @@ Result<> archive_tree(Task& task, Session& session, ArchiveWriter& archive, cons
 Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, const Serve& serve,
                           const NodePlan& plan) {
   Host& host = session.host;
-  std::string file = serve.config_file;
-  if (file.empty() && serve.set.empty() && !TRY(node_of_kafka(task, host, "", {})).is_whole)
-    file = kInstalledFile;
+  std::string file = TRY(draft_node(task, host, serve)).file;
   std::set<std::string> named;
   if (const auto& sources = plan.credential_sources) {
     named = sources->files_with_secrets;

@@ -10,7 +10,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/disk_path.h"
-#include "cli/kafka/node.h"
+#include "cli/node_draft.h"
 #include "cli/node_file.h"
 #include "cli/serve.h"
 #include "posix/owners.h"
@@ -176,8 +176,11 @@ Result<> Restore::finish(Task& task) const {
 
 Result<> Restore::run(Task& task) {
   files_.moves = TRY(parse_moves(options_.moves));
-  if (files_.node_file.empty() && options_.serve.set.empty() &&
-      !TRY(node_of_kafka(task, session_.host, "", {})).is_whole)
+  // On a new machine, the node's file does not exist until it is taken from the archive.
+  if (const Result<NodeDraft> draft = draft_node(task, session_.host, options_.serve))
+    files_.node_file = draft->file;
+  else if (files_.node_file.empty() && options_.serve.set.empty() &&
+           !variables_define_broker(session_.host))
     files_.node_file = kInstalledFile;
   if (!options_.file.empty()) TRY(open_archive(task));
   plan_ = TRY(serve_config(task, session_, options_.serve));

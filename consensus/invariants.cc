@@ -397,7 +397,7 @@ std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& repl
     if (const auto* before = membership_at(memberships[i].index - 1);
         before && before->index > memberships[i - 1].index)
       continue;
-    if (!quorums_meet(memberships[i - 1].value, memberships[i].value)) {
+    if (!replica.overruled && !quorums_meet(memberships[i - 1].value, memberships[i].value)) {
       return violated("I-R10 config safety",
                       "entry {} changes the members from \"{}\" to \"{}\", whose majorities need "
                       "not overlap",

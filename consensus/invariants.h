@@ -26,6 +26,8 @@ struct ReplicaView {
   const LogView* durable_log = nullptr;
   /// Its disk has lost entries at some time, so I-R8 counts what it acknowledged before.
   bool damaged = false;
+  /// An unclean election was ordered, which may replace the members without their majority.
+  bool overruled = false;
 };
 
 /// Watches one group: call check() after every step of any replica, on_sent() for every message

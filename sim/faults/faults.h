@@ -139,7 +139,7 @@ void sort_by_time(std::vector<Fault>& faults);
 
 enum class RunKind : uint8_t {
   kSurvivable,  ///< No more than a minority of a log's replicas is ever damaged or wiped.
-  kAny,         ///< Any number of faults, anywhere; only safety is checked.
+  kAny,         ///< Any number of faults, anywhere, so data may be lost.
   kLiveness,    ///< Survivable, and at `heal_at` a random majority heals and must make progress.
 };
 std::string_view run_kind_name(RunKind kind);

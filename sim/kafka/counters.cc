@@ -20,6 +20,7 @@ enum class Among : uint8_t {
   kTls,       ///< Likewise, and fewer have TLS.
   kRegistry,  ///< Only runs with --registry raise the counter.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
+  kFragile,   ///< Only campaigns without flags draw fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
 
@@ -47,6 +48,14 @@ constexpr LeastRate kLeastRates[] = {
     {"restarts with other shards", 40},
     {"failed data directories", 300},
     {"operator's word", 250},
+    {"entries lost", 80, Among::kFragile},
+    {"steps judged after a loss", 80, Among::kFragile},
+    {"old records handed over", 200, Among::kFragile},
+    {"ruin", 50, Among::kFragile},
+    {"excused: a disk lied", 0},
+    {"excused: other clients after a loss", 0},
+    {"excused: too few brokers", 0},
+    {"excused: the cluster is lost", 0},
     {"lanes used", 8},
     {"lanes broken", 15},
     {"bytes sent from files", 30},
@@ -203,6 +212,7 @@ uint32_t dilution(Among among, const Choices& choices) {
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
   if (among == Among::kQueues) return choices.contains("--queues") ? 1 : kSeedsPerQueues * 2;
+  if (among == Among::kFragile) return choices.size() > choices.count("--stretch") ? 0 : 1;
   if (among == Among::kWithoutLogins) return secure || large ? 0 : 1;
   if (among == Among::kLogins || among == Among::kTls) {
     // The access clients cannot run beside transactional programs, and seldom beside a group.

@@ -21,6 +21,9 @@ constexpr std::string_view kPlanNames[] = {
 
 constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "black_hole"};
 
+constexpr std::string_view kRuinNames[] = {"wal", "segment", "snapshot", "disk"};
+
+constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
 constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};
 constexpr FaultWord kAimWords[] = {
     {"after", kAfterNames}, {"in", kInNames}, {"how", kHowNames}, {"then", kThenNames}};
@@ -34,6 +37,7 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kStallLeader, "stall_leader", 0},
     {KafkaFault::kHarm, "harm", 0, kAimWords},
     {KafkaFault::kAmbush, "ambush", 0, kPlanWords},
+    {KafkaFault::kRuin, "ruin", 1, kRuinWords},
     {KafkaFault::kDepose, "depose", 0},
     {KafkaFault::kCutController, "cut_controller", 0},
     {KafkaFault::kLoseAnswers, "lose_answers", 1},

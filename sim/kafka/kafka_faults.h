@@ -55,6 +55,9 @@ struct KafkaFault {
   static constexpr FaultKind kLend = model_fault(16);
   /// nodes[0] is killed, and starts after `duration` without its limit on the level of formats.
   static constexpr FaultKind kUpgrade = model_fault(17);
+  /// The replicas of partition `amount` on `nodes` are damaged as its RuinIn says, even if they are
+  /// all that there are. Their brokers start again after `duration`.
+  static constexpr FaultKind kRuin = model_fault(70);
 
   // An administrator's requests, for the clients that the scenario has.
   /// The fleeting topic keeps its records for `amount` ms; -1: for ever.
@@ -143,6 +146,10 @@ inline constexpr int64_t kOfCoordinator = -1;  ///< As the partition that a faul
 inline constexpr int64_t kOfMetadata = -2;
 inline constexpr int64_t kOfTransactions = -3;
 inline constexpr int64_t kOfJobs = -5;
+inline constexpr int64_t kOfBooks = -6;
+
+/// The part of a log that kRuin damages. It is the fault's first word.
+enum class RuinIn : uint8_t { kWal, kSegment, kSnapshot, kDisk };
 
 /// When, where and how kHarm damages a disk, and what follows.
 struct Aim {

@@ -85,9 +85,10 @@ std::vector<ModelFlag> KafkaModel::flags() const {
 }
 
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
-  Scenario drawn = choices.contains("--groups")  ? Scenario::with_group(seed)
-                   : choices.contains("--large") ? large_scenario(seed)
-                                                 : Scenario::from_seed(seed);
+  Scenario drawn = choices.contains("--groups")                  ? Scenario::with_group(seed)
+                   : choices.contains("--large")                 ? large_scenario(seed)
+                   : choices.size() > choices.count("--stretch") ? ordinary_scenario(seed)
+                                                                 : Scenario::from_seed(seed);
   if (choices.contains("--registry") || choices.contains("--queues"))
     drawn = without_theme(std::move(drawn));
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();

@@ -16,6 +16,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -31,6 +32,7 @@ constexpr std::string_view kFirstLineOfFormat1 = "taffrail scenario, format 1";
 constexpr std::string_view kToken = "TF1-";
 // These marks follow the seed, one for each flag that the campaign was given.
 constexpr char kLargeMark = 'l';
+constexpr char kOrdinaryMark = 'o';
 constexpr char kGroupMark = 'g';
 constexpr char kTransactionsMark = 't';
 constexpr char kCompactionMark = 'c';
@@ -69,7 +71,7 @@ void draw_groups_and_transactions(Scenario& s, Tape& tape) {
 }  // namespace
 
 Scenario Scenario::from_seed(uint64_t seed) {
-  return is_small(seed) ? small_scenario(seed) : large_scenario(seed);
+  return is_fragile(seed) ? fragile_scenario(seed) : ordinary_scenario(seed);
 }
 
 Scenario Scenario::general(uint64_t seed) {
@@ -185,7 +187,9 @@ Scenario Scenario::stretched(uint32_t by) const {
 
 std::string Scenario::token() const {
   const bool small = is_small(seed) && is_small(*this);
-  Scenario drawn = small ? small_scenario(seed) : large_scenario(seed);
+  Scenario drawn = is_fragile(*this) ? from_seed(seed)
+                   : small           ? small_scenario(seed)
+                                     : large_scenario(seed);
   const bool had_theme = drawn.within_promise;
   if (gateway_count(*this) > 0 || has_queues(*this)) drawn = without_theme(std::move(drawn));
   std::string asked_for;
@@ -194,6 +198,8 @@ std::string Scenario::token() const {
     drawn = general(seed);
   } else if (is_small(seed) && !small) {
     asked_for += kLargeMark;
+  } else if (is_fragile(seed) && !is_fragile(*this)) {
+    asked_for += kOrdinaryMark;
   }
   if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
   if (compaction && !drawn.compaction) asked_for += kCompactionMark;
@@ -241,13 +247,17 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   if (transacts) digits.remove_suffix(1);
   const bool grouped = digits.ends_with(kGroupMark);
   const bool large = digits.ends_with(kLargeMark);
-  if (grouped || large) digits.remove_suffix(1);
+  const bool ordinary = digits.ends_with(kOrdinaryMark);
+  if (grouped || large || ordinary) digits.remove_suffix(1);
   const auto seed = number(digits);
   if (!seed || !by || *by < 1 || *by > kStretchMax)
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
-  Scenario s = grouped ? with_group(*seed) : large ? large_scenario(*seed) : from_seed(*seed);
+  Scenario s = grouped    ? with_group(*seed)
+               : large    ? large_scenario(*seed)
+               : ordinary ? ordinary_scenario(*seed)
+                          : from_seed(*seed);
   if (registers || queues) s = without_theme(std::move(s));
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
@@ -477,7 +487,7 @@ size_t nodes_used(const Fault& fault, const Scenario& s) {
     return fault.nodes.size();
   constexpr FaultKind kTakeLists[] = {FaultKind::kIsolate,  FaultKind::kSplit, FaultKind::kBridge,
                                       FaultKind::kHealCore, KafkaFault::kMove, KafkaFault::kElect,
-                                      KafkaFault::kHarm};
+                                      KafkaFault::kHarm,    KafkaFault::kRuin};
   const size_t needed = nodes_needed(fault.kind);
   // With when=, a fault on one machine strikes whichever of its nodes makes the note.
   if (std::ranges::count(kTakeLists, fault.kind) > 0 || (fault.when && needed == 1))

@@ -8,12 +8,13 @@
 #include "sim/kafka/access/probes.h"
 #include "sim/kafka/access/secret_watch.h"
 #include "sim/kafka/themes/security.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
 
 Scenario secure_scenario(uint64_t seed) {
-  Scenario scenario = Scenario::from_seed(seed);
+  Scenario scenario = ordinary_scenario(seed);
   add_all_security(scenario);
   return scenario;
 }

@@ -196,7 +196,7 @@ constexpr Excuse kUndrawnNodeSettings[] = {
 TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
   std::vector<NodeConfig> configs;
   for (uint64_t seed = 0; seed < 400; ++seed) {
-    Scenario scenario = Scenario::from_seed(seed);
+    Scenario scenario = ordinary_scenario(seed);
     configs.push_back(draw_cluster(scenario, RunSettings(scenario)).options.config);
     add_all_security(scenario);
     if (!scenario.within_promise) add_queues(scenario);

@@ -1,7 +1,6 @@
 // The plans of ambushes. Each leads to a state in which one part of the recovery is needed.
 #include <algorithm>
 
-#include "client/admin.h"
 #include "controller/controller.h"
 #include "node/shard.h"
 #include "sim/kafka/aimed/ambush.h"
@@ -247,20 +246,6 @@ void lay_lost_arrival(Ambush& a) {
   a.await("the leader has stepped down", [&a] { return !a.leads(a.leader); });
 }
 
-// An operator asks again and again, also after the heal.
-void ask_for_unclean_election(SimCluster& cluster, const PartitionKey& key) {
-  const client::TopicPartition of{cluster.newest_controller()->image().find_topic(key.topic)->name,
-                                  key.partition};
-  cluster.world().spawn(
-      cluster.client(0), "ambush/operator", [=, &cluster](Task& task, Runtime& runtime) {
-        client::Cluster view(runtime, cluster.bootstrap());
-        for (int tries = 0;
-             tries < 60 && runtime.sleep_for(task, 500_ms) && !cluster.leader_of(key); ++tries)
-          (void)client::Admin(view).elect_unclean(task, of, runtime.now() + 2_s);
-        view.close(task);
-      });
-}
-
 // Records may be lost here, but the partition has to get a leader again.
 void lay_single_replica(Ambush& a) {
   if (!has_shape(a, 0, 1)) return;
@@ -270,18 +255,7 @@ void lay_single_replica(Ambush& a) {
   a.then([&a] { a.beyond_promise = true; });
   lose_entry_of(a, victim);
   if (plan_of(a.fault) == Plan::kSingleDamaged) return;
-  a.then([&a, victim] {
-    a.stage.world.wipe(a.stage.cluster.broker(victim));
-    ask_for_unclean_election(a.stage.cluster, a.key);
-    // Other workloads may have had their only replica there, too.
-    const BrokerId wiped(static_cast<int32_t>(victim) + 1);
-    for (const auto& [id, topic] : a.stage.cluster.newest_controller()->image().topics())
-      for (int32_t p = 0; const PartitionRecord& partition : topic.partitions) {
-        const PartitionKey key{id, p++};
-        if (key != a.key && partition.replicas.size() == 1 && partition.replicas[0].node == wiped)
-          ask_for_unclean_election(a.stage.cluster, key);
-      }
-  });
+  a.then([&a, victim] { a.stage.inflict(a.fault, FaultKind::kWipe, victim, 1_ms); });
 }
 
 // Its identity names the founders. If it was the only one, nothing tells it of the other voters.

@@ -6,6 +6,7 @@
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/themes/registry.h"
+#include "sim/kafka/workloads/bookkeeper.h"
 
 namespace taffrail::sim {
 namespace {
@@ -26,10 +27,11 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
                                 : partition == kOfTransactions ? kTransactionsTopic
                                 : partition == kOfSchemas      ? security::kSchemasTopic
                                 : partition == kOfJobs         ? kJobsTopic
+                                : partition == kOfBooks        ? kBooksTopic
                                                                : std::string_view(topic_);
   const TopicRecord* topic = controller->image().find_topic(name);
   if (partition == kOfCoordinator || partition == kOfTransactions || partition == kOfSchemas ||
-      partition == kOfJobs)
+      partition == kOfJobs || partition == kOfBooks)
     partition = 0;
   if (topic == nullptr || partition < 0 || partition >= std::ssize(topic->partitions))
     return std::nullopt;

@@ -116,14 +116,16 @@ size_t History::excused_losses() const {
       sends_, [this](const auto& send) { return is_excused(send.first, send.second); }));
 }
 
-// A lost batch leaves a gap in the sequences of its producer.
+// A lost batch leaves a gap in the sequences of its producer. The gap ends with the producer's
+// epoch, which it has left once a later record is stored.
 bool History::follows_excused_loss(uint64_t id) const {
   const Send& later = sends_.at(id);
-  return std::ranges::any_of(sends_, [&](const auto& one) {
-    const Send& send = one.second;
-    return send.writer == later.writer && send.to == later.to && send.order < later.order &&
-           is_excused(one.first, send);
-  });
+  std::map<uint64_t, bool> is_lost;
+  for (const auto& [other, send] : sends_)
+    if (send.writer == later.writer && send.to == later.to && send.order < later.order &&
+        send.outcome == Outcome::kAcked)
+      is_lost[send.order] = is_excused(other, send);
+  return !is_lost.empty() && is_lost.rbegin()->second;
 }
 
 std::map<HistoryKey, std::map<Offset, std::set<uint64_t>>> History::all_claims() const {

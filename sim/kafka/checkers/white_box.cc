@@ -22,6 +22,12 @@ namespace taffrail::sim {
 
 WhiteBox::WhiteBox(SimCluster& cluster, bool prompt) : cluster_(cluster), prompt_(prompt) {
   cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) { look(key, sent); };
+  ledger_.committed = [this] {
+    std::map<PartitionKey, LossLedger::Committed> all;
+    for (const auto& [key, group] : groups_)
+      all[key] = {&group.checker.committed_log(), &group.members};
+    return all;
+  };
 }
 
 WhiteBox::~WhiteBox() { cluster_.on_step = nullptr; }
@@ -145,10 +151,12 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
                       raft.term() > promised->second.term ||
                       (raft.term() == promised->second.term &&
                        (!promised->second.vote || raft.vote() == promised->second.vote));
-    if ((!held && !raft.in_doubt()) || !kept) lied_unnoticed_ = true;
+    if ((!held && !raft.in_doubt()) || !kept) lied_to_.insert(key.text());
     return std::nullopt;
   }
-  if (!held && !raft.in_doubt())
+  // A sole voter may have ended its doubt already. I-R4 compares its log with the ledger.
+  const bool is_alone = ledger_.is_beyond_promise(key) && group.members.voters.size() == 1;
+  if (!held && !raft.in_doubt() && !is_alone)
     return violated("I-R9 durability watermark",
                     "broker {} lost entry {} in a restart, and does not know that it may have lost "
                     "entries",
@@ -302,7 +310,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     if (sent == nullptr && unharmed(disk_of(i, key)))
       if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
-                      &group->raft(), nullptr, nullptr});
+                      &group->raft(), nullptr, nullptr, false, ledger_.is_ordered()});
   }
   Group& group = groups_[key];
   group.checker.set_time(cluster_.world().now());
@@ -319,6 +327,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     group.promised.erase(view.id);
     group.last.erase(view.id.node);
   }
+  note_leaders(group, key);
   if (sent != nullptr) {
     if (const auto violation = check_sent(group, key, *sent)) blame(*violation, key);
     return;
@@ -331,7 +340,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     blame(*violation, key);
     return;
   }
-  if (within_promise)
+  if (!ledger_.is_beyond_promise(key) && (lied_to_.empty() || !lied_to_.contains(key.text())))
     if (auto violation = group.checker.check_claims(views_)) return blame(*violation, key);
   check_elections(group, key);
   for (const ReplicaView& view : views_) {
@@ -341,6 +350,26 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
       ++truncations_;
     incarnation = view.incarnation;
     end = log.last();
+  }
+}
+
+// A new leader may lack committed entries only if the ledger has missed them. The checks of Raft
+// then begin anew from the logs that are left.
+void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
+  for (const ReplicaView& view : views_) {
+    const Raft& raft = *view.raft;
+    if (raft.role() != Role::kLeader) continue;
+    const LogView& log = raft.log();
+    if (raft.commit() > group.checker.committed())
+      group.members = log.configuration_at(raft.commit());
+    if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
+    LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
+    // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
+    if (!log.runs().empty() && log.runs().back().term == raft.term())
+      from = std::min(from, log.runs().back().first);
+    if (!ledger_.give_up(key, from, group.checker.committed())) continue;
+    group.checker = GroupChecker();
+    group.payloads.clear();
   }
 }
 

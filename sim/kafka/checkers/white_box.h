@@ -12,6 +12,7 @@
 
 #include "consensus/invariants.h"
 #include "sim/kafka/checkers/keyed_log.h"
+#include "sim/kafka/checkers/loss_ledger.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::sim {
@@ -28,9 +29,6 @@ class WhiteBox {
 
   /// Whether a fault holds a fiber of that broker now. The broker then owes nothing by a deadline.
   std::function<bool(uint32_t)> holds_fiber;
-
-  /// Harmed replicas never form a majority in this run, so that every claim has to hold (I-R16).
-  bool within_promise = false;
 
   /// Cheap checks, for many moments of a run. The first violation, by name.
   std::optional<Violation> check_now();
@@ -54,8 +52,11 @@ class WhiteBox {
   const AppliedLogs& applied() const { return *applied_; }
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }
-  /// Whether a replica lost acknowledged state to a faked sync. The consequences are not bugs.
-  bool lied_unnoticed() const { return lied_unnoticed_; }
+  LossLedger& ledger() { return ledger_; }
+  /// Whether it is Raft's violation in a group that has lost an entry or a vote to a faked sync.
+  bool follows_from_lie(const Violation& violation) const {
+    return violation.invariant.starts_with("I-R") && lied_to_.contains(violation.place);
+  }
   uint64_t elections() const { return elections_; }
   uint64_t truncations() const { return truncations_; }
 
@@ -71,6 +72,8 @@ class WhiteBox {
   };
   struct Group {
     GroupChecker checker;
+    Configuration members;  ///< At the last committed entry.
+    std::set<std::pair<ReplicaId, Term>> leaderships;
     std::map<ReplicaId, Claim> claimed;
     /// Incarnation, and the entry that was looked at last.
     std::map<ReplicaId, std::pair<uint64_t, EntryId>> on_medium;
@@ -95,6 +98,7 @@ class WhiteBox {
                                                    const Partition& partition,
                                                    std::vector<EntryMeta>& walked);
   void blame(Violation violation, const PartitionKey& key);
+  void note_leaders(Group& group, const PartitionKey& key);
   void check_elections(Group& group, const PartitionKey& key);
   std::optional<Violation> check_claims(Group& group, const PartitionKey& key);
   std::optional<Violation> check_placed(Group& group, const PartitionKey& key,
@@ -132,7 +136,8 @@ class WhiteBox {
   /// Shared with partitions, which may outlive this checker.
   const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
   bool prompt_;
-  bool lied_unnoticed_ = false;
+  LossLedger ledger_{cluster_, *applied_};
+  std::set<std::string> lied_to_;
   /// By broker that reaches no quorum, and by each of its leaderships: since when.
   std::map<uint32_t, std::map<std::pair<PartitionKey, Term>, Instant>> cut_off_;
   /// By broker and shard whose directory failed, with replicas: since when.

@@ -214,7 +214,7 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
                                                            const Partition& partition,
                                                            std::vector<EntryMeta>& walked) {
   const std::shared_ptr<CompactedFile> file = partition.log().compacted();
-  if (!file) return std::nullopt;
+  if (!file || ledger_.has_gaps(partition.key())) return std::nullopt;
   const std::vector<Entry> entries = TRY(read_whole(task, file));
   for (const Entry& entry : entries) walked.push_back(entry.meta);
   const AppliedLog& history = (*applied_)[partition.key()];
@@ -282,6 +282,11 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               walked.clear();
               continue;
             }
+            if (!entries && ledger_.has_missed(partition->key(), next)) {
+              ++next;
+              next_offset.reset();
+              continue;
+            }
             if (!entries) {
               unreadable =
                   fmt::format("{}: entry {}: {}", where, next.value, entries.error().text());
@@ -324,6 +329,7 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
                            .about(entry_at(entry.meta.index.value)));
             }
           }
+          if (ledger_.has_gaps(partition->key())) continue;
           if (auto wrong = check_epochs(log, walked); wrong && log.compacted() == compacted)
             report(*wrong);
           if (auto wrong = check_times(task, log, walked); wrong && log.compacted() == compacted)

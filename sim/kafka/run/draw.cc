@@ -6,7 +6,9 @@
 
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/queues.h"
+#include "sim/kafka/workloads/archivist.h"
 
 namespace taffrail::sim {
 namespace {
@@ -52,6 +54,8 @@ void configure_groups(const Scenario& scenario, const RunSettings& set, DrawnClu
   groups.offsets_partitions = set.get<int32_t>("group.offsets_partitions");
   groups.offsets_replicas =
       scenario.run == RunKind::kLiveness ? static_cast<int16_t>(scenario.brokers) : int16_t{3};
+  if (has_bookkeeper(scenario))
+    groups.offsets_replicas = static_cast<int16_t>(std::min(scenario.replicas, scenario.brokers));
   groups.initial_rebalance_delay = set.time("group.first_rebalance_delay");
   groups.session_timeout_min = 500_ms;
   groups.commit_timeout = set.time("group.commit_timeout");
@@ -85,6 +89,14 @@ void configure_transactions(const RunSettings& set, NodeConfig& config) {
     transactions.id_expiration = 2_s;
     transactions.expiration_check = 1_s;
   }
+}
+
+void give_different_files(const RunSettings& set, ClusterOptions& shape) {
+  shape.adjust = [other = shape.adjust, keepers = set.get<uint32_t>("archive.keepers"),
+                  in = set.get<Differs>("archive.differs")](uint32_t i, NodeConfig& config) {
+    if (other) other(i, config);
+    configure_archive(in, i < keepers, config);
+  };
 }
 
 // A topic of the run takes its retention and its cleanup policy from the brokers.
@@ -149,6 +161,7 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
     shape.adjust = [](uint32_t i, NodeConfig& config) {
       config.rack = std::string(1, "abcaabc"[i % 7]);
     };
+  if (set.on("archive.keepers")) give_different_files(set, shape);
   if (inherits_configs(scenario)) shape.config.format_limit = 2;
   if (const auto level = set.get<int16_t>("upgrade.from_level"); level >= 0)
     shape.config.format_limit = level;
@@ -168,11 +181,11 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
       shape.config.raft.election_min / set.get("raft.heartbeats_per_timeout");
   cluster.offsets_retention = offsets_retention(nature.clock, scenario);
   if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation ||
-      has_drawn_groups(scenario))
+      has_drawn_groups(scenario) || has_bookkeeper(scenario))
     configure_groups(scenario, set, cluster);
   configure_queues(scenario, set, shape.config);
   if (scenario.transactions > 0 || has_drawn_transactions(scenario) ||
-      has_queue_transactions(scenario))
+      has_queue_transactions(scenario) || has_bookkeeper(scenario))
     configure_transactions(set, shape.config);
   if ((scenario.idle_ids || scenario.has(KafkaFault::kOrphan)) && scenario.transactions == 0) {
     shape.config.transactions.partitions = 1;
@@ -203,6 +216,8 @@ WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set) 
     load.topic_configs["retention.bytes"] = std::to_string(bytes);
   if (inherits_configs(scenario))
     load.topic_configs.insert({{"retention.ms", "-1"}, {"cleanup.policy", "delete"}});
+  if (set.on("archive.keepers"))
+    load.topic_configs.insert({{"retention.bytes", "-1"}, {"cleanup.policy", "delete"}});
   if (set.on("topic.compression"))
     load.topic_configs["compression.type"] = set.word("topic.compression");
   return load;

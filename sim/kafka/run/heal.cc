@@ -4,7 +4,6 @@
 
 #include "node/identity.h"
 #include "node/shard.h"
-#include "sim/kafka/access/keyring.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
 #include "storage/wal_scan.h"
@@ -29,25 +28,22 @@ bool asks_to_empty_a_directory(SimCluster& cluster, uint32_t broker) {
 }  // namespace
 
 void Run::heal() {
+  repair_losses();
   await_writers();
   const std::vector<uint32_t> core = brokers_among(nemesis_.core());
   const auto fit = std::ranges::count_if(core, [&](uint32_t i) { return !needs_new_disk(i); });
   const int16_t replicas = workload_.options().replication_factor;
-  const bool majority = fit > replicas / 2;
   no_topic_ = !workload_.topic_created() && fit < replicas;
   // Founding needs every founder.
-  const bool unfounded =
-      no_topic_ && core.size() < cluster_.broker_count() &&
-      std::ranges::none_of(core, [&](uint32_t i) { return cluster_.serving(i); });
-  unavailable_ = !majority || unfounded || (!workload_.writers_done() && needs_operator());
-  if (!workload_.writers_done() && !no_topic_ && !unavailable_)
-    blame_liveness("writers did not come to an end");
-  if (!failed() && !unavailable_) await_cluster();
-  if (unavailable_) ++report_.waiting;
-  if (!failed() && !world_.failure() && !no_topic_ && majority && needs_operator()) {
-    unavailable_ = true;
-    blame_liveness(accept_loss(nemesis_.core()), "without what an operator gave up: ");
+  unavailable_ = no_topic_ && core.size() < cluster_.broker_count() &&
+                 std::ranges::none_of(core, [&](uint32_t i) { return cluster_.serving(i); });
+  if (!check() || unavailable_) return;
+  if (!workload_.writers_done() && !no_topic_ && (fit <= replicas / 2 || needs_operator())) {
+    await_cluster();
+    await_writers();
   }
+  if (!workload_.writers_done() && !no_topic_) blame_liveness("writers did not come to an end");
+  if (!failed()) await_cluster();
 }
 
 void Run::await_writers() {
@@ -100,44 +96,17 @@ void Run::await_cluster() {
       why = cluster_.await_settled(30_s, core);
     }
   }
-  unavailable_ = why && needs_operator();
-  if (!unavailable_) blame_liveness(why);
+  if (check() && (needs_operator() || (why && ledger().has_missed_any()))) {
+    ++report_.waiting;
+    why = accept_loss(nemesis_.core());
+  }
+  if (check()) blame_liveness(why);
 }
 
 void Run::replace_disk(uint32_t broker, std::optional<uint32_t> directory) {
   world_.wipe(cluster_.broker(broker), directory);
   world_.restart(cluster_.broker(broker));
   ++report_.refused;
-}
-
-// An operator tells the survivors to go on without what the others held. Brokers without a
-// controller take no requests, so those are told at a start. Returns why they did not settle.
-std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors) {
-  loss_accepted_ = true;
-  const std::vector<uint32_t> brokers = brokers_among(survivors);
-  // The operator acts after a few elections have failed, and waits longer only if that was too
-  // soon.
-  const Duration brief = drawn_.options.config.raft.election_max * 3;
-  std::optional<std::string> why = cluster_.await_settled(brief, survivors);
-  for (int times = 0; times < 7 && why && check(); ++times) {
-    if (std::ranges::all_of(brokers, [&](uint32_t i) { return cluster_.serving(i); })) {
-      client::ClusterOptions as_operator = cluster_.bootstrap();
-      // A rule that denies all users would hide topics from the ordinary clients' user.
-      if (keyring_) as_operator.connection.security = keyring_->super_user();
-      as_operator.connection.salted_password = nullptr;
-      workload_.go_without(std::move(as_operator));
-    } else {
-      ++unclean_starts_;
-      for (const uint32_t i : brokers) {
-        cluster_.set_unclean(i, true);
-        world_.kill(cluster_.broker(i));
-        world_.restart(cluster_.broker(i));
-      }
-    }
-    why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
-  }
-  for (const uint32_t i : brokers) cluster_.set_unclean(i, false);
-  return why;
 }
 
 bool Run::refuses_start(uint32_t broker) const {

@@ -35,8 +35,7 @@ void add_to(std::vector<Violation>& all, const std::optional<Violation>& one) {
 
 bool Run::check() {
   if (drawn_.offsets_retention > Duration{}) sample_clocks();
-  if (!failed())
-    if (auto found = look(); found && !is_excused(*found)) blame(std::move(found));
+  if (!failed()) blame(look());
   blame(world_.failure());
   return !failed();
 }
@@ -48,7 +47,7 @@ std::optional<Violation> Run::look() {
   if (retirements_)
     if (auto found = retirements_->check_now()) return found;
   for (const auto& activity : activities_)
-    if (auto found = activity->look()) return found;
+    if (auto found = activity->look(); found && !is_excused(*found, activity.get())) return found;
   return std::nullopt;
 }
 
@@ -79,44 +78,46 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
   blame(std::move(stuck));
 }
 
-bool Run::is_excused(const Violation& violation) const {
-  return (scenario_.run == RunKind::kAny || loss_accepted_ || strikes_.beyond_promise()) &&
-         !is_inexcusable(violation);
+bool Run::is_excused(const Violation& violation, const Activity* of) {
+  if (ledger().lost_count() == 0 || (of != nullptr && of == bookkeeper_) ||
+      is_inexcusable(violation))
+    return false;
+  ++excused_;
+  return true;
 }
 
 void Run::conclude(std::vector<Violation> found) {
-  std::erase_if(found, [&](const Violation& violation) { return is_excused(violation); });
   if (!found.empty()) blame(found.front());
   report_.all_violations = std::move(found);
   check();
 }
 
-// Once an operator has accepted a loss, nearly every violation is excused. So what the clients have
-// seen until then is judged before the run provokes that loss.
-void Run::judge_clients() {
-  if (failed() || !settings_.on("end.lost_majority")) return;
-  std::vector<Violation> found = workload_.history().check(/*complete=*/false);
-  group_.expect_expiry(clock_spread());
-  add_to(found, group_.history().check());
-  add_to(found, group_.false_count());
-  for (const auto& activity : activities_) add_to(found, activity->judge());
-  conclude(std::move(found));
-}
-
 void Run::judge() {
   if (failed()) return;
+  ledger().survey();
   std::vector<Violation> found =
       inside_.check_settled(damaged_, [&](uint32_t i) { return refuses_start(i); });
-  add_to(found, workload_.history().check(/*complete=*/!unavailable_));
+  add_to(found, ledger()
+                    .without_losses(workload_.history(), workload_.options().topic)
+                    .check(/*complete=*/!unavailable_));
+  add_to(found, ledger().check_strays());
   if (!unavailable_) add_to(found, check_trims());
-  // In other runs a broker that is cut off for good may answer with old settings.
-  if (scenario_.run == RunKind::kSurvivable) add_to(found, workload_.lost_setting());
+  std::vector<Violation> of_others;
+  // A broker that is cut off for good may answer with old settings.
+  const auto isolates = [](const Fault& f) {
+    return f.kind == FaultKind::kHealCore && f.amount == 2;
+  };
+  if (std::ranges::none_of(scenario_.faults, isolates)) add_to(of_others, workload_.lost_setting());
   group_.expect_expiry(clock_spread());
   for (Violation& wrong : group_.history().check())
-    found.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
-  for (const auto& activity : activities_) add_to(found, activity->judge());
-  add_to(found, group_.false_count());
-  if (scenario_.members > 0 || scenario_.transactions > 0 || has_drawn_groups(scenario_)) {
+    of_others.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
+  for (const auto& activity : activities_)
+    add_to(activity.get() == bookkeeper_ ? found : of_others, activity->judge());
+  add_to(of_others, group_.false_count());
+  std::erase_if(of_others, [this](const Violation& violation) { return is_excused(violation); });
+  add_to(found, of_others);
+  if (bookkeeper_ != nullptr || scenario_.members > 0 || scenario_.transactions > 0 ||
+      has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
         check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
     add_to(found, replicas.violations);
@@ -129,8 +130,7 @@ void Run::judge() {
                                       f.kind == FaultKind::kConnReset ||
                                       (f.kind == FaultKind::kHealCore && f.amount != 0);
                              });
-  if (closes_arrive && !no_topic_ && !unavailable_ && !loss_accepted_ &&
-      (group_finished_ || scenario_.members == 0)) {
+  if (closes_arrive && !no_topic_ && !unavailable_ && (group_finished_ || scenario_.members == 0)) {
     // Brokers that validate records are clients of each other, and stay connected.
     if (!settings_.on("registry.validation")) add_to(found, inside_.check_left_behind());
     add_to(found, inside_.check_reclaimed(damaged_));
@@ -138,25 +138,11 @@ void Run::judge() {
   conclude(std::move(found));
 }
 
-void Run::judge_safety_only() {
-  run_checked(std::min(scenario_.length, 10_s));
-  stop_clients();
-  const bool read = check() && !workload_.read_finally(20_s);
-  std::vector<Violation> found =
-      inside_.check_settled(std::vector<bool>(scenario_.brokers), [](uint32_t) { return false; });
-  add_to(found, workload_.history().check(read));
-  conclude(std::move(found));
-}
-
 // Only a later write reveals a lost one. Without one the loss is undetectable.
 void Run::excuse_lying_disks() {
-  if (!inside_.lied_unnoticed() || !failed() || world_.failure() ||
-      is_inexcusable(*report_.violation))
-    return;
+  if (!failed() || world_.failure() || !inside_.follows_from_lie(*report_.violation)) return;
   ++report_.lies;
-  std::erase_if(report_.all_violations, std::not_fn(is_inexcusable));
   report_.violation.reset();
-  if (!report_.all_violations.empty()) blame(report_.all_violations.front());
 }
 
 // The whole run counts, because one broker may read a time that another wrote earlier.
@@ -191,6 +177,10 @@ void Run::sum_up(const RunOptions& options) {
       report_.faults[std::string(row.name)] = n;
   report_.asides = {{"quotas set", workload_.quotas_set()},
                     {"operator's word", workload_.gone_without() + unclean_starts_},
+                    {"entries lost", ledger().lost_count()},
+                    {"excused: a disk lied", report_.lies},
+                    {"excused: other clients after a loss", excused_},
+                    {"excused: too few brokers", no_topic_ ? 1 : 0},
                     {"runs under rules", rights_granted_ ? 1 : 0},
                     {"records deleted", workload_.deletions()},
                     {"counts told", group_.counts_told()}};

@@ -9,7 +9,9 @@
 #include "sim/kafka/checkers/lane_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/themes/registry.h"
+#include "sim/kafka/workloads/archivist.h"
 #include "sim/kafka/workloads/balancing.h"
+#include "sim/kafka/workloads/bookkeeper.h"
 #include "sim/kafka/workloads/bulk.h"
 #include "sim/kafka/workloads/drills.h"
 #include "sim/kafka/workloads/fleeting.h"
@@ -96,13 +98,9 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   {
     Run run(*world, scenario, settings, report);
     run.trouble();
-    if (scenario.run == RunKind::kAny) {
-      run.judge_safety_only();
-    } else {
-      run.heal();
-      run.settle();
-      run.judge();
-    }
+    run.heal();
+    run.settle();
+    run.judge();
     run.split_history();
     run.sum_up(options);
   }
@@ -150,9 +148,8 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
     finish_upgrade();
     restart_gateways();
   };
-  strikes_.on_damage = [this](uint32_t broker) { damaged_[broker] = true; };
+  strikes_.on_damage = [this](uint32_t broker) { note_damage(broker, strikes_.beyond_promise()); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
-  inside_.within_promise = scenario.within_promise;
   inside_.holds_fiber = [this](uint32_t broker) { return holds_fiber(broker); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   const auto is_plain = [](const Fault& f) {
@@ -162,6 +159,7 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   if (scenario.has(KafkaFault::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
     retirements_.emplace(cluster_);
   add_activities();
+  keep_ledger();
 }
 
 void Run::add_activities() {
@@ -184,6 +182,13 @@ void Run::add_activities() {
     activities_.push_back(make_keyed_workload(
         cluster_, inside_.applied(),
         {load.replication_factor, load.operations, load.spread, scenario_.transactions > 0}));
+  if (settings_.on("clients.books"))
+    bookkeeper_ = activities_
+                      .emplace_back(make_bookkeeper(cluster_, ledger(), load.replication_factor,
+                                                    scenario_.length))
+                      .get();
+  if (const auto keepers = settings_.get<uint32_t>("archive.keepers"))
+    activities_.push_back(make_archivist(cluster_, keepers));
   if (scenario_.raw_clients)
     activities_.push_back(std::make_unique<RawClients>(
         cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));
@@ -285,7 +290,7 @@ void Run::change_cluster(const Fault& fault) {
 void Run::add_known_fault(const Fault& fault) {
   known_faults_.push_back(fault);
   if (Profile::damages(fault.kind) && fault.nodes.front() < scenario_.brokers)
-    damaged_[fault.nodes.front()] = true;
+    note_damage(fault.nodes.front(), scenario_.run == RunKind::kAny);
 }
 
 void Run::strike(const Fault& fault) {
@@ -296,6 +301,7 @@ void Run::strike(const Fault& fault) {
     return change_cluster(fault);
   if (kind == KafkaFault::kPauseLeader || kind == KafkaFault::kStallLeader)
     return strike_leader(fault);
+  if (kind == KafkaFault::kRuin) return strike_ruin(fault);
   if (!is_request(kind) && kind != KafkaFault::kUpgrade) return strikes_.begin(fault);
   for (const auto& activity : activities_)
     if (activity->request(fault)) nemesis_.took(kind);
@@ -354,7 +360,7 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
     const bool harmless = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift ||
                           f.kind == KafkaFault::kBigBatch;
     const bool lasts = Profile::damages(f.kind) || f.kind == KafkaFault::kRetire ||
-                       f.kind == FaultKind::kRestartStorm ||
+                       f.kind == FaultKind::kRestartStorm || f.kind == KafkaFault::kRuin ||
                        (is_aimed(f.kind) && f.kind != KafkaFault::kUpgrade);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
   });

@@ -34,9 +34,6 @@ class Run {
   void settle();
   /// Compares what clients were told with what the brokers hold.
   void judge();
-  /// Replaces the last three after more faults than a cluster survives. Nothing has to recover
-  /// then, but what brokers say must still be true.
-  void judge_safety_only();
   /// Some runs end with two histories of one log, which the brokers have to report.
   void split_history();
   /// Completes the report.
@@ -83,12 +80,23 @@ class Run {
   void await_writers();
   void await_cluster();
   void replace_disk(uint32_t broker, std::optional<uint32_t> directory = {});
-  std::optional<std::string> accept_loss(const std::vector<NodeId>& survivors);
   bool refuses_start(uint32_t broker) const;
   bool needs_new_disk(uint32_t broker) const;
   bool needs_operator() const;
   /// The numbers of the brokers among `nodes`, ascending.
   std::vector<uint32_t> brokers_among(const std::vector<NodeId>& nodes) const;
+
+  // losses.cc
+  LossLedger& ledger() { return inside_.ledger(); }
+  void keep_ledger();
+  void note_damage(uint32_t broker, bool beyond_promise);
+  void strike_ruin(const Fault& fault);
+  client::ClusterOptions as_operator() const;
+  void repair_losses();
+  void watch_holes();
+  std::optional<std::string> accept_loss(const std::vector<NodeId>& survivors);
+  void start_uncleanly(const std::vector<uint32_t>& brokers);
+  void restore_metadata();
 
   // settle.cc
   void finish_group();
@@ -105,9 +113,9 @@ class Run {
   void blame(std::optional<Violation> violation);
   /// `why` says what did not end; nothing if it did.
   void blame_liveness(const std::optional<std::string>& why, std::string_view when = {});
-  void judge_clients();
   void conclude(std::vector<Violation> found);
-  bool is_excused(const Violation& violation) const;
+  /// Whether to drop the verdict of an oracle that does not read the ledger. Counts the excuse.
+  bool is_excused(const Violation& violation, const Activity* of = nullptr);
   void excuse_lying_disks();
   std::optional<Violation> look();
   std::optional<Violation> check_trims() const;
@@ -137,9 +145,12 @@ class Run {
   std::vector<bool> damaged_;  ///< By broker: a fault damages its disk.
   /// The least and the most that a broker's wall clock was ahead of the world, in ms.
   std::optional<std::pair<int64_t, int64_t>> clock_offsets_;
-  bool no_topic_ = false;       ///< Too few brokers were left to create it.
-  bool unavailable_ = false;    ///< The cluster rightly waits for an operator, or did.
-  bool loss_accepted_ = false;  ///< An operator gave up what may have been acknowledged.
+  bool no_topic_ = false;     ///< Too few brokers were left to create it.
+  bool unavailable_ = false;  ///< Too few brokers were left to found the cluster.
+  const Activity* bookkeeper_ = nullptr;
+  size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
+  bool cluster_lost_ = false;     ///< No disk holds any of the metadata, so the run has ended.
+  uint64_t excused_ = 0;
   bool group_finished_ = false;
   bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.
   uint64_t unclean_starts_ = 0;

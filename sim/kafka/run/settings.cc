@@ -10,6 +10,7 @@
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/controllers.h"
+#include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -45,11 +46,13 @@ constexpr RunSetting word_setting(std::string_view name, std::span<const std::st
 }
 
 bool has_groups(const Scenario& s) {
-  return s.members > 0 || s.transactions > 0 || s.recreation || has_drawn_groups(s);
+  return s.members > 0 || s.transactions > 0 || s.recreation || has_drawn_groups(s) ||
+         has_bookkeeper(s);
 }
 bool has_programs(const Scenario& s) { return s.transactions > 0; }
 bool has_transactions(const Scenario& s) {
-  return has_programs(s) || has_drawn_transactions(s) || has_queue_transactions(s);
+  return has_programs(s) || has_drawn_transactions(s) || has_queue_transactions(s) ||
+         has_bookkeeper(s);
 }
 // The other workloads need all of their members in the group.
 bool has_only_drawn_members(const Scenario& s) {
@@ -80,7 +83,7 @@ int64_t draw_lock_time(Stream& draws, const Scenario&) {
 }
 
 bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
-bool has_to_recover(const Scenario& s) { return s.run != RunKind::kAny; }
+bool damages_a_minority(const Scenario& s) { return s.run != RunKind::kAny; }
 bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
 
 // A retention of a second can be judged only where most clocks are right.
@@ -96,7 +99,7 @@ bool may_be_upgraded(const Scenario& s) {
 }
 
 bool may_lose_majority(const Scenario& s) {
-  return has_to_recover(s) && s.brokers == 3 && s.directories == 1 && s.replicas == 3 &&
+  return damages_a_minority(s) && s.brokers == 3 && s.directories == 1 && s.replicas == 3 &&
          !s.within_promise;
 }
 
@@ -120,6 +123,8 @@ constexpr std::string_view kCodecWords[] = {"producer", "uncompressed", "gzip",
 constexpr std::string_view kLoginWords[] = {"none",     "plain", "scram256",
                                             "scram512", "oauth", "certificate"};
 constexpr std::string_view kTlsWords[] = {"off", "1.3", "1.2"};
+// In the order of Differs.
+constexpr std::string_view kDiffersWords[] = {"retention", "policy", "bytes"};
 // In the order of CachingUse.
 constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
@@ -215,6 +220,14 @@ constexpr RunSetting kRunSettings[] = {
         now_and_then<6, 1'024, 8'192>),
     switch_setting("storage.no_data_files", is_audited, now_and_then<8, 1, 1>),
 
+    // The client of sim/kafka/workloads/bookkeeper.h runs.
+    switch_setting("clients.books", [](const Scenario& s) { return s.run != RunKind::kLiveness; }),
+    // The files of so many brokers keep old records (sim/kafka/workloads/archivist.h).
+    number_setting("archive.keepers", 0, 0, 100,
+                   [](const Scenario& s) { return s.run == RunKind::kSurvivable; }),
+    word_setting("archive.differs", kDiffersWords,
+                 [](const Scenario& s) { return s.stated.contains("archive.keepers"); }),
+
     word_setting("security.tls", kTlsWords),
     switch_setting("security.secret"),
     // With any login, the rules are enforced.
@@ -285,10 +298,10 @@ constexpr RunSetting kRunSettings[] = {
                      return draws.hits(7, 8, "they are quick");
                    }),
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
-    number_setting("end.two_histories", 0, 0, 2, has_to_recover, now_and_then<12, 1, 2>),
+    number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
     // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
     number_setting("end.drill", 0, 0, 3, nullptr, now_and_then<10, 1, 3>),
-    switch_setting("end.power_cut", has_to_recover),
+    switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),
     // The broker that stays down is the first or the second after the damaged one.

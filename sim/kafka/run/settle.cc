@@ -45,9 +45,10 @@ bool has_synced_all_commits(SimCluster& cluster, uint32_t broker) {
 void Run::settle() {
   finish_group();
   for (const auto& activity : activities_)
-    if (!failed() && !no_topic_ && !unavailable_) blame(activity->finish());
+    if (!failed() && !no_topic_ && !unavailable_)
+      if (auto found = activity->finish(); check() && found && !is_excused(*found, activity.get()))
+        blame(std::move(found));
   await_scrub();
-  judge_clients();
   lose_majority();
   await_leader_return();
   stop_clients();
@@ -102,6 +103,7 @@ void Run::lose_majority() {
   cut_power_and_rot_ends(cluster_, world_, victim);
   for (const NodeId node : survivors) world_.restart(node);
   auto why = accept_loss(survivors);
+  ledger().write_off({});
   world_.restart(cluster_.broker(away));
   if (!why) why = cluster_.await_settled(30_s, nemesis_.core());
   blame_liveness(why, "by an operator's word: ");

@@ -8,6 +8,7 @@
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/controllers.h"
+#include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/placement.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
@@ -133,6 +134,21 @@ Scenario small_scenario(uint64_t seed) {
   add_security_to_some(s);
   add_queues_to_some(s);
   return s;
+}
+
+Scenario fragile_scenario(uint64_t seed) {
+  Scenario s{.seed = seed, .unstated = Scenario::Unstated::kDrawn};
+  Trace unused;
+  Tape tape(seed, unused);
+  Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "small scenario"});
+  draw_fragile(s, tape);
+  shorten_waits(s, draws);
+  limit_latencies(s, draws);
+  return s;
+}
+
+Scenario ordinary_scenario(uint64_t seed) {
+  return is_small(seed) ? small_scenario(seed) : large_scenario(seed);
 }
 
 Scenario large_scenario(uint64_t seed) {

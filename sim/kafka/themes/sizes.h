@@ -18,5 +18,9 @@ bool is_small(const Scenario& scenario);
 Scenario small_scenario(uint64_t seed);
 /// A theme for one seed in three, and the general profile for the others.
 Scenario large_scenario(uint64_t seed);
+/// A small scenario of sim/kafka/themes/fragile.h.
+Scenario fragile_scenario(uint64_t seed);
+/// The seed's small or large scenario, to which the flags of a campaign add their clients.
+Scenario ordinary_scenario(uint64_t seed);
 
 }  // namespace taffrail::sim

@@ -1,0 +1,154 @@
+#include "sim/kafka/checkers/stored_logs.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "storage/recovery.h"
+#include "storage/segment.h"
+
+namespace taffrail::sim {
+namespace {
+
+// A page that cannot be read is returned as zeros.
+std::vector<uint8_t> readable_bytes(const Inode& file, uint64_t from, uint64_t size) {
+  std::vector<uint8_t> bytes(size);
+  for (uint64_t done = 0; done < size;) {
+    const uint64_t part = std::min(size - done, kPageBytes - (from + done) % kPageBytes);
+    (void)file.read(from + done, MutableBytes(bytes).subspan(done, part));
+    done += part;
+  }
+  return bytes;
+}
+
+std::string_view last_component(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+
+class StoredLogReader {
+ public:
+  explicit StoredLogReader(const DiskImage& disk) : disk_(disk) {}
+
+  StoredLogs read() && {
+    auto files = disk_.files();
+    std::erase_if(files, [](const auto& file) { return file.first.contains("damaged/"); });
+    for (const auto& [path, file] : files)
+      if (const auto number = parse_wal_file_name(last_component(path)))
+        read_wal(path, *number, readable_bytes(*file, 0, file->size()));
+    for (const auto& [path, file] : files)
+      if (const auto key = parse_log_directory(last_component(path.substr(0, path.rfind('/')))))
+        read_file_of(*key, path, readable_bytes(*file, 0, file->size()));
+    return std::move(logs_);
+  }
+
+ private:
+  // `named_in` is a file of the same shard.
+  bool is_in_data_file(const std::string& named_in, const DataPlace& place, uint32_t crc) const {
+    const Result<InodeRef> file = disk_.find(fmt::format(
+        "{}/data/{}", named_in.substr(0, named_in.find('/')), data_file_name(place.file)));
+    return file && crc32c(readable_bytes(**file, place.position, place.size)) == crc;
+  }
+
+  void read_wal(const std::string& path, uint64_t number, ByteView bytes) {
+    if (bytes.size() < kWalBlock) return;
+    const auto file = parse_wal_segment_header(bytes.first(kWalBlock), path);
+    for (uint64_t at = kWalBlock; file && at < bytes.size(); at += kWalBlock) {
+      const auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
+      if (!group || group->extent() > bytes.size() - at) continue;
+      const Slice body = unstamp_wal(bytes.subspan(at, group->extent()), at);
+      for (uint64_t in = group->frames_at(); in < group->size();) {
+        const auto header = parse_wal_frame_header(file->owner, number, body.view().subspan(in));
+        if (!header) {
+          ++in;
+          continue;
+        }
+        const ByteView payload =
+            body.view().subspan(in + kWalFrameHeaderSize, header->payload_size);
+        if (crc32c(payload) == header->frame.payload_crc)
+          take_frame(header->frame, payload, {path, group->position_of(in)});
+        in += kWalFrameHeaderSize + header->payload_size;
+      }
+    }
+  }
+
+  void take_frame(const WalFrame& frame, ByteView payload, const StoredLog::Place& place) {
+    StoredLog& log = logs_[frame.key];
+    if (frame.kind == FrameKind::kDelete) log = {};
+    if (frame.kind == FrameKind::kState) {
+      log.state = decode_log_state(payload).value();
+      if (log.state->reset) log.in_wal.clear();
+    }
+    if (frame.kind == FrameKind::kPlacedEntry) {
+      const auto batch = PlacedBatch::decode(payload);
+      if (!batch || !is_in_data_file(place.path, batch->place, batch->crc)) return;
+    } else if (frame.kind != FrameKind::kEntry) {
+      return;
+    }
+    log.in_wal.insert({frame.meta.index, {frame.meta.term, place}});
+  }
+
+  void read_file_of(const PartitionKey& key, const std::string& path, ByteView bytes) {
+    StoredLog& log = logs_[key];
+    const std::string_view name = last_component(path);
+    if (name == "snapshot" && bytes.size() > 4 &&
+        ByteReader(bytes.last(4)).u32() == crc32c(bytes.first(bytes.size() - 4)))
+      log.snapshot = {path, 8};
+    if (name.ends_with(".log") || name.ends_with(".patch"))
+      read_chunks(key, path, bytes, log.in_segments);
+    if (log.state && log.state->compacted &&
+        name ==
+            Segment::file_name(LogIndex(log.state->compacted->number), Segment::Kind::kCompacted))
+      log.compacted_is_whole =
+          read_chunks(key, path, bytes, log.in_compacted) == log.state->compacted->file_bytes;
+  }
+
+  // Returns the number of the file's bytes that are intact.
+  uint64_t read_chunks(const PartitionKey& key, const std::string& path, ByteView bytes,
+                       StoredLog::Entries& into) const {
+    if (bytes.size() < kSegmentHeaderSize ||
+        !parse_segment_header(bytes.first(kSegmentHeaderSize), path))
+      return 0;
+    const auto is_intact = [&](const Envelope& e) {
+      if (e.data_file != 0)
+        return is_in_data_file(path, {e.data_file, static_cast<uint32_t>(e.position), e.size},
+                               e.crc);
+      return crc32c(bytes.subspan(e.position, e.size)) == e.crc;
+    };
+    uint64_t intact = kSegmentHeaderSize;
+    const std::string_view text = as_text(bytes);
+    for (size_t at = text.find("TFCK"); at < text.size() && at + kChunkHeaderSize <= text.size();
+         at = text.find("TFCK", at + 1)) {
+      const auto size = chunk_header_bytes(key, at, bytes.subspan(at, kChunkHeaderSize));
+      if (!size || *size > bytes.size() - at) continue;
+      const auto chunk = parse_chunk(key, at, Slice(bytes.subspan(at, *size)));
+      if (!chunk || chunk->end > bytes.size() || !std::ranges::all_of(chunk->envelopes, is_intact))
+        continue;
+      intact += chunk->end - at;
+      for (const Envelope& e : chunk->envelopes)
+        into.insert({e.meta.index,
+                     {e.meta.term, {path, e.data_file == 0 && e.size > 0 ? e.position : at}}});
+    }
+    return intact;
+  }
+
+  const DiskImage& disk_;
+  StoredLogs logs_;
+};
+
+}  // namespace
+
+bool StoredLog::has(LogIndex index, std::optional<Term> term) const {
+  if (!state) return false;
+  if (index <= state->prefix.index)
+    return !state->compacted || compacted_is_whole || in_compacted.contains(index);
+  const auto [first, end] = (ends_without(index) ? in_wal : in_segments).equal_range(index);
+  return std::any_of(first, end,
+                     [&](const auto& one) { return !term || one.second.term == *term; });
+}
+
+bool StoredLog::ends_without(LogIndex index) const {
+  return !state || index > std::max(state->prefix.index, state->flushed.index);
+}
+
+StoredLogs read_stored_logs(const DiskImage& disk) { return StoredLogReader(disk).read(); }
+
+}  // namespace taffrail::sim

@@ -1,0 +1,141 @@
+// A run that leaves the promise: the ledger's surveys, and the operator who accepts a loss.
+#include <algorithm>
+
+#include "client/admin.h"
+#include "controller/controller.h"
+#include "controller/rewinds.h"
+#include "sim/kafka/access/keyring.h"
+#include "sim/kafka/aimed/ruin.h"
+#include "sim/kafka/checkers/inspect.h"
+#include "sim/kafka/run/run.h"
+
+namespace taffrail::sim {
+
+// It comes after the activities, some of which take these hooks.
+void Run::keep_ledger() {
+  cluster_.on_start = [this, other = cluster_.on_start](uint32_t broker) {
+    if (other) other(broker);
+    if (damaged_[broker]) ledger().survey();
+  };
+  cluster_.on_metadata = [this, other = cluster_.on_metadata](uint32_t broker, const Entry* entry) {
+    if (other) other(broker, entry);
+    if (entry != nullptr) ledger().note_topics(broker, entry->meta.index);
+    if (is_retention_paused(cluster_.node(broker)->controller()->image()))
+      losses_paused_for_ = ledger().ends_lost(kMetadataPartition);
+  };
+}
+
+void Run::note_damage(uint32_t broker, bool beyond_promise) {
+  damaged_[broker] = true;
+  if (beyond_promise) ledger().expose(broker);
+}
+
+void Run::strike_ruin(const Fault& fault) {
+  const std::optional<PartitionKey> key = strikes_.key_of(fault.amount);
+  if (!key || nemesis_.healed()) return;
+  for (const uint32_t broker : fault.nodes) note_damage(broker, /*beyond_promise=*/true);
+  ruin(cluster_, nemesis_, fault, *key);
+  ledger().survey();
+}
+
+client::ClusterOptions Run::as_operator() const {
+  client::ClusterOptions options = cluster_.bootstrap();
+  // A rule that denies all users would hide topics from the ordinary clients' user.
+  if (keyring_) options.connection.security = keyring_->super_user();
+  options.connection.salted_password = nullptr;
+  return options;
+}
+
+// Damage that has cost nothing must heal without an operator, unless disks were replaced.
+void Run::repair_losses() {
+  if (!ledger().is_open() || !check()) return;
+  ledger().survey();
+  const bool replaced = nemesis_.took_effect(FaultKind::kWipe) > 0;
+  if (!ledger().has_missed_any() && !replaced && scenario_.run != RunKind::kAny) return;
+  const std::optional<std::string> why = accept_loss(nemesis_.core());
+  if (check()) blame_liveness(why, "after the operator has accepted the loss: ");
+  watch_holes();
+}
+
+// A broker finds damage to a segment only when it reads there, which may be at any later time.
+void Run::watch_holes() {
+  world_.after(1_s, [this] {
+    const auto waits = [this](const Partition* partition) {
+      return ledger().has_gaps(partition->key()) && partition->group() != nullptr &&
+             !partition->group()->trouble().empty();
+    };
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      if (cluster_.serving(i) && std::ranges::any_of(cluster_.node(i)->partitions(), waits)) {
+        workload_.go_without(as_operator());
+        break;
+      }
+    watch_holes();
+  });
+}
+
+// The operator stops the other brokers, and tells the survivors to go on without them. Returns why
+// the survivors did not settle.
+std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors) {
+  const std::vector<uint32_t> brokers = brokers_among(survivors);
+  std::set<uint32_t> absent;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (std::ranges::count(brokers, i) == 0 && !cluster_.left(i)) absent.insert(i);
+  for (const uint32_t i : absent) world_.power_cut(cluster_.broker(i));
+  ledger().write_off(absent);
+  ledger().survey();
+  // The operator acts after a few elections have failed, and waits longer only if that was too
+  // soon.
+  const Duration brief = drawn_.options.config.raft.election_max * 3;
+  std::optional<std::string> why = cluster_.await_settled(brief, survivors);
+  for (int times = 0; times < 7 && why && check(); ++times) {
+    const auto serves = [&](uint32_t i) { return cluster_.serving(i) || cluster_.left(i); };
+    for (const uint32_t i : brokers) {
+      if (times > 0 && needs_new_disk(i)) replace_disk(i);
+      if (const auto directory = cluster_.failed_directory(i); directory && times > 2)
+        replace_disk(i, directory);
+    }
+    if (!std::ranges::all_of(brokers, serves)) start_uncleanly(brokers);
+    workload_.go_without(as_operator());
+    why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
+  }
+  if (!why && check()) restore_metadata();
+  return why;
+}
+
+// Brokers without a controller take no requests, so they are told at a start.
+void Run::start_uncleanly(const std::vector<uint32_t>& brokers) {
+  ++unclean_starts_;
+  for (const uint32_t i : brokers) {
+    if (cluster_.left(i)) continue;
+    cluster_.set_unclean(i, true);
+    world_.restart(cluster_.broker(i));
+  }
+  const auto serves = [&](uint32_t i) { return cluster_.serving(i) || cluster_.left(i); };
+  for (int i = 0; i < 200 && check() && !std::ranges::all_of(brokers, serves); ++i)
+    world_.run_for(100_ms);
+  for (const uint32_t i : brokers) cluster_.set_unclean(i, false);
+}
+
+// A lost entry may have lengthened a retention, so nothing may be deleted before the operator has
+// set the configs again.
+void Run::restore_metadata() {
+  const auto has_paused = [this] {
+    return losses_paused_for_ == ledger().ends_lost(kMetadataPartition);
+  };
+  // The record that pauses it needs the current format level.
+  if (settings_.get("upgrade.from_level") < 0 && !world_.run_until(has_paused, 10_s))
+    blame(violated("unpaused", "the metadata has lost entries, and {} is not set",
+                   kRetentionPausedConfig)
+              .about(subject::log(kMetadataPartition.text())));
+  if (failed() || !ledger().is_forgotten(workload_.options().topic)) return;
+  inspect_on(world_, cluster_.client(0), [this](Task& task, Runtime& runtime) {
+    client::Cluster view(runtime, as_operator());
+    const WorkloadOptions& load = workload_.options();
+    (void)client::Admin(view).create_topic(
+        task, {load.topic, load.partitions, load.replication_factor, load.topic_configs},
+        runtime.now() + 10_s);
+    view.close(task);
+  });
+}
+
+}  // namespace taffrail::sim

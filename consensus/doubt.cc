@@ -27,6 +27,11 @@
 // of any age, and its majority no majority at all. The doubt therefore goes on: the replica
 // campaigns among the stored members, and appends that membership again if it wins. If it had not
 // been committed, the log holds the one before it, and the two share a quorum as always.
+//
+// A sole voter is a majority by itself, so only its learners can hold what it lost. It polls them
+// like voters, and more answers never lower a claim further. A learner that holds more then wins
+// the voter's vote (may_campaign), refills it, and steps down as every leader does that is no
+// voter.
 #include "consensus/doubt.h"
 
 #include <fmt/core.h>
@@ -42,6 +47,28 @@ namespace taffrail {
 namespace {
 
 constexpr EntryId end_of_term(Term term) { return {LogIndex(INT64_MAX), term}; }
+
+// A learner that has left the assignment has closed its log, and never answers.
+std::vector<ReplicaId> learners_to_poll(const Configuration& members,
+                                        const Assignment& assignment) {
+  std::vector<ReplicaId> learners = members.learners;
+  if (assignment.revision < members.revision) return learners;
+  std::erase_if(learners, [&](const ReplicaId& learner) {
+    return holds(assignment.lost, learner) ||
+           (!assignment.finished.empty() && !holds(assignment.moving, learner));
+  });
+  return learners;
+}
+
+// A learner that lacks the membership which added it may not campaign, so a claim to the end of its
+// log would never be met. Memberships without a revision impose no such rule.
+bool is_learner_that_cannot_lead(const Doubt& doubt, ReplicaId from, const PollAnswer& answer,
+                                 ReplicaId self) {
+  if (!doubt.stored || reaches(answer.last, doubt.stored->entry)) return false;
+  const Configuration& members = doubt.stored->members;
+  return members.all_voters() == std::vector{self} && holds(members.learners, from) &&
+         (members.revision != 0 || answer.voters != std::vector{self});
+}
 
 }  // namespace
 
@@ -83,6 +110,9 @@ const Configuration& Raft::promised_members() const {
 
 std::vector<ReplicaId> Raft::polled_voters() const {
   std::vector<ReplicaId> voters = voters_to_poll(promised_members(), assignment_);
+  if (promised_members().all_voters() == std::vector{options_.self})
+    for (const ReplicaId& learner : learners_to_poll(promised_members(), assignment_))
+      voters.push_back(learner);
   if (!reaches(log_.last(), doubt_->named_by))
     for (const ReplicaId& voter : doubt_->named)
       if (!holds(assignment_.lost, voter)) voters.push_back(voter);
@@ -172,7 +202,9 @@ void Raft::on_poll_answer(ReplicaId from, const PollAnswer& answer, Instant now,
     return begin_round(Doubt::Round::kFirst, now, out);
   voter->answered = true;
   voter->run = answer.run;
-  if (reaches(answer.last, doubt.furthest)) doubt.furthest = answer.last;
+  if (reaches(answer.last, doubt.furthest) &&
+      !is_learner_that_cannot_lead(doubt, from, answer, options_.self))
+    doubt.furthest = answer.last;
   // A replica that lost its term may have lost memberships too. Further logs know them.
   if (doubt.term_lost && !reaches(log_.last(), answer.last) &&
       !reaches(doubt.named_by, answer.last)) {

@@ -54,6 +54,8 @@ RaftDriver::~RaftDriver() = default;
 
 const ReplicaId& RaftDriver::self() const { return state_->self; }
 
+const DriverOptions& RaftDriver::options() const { return state_->options; }
+
 void RaftDriver::start() {
   DriverState& d = *state_;
   d.store.on_durable([&d](WalSequence sequence) { d.durable.on_durable(sequence); });

@@ -42,6 +42,7 @@ using RaftLook = std::function<void(const PartitionKey&, const RaftSent*)>;
 
 class RaftDriver;
 class ReplicaThrottle;
+class Salvage;
 struct DriverCounts;
 struct DriverState;
 struct RaftGroupState;
@@ -102,6 +103,15 @@ class GroupEvents {
   /// The time for an entry that the leader appends by itself: one that the true time has not
   /// passed, or -1 if none is known.
   virtual int64_t own_entry_time_ms() { return -1; }
+  /// The snapshot is damaged, and nothing is applied until another one arrives.
+  virtual bool lacks_state() const { return false; }
+  /// Every other member was asked in vain for the damaged entries.
+  virtual void on_unrepaired(Task&) {}
+  /// Leader only: an unclean election gives up whatever no replica can read. Returns a description
+  /// of the loss. Errors: kBusy if another replica can still repair it.
+  virtual Result<std::string> give_up(Task&, Salvage&) {
+    return fail(Errc::kUnsupported, "this log cannot give up entries");
+  }
 };
 
 /// One replica's membership of one group.
@@ -195,6 +205,7 @@ class RaftDriver {
   void stop(Task& task);
 
   const ReplicaId& self() const;
+  const DriverOptions& options() const;
   /// Joins `log`'s group with the log's contents, committed up to log.committed(). `bootstrap` is
   /// the membership before the log's first entry. `events` outlives the group, and is not called
   /// before this returns. The group lives until remove(). Errors: as Log::read_entries, for the
@@ -233,8 +244,9 @@ class RaftDriver {
   static Slice transfer_question(const PartitionKey& key, BrokerId to);
   /// Builds a request to the "give-up" service, the operator's unclean election: it calls
   /// Raft::make_survivors_the_voters if a majority of the disks is lost, and otherwise
-  /// Raft::leave_out_voters. `alive`: the brokers that are running. The service's errors: kInvalid
-  /// if neither applies; kBusy if another replica must act or answer; kNotFound.
+  /// Raft::leave_out_voters. A damaged leader calls GroupEvents::give_up, and responds with the
+  /// loss. `alive`: the brokers that are running. The service's errors: kInvalid if neither
+  /// applies; kBusy if another replica must act or answer; kNotFound.
   static Slice give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive);
   Result<Chain> serve(Task& task, std::string_view service, Slice body);
   /// Pieces of holes that were filled, and damaged ends of logs that were made good, from other
@@ -258,6 +270,8 @@ class RaftDriver {
   /// Limits the rate at which learners are filled (consensus/driver_throttle.h). May be null. It
   /// outlives the driver.
   ReplicaThrottle* throttle = nullptr;
+  /// Every broker reads snapshots that list the openings of queues: from format level 5 on.
+  bool peers_read_openings = false;
   /// A hook for checkers. It runs in the middle of the driver's work and must change nothing.
   RaftLook on_step;
   /// Called on every quarantine, with the key and the invariant.

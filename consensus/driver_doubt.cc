@@ -31,7 +31,7 @@ void RaftDoubts::update_assignment(RaftGroupState& g) {
   if (g.key == kMetadataPartition) {
     // Group 0 cannot consult itself, so a node's new disk answers for its old one.
     assignment.revision = 0;
-    for (const ReplicaId& voter : g.raft.promised_members().all_voters())
+    for (const ReplicaId& voter : g.raft.promised_members().members())
       if (voter.node == driver_.self.node ? voter != driver_.self
                                           : driver_.contacts.is_replaced(voter))
         assignment.lost.push_back(voter);

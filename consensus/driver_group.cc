@@ -13,6 +13,20 @@ namespace {
 
 const NoteKind kNotePropose("raft.propose");
 
+std::string damage_text(const RaftGroupState& g) {
+  if (g.events.lacks_state())
+    return "its snapshot is damaged: nothing is served until another replica sends one";
+  if (g.compacted_is_damaged())
+    return "its compacted records are damaged: the damaged part is not served until they are "
+           "copied from another replica";
+  const std::vector<std::pair<LogIndex, LogIndex>> holes = g.log.holes();
+  return fmt::format(
+      "entries {} to {}{} are damaged or missing: they are not served until they are fetched from "
+      "another replica",
+      holes.front().first.value, holes.front().second.value - 1,
+      holes.size() > 1 ? fmt::format(" and {} more ranges", holes.size() - 1) : "");
+}
+
 }  // namespace
 
 Result<LogView> view_of(const Log& log, const Configuration& bootstrap) {
@@ -74,27 +88,13 @@ std::string RaftGroup::trouble() const {
         "broker, and report this as a bug",
         g.quarantine);
   if (std::string doubt = g.driver.doubts.trouble(*state_); !doubt.empty()) return doubt;
-  if (g.compacted_is_damaged())
-    return "its compacted records are damaged: the damaged part is not served until they are "
-           "copied from another replica";
-  const std::vector<std::pair<LogIndex, LogIndex>> holes = g.log.holes();
-  if (holes.empty()) return {};
+  if (!g.awaits_repair()) return {};
   return fmt::format(
-      "entries {} to {}{} are damaged or missing: they are not served until they are fetched from "
-      "another replica",
-      holes.front().first.value, holes.front().second.value - 1,
-      holes.size() > 1 ? fmt::format(" and {} more ranges", holes.size() - 1) : "");
-}
-
-std::optional<LogIndex> RaftGroup::disputed_entry() const {
-  if (!state_->history.dispute) return std::nullopt;
-  return state_->history.dispute->index;
-}
-
-std::string RaftGroup::disputes_of_others() const { return state_->driver.histories.reported(); }
-
-void RaftGroup::put_in_quarantine(std::string_view invariant, const std::string& detail) {
-  taffrail::put_in_quarantine(*state_, invariant, detail);
+      "{}. If no replica has a copy, {}", damage_text(g),
+      g.key == kMetadataPartition
+          ? "start the brokers with --unclean, which discards the metadata from the damage on"
+          : "`topic elect NAME PARTITION --unclean` gives up what is unreadable, and keeps the "
+            "rest");
 }
 
 const Log& RaftGroup::log() const { return state_->log; }

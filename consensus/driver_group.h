@@ -38,6 +38,8 @@ struct RaftGroupState {
 
   bool compacted_is_damaged() const { return log.compacted() && log.compacted()->damaged(); }
   bool needs_repair() const { return compacted_is_damaged() || !log.holes().empty(); }
+  /// The same, or its owner waits for a snapshot.
+  bool awaits_repair() const { return needs_repair() || events.lacks_state(); }
 
   DriverState& driver;
   PartitionKey key;
@@ -54,6 +56,7 @@ struct RaftGroupState {
   std::string quarantine;
   Instant deadline = Instant::never();  ///< Its key in RaftDeadlines.
   bool fetching_snapshot = false;
+  bool giving_up = false;  ///< GroupEvents::give_up() is running.
   /// The log may be the new one already, while Raft knows the old one.
   bool installing_snapshot = false;
   std::set<ReplicaId> sending_snapshot;

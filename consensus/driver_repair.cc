@@ -20,6 +20,8 @@ constexpr size_t kPieceEntries = 1000;
 constexpr size_t kMetaBytes =
     8 + 8 + 1 + 8 + 4 + 8 + 4;  // Bytes of an entry in an answer, without its payload.
 
+}  // namespace
+
 Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
                                const PartitionKey& key, LogIndex first, LogIndex end) {
   ByteWriter question;
@@ -29,8 +31,6 @@ Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
   return driver.peers.call(task, node, "entries", {Slice(question.view())},
                            driver.runtime.now() + 10_s);
 }
-
-}  // namespace
 
 // A replica that an unclean election left out may return with other committed entries. Two logs are
 // equal up to an entry that both hold (I-R3). They are also equal up to an entry of the other log
@@ -116,6 +116,7 @@ bool LogRepairs::repair(Task& task, const PartitionKey& key) {
     holed_.erase(key);
     return true;
   }
+  if (g->giving_up) return false;
   const uint64_t incarnation = g->incarnation;
   for (const ReplicaId& member : g->raft.configuration().members()) {
     if (member == driver_.self || !driver_.peers.connected(member.node) || task.cancelled())
@@ -125,6 +126,16 @@ bool LogRepairs::repair(Task& task, const PartitionKey& key) {
     if (g->compacted_is_damaged() &&
         driver_.snapshots.skip_to_start(task, *g, member, g->log.prefix().index))
       return true;
+  }
+  g = driver_.find(key, incarnation);
+  if (g == nullptr) return true;
+  const auto was_asked = [&](const ReplicaId& member) {
+    return member == driver_.self || driver_.peers.connected(member.node);
+  };
+  if (driver_.options.unclean ||
+      std::ranges::all_of(g->raft.configuration().members(), was_asked)) {
+    const GroupUse use(g->uses);
+    g->events.on_unrepaired(task);
   }
   return false;
 }

@@ -11,6 +11,10 @@ namespace taffrail {
 Chain encode_entries(const std::vector<Entry>& entries);
 Result<std::vector<Entry>> decode_entries(const Slice& answer);
 
+/// Calls the "entries" service of `node`. Errors: as PeerChannel::call and serve_entries().
+Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
+                               const PartitionKey& key, LogIndex first, LogIndex end);
+
 /// Checks that another replica's entries up to `last` are the entries that this log held. `vouched`
 /// is the result of an earlier LogRepairs::vouches(). Errors: kInvalid, kUnavailable.
 Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched);

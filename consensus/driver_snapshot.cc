@@ -39,16 +39,6 @@ Result<> check_copied(const Entry& entry, const EntryMeta& before, const PeerSna
                           meta.index.value, before.index.value));
 }
 
-Result<Slice> call_for_chunk(Task& task, DriverState& driver, const PartitionKey& key,
-                             const PeerSnapshot& snapshot, LogIndex from) {
-  ByteWriter question;
-  write_key(question, key);
-  question.i64(from.value);
-  snapshot.compacted->encode(question);
-  return driver.peers.call(task, snapshot.from, "compacted", {Slice(question.view())},
-                           driver.runtime.now() + 10_s);
-}
-
 // Counts a chunk of a compacted file, and waits until the throttle allows the next. The source
 // keeps its file only while it is asked, so it is asked for the empty end meanwhile.
 Result<> pay_for_chunk(Task& task, DriverState& driver, const GroupRef& group,
@@ -69,6 +59,16 @@ Result<> pay_for_chunk(Task& task, DriverState& driver, const GroupRef& group,
 }
 
 }  // namespace
+
+Result<Slice> call_for_chunk(Task& task, DriverState& driver, const PartitionKey& key,
+                             const PeerSnapshot& snapshot, LogIndex from) {
+  ByteWriter question;
+  write_key(question, key);
+  question.i64(from.value);
+  snapshot.compacted->encode(question);
+  return driver.peers.call(task, snapshot.from, "compacted", {Slice(question.view())},
+                           driver.runtime.now() + 10_s);
+}
 
 // --- Giving. ---
 
@@ -154,7 +154,7 @@ Result<Chain> SnapshotExchange::serve_compacted(Task& task, Slice body) {
   const std::shared_ptr<CompactedFile> file = g->log.compacted();
   if (!file || file->state() != wanted)
     return fail(Errc::kUnavailable, "the replica has replaced the requested compacted file");
-  if (file->damaged()) return fail(Errc::kUnavailable, "the replica's compacted file is damaged");
+  if (file->damaged()) return fail(Errc::kCorrupt, "the replica's compacted file is damaged");
   file->copied_until = driver_.runtime.now() + driver_.options.election_timeout_max * 4;
   const GroupUse use(g->uses);
   return encode_entries(TRY(file->read_entries(task, from)));

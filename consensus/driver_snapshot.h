@@ -21,6 +21,10 @@ struct PeerSnapshot {
   bool is_for_learner = false;               ///< The copy of the file may be throttled.
 };
 
+/// Calls the "compacted" service for the file of `snapshot`. Errors: kCorrupt if that is damaged.
+Result<Slice> call_for_chunk(Task& task, DriverState& driver, const PartitionKey& key,
+                             const PeerSnapshot& snapshot, LogIndex from);
+
 class SnapshotExchange {
  public:
   explicit SnapshotExchange(DriverState& driver) : driver_(driver) {}

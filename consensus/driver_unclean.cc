@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/key_bytes.h"
+#include "consensus/driver_salvage.h"
 #include "consensus/driver_state.h"
 #include "storage/notes.h"
 
@@ -76,6 +77,35 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
   });
 }
 
+// Stopped members of group 0 are left out: the metadata cannot record that their disks are lost,
+// and the leader's snapshot replaces their logs when they return.
+Result<std::string> give_up_damage(Task& task, DriverState& driver, RaftGroupState& g) {
+  if (g.giving_up) return fail(Errc::kBusy, "an unclean election is under way");
+  driver.doubts.update_assignment(g);
+  std::vector<ReplicaId> others = g.raft.configuration().members();
+  std::erase_if(others, [&](const ReplicaId& other) {
+    return other == driver.self || holds(g.raft.assignment().lost, other) ||
+           (g.key == kMetadataPartition && !driver.peers.connected(other.node));
+  });
+  note_unclean(g, "gives up what no replica can read");
+  const GroupRef group{g.key, g.incarnation};
+  const GroupUse use(g.uses);
+  Salvage salvage(g, std::move(others));
+  g.giving_up = true;
+  Result<std::string> lost = g.events.give_up(task, salvage);
+  if (RaftGroupState* still = driver.find(group.key, group.incarnation)) still->giving_up = false;
+  return lost;
+}
+
+// Reports damage to the metadata that no other replica has repaired, or acts on --unclean.
+std::string handle_damaged_metadata(Task& task, DriverState& driver, RaftGroupState& g) {
+  if (driver.options.unclean) g.raft.set_standby(false);
+  if (!driver.options.unclean || g.raft.role() != Role::kLeader)
+    return driver.owner.find(g.key)->trouble();
+  const Result<std::string> lost = give_up_damage(task, driver, g);
+  return lost ? "" : fmt::format("--unclean has had no effect yet: {}", lost.error().message);
+}
+
 }  // namespace
 
 Slice RaftDriver::give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive) {
@@ -92,6 +122,14 @@ Result<Chain> serve_give_up(Task& task, DriverState& driver, Slice body) {
   std::vector<BrokerId> alive;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) alive.push_back(BrokerId(in.i32()));
   if (!in.done()) return fail(Errc::kCorrupt, "the request for an unclean election is malformed");
+  if (RaftGroupState* g = driver.find(key); g != nullptr && key != kMetadataPartition &&
+                                            g->quarantine.empty() &&
+                                            g->raft.role() == Role::kLeader) {
+    if (!g->awaits_repair())
+      return fail(Errc::kInvalid, "the replica leads, and has found no damage");
+    const std::string lost = TRY(give_up_damage(task, driver, *g));
+    return Chain{Slice(std::string_view(lost))};
+  }
   TRY(elect_uncleanly(task, driver, key, alive));
   return Chain{};
 }
@@ -129,16 +167,22 @@ Result<Chain> serve_log_end(DriverState& driver, Slice body) {
 }
 
 // No broker starts without group 0, so nobody could ask for its unclean election. The order comes
-// with the start instead, and lasts only until the group has had a leader.
+// with the start instead, and lasts only until the group has a leader and no damage.
 void run_unclean_start(Task& task, DriverState& driver) {
   const Instant first_check = driver.runtime.now() + kOthersStartWithin;
   std::string logged;
   while (driver.runtime.sleep_for(task, 1_s)) {
     RaftGroupState* g = driver.find(kMetadataPartition);
-    if (g != nullptr && g->raft.leader()) return;
+    if (g != nullptr && g->raft.leader() && !g->awaits_repair()) return;
     if (g == nullptr || driver.runtime.now() < first_check || g->raft.forces_voters()) continue;
     std::string why = driver.doubts.trouble(*g);
-    if (why.empty()) continue;
+    if (why.empty() && g->awaits_repair()) {
+      why = handle_damaged_metadata(task, driver, *g);
+      if (!why.empty() && std::exchange(logged, why) != why)
+        driver.runtime.log().error("raft", "the cluster's metadata waits for a repair: {}", why);
+      continue;
+    }
+    if (why.empty() || g->raft.leader()) continue;
     if (driver.options.unclean) {
       const auto& announce = driver.owner.before_metadata_loss;
       Result<> done = announce ? announce(task) : Result<>();

@@ -348,8 +348,10 @@ class Log {
   /// Errors: kNotFound if there is none; kCorrupt.
   Result<Snapshot> read_snapshot(Task& task);
   /// Verifies the snapshot, if there is one. Errors: as read_snapshot; after
-  /// kCorrupt save_snapshot() takes one of the same entry, too.
+  /// kCorrupt any snapshot from prefix() on replaces it.
   Result<> check_snapshot(Task& task);
+  /// Has the snapshot treated as damaged, because its owner cannot use it as it is.
+  void outdate_snapshot() { snapshot_damaged_ = true; }
   bool snapshot_damaged() const { return snapshot_damaged_; }
   /// Makes `snapshot` durable and lets the log begin after it, with `start` as its first offset:
   /// what lies up to snapshot.last is dropped, and everything if the log does not hold that very

@@ -289,6 +289,11 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
         .about(subject::entries(key_.text(), snapshot.last.index.value, snapshot.last.index.value))
         .about(subject::file(directory_ + "/snapshot"));
   });
+  // A start takes a file for damaged if it is older than the state frame says.
+  if (snapshot_id_ && snapshot.last.index < snapshot_id_->index) {
+    snapshot_id_ = snapshot.last;
+    TRY(store_.wal().wait_durable(task, push_state(false)));
+  }
   TRY(replace_file(task, disk, directory_ + "/snapshot", out.view()));
   snapshot_id_ = snapshot.last;
   snapshot_damaged_ = false;
@@ -307,8 +312,8 @@ Result<> Log::check_snapshot(Task& task) {
 
 Result<> Log::save_snapshot(Task& task, Snapshot snapshot) {
   const auto lock = TRY(store_.checkpointer().lock_files(task));
-  // A snapshot of the same entry only replaces a damaged one.
-  if (snapshot_id_ && snapshot.last.index < snapshot_id_->index + (snapshot_damaged_ ? 0 : 1))
+  if (snapshot_id_ &&
+      snapshot.last.index < (snapshot_damaged_ ? prefix_.index : snapshot_id_->index + 1))
     return {};
   TRY(write_snapshot(task, snapshot));
   return store_.wal().wait_durable(task, push_state(false));
@@ -362,7 +367,7 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
     return snapshot.last.index < prefix_.index + (compacted_ ? 0 : 1);
   };
   if (is_overtaken()) return {};
-  if (!snapshot_id_ || snapshot_id_->index < snapshot.last.index)
+  if (!snapshot_id_ || snapshot_damaged_ || snapshot_id_->index < snapshot.last.index)
     TRY(write_snapshot(task, snapshot));
   // Retention and compaction move the prefix without the lock.
   if (is_overtaken()) return {};

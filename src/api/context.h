@@ -95,13 +95,14 @@ class BrokerContext {
   /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
   virtual Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                              Instant deadline) = 0;
-  /// Operator override: tells the replica on a broker to accept the loss of entries in doubt.
-  /// Errors: as RaftDriver::give_up_question and PeerChannel::call.
-  virtual Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
-                                  Instant deadline) = 0;
   /// Calls a service of another node that takes no question. Errors: as PeerChannel::call.
   virtual Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
                                  Instant deadline) = 0;
+  /// Operator override: tells the replica on a broker to accept the loss of entries that are in
+  /// doubt or unreadable. Returns what was lost, if that is known. Errors: as
+  /// RaftDriver::give_up_question and PeerChannel::call.
+  virtual Result<std::string> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
+                                             Instant deadline) = 0;
   /// Asks the balancer, which runs on the leader of group 0. Errors: kUnavailable, kNotLeader, and
   /// as PeerChannel::call.
   virtual Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) = 0;

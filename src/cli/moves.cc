@@ -53,6 +53,14 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   return ExitCode::kUnhealthy;
 }
 
+Result<> elect_and_report_loss(Task& task, Session& session, client::Admin& elections,
+                               const client::TopicPartition& at, Instant deadline) {
+  std::string lost;
+  TRY(elections.elect_unclean(task, at, deadline, &lost));
+  if (lost.empty()) return {};
+  return session.out.note(task, fmt::format("{}: {}", at.text(), printable(lost)));
+}
+
 /// Each election has the whole timeout, and one that fails does not keep the others from being
 /// tried.
 Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
@@ -64,7 +72,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
       continue;
     const Instant until = session.runtime.now() + 1_s * session.global.timeout_s;
-    const Result<> done = unclean ? elections.elect_unclean(task, p.at, until)
+    const Result<> done = unclean ? elect_and_report_loss(task, session, elections, p.at, until)
                                   : elections.elect_preferred(task, p.at, until);
     if (task.cancelled()) return fail(Errc::kCancelled);
     elected += done ? 1 : 0;
@@ -136,7 +144,7 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
         if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
         client::Admin elections(cluster);
-        TRY(options.unclean ? elections.elect_unclean(task, at, deadline)
+        TRY(options.unclean ? elect_and_report_loss(task, session, elections, at, deadline)
                             : elections.elect_preferred(task, at, deadline));
         // The broker that is asked may hear of the new leader a moment later.
         const Instant soon = session.runtime.now() + 2_s;
@@ -243,7 +251,7 @@ void add_topic_moves(Subcommand topic) {
       .excludes("NAME");
   elect.flag("--unclean", e.unclean,
              "Elect a surviving replica of a partition without a leader. Records held only by lost "
-             "disks are discarded");
+             "disks are discarded, and so are damaged records that no replica can read");
   elect.after_parsing([&e](Parsed&) -> Result<> {
     if (e.all || !e.name.empty()) return {};
     return fail(Errc::kInvalid, "NAME and PARTITION, or --all, are required");

@@ -43,15 +43,17 @@ Result<> Admin::move_partition(Task& task, const TopicPartition& of,
 }
 
 Result<> Admin::elect_preferred(Task& task, const TopicPartition& of, Instant deadline) {
-  return elect(task, of, 0, deadline);
+  return elect(task, of, 0, deadline, nullptr);
 }
 
-Result<> Admin::elect_unclean(Task& task, const TopicPartition& of, Instant deadline) {
-  return elect(task, of, 1, deadline);
+Result<> Admin::elect_unclean(Task& task, const TopicPartition& of, Instant deadline,
+                              std::string* lost) {
+  return elect(task, of, 1, deadline, lost);
 }
 
 // `type`: of ElectLeadersRequest (KIP-460).
-Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline) {
+Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline,
+                      std::string* lost) {
   protocol::ElectLeadersRequest request;
   request.election_type = type;
   request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
@@ -62,6 +64,8 @@ Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant
     return mismatched_response("ElectLeaders");
   const auto& result = answer.replica_election_results[0].partition_result[0];
   if (result.error_code == ErrorCode::kElectionNotNeeded) return {};
+  if (lost != nullptr && result.error_code == ErrorCode::kNone)
+    *lost = result.error_message.value_or("");
   return verdict(result, of.text());
 }
 

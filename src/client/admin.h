@@ -78,10 +78,12 @@ class Admin {
   /// Hands a partition to its preferred leader, unless that leads. Errors: kNotFound, kUnavailable:
   /// it cannot take over now; and as above.
   Result<> elect_preferred(Task& task, const TopicPartition& of, Instant deadline);
-  /// Unclean election: lets a leaderless partition continue without entries that may be lost.
-  /// Errors: kUnavailable with the reason: there was nothing to give up, or no replica can be
-  /// elected; and as above.
-  Result<> elect_unclean(Task& task, const TopicPartition& of, Instant deadline);
+  /// Unclean election: lets a partition continue without entries that may be lost or are
+  /// unreadable. `lost` gets the broker's description of the loss, if it gives one. Errors:
+  /// kUnavailable with the reason: there was nothing to give up, or no replica can be elected; and
+  /// as above.
+  Result<> elect_unclean(Task& task, const TopicPartition& of, Instant deadline,
+                         std::string* lost = nullptr);
   /// Sets what has a value and deletes what has none. Errors: kNotFound, kInvalid, and as above.
   Result<> alter_topic(Task& task, const std::string& name,
                        const std::map<std::string, std::optional<std::string>>& changes,
@@ -101,7 +103,8 @@ class Admin {
   Result<Offset> find_offset(Task& task, const TopicPartition& of, int64_t what, Instant deadline);
 
  private:
-  Result<> elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline);
+  Result<> elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline,
+                 std::string* lost);
   template <class Request>
   Result<typename Request::Response> ask(Task& task, const Request& request, Instant deadline);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "consensus/driver_salvage.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"
 #include "controller/encoding.h"
@@ -44,6 +45,14 @@ Result<StateSnapshot> decode_snapshot(ByteView bytes) {
   return snapshot;
 }
 
+Result<> install_image(Task& task, Log& log, EntryId last, const Configuration& members,
+                       Slice state) {
+  const Entry membership{{last.index, last.term, EntryKind::kConfig, log.start_offset()},
+                         encode_configuration(members)};
+  return log.install_snapshot(task, Snapshot{last, log.start_offset(), std::move(state)},
+                              log.start_offset(), membership);
+}
+
 // Whether other replicas may hold this log's data. Undecodable memberships are ignored.
 bool has_others(const Log& log, const Configuration& voters, const ReplicaId& self) {
   std::vector<ReplicaId> known = voters.members();
@@ -69,6 +78,10 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
   Result<StateSnapshot> state =
       snapshot ? decode_snapshot(snapshot->state) : std::unexpected(snapshot.error());
   if (state) {
+    // I-S20: an image cannot be cut, but it holds all that the lost entries did. So the log goes on
+    // after it, and no other entry gets their indexes.
+    if (!reaches(log.last(), snapshot->last))
+      TRY(install_image(task, log, snapshot->last, state->configuration, snapshot->state));
     image = std::move(state->image);
     changes.forget_up_to(snapshot->last.index);
     note_applied(snapshot->last);
@@ -76,7 +89,11 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
   }
   if (state.error().code != Errc::kCorrupt) return std::unexpected(state.error());
   // The snapshot is optional while the log is complete. Otherwise peers must supply it.
-  if (!whole && !has_others(log, voters, driver.self())) return std::unexpected(state.error());
+  if (!whole && !has_others(log, voters, driver.self()) && !driver.options().unclean)
+    return fail(Errc::kCorrupt,
+                fmt::format("{}. Restore a backup, or start with --unclean, which discards the "
+                            "cluster's metadata and keeps the logs of its topics",
+                            state.error().message));
   image_missing = !whole;
   runtime.log().error("controller", "{}; {}", state.error().text(),
                       whole ? "the log is replayed from its start"
@@ -93,6 +110,8 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
     if (theirs && theirs->first.index < log.prefix().index)
       theirs = fail(Errc::kUnavailable, fmt::format("the leader's snapshot reaches only entry {}",
                                                     theirs->first.index.value));
+    if (theirs && theirs->first.index > committed)
+      theirs = fail(Errc::kUnavailable, "this replica does not have the snapshot's last entry yet");
     Result<StateSnapshot> state =
         theirs ? decode_snapshot(theirs->second) : std::unexpected(theirs.error());
     if (state) {
@@ -306,6 +325,7 @@ void Controller::State::run_scrub(Task& task) {
 Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
+  if (image_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
   if (!log.snapshot_id()) TRY(take_snapshot(task));
   Result<Snapshot> snapshot = log.read_snapshot(task);
   if (!snapshot && snapshot.error().code == Errc::kCorrupt) {
@@ -327,21 +347,66 @@ Result<> Controller::State::on_snapshot(Task& task, EntryId last, const Configur
   const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
   StateSnapshot snapshot = TRY(decode_snapshot(state));
-  Entry membership;
-  membership.meta.kind = EntryKind::kConfig;
-  membership.meta.index = last.index;
-  membership.meta.term = last.term;
-  membership.meta.base_offset = log.start_offset();
-  membership.payload = encode_configuration(members);
   {
     const Mutex::Lock lock = TRY(snapshotting.lock(task));
-    TRY(log.install_snapshot(task, Snapshot{last, log.start_offset(), std::move(state)},
-                             log.start_offset(), membership));
+    TRY(install_image(task, log, last, members, std::move(state)));
   }
   // The applier may have come further meanwhile.
   if (last.index <= applied.index) return {};
   take_image(std::move(snapshot.image), last);
   return {};
+}
+
+Result<> Controller::State::begin_log_after(Task& task, EntryId last) {
+  const Configuration members = group->raft().log().configuration_at(last.index);
+  TRY(on_snapshot(task, last, members, encode_snapshot(members, image)));
+  driver.dropped_prefix(kMetadataPartition, log.prefix().index);
+  return {};
+}
+
+// Damaged entries that the image has applied are not needed, and other replicas can take the image.
+void Controller::State::on_unrepaired(Task& task) {
+  const auto holes = log.holes();
+  if (group == nullptr || image_missing || holes.empty() ||
+      applied.index < holes.front().second - 1 ||
+      applied.index > std::min(group->commit(), group->raft().durable()))
+    return;
+  if (begin_log_after(task, applied))
+    runtime.log().info(
+        "controller",
+        "a snapshot has replaced damaged entries of the metadata log; nothing is lost");
+}
+
+// Later records depend on earlier ones, so the metadata ends at the damage. The image up to there
+// becomes the snapshot of the whole log. Terms and memberships stay, and no index is used twice.
+Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
+  const Caller caller(*this);
+  const EntryId kept = applied;
+  if (image_missing) {
+    TRY(salvage.check_no_snapshot(task));
+  } else {
+    const auto [first, end] = log.holes().front();
+    const std::vector<Entry> intact = TRY(salvage.read_intact(task, first, end));
+    if (!intact.empty()) {
+      TRY(salvage.fill(task, intact));
+      return std::string();
+    }
+    if (first <= applied.index && applied.index >= end - 1)
+      return fail(Errc::kBusy, "the damage is being repaired");
+    if (applied.index + 1 < first) return fail(Errc::kBusy, "earlier entries are being applied");
+  }
+  if (driver.before_metadata_loss) TRY(driver.before_metadata_loss(task));
+  const EntryId last = log.last();
+  if (group == nullptr || applied != kept || !group->commit_is_current() ||
+      std::min(group->commit(), group->raft().durable()) < last.index)
+    return fail(Errc::kBusy,
+                "a majority of the voters must hold the end of the log, or be replaced by nodes "
+                "with empty disks");
+  TRY(begin_log_after(task, last));
+  std::string lost = fmt::format("the changes of the metadata in entries {} to {} are lost",
+                                 kept.index.value + 1, last.index.value);
+  runtime.log().warn("controller", "unclean election: {}", lost);
+  return lost;
 }
 
 }  // namespace taffrail

@@ -71,6 +71,8 @@ struct Controller::State final : GroupEvents {
   std::optional<Term> applied_term(LogIndex index) const;
   void put_in_quarantine(const std::string& why);
   Result<> take_snapshot(Task& task);
+  /// Replaces the log up to `last`, which is committed and durable, by the present image.
+  Result<> begin_log_after(Task& task, EntryId last);
   void run_scrub(Task& task);
 
   // GroupEvents
@@ -83,6 +85,9 @@ struct Controller::State final : GroupEvents {
   Result<> on_snapshot(Task& task, EntryId last, const Configuration& members,
                        Slice state) override;
   Result<std::pair<EntryId, Slice>> make_snapshot(Task& task) override;
+  bool lacks_state() const override { return image_missing; }
+  void on_unrepaired(Task& task) override;
+  Result<std::string> give_up(Task& task, Salvage& salvage) override;
 
   Controller& self;
   Runtime& runtime;

@@ -355,22 +355,23 @@ Result<ProducerId> BrokerShard::new_producer_id(Task& task, Instant deadline) {
 
 Result<> BrokerShard::hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                                 Instant deadline) {
-  return ask_replica(task, "transfer", key, leader, RaftDriver::transfer_question(key, to),
-                     deadline);
+  TRY(ask_replica(task, "transfer", key, leader, RaftDriver::transfer_question(key, to), deadline));
+  return {};
 }
 
-Result<> BrokerShard::give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
-                                     Instant deadline) {
+Result<std::string> BrokerShard::give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
+                                                Instant deadline) {
   return ask_replica(task, "give-up", key, on, RaftDriver::give_up_question(key, alive_()),
                      deadline);
 }
 
-// Calls one of RaftDriver::kServices whose response is empty.
-Result<> BrokerShard::ask_replica(Task& task, const char* service, const PartitionKey& key,
-                                  BrokerId on, const Slice& body, Instant deadline) {
+// Calls one of RaftDriver::kServices whose response is a text, or empty.
+Result<std::string> BrokerShard::ask_replica(Task& task, const char* service,
+                                             const PartitionKey& key, BrokerId on,
+                                             const Slice& body, Instant deadline) {
   if (on != config_.id) {
-    TRY(peers_.call(task, on, service, {body}, deadline));
-    return {};
+    const Slice text = TRY(peers_.call(task, on, service, {body}, deadline));
+    return std::string(as_text(text));
   }
   Question<Result<Chain>> question(runtime_);
   shards_.at(shard_of(key, runtime_.shape()).value)
@@ -379,7 +380,7 @@ Result<> BrokerShard::ask_replica(Task& task, const char* service, const Partiti
       });
   const Result<Chain> done = TRY(question.wait(task, deadline));
   if (!done) return std::unexpected(done.error());
-  return {};
+  return done->empty() ? std::string() : std::string(as_text(done->front()));
 }
 
 void BrokerShard::serve_replica(const char* service, Slice body,

@@ -77,8 +77,8 @@ class BrokerShard final : public BrokerContext {
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                      Instant deadline) override;
-  Result<> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
-                          Instant deadline) override;
+  Result<std::string> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
+                                     Instant deadline) override;
   Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) override;
   Store* store() override { return store_.get(); }
   RaftDriver* driver() override { return driver_.get(); }
@@ -206,8 +206,8 @@ class BrokerShard final : public BrokerContext {
   void start_balancing();
 
   // Requests to a replica on any broker.
-  Result<> ask_replica(Task& task, const char* service, const PartitionKey& key, BrokerId on,
-                       const Slice& body, Instant deadline);
+  Result<std::string> ask_replica(Task& task, const char* service, const PartitionKey& key,
+                                  BrokerId on, const Slice& body, Instant deadline);
   void serve_replica(const char* service, Slice body, Question<Result<Chain>>::Answer answer);
 
   // Announcing leaders (shard_leaders.cc).

@@ -196,6 +196,8 @@ Result<> BrokerShard::reconcile(Task& task) {
   }
   if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
   if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
+  driver_->peers_read_openings =
+      feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
   // A partition's absence from the image proves nothing if the image may be older than its log.

@@ -72,7 +72,8 @@ void PartitionState::run_applier(Task& task) {
   std::string reported;
   while (!task.cancelled()) {
     const LogIndex end = group == nullptr ? LogIndex{} : group->commit();
-    if (applied.index >= end) {
+    // A snapshot that has replaced the log's front is about to replace the state too.
+    if (applied.index >= end || applied.index < log.prefix().index) {
       if (!apply_wake.wait(task)) return;
       continue;
     }
@@ -98,12 +99,7 @@ void PartitionState::run_applier(Task& task) {
 }
 
 Result<> PartitionState::apply_through(Task& task, LogIndex end) {
-  while (applied.index < end) {
-    // Below the log's start there is nothing left to apply: a snapshot or retention covers it.
-    if (applied.index + 1 < log.first_index()) {
-      applied = log.prefix();
-      continue;
-    }
+  while (applied.index < end && applied.index >= log.prefix().index) {
     const std::vector<Entry> entries = TRY(log.read_entries(task, applied.index + 1, 1_MiB, 1024));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = producers.oldest_open();
@@ -112,27 +108,19 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
       if (entry.meta.index > end) break;
       // A snapshot may have been installed during the read.
       if (entry.meta.index != applied.index + 1) break;
-      // After a snapshot the table may already cover this entry. Moving the start twice does no
-      // harm.
-      const bool beyond_table = entry.meta.index > table_reaches.index;
       CHECK(group == nullptr || entry.meta.index <= group->commit(),
             "I-R5 only what is committed is applied");
       bool is_of_queue = false;
       if (entry.meta.kind == EntryKind::kCommand) {
-        is_of_queue = apply_command(entry, beyond_table);
-      } else if (entry.meta.kind == EntryKind::kNoop && replaces_given_up(entry.meta.id())) {
-        queues.rewind(entry.meta.base_offset);
-      } else if (entry.meta.kind == EntryKind::kBatch && beyond_table) {
+        is_of_queue = apply_command(entry);
+      } else if (entry.meta.kind == EntryKind::kBatch) {
         const BatchView batch = TRY(BatchView::parse(entry.payload));
         if (batch.is_control()) note_applied_marker(*this, batch, entry.meta.index);
         producers.apply(batch, entry.meta.id());
         if (machine != nullptr) machine->apply(batch, entry.meta.id());
       }
-      if (beyond_table) {
-        table_reaches = entry.meta.id();
-        ++entries_unsaved;
-        bytes_unsaved += entry.payload.size();
-      }
+      ++entries_unsaved;
+      bytes_unsaved += entry.payload.size();
       if (owner.on_apply) owner.on_apply(entry);
       concerns_readers =
           concerns_readers || !is_of_queue || applied_offset != entry.meta.next_offset();
@@ -151,13 +139,12 @@ Result<> PartitionState::apply_through(Task& task, LogIndex end) {
   return {};
 }
 
-bool PartitionState::apply_command(const Entry& entry, bool beyond_table) {
+bool PartitionState::apply_command(const Entry& entry) {
   CHECK(entry.meta.index == applied.index + 1, "I-R5 entries are applied in order");
   const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
-  const bool is_news_to_queues = beyond_table || replaces_given_up(entry.meta.id());
   if (!command) {
     // It may have changed any queue. To stop here would also stop producers and other consumers.
-    const bool loses = is_news_to_queues && !queues.table().queues().empty();
+    const bool loses = !queues.table().queues().empty();
     runtime.log().error(
         "partition", "{}: skipping entry {}, which holds an unreadable command: {}{}", name(),
         entry.meta.index.value, command.error().text(),
@@ -171,10 +158,8 @@ bool PartitionState::apply_command(const Entry& entry, bool beyond_table) {
       break;
     case PartitionCommand::Kind::kExpireProducers:
       for (const auto& [id, newest] : command->producers) {
-        if (beyond_table) {
-          note_expiry(*this, id, newest, entry.meta.index);
-          producers.apply_expiry(id, newest);
-        }
+        note_expiry(*this, id, newest, entry.meta.index);
+        producers.apply_expiry(id, newest);
         transactions.on_producer_expired(id);
       }
       break;
@@ -182,8 +167,11 @@ bool PartitionState::apply_command(const Entry& entry, bool beyond_table) {
       compaction.allow_forgetting(command->start);
       break;
     case PartitionCommand::Kind::kQueue:
-      if (is_news_to_queues) queues.apply(command->change);
+      queues.apply(command->change, entry.meta.index);
       return true;
+    case PartitionCommand::Kind::kGiveUp:
+      queues.lose_all();
+      break;
   }
   return false;
 }
@@ -196,8 +184,9 @@ void PartitionState::run_opener(Task& task, Term opened) {
     return role == Role::kLeader && term == opened && !stopping && group != nullptr;
   };
   // Applied state first: what is committed by now. The rest of the log, to its end, is speculation.
-  while (current() && (table_missing || applied.index < group->commit()))
+  while (current() && (table_missing || installing || applied.index < group->commit()))
     if (!applied_moved.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
+  const uint64_t installs_before = installs;
   LogIndex next = applied.index + 1;
   while (current() && next <= log.last_index()) {
     // What was applied during a wait may be compacted already.
@@ -221,6 +210,12 @@ void PartitionState::run_opener(Task& task, Term opened) {
     }
   }
   if (!current()) return;
+  if (installs != installs_before) {
+    // A snapshot may have replaced the state under the speculation.
+    producers.drop_speculation();
+    runtime.spawn(scope, "partition/opener", [this, opened](Task& t) { run_opener(t, opened); });
+    return;
+  }
   CHECK(next > log.last_index(), "I-T5 a leader decides on its whole log");
   serving = opened;
   runtime.note(kNoteServe, [&](Note& note) {

@@ -20,7 +20,7 @@ Slice PartitionCommand::encode() const {
     out.i64(start.value);
   } else if (kind == Kind::kQueue) {
     change.encode(out);
-  } else {
+  } else if (kind == Kind::kExpireProducers) {
     out.u32(static_cast<uint32_t>(producers.size()));
     for (const auto& [id, entry] : producers) {
       out.i64(id.value);
@@ -54,7 +54,7 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
       entry.term = Term(in.i64());
       command.producers.push_back({id, entry});
     }
-  } else {
+  } else if (command.kind != Kind::kGiveUp) {
     return fail(Errc::kUnsupported,
                 fmt::format("unknown command kind {}", static_cast<int>(command.kind)));
   }

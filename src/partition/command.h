@@ -14,7 +14,14 @@ namespace taffrail {
 
 /// The payload of a kCommand entry in a partition's log.
 struct PartitionCommand {
-  enum class Kind : uint8_t { kSetLogStart = 1, kExpireProducers = 2, kForget = 3, kQueue = 4 };
+  /// kGiveUp stands in the place of an entry that no replica could read (give_up.cc).
+  enum class Kind : uint8_t {
+    kSetLogStart = 1,
+    kExpireProducers = 2,
+    kForget = 3,
+    kQueue = 4,
+    kGiveUp = 5
+  };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
   Offset start;    ///< kSetLogStart: the first offset that stays,

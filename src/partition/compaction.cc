@@ -50,16 +50,13 @@ void Compaction::request(LogIndex through) {
 void Compaction::restore(Offset forget_below, Offset aborted_from) {
   forget_below_ = forget_below;
   aborted_from_ = aborted_from;
-  aborted_restored_ = false;
 }
 
 bool Compaction::erases() const {
   return p_.config.compacted && p_.config.max_compaction_lag_ms < INT64_MAX;
 }
 
-bool Compaction::has_work() const {
-  return p_.config.compacts() || wanted_ || lacks_aborted_ranges();
-}
+bool Compaction::has_work() const { return p_.config.compacts() || wanted_; }
 
 // Most partitions are never compacted, and have no fiber for it.
 void Compaction::wake() {
@@ -79,8 +76,8 @@ void Compaction::run(Task& task) {
   CHECK(running_, "a partition has one compactor");
   int64_t rest = 1;  // In checks. A pass that failed for lack of space will likely fail again.
   for (Instant checked = p_.runtime.now(); has_work();) {
-    Result<> done = restore_aborted_ranges(task);
-    if (const auto wanted = std::exchange(wanted_, {}); done && wanted)
+    Result<> done;
+    if (const auto wanted = std::exchange(wanted_, {}))
       // Another replica has compacted that far, so no clearance is needed. Nothing counts as old.
       if (*wanted > p_.log.prefix().index) done = compact_through(task, *wanted, WallTime{});
     const Duration interval = Duration::from_ms((check_interval().ms() + 1) / 2);
@@ -230,7 +227,7 @@ Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime clea
     // Repair comes first, and reports the damage.
     if (through > last_compactable() || !p_.group->quarantine().empty() ||
         !p_.log.holes().empty() || (p_.log.compacted() && p_.log.compacted()->damaged()) ||
-        (by_config && !p_.config.compacts()) || p_.queues.needs_entries_through(through))
+        (by_config && !p_.config.compacts()))
       return fail(Errc::kBusy);
     CompactedWriter writer(p_.log);
     const Result<> done = run_pass(task, through, cleared, writer);
@@ -250,8 +247,7 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
   const Offset end = through == p_.log.prefix().index
                          ? p_.log.prefix_offset()
                          : TRY(p_.log.read_meta(task, through)).next_offset();
-  if (end > first_undecided() || lacks_aborted_ranges() || beginning() != before)
-    return fail(Errc::kBusy);
+  if (end > first_undecided() || beginning() != before) return fail(Errc::kBusy);
   CompactionPlan plan{.through = through,
                       .forget_below = forget_below_,
                       .delete_retention_ms = p_.config.delete_retention_ms,
@@ -299,37 +295,6 @@ void Compaction::drop_aborted_ranges(Offset clean_point) {
   for (const AbortedRange& range : p_.producers.aborted().all())
     if (range.marker < clean_point) aborted_from_ = std::max(aborted_from_, range.marker + 1);
   p_.producers.apply_start(clean_point);
-}
-
-// The table came from a replica that had compacted further than this one: in place of a damaged
-// snapshot, or before a crash that kept the compacted file from being installed.
-bool Compaction::lacks_aborted_ranges() const {
-  return !aborted_restored_ &&
-         aborted_from_ > std::max(p_.log.prefix_offset(), p_.log.start_offset());
-}
-
-Result<> Compaction::restore_aborted_ranges(Task& task) {
-  if (!lacks_aborted_ranges()) return {};
-  const Offset end = aborted_from_;
-  if (p_.log.committed_offset() < end) return fail(Errc::kBusy);
-  ProducerTable replayed;
-  Offset reached = p_.log.prefix_offset();
-  for (LogIndex next = p_.log.first_index(); reached < end;) {
-    const std::vector<Entry> entries = TRY(p_.log.read_entries(task, next, 1_MiB, 1024));
-    if (entries.empty() || task.cancelled()) return fail(Errc::kBusy);
-    for (const Entry& entry : entries)
-      if (entry.meta.kind == EntryKind::kBatch && entry.meta.base_offset < end)
-        replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
-    next = entries.back().meta.index + 1;
-    reached = entries.back().meta.next_offset();
-  }
-  if (aborted_from_ != end) return fail(Errc::kBusy);
-  AbortedRanges ranges = replayed.aborted();
-  for (const AbortedRange& range : p_.producers.aborted().all())
-    if (range.marker >= end) ranges.add(range);
-  p_.producers.restore_aborted(std::move(ranges));
-  aborted_restored_ = true;
-  return {};
 }
 
 }  // namespace taffrail

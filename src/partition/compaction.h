@@ -40,8 +40,6 @@ class Compaction {
   Offset aborted_from() const { return aborted_from_; }
   /// Takes both offsets from a snapshot.
   void restore(Offset forget_below, Offset aborted_from);
-  /// Whether the log holds aborted records that the producer table does not list.
-  bool lacks_aborted_ranges() const;
 
   /// Whether the topic limits how long a replaced record stays on the disk.
   bool erases() const;
@@ -64,14 +62,10 @@ class Compaction {
   Result<> compact_through(Task& task, LogIndex through, WallTime cleared);
   Result<> run_pass(Task& task, LogIndex through, WallTime cleared, CompactedWriter& writer);
   void drop_aborted_ranges(Offset clean_point);
-  Result<> restore_aborted_ranges(Task& task);
 
   PartitionState& p_;
   Offset forget_below_;
   Offset aborted_from_;
-  /// The dropped ranges were read from this log again. Snapshots do not store this, because a
-  /// transaction may begin below this replica's clean point, where another still has its records.
-  bool aborted_restored_ = false;
   std::optional<LogIndex> planned_;  ///< The next check compacts up to here.
   std::optional<LogIndex> wanted_;   ///< See request().
   std::map<ReplicaId, LogIndex>

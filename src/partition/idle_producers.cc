@@ -31,12 +31,12 @@ void IdleProducers::sample_progress() {
     samples_.erase(samples_.begin());
   }
   const LogIndex sampled = samples_.empty() ? idle_through_ : samples_.back().first;
-  if (p_.producers.size() == 0 || p_.table_reaches.index <= sampled) return;
+  if (p_.producers.size() == 0 || p_.applied.index <= sampled) return;
   // The entries of a dropped sample count as applied at the next sample, which is later.
   const int64_t spacing_ms = expiration_in(p_.options).ms() / kSamplesPerExpiration;
   if (samples_.size() >= 2 && (now - samples_[samples_.size() - 2].second).ms() < spacing_ms)
     samples_.pop_back();
-  samples_.emplace_back(p_.table_reaches.index, now);
+  samples_.emplace_back(p_.applied.index, now);
 }
 
 bool IdleProducers::is_idle_by_date(const ProducerState& producer, WallTime time) const {

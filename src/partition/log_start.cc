@@ -71,14 +71,13 @@ Result<> LogStart::try_move(Task& task) {
   CHECK(pending_ && pending_->first <= p_.log.committed() + 1,
         "I-R12 only what is committed leaves a log");
   const PartitionCommand command = *pending_;
-  const bool keeps_entries = p_.queues.needs_entries_through(command.first - 1);
   TRY(p_.save_table(task));
   retry_.reset();
   if (pending_ && pending_->start == command.start && pending_->first == command.first)
     pending_.reset();
   // The start offset may fall inside an entry or a run of entries. If a damaged entry hides its
   // offset or the previous term, the file stays until the start moves again.
-  LogIndex first = keeps_entries ? p_.log.first_index() : command.first;
+  LogIndex first = command.first;
   // An entry may be committed but not yet durable here.
   if (p_.group != nullptr) first = std::min(first, p_.group->raft().durable() + 1);
   std::optional<Offset> first_offset;

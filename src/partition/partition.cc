@@ -61,15 +61,8 @@ Result<> PartitionState::propose(const PartitionCommand& command) {
   return {};
 }
 
-// Entries that the tables of producers and queues cover are not replayed.
-void PartitionState::skip_known_entries() {
-  const LogIndex known = std::min(table_reaches.index, log.committed());
-  const auto known_term = log.term_at(known);
-  if (known > applied.index && known_term && !replaces_given_up({known, *known_term}))
-    applied = {known, *known_term};
-}
-
 void PartitionState::begin_applying() {
+  if (machine == nullptr) log.set_note_source([this](size_t max) { return make_note(max); });
   runtime.spawn(scope, "partition/applier", [this](Task& t) { run_applier(t); });
   runtime.spawn(scope, "partition/housekeeping", [this](Task& t) { run_housekeeping(t); });
   compaction.wake();
@@ -98,7 +91,6 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.applied = s.log.prefix();
   s.applied_offset = s.log.prefix_offset();
   TRY(s.load_table(task, bootstrap));
-  if (!s.table_missing) s.skip_known_entries();
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A
   // leader waits for all before it serves; a follower need not.
   s.committed.raise(s.log.committed());
@@ -111,7 +103,7 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
     s.begin_applying();
     return {};
   }
-  s.group->stand_by(true);
+  s.group->stand_by(s.group->configuration().all_voters().size() > 1);
   s.runtime.spawn(s.scope, "partition/standby",
                   [&s, bootstrap](Task& t) { s.run_standby(t, bootstrap); });
   return {};
@@ -185,10 +177,7 @@ Log& Partition::log() const { return state_->log; }
 const ProducerTable& Partition::producer_table() const { return state_->producers; }
 bool Partition::awaits_producer_table() const { return state_->table_missing; }
 uint64_t Partition::entries_unsaved() const { return state_->entries_unsaved; }
-EntryId Partition::applied() const {
-  return std::max(state_->applied, state_->table_reaches,
-                  [](EntryId a, EntryId b) { return a.index < b.index; });
-}
+EntryId Partition::applied() const { return state_->applied; }
 
 ReadView Partition::view() const {
   const State& s = *state_;
@@ -247,10 +236,6 @@ std::optional<Fault> PartitionState::confirm_leads(Task& task, Instant asked, In
 
 // Once an entry of this epoch is committed, so is all before it.
 bool Partition::leads_with_all_applied() const {
-  // A repair can bring the state of a replica that already follows a later leader. applied() then
-  // passes indexes that this log has yet to use, and a coordinator would take its own new entries
-  // for committed.
-  if (state_->table_reaches.term > state_->term) return false;
   return is_leader() && high_watermark_is_current() &&
          state_->applied.index >= state_->group->commit();
 }

@@ -22,6 +22,8 @@
 
 namespace taffrail {
 
+struct SavedState;
+
 /// Fibers waiting for a number to be reached, the lowest first.
 class IndexGate {
  public:
@@ -78,6 +80,8 @@ struct PartitionState : GroupEvents {
                                  Slice state, CompactedCopy records) override;
   void on_compaction_wanted(LogIndex through) override { compaction.request(through); }
   int64_t own_entry_time_ms() override;
+  bool lacks_state() const override { return table_missing; }
+  Result<std::string> give_up(Task& task, Salvage& salvage) override;
 
   // append.cc
   /// Appends the batch, or queues it after the batches that are being decompressed and returns
@@ -148,13 +152,8 @@ struct PartitionState : GroupEvents {
   // apply.cc
   void run_applier(Task& task);
   Result<> apply_through(Task& task, LogIndex end);
-  /// `beyond_table`: the snapshot's tables do not cover this entry yet. Returns whether the command
-  /// concerns only a queue.
-  bool apply_command(const Entry& entry, bool beyond_table);
-  /// Whether the tables come from entries that an unclean election gave up, and reach past `entry`.
-  bool replaces_given_up(EntryId entry) const {
-    return entry.index <= table_reaches.index && entry.term > table_reaches.term;
-  }
+  /// Returns whether the command concerns only a queue.
+  bool apply_command(const Entry& entry);
   void run_opener(Task& task, Term term);
 
   // housekeeping.cc
@@ -165,13 +164,11 @@ struct PartitionState : GroupEvents {
   Result<> load_table(Task& task, const Configuration& bootstrap);
   Result<> fetch_table(Task& task, const Configuration& bootstrap);
   void run_standby(Task& task, const Configuration& bootstrap);
-  Result<> replay_compacted(Task& task);
-  Result<> load_snapshot(ByteView bytes, bool only_queues = false);
-  Result<> load_note(Task& task);
-  /// `begins` is the offset at which the log of a replica that installs the snapshot starts. It has
-  /// no other use.
-  Slice encode_snapshot(Offset begins) const;
-  /// A lower bound of that snapshot's size, but for the state machine.
+  /// Cuts `state` to the log's prefix, and takes it in place of the missing one.
+  Result<> restart_from(Task& task, SavedState state);
+  /// The state for a chunk's note; empty if it exceeds `max` bytes.
+  Slice make_note(size_t max) const;
+  /// A lower bound of a snapshot's size, but for the state machine.
   ByteCount snapshot_bytes_min() const;
   bool wants_snapshot() const;
   Result<> save_table(Task& task);
@@ -192,7 +189,6 @@ struct PartitionState : GroupEvents {
   Result<> propose(const PartitionCommand& command);
   /// RaftGroup::confirm_leads(), which also ends when the replica stops.
   std::optional<Fault> confirm_leads(Task& task, Instant asked, Instant deadline);
-  void skip_known_entries();
   void begin_applying();
   void leadership_changed();
   void wake_watches();
@@ -209,16 +205,17 @@ struct PartitionState : GroupEvents {
   PartitionOptions options;
   RaftGroup* group = nullptr;
   StateMachine* machine = nullptr;
+  Slice empty_machine;  ///< Its snapshot before any record.
 
   ProducerTable producers;
   /// The snapshot is damaged, and no other replica has given its own yet. Until then this replica
   /// votes and takes entries, but applies nothing and does not lead.
   bool table_missing = false;
-  FirstBatches first_batches;  ///< Leader, this term.
-  EntryId applied;             ///< The last entry that was applied or skipped.
-  Offset applied_offset;       ///< The offset after it; a lower bound after a skip.
-  /// The last entry that the producer table covers; ahead of `applied` after a snapshot.
-  EntryId table_reaches;
+  FirstBatches first_batches;    ///< Leader, this term.
+  EntryId applied;               ///< The entry at which the state ends (I-S20).
+  Offset applied_offset;         ///< The offset after it; a lower bound after a start.
+  bool installing = false;       ///< The log is taking another replica's snapshot.
+  uint64_t installs = 0;         ///< How often that has begun.
   LogIndex replays_to;           ///< How far segments reached at the start.
   uint64_t entries_unsaved = 0;  ///< Applied since the table was last saved.
   ByteCount bytes_unsaved = 0;

@@ -35,6 +35,28 @@ void add_marker(ProducerState& state, const BatchView& batch, const EndMarker& m
   state.add(state.epoch, {kNoSequence, last, entry, batch.base_offset(), batch.max_timestamp()});
 }
 
+// What `later` tells of the producer at the entry `last`; nothing if a replay needs none of it.
+std::optional<ProducerState> producer_at(const ProducerState& later, EntryId last, Offset end) {
+  if (later.last_entry.index <= last.index) return later;
+  ProducerState state;
+  state.epoch = later.epoch;
+  state.last_entry = last;
+  for (size_t i = 0; i < later.count() && later.at(i).entry.index <= last.index; ++i) {
+    state.add(later.epoch, later.at(i));
+    if (later.at(i).first == kNoSequence) state.ended = later.at(i).entry.index;
+  }
+  // A marker carries on the sequence of a batch that may precede the log.
+  if (state.count() == 0 && later.count() == ProducerState::kRemembered &&
+      later.at(0).first == kNoSequence)
+    state.add(later.epoch, {kNoSequence, later.at(0).last, last, end - 1, later.at(0).timestamp});
+  if (later.open < end) state.open = later.open;
+  if (later.ended <= last.index) state.ended = later.ended;
+  if (state.ended != LogIndex{}) state.coordinator = later.coordinator;
+  if (state.count() == 0 && state.open == kNoOffset && state.ended == LogIndex{})
+    return std::nullopt;
+  return state;
+}
+
 }  // namespace
 
 void ProducerState::enter(ProducerEpoch new_epoch) {
@@ -180,6 +202,27 @@ void ProducerTable::apply_expiry(ProducerId producer, EntryId newest) {
   change_open(producer, it->second.open, kNoOffset);
   count_out(it->second);
   applied_.erase(it);
+}
+
+void ProducerTable::cut(EntryId last, Offset end) {
+  ProducerTable table;
+  for (const auto& [id, later] : applied_)
+    if (const auto state = producer_at(later, last, end); state && end > Offset(0))
+      table.applied_.emplace(id, *state);
+  for (const AbortedRange& range : aborted_.all()) {
+    if (range.marker < end) {
+      table.aborted_.add(range);
+    } else if (range.first < end) {
+      const auto [it, is_new] = table.applied_.try_emplace(range.producer);
+      if (is_new) it->second.last_entry = last;
+      it->second.open = range.first;
+    }
+  }
+  for (const auto& [id, state] : table.applied_) {
+    table.count_in(state);
+    table.change_open(id, kNoOffset, state.open);
+  }
+  *this = std::move(table);
 }
 
 void ProducerTable::count_in(const ProducerState& state) {

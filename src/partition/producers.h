@@ -108,8 +108,9 @@ class ProducerTable {
 
   /// Applies a new log start offset.
   void apply_start(Offset start) { aborted_.drop_below(start); }
-  /// Puts back ranges that another replica had dropped, together with the present ones.
-  void restore_aborted(AbortedRanges ranges) { aborted_ = std::move(ranges); }
+  /// Forgets the batches, markers and openings after the entry `last`, which ends before the offset
+  /// `end`. A transaction that began earlier and was aborted later is open again.
+  void cut(EntryId last, Offset end);
 
   const std::map<ProducerId, ProducerState>& applied() const { return applied_; }
   const AbortedRanges& aborted() const { return aborted_; }

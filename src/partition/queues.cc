@@ -101,11 +101,9 @@ Faulty<Offset> start_of(Task& task, Partition& partition, const QueueOrder& orde
 
 // --- Leadership. ---
 
-// Later entries about queues are this leader's own. A repair may have brought the table of a later
-// term, in which case another replica leads by now.
+// Later entries about queues are this leader's own.
 bool Queues::has_all_applied() const {
-  return !p_.stopping && p_.owner.is_leader() && p_.owner.log_start_is_current() &&
-         p_.table_reaches.term <= p_.term;
+  return !p_.stopping && p_.owner.is_leader() && p_.owner.log_start_is_current();
 }
 
 std::optional<QueueError> Queues::refuse_reading() const {
@@ -137,15 +135,17 @@ void Queues::count_memory() {
   host_->budget.table_bytes += counted_bytes_;
 }
 
-void Queues::restore(queue::Table table) {
+void Queues::restore(queue::Table table, QueueOpenings openings) {
   CHECK(!leader_, "a leader keeps the table that it decides on");
   table_ = std::move(table);
+  openings_ = std::move(openings);
   count_memory();
 }
 
-bool Queues::needs_entries_through(LogIndex last) const {
-  const Term term = p_.log.term_at(last).value_or(p_.log.last().term);
-  return !table_.empty() && p_.replaces_given_up({last, term});
+void Queues::apply(const queue::Change& change, LogIndex entry) {
+  table_.apply(change);
+  if (change.kind == queue::Change::Kind::kOpen) openings_[change.group] = {entry, change.next};
+  if (change.kind == queue::Change::Kind::kDrop) openings_.erase(change.group);
 }
 
 void Queues::lose_all() {

@@ -38,6 +38,14 @@ namespace taffrail {
 class QueueLeader;
 struct PartitionState;
 
+/// The entry that opened a queue, and the offset at which it did.
+struct QueueOpening {
+  LogIndex entry;
+  Offset start;
+};
+/// By group id. Snapshots below format level 5 do not store them.
+using QueueOpenings = std::map<std::string, QueueOpening>;
+
 /// With Kafka's codes for a fetch, and for acknowledgements if theirs is another.
 enum class QueueFault : uint8_t {
   kNotLeader,  ///< 6. From wait(), the decision may have been committed or not.
@@ -212,15 +220,11 @@ class Queues {
 
   // --- For the other parts of the partition. ---
 
-  void apply(const queue::Change& change) { table_.apply(change); }
-  /// Call for the first entry of a term that replaces entries which the table covers.
-  void rewind(Offset end) { table_.rewind(end); }
-  /// Whether the log must keep the entry `last` and those before it for now. The snapshot cannot
-  /// be replaced while it claims later entries that an unclean election gave up.
-  bool needs_entries_through(LogIndex last) const;
+  void apply(const queue::Change& change, LogIndex entry);
+  const QueueOpenings& openings() const { return openings_; }
   void lose_all();
   /// Takes a snapshot's table. The replica does not lead.
-  void restore(queue::Table table);
+  void restore(queue::Table table, QueueOpenings openings);
   /// Call after entries were applied, and when the leader begins to serve.
   void on_applied();
   /// Also call when the replica stops.
@@ -244,6 +248,7 @@ class Queues {
   PartitionState& p_;
   QueueHost* host_ = nullptr;
   queue::Table table_;
+  QueueOpenings openings_;
   ByteCount counted_bytes_ = 0;  ///< The table's share of the host's budget.
   /// Only while this replica leads a partition that has had an order.
   std::shared_ptr<QueueLeader> leader_;

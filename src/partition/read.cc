@@ -94,10 +94,6 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
     return std::unexpected(Fault{PartitionFault::kOutOfRange,
                                  fmt::format("the log now starts at offset {}", start.value),
                                  {}});
-  if (s.compaction.lacks_aborted_ranges() && from < s.compaction.aborted_from())
-    return std::unexpected(Fault{PartitionFault::kStorage,
-                                 "the list of aborted transactions is being rebuilt; retry later",
-                                 {}});
   if (located)
     aborted = s.producers.aborted().within(clean_point, in_files->next_offset);
   else if (const Result<BatchView> last = BatchView::parse(batches->back()); last)

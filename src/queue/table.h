@@ -50,7 +50,8 @@ class Table {
   void apply(const Change& change);
   /// Call for an entry that cannot be read: it may have changed any queue.
   void lose_all();
-  /// Forgets all offsets from `end` on, which an unclean election gave up and will assign again.
+  void lose(const std::string& group) { queues_[group].lost = true; }
+  /// Forgets all offsets from `end` on, whose entries are replayed or were given up.
   void rewind(Offset end);
 
   /// By group id.

@@ -35,6 +35,25 @@ std::string producer_text(const ProducerTable& table, ProducerId id) {
 }
 
 // I-S5: names the first difference between a replica's producers and those of a replay.
+// A cut forgets transactions that committed after the log's prefix, so AbortedRange::stable may be
+// higher on that replica. Ranges below `start` concern no record.
+Slice comparable_producers(ProducerTable table, Offset start) {
+  ByteWriter out;
+  table.apply_start(start);
+  for (const AbortedRange& range : table.aborted().all())
+    for (const int64_t field : {range.producer.value, range.first.value, range.marker.value})
+      out.i64(field);
+  table.apply_start(Offset(INT64_MAX));
+  out.bytes(table.encode().view());
+  return Slice(out.view());
+}
+
+// A state that was cut is exact again only when the replay has caught up.
+bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
+  return partition.log().prefix().index > LogIndex(0) && !history.empty() &&
+         partition.applied().index < history.rbegin()->first && !partition.log_start_is_current();
+}
+
 Violation other_producers(uint32_t broker, const ProducerTable& live,
                           const ProducerTable& replayed) {
   Violation wrong("I-S5 replay", "a replica's producer state differs from a replay of its log");
@@ -222,18 +241,15 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
     return wrong;
   // It neither leads nor serves until another replica has sent the table.
-  if (partition.awaits_producer_table()) return std::nullopt;
+  if (partition.awaits_producer_table() || may_be_replaying(partition, history))
+    return std::nullopt;
   ProducerTable replayed;
   for (const auto& [index, entry] : history)
     if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)
       replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
   ProducerTable live = partition.producer_table();
-  // Another replica's snapshot may be ahead of this log. Its aborted ranges are completed once the
-  // log has caught up.
-  const bool ahead = partition.applied().index > partition.log().committed();
   for (ProducerTable* table : {&replayed, &live})
-    table->apply_start(ahead ? Offset(INT64_MAX)
-                             : std::max(start, partition.log().prefix_offset()));
+    table->apply_start(std::max(start, partition.log().prefix_offset()));
   if (replayed.encode() == live.encode()) return std::nullopt;
   return other_producers(broker, live, replayed);
 }
@@ -345,9 +361,10 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
             report(other_producers(i, live, replayed));
           const LogIndex at = partition->applied().index;
           // Each replica drops aborted ranges when it has compacted their records.
-          ProducerTable shared = live;
-          if (partition->config().compacted) shared.apply_start(Offset(INT64_MAX));
-          compare_state(states, partition->key(), at, i, shared.encode(), out);
+          const Offset from =
+              partition->config().compacted ? Offset(INT64_MAX) : partition->view().log_start;
+          if (!may_be_replaying(*partition, (*applied_)[partition->key()]))
+            compare_state(states, partition->key(), at, i, comparable_producers(live, from), out);
         }
       },
       30_s);

@@ -28,6 +28,27 @@ PartitionResult refused(int32_t partition, ErrorCode error, std::string message)
   return {partition, error, std::move(message), {}};
 }
 
+// A success carries the description of what was lost in its message.
+PartitionResult elected(int32_t partition, const std::string& lost) {
+  return {partition, ErrorCode::kNone, lost.empty() ? std::nullopt : std::optional(lost), {}};
+}
+
+// A leader may still wait for a repair that no replica can make.
+PartitionResult give_up_on_leader(Task& task, BrokerContext& broker, const PartitionKey& key,
+                                  BrokerId leader, Instant deadline) {
+  if (key != kMetadataPartition) {
+    const Result<std::string> lost = broker.give_up_doubts(task, key, leader, deadline);
+    if (lost) return elected(key.partition, *lost);
+    if (const Errc code = lost.error().code; code == Errc::kBusy || code == Errc::kTimedOut)
+      return refused(key.partition,
+                     code == Errc::kBusy ? ErrorCode::kEligibleLeadersNotAvailable
+                                         : ErrorCode::kRequestTimedOut,
+                     fmt::format("Broker {}: {}.", leader.value, lost.error().text()));
+  }
+  return refused(key.partition, ErrorCode::kElectionNotNeeded,
+                 "The partition already has a leader.");
+}
+
 // A replica that may have lost the end of its log waits for every voter, and a group whose majority
 // of disks was replaced can elect nobody. Here the operator accepts the loss in both cases.
 // Replicas that are merely stopped are never outvoted by a minority, because they could still elect
@@ -37,16 +58,16 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
   const auto leader = [&] {
     return key == kMetadataPartition ? broker.controller().leader() : leader_of(broker, key).first;
   };
-  if (leader() != kNoBroker)
-    return refused(key.partition, ErrorCode::kElectionNotNeeded,
-                   "The partition already has a leader.");
+  if (leader() != kNoBroker) return give_up_on_leader(task, broker, key, leader(), deadline);
   const std::vector<BrokerId> alive = broker.alive_brokers();
   size_t gave_up = 0;
   std::string why;
+  std::string lost;
   for (const BrokerId replica : replicas) {
     if (!std::binary_search(alive.begin(), alive.end(), replica)) continue;
-    const Result<> done = broker.give_up_doubts(
+    const Result<std::string> done = broker.give_up_doubts(
         task, key, replica, std::min(deadline, broker.runtime().now() + kElectionTimeout));
+    lost += done.value_or("");
     if (done)
       ++gave_up;
     else
@@ -68,9 +89,9 @@ PartitionResult elect_unclean(Task& task, BrokerContext& broker, const Partition
           key.partition, ErrorCode::kRequestTimedOut,
           fmt::format(
               "No leader has been elected yet; a majority of the replicas must be running.{}",
-              why));
+              lost.empty() ? why : fmt::format(" So far, {}.", lost)));
   }
-  return {key.partition, ErrorCode::kNone, std::nullopt, {}};
+  return elected(key.partition, lost);
 }
 
 PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name, int32_t partition,

@@ -1,0 +1,148 @@
+#include "consensus/driver_salvage.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "consensus/driver_state.h"
+
+namespace taffrail {
+namespace {
+
+constexpr size_t kSalvagedEntriesMax = 65'536;
+constexpr Duration kSalvageTimeout = 5_s;
+
+auto may_repair(const ReplicaId& other) {
+  return fail(Errc::kBusy,
+              fmt::format("broker {} may still repair the damage, so nothing more is given up",
+                          other.node.value));
+}
+
+}  // namespace
+
+Salvage::Salvage(RaftGroupState& group, std::vector<ReplicaId> others)
+    : g_(group), term_(group.raft.term()), others_(std::move(others)) {}
+
+Result<> Salvage::check_leads() const {
+  if (g_.driver.find(g_.key, g_.incarnation) == nullptr || g_.raft.role() != Role::kLeader ||
+      g_.raft.term() != term_)
+    return fail(Errc::kBusy, "the leader has changed; order the election again");
+  for (const ReplicaId& other : others_)
+    if (!g_.driver.peers.connected(other.node))
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} may hold the damaged data; it must be running, or be "
+                              "replaced by a node with an empty disk",
+                              other.node.value));
+  return {};
+}
+
+bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
+  return std::ranges::any_of(g_.raft.progress(), [&](const Progress& progress) {
+    return progress.replica == other && progress.match >= index;
+  });
+}
+
+// A hole is a whole chunk, but each of its entries has a checksum of its own.
+Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, LogIndex end) {
+  TRY(check_leads());
+  Result<std::vector<Entry>> own =
+      g_.log.read_entries(task, first, 1_MiB, static_cast<size_t>(end - first));
+  if (!own && end - first > 1) own = g_.log.read_entries(task, first, 1, 1);
+  if (own || own.error().code != Errc::kCorrupt) return own;
+  for (const Entry& config : g_.log.configs())
+    if (config.meta.index == first) return std::vector{config};
+  for (const ReplicaId& other : others_) {
+    const Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
+    TRY(check_leads());
+    const bool stored = has_stored(other, first);
+    if (answer) {
+      std::vector<Entry> entries = TRY(decode_entries(*answer));
+      if (!entries.empty() && check_same_history(g_, entries.back().meta.id(), stored))
+        return entries;
+      continue;
+    }
+    const Errc code = answer.error().code;
+    if (code != Errc::kCorrupt && (stored || code != Errc::kUnavailable)) return may_repair(other);
+  }
+  return std::vector<Entry>{};
+}
+
+Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogIndex end) {
+  std::vector<Entry> all;
+  for (ByteCount bytes = 0; first < end && bytes < 1_MiB && all.size() < kSalvagedEntriesMax;) {
+    std::vector<Entry> entries = TRY(read_anywhere(task, first, end));
+    if (entries.empty()) break;
+    first = entries.back().meta.index + 1;
+    for (Entry& entry : entries) {
+      bytes += entry.payload.size();
+      all.push_back(std::move(entry));
+    }
+  }
+  return all;
+}
+
+// Unknown terms count as that of the next entry. With a lower one, a follower's uncommitted entry
+// of that term could pass for the replacement (I-R3).
+Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
+  Log& log = g_.log;
+  Result<EntryMeta> meta = log.read_meta(task, first);
+  if (meta)
+    return LogGap{first,      first + 1,          meta->base_offset, meta->next_offset(),
+                  meta->term, meta->max_timestamp};
+  Offset base = log.prefix_offset();
+  if (first > log.first_index()) base = TRY(log.read_meta(task, first - 1)).next_offset();
+  for (LogIndex end = first + 1; !meta && meta.error().code == Errc::kCorrupt; ++end) {
+    if (end > log.last_index()) return LogGap{first, end, base, log.next_offset(), log.last().term};
+    const std::vector<Entry> entries = TRY(read_anywhere(task, end, end + 1));
+    meta = entries.empty() ? log.read_meta(task, end) : entries.front().meta;
+    if ((end - first) % 1024 == 0) task.scheduler().yield(task);
+  }
+  const EntryMeta next = TRY(std::move(meta));
+  return LogGap{first, next.index, base, next.base_offset, next.term, next.max_timestamp};
+}
+
+Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
+  while (!entries.empty()) {
+    TRY(check_leads());
+    const auto holes = g_.log.holes();
+    const auto hole =
+        std::ranges::find(holes, entries.front().meta.index, &std::pair<LogIndex, LogIndex>::first);
+    if (hole == holes.end()) return fail(Errc::kBusy, "the damage is being repaired");
+    const size_t count = std::min(
+        {entries.size(), static_cast<size_t>(hole->second - hole->first), kSalvagedEntriesMax});
+    TRY(g_.log.fill_hole(task, entries.first(count)));
+    entries = entries.subspan(count);
+  }
+  if (g_.driver.find(g_.key, g_.incarnation) != nullptr) g_.driver.repairs.resume(g_);
+  return {};
+}
+
+Result<> Salvage::check_no_snapshot(Task& task) {
+  for (const ReplicaId& other : others_) {
+    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
+                                                              kSalvageTimeout, LogIndex(0));
+    TRY(check_leads());
+    const LogIndex prefix = g_.log.prefix().index;
+    if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
+               : theirs.error().code != Errc::kNotLeader)
+      return may_repair(other);
+  }
+  return check_leads();
+}
+
+Result<> Salvage::check_no_compacted_file(Task& task) {
+  for (const ReplicaId& other : others_) {
+    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
+                                                              kSalvageTimeout, LogIndex(0));
+    TRY(check_leads());
+    if (!theirs) return may_repair(other);
+    const LogIndex prefix = g_.log.prefix().index;
+    if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
+    if (!theirs->compacted) return may_repair(other);
+    const Result<Slice> chunk = call_for_chunk(task, g_.driver, g_.key, *theirs, LogIndex(0));
+    if (chunk || chunk.error().code != Errc::kCorrupt) return may_repair(other);
+  }
+  return check_leads();
+}
+
+}  // namespace taffrail

@@ -1,0 +1,251 @@
+// The exit from every wait for a repair. In an unclean election the leader gives up what no replica
+// can read: parts of its compacted file, its snapshot, and entries of its log. The other replicas
+// then repair themselves from the leader as usual.
+//
+// Raft never replaces a committed entry. Doing so is safe here because every member has answered
+// that it cannot read the entry, so no second version of it can spread. A member that is only
+// stopped might return with the original, and is therefore waited for.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "partition/partition_state.h"
+#include "partition/saved_state.h"
+#include "partition/stand_ins.h"
+#include "storage/compacted_file.h"
+#include "storage/store.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteGiveUp("partition.give_up");
+
+/// A response names at most so many losses. The broker's log has them all.
+constexpr size_t kLossesNamed = 20;
+
+class GivingUp {
+ public:
+  GivingUp(Task& task, PartitionState& replica, Salvage& salvage)
+      : task_(task), p_(replica), salvage_(salvage) {}
+
+  Result<> run();
+  std::string losses() const;
+
+ private:
+  void report(std::string loss);
+  Result<> rewrite_compacted_file(CompactedWriter& writer);
+  Result<> fill_first_hole();
+  Result<> for_batches(LogIndex from, LogIndex end,
+                       const std::function<bool(const BatchView&, EntryId)>& visit);
+  Result<LostMarkers> find_lost_markers(const LogGap& gap);
+  void rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers);
+
+  Task& task_;
+  PartitionState& p_;
+  Salvage& salvage_;
+  std::vector<std::string> losses_;
+};
+
+Result<> GivingUp::run() {
+  if (p_.log.compacted() && p_.log.compacted()->damaged()) {
+    TRY(salvage_.check_no_compacted_file(task_));
+    const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task_));
+    CompactedWriter writer(p_.log);
+    const Result<> done = rewrite_compacted_file(writer);
+    writer.close(task_);
+    TRY(done);
+  }
+  if (p_.table_missing) {
+    TRY(salvage_.check_no_snapshot(task_));
+    TRY(p_.restart_from(task_, {}));
+    report(fmt::format("the state of producers, groups and queues before offset {} is lost",
+                       p_.log.prefix_offset().value));
+  }
+  // The applier may meet further damage, which the same election covers.
+  const Instant end = p_.runtime.now() + 5_s;
+  while (!p_.stopping) {
+    if (!p_.log.holes().empty())
+      TRY(fill_first_hole());
+    else if (p_.applied.index < p_.replays_to && p_.runtime.now() < end)
+      TRY(p_.runtime.sleep_for(task_, 20_ms));
+    else
+      break;
+  }
+  return {};
+}
+
+std::string GivingUp::losses() const {
+  const std::span named = std::span(losses_).first(std::min(losses_.size(), kLossesNamed));
+  return fmt::format("{}{}", fmt::join(named, "; "),
+                     named.size() < losses_.size() ? "; the broker's log lists more" : "");
+}
+
+void GivingUp::report(std::string loss) {
+  p_.runtime.log().warn("partition", "{}: unclean election: {}", p_.name(), loss);
+  p_.runtime.note(kNoteGiveUp, [&](Note& note) {
+    note.says("gives up a part of {}: {}", p_.key.text(), loss).about(subject::log(p_.key.text()));
+  });
+  losses_.push_back(std::move(loss));
+}
+
+// Offsets have gaps in this file anyway, so unreadable batches are simply left out.
+Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
+  const std::shared_ptr<CompactedFile> old = p_.log.compacted();
+  if (!old || !old->damaged()) return {};
+  const EntryId prefix = p_.log.prefix();
+  TRY(writer.open(task_));
+  std::vector<std::pair<Offset, Offset>> lost;
+  Offset reached = p_.log.start_offset();
+  bool skipped = false;
+  const auto skips = [&](const auto& read) {
+    const bool damaged = !read && read.error().code == Errc::kCorrupt;
+    skipped = skipped || damaged;
+    return damaged;
+  };
+  for (size_t i = 0; i < old->chunks().size(); ++i) {
+    skips(old->check_nothing_lost_before(i));
+    auto directory = old->segment()->read_directory(task_, old->chunks()[i].first_index);
+    if (skips(directory)) continue;
+    const auto chunk = TRY(std::move(directory));
+    for (size_t at = 0; at < chunk->envelopes.size(); ++at) {
+      auto read = old->segment()->read_payloads(task_, *chunk, at, at + 1);
+      if (skips(read)) continue;
+      const Entry entry = TRY(std::move(read)).front();
+      // A no-op at the end could take the index that a lost last batch needs.
+      if (skipped && entry.meta.base_offset == old->state().next_offset) continue;
+      if (std::exchange(skipped, false)) lost.emplace_back(reached, entry.meta.base_offset);
+      reached = entry.meta.next_offset();
+      TRY(writer.add(task_, entry));
+    }
+  }
+  if (const Offset end = old->state().next_offset; reached < end) {
+    lost.emplace_back(reached, end);
+    const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
+    const StandIns empty = TRY(make_stand_ins(last, {}));
+    TRY(writer.add(task_, empty.entries.front()));
+  }
+  std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, old->state()));
+  if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
+  const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
+  for (const auto& [first, end] : lost)
+    if (first < end)
+      report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
+                         end.value - 1));
+  return p_.log.store().wal().wait_durable(task_, installed);
+}
+
+Result<> GivingUp::fill_first_hole() {
+  const auto [first, end] = p_.log.holes().front();
+  const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
+  if (!intact.empty()) return salvage_.fill(task_, intact);
+  const Result<LogGap> gap = salvage_.find_gap(task_, first);
+  const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
+  // Those reads may have found an earlier hole.
+  if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
+  if (!markers) return std::unexpected(markers.error());
+  const StandIns stand_ins = TRY(make_stand_ins(*gap, *markers));
+  const bool loses_queues = p_.applied.index < first && !p_.queues.table().queues().empty() &&
+                            stand_ins.entries.back().meta.kind == EntryKind::kCommand;
+  TRY(salvage_.fill(task_, stand_ins.entries));
+  report(gap->base_offset == gap->next_offset
+             ? fmt::format("entries {} to {} are lost, which held no records", first.value,
+                           gap->end.value - 1)
+             : fmt::format("the records at offsets {} to {} are lost", gap->base_offset.value,
+                           gap->next_offset.value - 1));
+  if (loses_queues) report("queues may have lost their state, and then need `taffrail queue seek`");
+  const bool may_hold_marker = gap->next_offset - gap->base_offset == 1 || gap->end - first > 1;
+  for (size_t i = 0; may_hold_marker && i < markers->possible.size(); ++i)
+    if (!markers->possible[i].commit)
+      report(fmt::format(
+          "the transaction that producer {} had open at offset {} {}",
+          markers->possible[i].producer.value, gap->base_offset.value,
+          i < stand_ins.markers_placed ? "is aborted" : "ends with the producer's next marker"));
+  return {};
+}
+
+Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
+                               const std::function<bool(const BatchView&, EntryId)>& visit) {
+  while (from < end) {
+    const auto most = static_cast<size_t>(std::min<int64_t>(end - from, 1024));
+    const std::vector<Entry> entries = TRY(p_.log.read_entries(task_, from, 1_MiB, most));
+    if (entries.empty() || p_.stopping) return fail(Errc::kBusy, "the leader has changed");
+    for (const Entry& entry : entries)
+      if (entry.meta.kind == EntryKind::kBatch &&
+          !visit(TRY(BatchView::parse(entry.payload)), entry.meta.id()))
+        return {};
+    from = entries.back().meta.index + 1;
+  }
+  return {};
+}
+
+// Without its marker, a transaction would share the outcome of its producer's next one. A state
+// that has applied the gap knows the outcomes. Otherwise transactions that are open there abort.
+Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
+  const bool is_applied = p_.applied.index >= gap.first;
+  ProducerTable before = p_.producers;
+  before.drop_speculation();
+  if (is_applied) before.cut(p_.log.prefix(), p_.log.prefix_offset());
+  TRY(for_batches(is_applied ? p_.log.first_index() : p_.applied.index + 1, gap.first,
+                  [&](const BatchView& batch, EntryId entry) {
+                    before.apply(batch, entry);
+                    return true;
+                  }));
+  const auto marker_of = [&](ProducerId id, bool commit) {
+    const ProducerState* state = before.find(id);
+    return EndMarker{id, state == nullptr ? ProducerEpoch(0) : state->epoch, commit, 0};
+  };
+  LostMarkers markers;
+  std::set<ProducerId> aborted;
+  for (const AbortedRange& range : p_.producers.aborted().all()) {
+    if (range.marker < gap.base_offset) continue;
+    if (range.first < gap.base_offset) aborted.insert(range.producer);
+    if (range.marker < gap.next_offset)
+      markers.known[range.marker] = marker_of(range.producer, false);
+  }
+  for (const auto& [id, state] : before.applied()) {
+    if (state.open == kNoOffset || aborted.contains(id)) continue;
+    const auto now = p_.producers.applied().find(id);
+    const bool is_open = now != p_.producers.applied().end() && now->second.open != kNoOffset &&
+                         now->second.open < gap.base_offset;
+    if (!is_applied || !is_open) markers.possible.push_back(marker_of(id, is_applied));
+  }
+  rank_by_later_batches(gap, markers.possible);
+  return markers;
+}
+
+// A producer that goes on in a new epoch has surely lost a marker. One that goes on with a marker
+// has lost none, unless the gap is wide enough to hold a part of its next transaction too.
+void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers) {
+  enum class Next : uint8_t { kNewEpoch, kUnknown, kSameEpoch, kMarker };
+  std::map<ProducerId, ProducerEpoch> unseen;
+  std::map<ProducerId, Next> next;
+  for (const EndMarker& marker : markers) {
+    unseen[marker.producer] = marker.epoch;
+    next[marker.producer] = Next::kUnknown;
+  }
+  // Further damage only leaves the rest unknown.
+  (void)for_batches(gap.end, p_.log.committed() + 1, [&](const BatchView& batch, EntryId) {
+    if (const auto found = unseen.extract(batch.producer_id()))
+      next[found.key()] = batch.is_control()                        ? Next::kMarker
+                          : batch.producer_epoch() > found.mapped() ? Next::kNewEpoch
+                                                                    : Next::kSameEpoch;
+    return !unseen.empty();
+  });
+  const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
+  std::ranges::stable_sort(markers, {}, rank);
+  if (gap.end - gap.first == 1)
+    std::erase_if(markers, [&](const EndMarker& marker) { return rank(marker) == Next::kMarker; });
+}
+
+}  // namespace
+
+Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
+  GivingUp giving_up(task, *this, salvage);
+  const Result<> done = giving_up.run();
+  std::string losses = giving_up.losses();
+  if (done) return losses;
+  return fail(Errc::kBusy,
+              fmt::format("{}{}{}", losses, losses.empty() ? "" : "; ", done.error().message));
+}
+
+}  // namespace taffrail

@@ -1,0 +1,58 @@
+#include "partition/stand_ins.h"
+
+#include <algorithm>
+
+#include "partition/command.h"
+#include "record/builder.h"
+
+namespace taffrail {
+namespace {
+
+// The markers, and empty batches for the offsets between them.
+std::vector<Entry> batches_of_gap(const LogGap& gap, const std::map<Offset, EndMarker>& markers) {
+  std::vector<Entry> entries;
+  for (Offset at = gap.base_offset; at < gap.next_offset; at = entries.back().meta.next_offset()) {
+    const auto marker = markers.lower_bound(at);
+    const Offset end = marker == markers.end() ? gap.next_offset : marker->first;
+    const auto count = static_cast<int32_t>(std::clamp<int64_t>(end - at, 1, INT32_MAX));
+    const Slice batch =
+        end == at
+            ? make_end_marker(marker->second, gap.max_timestamp)
+            : BatchBuilder({.max_timestamp_ms = gap.max_timestamp, .last_offset_delta = count - 1})
+                  .finish();
+    set_base_offset(batch.mutable_view(), at);
+    set_leader_epoch(batch.mutable_view(), static_cast<int32_t>(gap.term.value));
+    const LogIndex index = gap.first + static_cast<int64_t>(entries.size());
+    entries.push_back({{index, gap.term, EntryKind::kBatch, at, count, gap.max_timestamp}, batch});
+  }
+  return entries;
+}
+
+}  // namespace
+
+Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
+  const auto indexes = static_cast<size_t>(gap.end - gap.first);
+  std::map<Offset, EndMarker> placed = markers.known;
+  StandIns out{batches_of_gap(gap, placed)};
+  if (out.entries.size() > indexes || gap.next_offset < gap.base_offset)
+    return fail(Errc::kCorrupt, "the entries around the damage contradict each other");
+  // A guessed marker must not take the last index at which a command may have been.
+  const size_t batches_max = std::max(out.entries.size(), indexes - 1);
+  for (Offset at = gap.base_offset;
+       at < gap.next_offset && out.markers_placed < markers.possible.size(); ++at) {
+    if (!placed.emplace(at, markers.possible[out.markers_placed]).second) continue;
+    std::vector<Entry> batches = batches_of_gap(gap, placed);
+    if (batches.size() > batches_max) break;
+    out.entries = std::move(batches);
+    ++out.markers_placed;
+  }
+  PartitionCommand command;
+  command.kind = PartitionCommand::Kind::kGiveUp;
+  const Slice payload = command.encode();
+  for (LogIndex index = gap.first + static_cast<int64_t>(out.entries.size()); index < gap.end;
+       ++index)
+    out.entries.push_back({{index, gap.term, EntryKind::kCommand, gap.next_offset}, payload});
+  return out;
+}
+
+}  // namespace taffrail

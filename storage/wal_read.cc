@@ -119,10 +119,10 @@ class FileWalk {
   }
 
   void read_group(const WalGroupHeader& header, ByteView bytes) {
-    if (!header.stamped) return read_frames(header, bytes);
+    if (!header.stamped) return read_frames(header, bytes, {});
     bytes = bytes.first(std::min<uint64_t>(bytes.size(), header.extent()));
     const size_t before = out_.bad.size();
-    read_frames(header, unstamp_wal(bytes, header.position).view());
+    read_frames(header, unstamp_wal(bytes, header.position).view(), bytes);
     if (out_.bad.size() == before) return;
     const bool unwritten = has_unwritten_sector({owner_, out_.number, header.position}, bytes);
     for (BadStretch& bad : std::span(out_.bad).subspan(before)) {
@@ -131,18 +131,55 @@ class FileWalk {
     }
   }
 
-  void read_frames(const WalGroupHeader& header, ByteView body) {
+  // Finds the first intact header behind a damaged one, so that one log's damage does not cost the
+  // other logs their frames. A payload could imitate a header, but would then repeat a sequence or
+  // break their order. In that case nothing is trusted, and the result is the group's end.
+  std::pair<uint64_t, WalSequence> next_frame(const WalGroupHeader& header, ByteView body,
+                                              uint64_t damaged_at, WalSequence damaged) const {
+    const std::pair end(header.size(), header.next);
+    std::pair found = end;
+    WalSequence last = damaged;
+    for (uint64_t at = damaged_at + kWalFrameHeaderSize; at < std::min(body.size(), header.size());
+         ++at) {
+      const auto frame = parse_wal_frame_header(owner_, out_.number, body.subspan(at));
+      if (!frame) continue;
+      if (frame->frame.sequence <= last || frame->frame.sequence >= header.next) return end;
+      last = frame->frame.sequence;
+      if (found == end) found = {at, last};
+    }
+    return found;
+  }
+
+  // `sectors` is the group with its stamps, or empty if it has none.
+  void read_frames(const WalGroupHeader& header, ByteView body, ByteView sectors) {
     std::optional<std::vector<PartitionKey>> logs;
     if (header.frames_at() <= body.size())
       logs = parse_wal_logs(header, body.subspan(kWalGroupHeaderSize));
     WalSequence sequence = header.first;
     uint64_t at = header.frames_at();
-    for (; sequence < header.next; ++sequence) {
-      if (at > body.size()) break;
-      const auto frame = parse_wal_frame_header(owner_, out_.number, body.subspan(at));
-      if (!frame || frame->frame.sequence != sequence) break;
+    // Each search reads the rest of the group, so their number is limited.
+    for (int searches_left = 8; sequence < header.next;) {
+      const auto frame =
+          parse_wal_frame_header(owner_, out_.number, body.subspan(std::min(at, body.size())));
       const uint64_t payload_at = at + kWalFrameHeaderSize;
-      if (frame->payload_size > body.size() - payload_at) break;
+      if (!frame || frame->frame.sequence != sequence ||
+          frame->payload_size > body.size() - payload_at) {
+        const bool searches =
+            searches_left-- > 0 && !sectors.empty() &&
+            !has_unwritten_sector({owner_, out_.number, header.position}, sectors);
+        const auto [next_at, next] = searches ? next_frame(header, body, at, sequence)
+                                              : std::pair(header.size(), header.next);
+        out_.bad.push_back({.file = out_.file,
+                            .position = header.position_of(at),
+                            .size_bytes = next_at - std::min(next_at, at),
+                            .what = "a frame's header is damaged",
+                            .sequences = std::pair(sequence, next),
+                            .group_next = header.next,
+                            .logs = logs});
+        at = next_at;
+        sequence = next;
+        continue;
+      }
       const ByteView payload = body.subspan(payload_at, frame->payload_size);
       if (crc32c(payload) == frame->frame.payload_crc) {
         out_.frames.push_back({frame->frame,
@@ -161,15 +198,8 @@ class FileWalk {
                             .logs = std::vector{frame->frame.key}});
       }
       at = payload_at + frame->payload_size;
+      ++sequence;
     }
-    if (sequence < header.next)
-      out_.bad.push_back({.file = out_.file,
-                          .position = header.position_of(at),
-                          .size_bytes = header.size() - std::min(header.size(), at),
-                          .what = "a frame's header is damaged",
-                          .sequences = std::pair(sequence, header.next),
-                          .group_next = header.next,
-                          .logs = logs});
   }
 
   WalFileScan& out_;

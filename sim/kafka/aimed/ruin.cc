@@ -36,6 +36,7 @@ void ruin(SimCluster& cluster, Nemesis& nemesis, const Fault& fault, const Parti
   Stream& draws = world.stream(StreamKind::kFault, fault.id);
   const RuinIn in{fault.words[0]};
   uint64_t per_cent = draws.draw(100, "which entry");
+  const uint32_t reach = draws.hits(1, 2, "beyond the header") ? 160 : 16;
   for (const uint32_t broker : fault.nodes) {
     nemesis.begin({fault.id,
                    in == RuinIn::kDisk ? FaultKind::kWipe : FaultKind::kPowerCut,
@@ -45,7 +46,7 @@ void ruin(SimCluster& cluster, Nemesis& nemesis, const Fault& fault, const Parti
     if (in == RuinIn::kDisk) nemesis.took(fault.kind);
     SimDisk& disk = disk_of_log(cluster, broker, key);
     for (const auto& place : places_to_ruin(read_stored_logs(disk.image())[key], in, per_cent))
-      if (disk.rot_at(place.path, place.position, 16, 1, draws)) nemesis.took(fault.kind);
+      if (disk.rot_at(place.path, place.position, reach, 1, draws)) nemesis.took(fault.kind);
     if (draws.hits(1, 3, "another entry on the next broker"))
       per_cent = draws.draw(100, "which entry");
   }

@@ -54,7 +54,11 @@ std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& sta
   const Instant now = cluster_.world().now();
   std::erase_if(start.committed, [&](const auto& needed) {
     const RaftGroup* replica = cluster_.replica(broker, needed.first);
-    return replica != nullptr && replica->raft().log().last().index >= needed.second;
+    if (replica == nullptr) return false;
+    // A leader lacks the entry only after a loss, which I-R4 judges.
+    const std::optional<uint32_t> leader = cluster_.leader_of(needed.first);
+    return replica->raft().log().last().index >= needed.second ||
+           (leader && cluster_.replica(*leader, needed.first)->log().last_index() < needed.second);
   });
   for (const auto& [key, needed] : start.committed) {
     if (!is_wrongly_in_sync(broker, start, key)) {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "base/crc32c.h"
 #include "storage/recovery.h"
@@ -24,6 +25,8 @@ std::vector<uint8_t> readable_bytes(const Inode& file, uint64_t from, uint64_t s
 
 std::string_view last_component(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
+std::string shard_of_file(const std::string& path) { return path.substr(0, path.find('/')); }
+
 class StoredLogReader {
  public:
   explicit StoredLogReader(const DiskImage& disk) : disk_(disk) {}
@@ -37,14 +40,15 @@ class StoredLogReader {
     for (const auto& [path, file] : files)
       if (const auto key = parse_log_directory(last_component(path.substr(0, path.rfind('/')))))
         read_file_of(*key, path, readable_bytes(*file, 0, file->size()));
+    for (auto& [key, log] : logs_) drop_unproven(log);
     return std::move(logs_);
   }
 
  private:
   // `named_in` is a file of the same shard.
   bool is_in_data_file(const std::string& named_in, const DataPlace& place, uint32_t crc) const {
-    const Result<InodeRef> file = disk_.find(fmt::format(
-        "{}/data/{}", named_in.substr(0, named_in.find('/')), data_file_name(place.file)));
+    const Result<InodeRef> file =
+        disk_.find(fmt::format("{}/data/{}", shard_of_file(named_in), data_file_name(place.file)));
     return file && crc32c(readable_bytes(**file, place.position, place.size)) == crc;
   }
 
@@ -72,6 +76,7 @@ class StoredLogReader {
 
   void take_frame(const WalFrame& frame, ByteView payload, const StoredLog::Place& place) {
     StoredLog& log = logs_[frame.key];
+    sequences_[shard_of_file(place.path)].insert(frame.sequence);
     if (frame.kind == FrameKind::kDelete) log = {};
     if (frame.kind == FrameKind::kState) {
       log.state = decode_log_state(payload).value();
@@ -83,7 +88,22 @@ class StoredLogReader {
     } else if (frame.kind != FrameKind::kEntry) {
       return;
     }
-    log.in_wal.insert({frame.meta.index, {frame.meta.term, place}});
+    log.in_wal.insert({frame.meta.index, {frame.meta.term, place, frame.sequence, frame.original}});
+  }
+
+  // A lost frame between two terms may have replaced the earlier entry, so nothing proves that the
+  // later one continues the log (I-R3).
+  void drop_unproven(StoredLog& log) {
+    for (auto next = log.in_wal.begin(); next != log.in_wal.end();) {
+      const auto first = log.in_wal.lower_bound(next->first);
+      const StoredLog::Intact& before =
+          (first == log.in_wal.begin() ? next : std::prev(first))->second;
+      bool proven = true;
+      if (before.term != next->second.term)
+        for (WalSequence between = before.sequence; between < next->second.original; ++between)
+          proven = proven && sequences_[shard_of_file(before.place.path)].contains(between);
+      next = proven ? std::next(next) : log.in_wal.erase(next);
+    }
   }
 
   void read_file_of(const PartitionKey& key, const std::string& path, ByteView bytes) {
@@ -132,6 +152,7 @@ class StoredLogReader {
 
   const DiskImage& disk_;
   StoredLogs logs_;
+  std::map<std::string, std::set<WalSequence>> sequences_;  ///< The intact frames of each shard.
 };
 
 }  // namespace

@@ -20,6 +20,8 @@ struct StoredLog {
   struct Intact {
     Term term;
     Place place;
+    WalSequence sequence = {};  ///< Of its frame, and of the first copy of that frame.
+    WalSequence original = {};
   };
   using Entries = std::multimap<LogIndex, Intact>;
 

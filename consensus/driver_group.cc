@@ -97,6 +97,17 @@ std::string RaftGroup::trouble() const {
             "rest");
 }
 
+std::optional<LogIndex> RaftGroup::disputed_entry() const {
+  if (!state_->history.dispute) return std::nullopt;
+  return state_->history.dispute->index;
+}
+
+std::string RaftGroup::disputes_of_others() const { return state_->driver.histories.reported(); }
+
+void RaftGroup::put_in_quarantine(std::string_view invariant, const std::string& detail) {
+  taffrail::put_in_quarantine(*state_, invariant, detail);
+}
+
 const Log& RaftGroup::log() const { return state_->log; }
 
 BrokerId RaftGroup::leader() const {

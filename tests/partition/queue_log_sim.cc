@@ -142,8 +142,7 @@ TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished
   const uint32_t survivor = (old_leader + 1) % 3;
   w.on(survivor, [&](Task&, Runtime&) {
     Queues& queues = w.replica(survivor)->queues();
-    queues.apply({.group = "g", .next = Offset(9), .outcomes = {{{Offset(0), Offset(9)}, {}}}});
-    queues.rewind(Offset(4));
+    queues.apply({.group = "g", .next = Offset(4), .outcomes = {{{Offset(0), Offset(4)}, {}}}}, {});
   });
   hand_queues_to(w, survivor);
   EXPECT_EQ(w.take("x", 1), "0");
@@ -208,45 +207,32 @@ TEST(QueueLog, AFollowerWhoseTableOutlivedItsEntriesTakesTheQueuesOfASnapshot) {
   w.expect_equal_tables();
 }
 
-TEST(QueueLog, ARestartWithASnapshotThatMissesDeletedEntriesLosesTheQueuesUntilTheNextLeader) {
+TEST(QueueLog, TheLeadersSnapshotReplacesTheFollowersLongerSnapshot) {
   QueueWorld w(332, {}, 2);
   const uint32_t follower = skip_a_reset_by_snapshot(w);
   w.world.kill(w.cluster.broker(follower));
   w.world.restart(w.cluster.broker(follower));
   w.settle();
-  EXPECT_TRUE(w.replica(follower)->queues().table().find("g")->lost);
-  hand_queues_to(w, (follower + 1) % 3);
-  w.settle();
-  // A restatement carries no fences, so the follower keeps those of its old snapshot.
-  const queue::Table& table = w.replica(follower)->queues().table();
-  EXPECT_TRUE(table.queues() == w.replica(*w.leader())->queues().table().queues());
-  EXPECT_FALSE(table.find("g")->lost);
+  w.expect_equal_tables();
 }
 
-TEST(QueueLog, CompactionWaitsForTheLogToPassASnapshotOfGivenUpEntriesAndThenReplacesIt) {
+TEST(QueueLog, CompactionReplacesASnapshotOfGivenUpEntries) {
   QueueWorld w(333, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
   w.produce("a");
   w.world.run_for(20_s);
   outrun_the_logs(w, 20);
   const Log& log = w.replica(*w.leader())->log();
-  const EntryId claimed = *log.snapshot_id();
   const EntryId prefix = log.prefix();
   ASSERT_TRUE(w.order({}));
   w.produce("a");
   w.world.run_for(20_s);
-  ASSERT_EQ(log.prefix(), prefix);
-
-  // The pass that has been waiting ends at an index that the old snapshot claims to cover.
-  while (log.last_index() <= claimed.index) ASSERT_TRUE(w.order({}));
-  ASSERT_TRUE(w.world.run_until([&] { return log.prefix() != prefix; }, 60_s));
-  ASSERT_LE(log.prefix().index, claimed.index);
-  EXPECT_GT(log.snapshot_id()->term, claimed.term);
+  ASSERT_NE(log.prefix(), prefix);
   w.cut_power();
   EXPECT_EQ(w.describe().serial, w.orders);
   EXPECT_EQ(w.describe().stall, queue::Stall::kNone);
 }
 
-TEST(QueueLog, EntriesStayWhileTheSnapshotIsOfEntriesThatWereGivenUp) {
+TEST(QueueLog, ATrimReplacesASnapshotOfGivenUpEntries) {
   QueueWorld w(329, {}, 2);
   for (int i = 0; i < 4; ++i) w.produce("a");
   w.world.run_for(2_s);
@@ -257,7 +243,7 @@ TEST(QueueLog, EntriesStayWhileTheSnapshotIsOfEntriesThatWereGivenUp) {
   });
   w.world.run_for(2_s);
   EXPECT_TRUE(w.starts_at(Offset(4)));
-  EXPECT_EQ(w.replica(0)->log().first_index(), LogIndex(1));
+  EXPECT_GT(w.replica(0)->log().first_index(), LogIndex(1));
   w.cut_power();
   EXPECT_EQ(w.describe().serial, w.orders);
 }
@@ -277,7 +263,7 @@ TEST(QueueLog, OnlyAPartitionThatHasHadAnOrderWritesTheNewSnapshotFormat) {
     EXPECT_EQ(format_of(plain), 2);
   }
   QueueWorld with_queue(327, {}, 2);
-  EXPECT_EQ(format_of(with_queue), 5);
+  EXPECT_EQ(format_of(with_queue), 6);
 }
 
 }  // namespace

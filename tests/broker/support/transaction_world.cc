@@ -19,15 +19,15 @@ NodeConfig transaction_config() {
 }
 
 TransactionCluster::TransactionCluster(int txn_version, const NodeConfig& config,
-                                       const sim::Knobs& knobs)
-    : BrokerWorld(1, 3, config, knobs), version(txn_version) {
+                                       const sim::Knobs& knobs, uint32_t brokers)
+    : BrokerWorld(1, brokers, config, knobs, brokers == 2 ? 1 : 0), version(txn_version) {
   for (const CoordinatorType type : {CoordinatorType::kTransaction, CoordinatorType::kGroup}) {
     FindCoordinatorRequest find;
     find.key = id;
     find.key_type = type;
     EXPECT_EQ(ask(0, find, 3).error_code, ErrorCode::kNone);
   }
-  create_topic("t", 3, 3);
+  create_topic("t", 3, static_cast<int16_t>(brokers));
   EXPECT_EQ(init(), ErrorCode::kNone);
 }
 
@@ -97,7 +97,8 @@ ErrorCode TransactionCluster::end(bool committed, uint32_t broker) {
 
 std::string TransactionCluster::read(int32_t partition) {
   world.run_for(kMarkersArrive);
-  FetchRequest request = fetch_request("t", partition, 0);
+  const Offset start = replica(leader_of("t", partition), "t", partition)->view().log_start;
+  FetchRequest request = fetch_request("t", partition, start.value);
   request.isolation_level = IsolationLevel::kReadCommitted;
   request.max_wait_ms = 0;
   const auto answer = ask(leader_of("t", partition), request, 12).responses.at(0).partitions.at(0);
@@ -105,7 +106,7 @@ std::string TransactionCluster::read(int32_t partition) {
   std::vector<client::AbortedRange> aborted;
   for (const auto& range : answer.aborted_transactions.value())
     aborted.push_back({range.producer_id, range.first_offset});
-  const auto fetched = client::read_fetched(answer.records.flat(), Offset(0), aborted);
+  const auto fetched = client::read_fetched(answer.records.flat(), start, aborted);
   std::string values;
   for (const auto& record : fetched.value().records) values += *record.value;
   return values;

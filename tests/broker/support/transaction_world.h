@@ -18,9 +18,10 @@ NodeConfig transaction_config();
 
 class TransactionCluster : public BrokerWorld {
  public:
-  /// The producer "tx" is initialised. `txn_version` is that of the protocol, 1 or 2.
+  /// The producer "tx" is initialised. `txn_version` is that of the protocol, 1 or 2. Of two
+  /// brokers, the first founds the cluster alone.
   explicit TransactionCluster(int txn_version = 2, const NodeConfig& config = transaction_config(),
-                              const sim::Knobs& knobs = {});
+                              const sim::Knobs& knobs = {}, uint32_t brokers = 3);
 
   template <class Request>
   typename Request::Response ask(uint32_t broker, const Request& request, int16_t api_version) {

@@ -1,0 +1,377 @@
+// Goal: after damage that no replica can repair, new records are judged only by the log that
+// remains, and an unclean election ends every wait and reports the loss. Method: bits flip in the
+// files of stopped brokers, and a transactional producer and a group go on afterwards.
+#include <gmock/gmock.h>
+
+#include "broker/support/transaction_world.h"
+#include "partition/partition.h"
+#include "storage/store.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::HasSubstr;
+constexpr auto kAccepted = protocol::ErrorCode::kNone;
+
+struct LossWorld : TransactionCluster {
+  static NodeConfig config(uint64_t snapshot_entries) {
+    NodeConfig c = transaction_config();
+    c.shards = 1;
+    c.storage.quiet_bytes = 1;
+    c.snapshot_entries = c.metadata_snapshot_entries = snapshot_entries;
+    return c;
+  }
+  explicit LossWorld(uint32_t brokers = 1, uint64_t snapshot_entries = 10'000, int txn_version = 2)
+      : TransactionCluster(txn_version, config(snapshot_entries), {}, brokers) {}
+
+  void write(const std::string& value) {
+    run([&](Wire& wire) { EXPECT_EQ(wire.produce("t", batch_of({value})).error_code, kAccepted); },
+        leader_of("t"));
+  }
+  void transact(const std::vector<std::string>& values, bool commits) {
+    for (const std::string& value : values) EXPECT_EQ(send(0, value), kAccepted) << value;
+    EXPECT_EQ(commits ? commit() : abort(), kAccepted);
+    world.run_for(100_ms);
+  }
+  void commit_offset(int64_t at, const std::string& metadata = "") {
+    protocol::OffsetCommitRequest request;
+    request.group_id = "g";
+    request.topics.emplace_back().name = "t";
+    auto& partition = request.topics[0].partitions.emplace_back();
+    partition.committed_offset = Offset(at);
+    partition.committed_metadata = metadata;
+    EXPECT_EQ(ask(group_coordinator(), request, 7).topics.at(0).partitions.at(0).error_code,
+              kAccepted);
+  }
+  void trim(int64_t start) {
+    const uint32_t leader = leader_of("t");
+    world.run_fiber(cluster.broker(leader), [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(replica(leader, "t")->delete_records(task, Offset(start), runtime.now() + 5_s));
+    });
+  }
+  void move_to_segments() {
+    world.run_for(1_s);
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+        EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
+      });
+  }
+  /// Stops the broker, and flips a bit `shift` bytes after `needle` in the files with `suffix`.
+  void flip(uint32_t broker, std::string_view suffix, std::string_view needle, size_t shift = 0) {
+    world.run_for(2_s);
+    if (cluster.node(broker) != nullptr) world.kill(cluster.broker(broker));
+    bool found = false;
+    for (const auto& [path, file] : world.disk(cluster.broker(broker)).image().files()) {
+      const size_t at = file->read_durable(0, file->size()).find(needle);
+      if (!path.ends_with(suffix) || at == std::string::npos) continue;
+      sim::DiskImage::rot(*file, (at + shift) / sim::kPageBytes, 1,
+                          world.stream(sim::StreamKind::kTest), (at + shift) % sim::kPageBytes, 1);
+      found = true;
+    }
+    EXPECT_TRUE(found) << needle;
+  }
+  void restart() {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (cluster.node(i) != nullptr) world.kill(cluster.broker(i));
+      world.restart(cluster.broker(i));
+    }
+    world.run_for(20_s);
+  }
+  void flip_everywhere(std::string_view suffix, std::string_view needle, size_t shift = 0) {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) flip(i, suffix, needle, shift);
+    restart();
+  }
+  /// Has every running replica find its damage, and returns what they report to health.
+  std::string troubles(const std::string& topic = "t") {
+    std::string all;
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (!cluster.serving(i)) continue;
+      Partition* partition = replica(i, topic);
+      if (partition == nullptr) return "not open";
+      world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+        EXPECT_TRUE(partition->log().scrub(task, partition->log().first_stored(), 1_GiB));
+      });
+      all += partition->group()->trouble();
+    }
+    return all;
+  }
+  std::string elect(const std::string& topic = "t", protocol::ErrorCode expected = kAccepted) {
+    EXPECT_THAT(troubles(topic), HasSubstr("--unclean"));
+    protocol::ElectLeadersRequest request;
+    request.election_type = 1;
+    request.timeout_ms = 15'000;
+    request.topic_partitions.emplace().push_back({topic, {0}, {}});
+    const auto result = ask(0, request, 2).replica_election_results.at(0).partition_result.at(0);
+    EXPECT_EQ(result.error_code, expected) << result.error_message.value_or("");
+    world.run_for(5_s);
+    EXPECT_EQ(troubles(topic).empty(), expected == kAccepted);
+    return result.error_message.value_or("");
+  }
+  bool has_topic(std::string_view name, uint32_t broker = 0) {
+    return cluster.serving(broker) &&
+           cluster.node(broker)->controller()->image().find_topic(name) != nullptr;
+  }
+};
+
+TEST(ShorterLog, HidesNoCommittedRecord) {
+  LossWorld w;
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.transact({"ROTS", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x"}, false);
+  w.trim(1);
+  w.flip_everywhere(".wal", "ROTS");
+  ASSERT_EQ(w.init(), kAccepted);
+  w.transact({"d"}, true);
+  EXPECT_EQ(w.read(0), "bcd");
+}
+
+TEST(ShorterLog, OpensAgainAfterFurtherAborts) {
+  LossWorld w;
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  ASSERT_EQ(w.send(0, "ROTS"), kAccepted);
+  w.run([](Wire& wire) { wire.produce("t", batch_of(std::vector<std::string>(100, "x"))); });
+  w.transact({}, false);
+  w.trim(1);
+  w.flip_everywhere(".wal", "ROTS");
+  ASSERT_EQ(w.init(), kAccepted);
+  for (int i = 0; i < 4; ++i) w.transact({"y"}, false);
+  w.trim(2);
+  w.restart();
+  ASSERT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "c");
+}
+
+TEST(ShorterLog, DropsNoOffsetCommit) {
+  LossWorld w(1, 4);
+  for (int i = 0; i < 20; ++i) w.commit_offset(i, i == 5 ? "ROTS" : "");
+  w.flip_everywhere(".wal", "ROTS");
+  EXPECT_EQ(w.offset(), 4);
+  w.commit_offset(777);
+  EXPECT_EQ(w.offset(), 777);
+  w.restart();
+  EXPECT_EQ(w.offset(), 777);
+}
+
+// The follower takes the leader's snapshot. The entries after the log's start never arrive, because
+// every other replica loses them.
+TEST(ShorterLog, DeliversNoAbortedRecordAfterAnInterruptedCopy) {
+  LossWorld w(3);
+  const uint32_t copy = (w.leader_of("t") + 1) % 3;
+  w.world.kill(w.cluster.broker(copy));
+  for (int i = 0; i < 30; ++i) w.write(i == 10 ? "ROTS" : "x");
+  w.trim(10);
+  w.world.run_for(2_s);
+  w.world.restart(w.cluster.broker(copy));
+  const PartitionKey key = w.replica((copy + 1) % 3, "t")->key();
+  ASSERT_TRUE(w.world.run_until(
+      [&] {
+        const RaftGroup* group = w.cluster.replica(copy, key);
+        return group != nullptr && group->raft().log().prefix().index > LogIndex(0);
+      },
+      20_s));
+  w.world.kill(w.cluster.broker(copy));
+  for (const uint32_t other : {1U, 2U}) w.flip((copy + other) % 3, ".wal", "ROTS");
+  w.restart();
+  ASSERT_EQ(w.init(), kAccepted);
+  w.write("a");
+  ASSERT_EQ(w.send(0, "y"), kAccepted);
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.replica(copy, "t")->view().last_stable, Offset(11));
+  w.transact({}, false);
+  EXPECT_EQ(w.read(0), "a");
+}
+
+TEST(ShorterLog, OfTheMetadataGoesOnAfterItsSnapshot) {
+  LossWorld w(1, 20);
+  w.create_topic("ROTS");
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+    w.create_topic("kept" + std::to_string(i));
+  w.flip_everywhere(".wal", "ROTS");
+  ASSERT_TRUE(w.has_topic("kept0"));
+  w.create_topic("later");
+  w.restart();
+  EXPECT_TRUE(w.has_topic("later"));
+}
+
+class GivingUp : public testing::TestWithParam<uint32_t> {};
+INSTANTIATE_TEST_SUITE_P(Brokers, GivingUp, testing::Values(1, 3));
+
+TEST_P(GivingUp, ASnapshotKeepsAllRecords) {
+  LossWorld w(GetParam());
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.transact({"x"}, false);
+  w.trim(1);
+  w.flip_everywhere(w.replica(0, "t")->log().directory() + "/snapshot", "", 40);
+  EXPECT_THAT(w.elect(), HasSubstr("before offset 1 is lost"));
+  w.write("d");
+  w.restart();
+  EXPECT_EQ(w.read(0), "bcd");
+}
+
+TEST_P(GivingUp, AnOldOffsetCommitKeepsTheLaterOnes) {
+  LossWorld w(GetParam());
+  for (int i = 0; i < 10; ++i) w.commit_offset(i, i == 5 ? "ROTS" : "");
+  w.move_to_segments();
+  w.flip_everywhere(".log", "ROTS");
+  EXPECT_EQ(w.elect("__consumer_offsets"), "the records at offsets 5 to 5 are lost");
+  EXPECT_EQ(w.offset(), 9);
+  w.commit_offset(777);
+  w.restart();
+  EXPECT_EQ(w.troubles("__consumer_offsets"), "");
+  EXPECT_EQ(w.offset(), 777);
+}
+
+// The chunk's header is lost, and with it a marker. The next transaction has the same epoch.
+TEST_P(GivingUp, AMarkerKeepsTheOutcomesOfTransactions) {
+  for (const bool commits : {false, true}) {
+    LossWorld w(GetParam(), 10'000, 1);
+    ASSERT_EQ(w.send(0, "a"), kAccepted);
+    w.move_to_segments();
+    const Log& log = w.replica(0, "t")->log();
+    const std::string directory = log.directory();
+    std::vector<std::pair<std::string, size_t>> ends;
+    for (uint32_t i = 0; i < GetParam(); ++i)
+      for (const auto& [path, file] : w.world.disk(w.cluster.broker(i)).image().files())
+        if (path.starts_with(directory) && path.ends_with(".log"))
+          ends.emplace_back(path, file->size());
+    w.transact({"x", "x"}, commits);
+    w.move_to_segments();
+    w.transact({"b"}, !commits);
+    w.move_to_segments();
+    for (uint32_t i = 0; i < GetParam(); ++i)
+      w.flip(i, ends.at(i).first, "", ends.at(i).second + 20);
+    w.restart();
+    EXPECT_THAT(w.elect(), HasSubstr("offsets 1 to 3 are lost"));
+    EXPECT_EQ(w.read(0), commits ? "a" : "b");
+  }
+}
+
+TEST_P(GivingUp, AnUnappliedMarkerAbortsItsTransaction) {
+  LossWorld w(GetParam(), 10'000, 1);
+  w.commit_offset(1);
+  ASSERT_EQ(w.stage(2), kAccepted);
+  w.transact({}, false);
+  w.move_to_segments();
+  // The key of an abort marker, between the lengths of key and value.
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  EXPECT_THAT(w.elect("__consumer_offsets"), HasSubstr("is aborted"));
+  EXPECT_EQ(w.offset(), 1);
+}
+
+TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
+  for (const char* lost : {"MIDDLE", "LAST"}) {
+    LossWorld w(GetParam());
+    w.create_topic("c", 1, static_cast<int16_t>(GetParam()),
+                   {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+    for (const char* key : {"FIRST", "MIDDLE", "LAST"})
+      w.run(
+          [&](Wire& wire) {
+            BatchBuilder batch;
+            batch.add(wire.runtime().wall_now().ms, key, "v");
+            wire.produce("c", batch.finish());
+          },
+          w.leader_of("c"));
+    w.world.run_for(20_s);
+    w.flip_everywhere(".compacted", lost);
+    EXPECT_THAT(w.elect("c"), HasSubstr(lost[0] == 'M' ? "offsets 1 to 1" : "offsets 2 to 2"));
+    w.restart();
+    w.run(
+        [&](Wire& wire) {
+          const std::string records(as_text(wire.fetch("c", 0).records.flat()));
+          EXPECT_THAT(records, HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
+        },
+        w.leader_of("c"));
+  }
+}
+
+TEST_P(GivingUp, TheMetadataEndsAtTheDamage) {
+  LossWorld w(GetParam());
+  w.write("a");
+  w.move_to_segments();
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  w.flip_everywhere(".log", "ROTS");
+  ASSERT_FALSE(w.cluster.serving(0));
+  EXPECT_THAT(w.log_lines("waits for a repair"), testing::Contains(HasSubstr("--unclean")));
+  for (uint32_t i = 0; i < GetParam(); ++i) w.cluster.set_unclean(i, true);
+  w.restart();
+  for (uint32_t i = 0; i < GetParam(); ++i) ASSERT_TRUE(w.has_topic("t", i));
+  EXPECT_FALSE(w.has_topic("ROTS"));
+  EXPECT_FALSE(w.log_lines("the changes of the metadata in entries").empty());
+  EXPECT_FALSE(w.log_lines("taffrail.retention.paused").empty());
+  EXPECT_EQ(w.read(0), "a");
+  w.create_topic("later");
+}
+
+TEST_P(GivingUp, IsNotNeededForMetadataThatASnapshotCovers) {
+  LossWorld w(GetParam(), 30);
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+    w.create_topic("kept" + std::to_string(i));
+  w.flip_everywhere(".log", "ROTS");
+  EXPECT_TRUE(w.has_topic("ROTS"));
+  EXPECT_EQ(w.cluster.replica(0, kMetadataPartition)->trouble(), "");
+}
+
+TEST_P(GivingUp, TheSnapshotOfTheMetadataStartsAnEmptyCluster) {
+  LossWorld w(GetParam(), 2);
+  for (uint32_t i = 0; i < GetParam(); ++i) w.cluster.set_unclean(i, true);
+  w.flip_everywhere(kMetadataPartition.text() + "/snapshot", "", 40);
+  ASSERT_TRUE(w.cluster.await_serving(30_s));
+  EXPECT_FALSE(w.has_topic("t"));
+  w.create_topic("later");
+}
+
+TEST(UncleanElection, GivesUpNothingThatAStoppedReplicaMayHold) {
+  LossWorld w(3);
+  w.write("ROTS");
+  w.move_to_segments();
+  w.world.kill(w.cluster.broker(2));
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".log", "ROTS");
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.elect("t", protocol::ErrorCode::kEligibleLeadersNotAvailable),
+              HasSubstr("broker 3 may hold"));
+  w.world.restart(w.cluster.broker(2));
+  w.world.run_for(20_s);
+  EXPECT_EQ(w.read(0), "ROTS");
+}
+
+struct SoleVoter : testing::Test {
+  SoleVoter() {
+    w.create_topic("ROTS", 1, 2);
+    w.create_topic("orders", 1, 2);
+    EXPECT_EQ(w.cluster.replica(0, kMetadataPartition)->configuration().voters.size(), 1U);
+    w.flip(0, ".wal", "ROTS");
+  }
+  LossWorld w{2};
+};
+
+TEST_F(SoleVoter, RecoversFromItsLearner) {
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(20_s);
+  ASSERT_TRUE(w.has_topic("orders"));
+  EXPECT_EQ(w.cluster.replica(1, kMetadataPartition)->trouble(), "");
+  w.create_topic("later", 1, 2);
+}
+
+TEST_F(SoleVoter, RecoversFromALearnerThatHasRestarted) {
+  w.restart();
+  EXPECT_TRUE(w.has_topic("orders"));
+}
+
+TEST_F(SoleVoter, LeavesASilentLearnerOutOnlyOnAnUncleanStart) {
+  w.world.kill(w.cluster.broker(1));
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(30_s);
+  EXPECT_FALSE(w.cluster.serving(0));
+  EXPECT_THAT(w.log_lines("waits for broker 2"), testing::Contains(HasSubstr("--unclean")));
+  w.world.kill(w.cluster.broker(0));
+  w.cluster.set_unclean(0, true);
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.has_topic("t"));
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -106,6 +106,19 @@ std::string handle_damaged_metadata(Task& task, DriverState& driver, RaftGroupSt
   return lost ? "" : fmt::format("--unclean has had no effect yet: {}", lost.error().message);
 }
 
+// The log of a replica that has moved away stays in the store for a while. It cannot lead, so no
+// survivor may wait for it. An assignment that is older than the log proves nothing.
+bool has_left_group(DriverState& driver, const Log& log) {
+  if (driver.find(log.key()) != nullptr || !driver.owner.assignment_of) return false;
+  const Assignment known = driver.owner.assignment_of(log.key());
+  int64_t revision = std::max<int64_t>(log.joined(), 1);
+  if (!log.configs().empty())
+    if (const auto members = decode_configuration(log.configs().back().payload))
+      revision = std::max(revision, members->revision);
+  return known.revision >= revision && !holds(known.finished, driver.self) &&
+         !holds(known.moving, driver.self);
+}
+
 }  // namespace
 
 Slice RaftDriver::give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive) {
@@ -158,7 +171,7 @@ Result<Chain> serve_log_end(DriverState& driver, Slice body) {
   const PartitionKey key = read_key(in);
   if (!in.done()) return fail(Errc::kCorrupt, "the request for the end of a log is malformed");
   const Log* log = driver.store.find_log(key);
-  if (log == nullptr) return Chain{};
+  if (log == nullptr || has_left_group(driver, *log)) return Chain{};
   ByteWriter out;
   write_replica(out, driver.self);
   out.i64(log->last().index.value);

@@ -126,9 +126,11 @@ Result<> CompactedWriter::open(Task& task, ByteCount expected_bytes) {
   Disk& disk = log_.store().runtime().disk();
   const ByteCount free = TRY(disk.space(task)).free;
   allowed_bytes_ = free / 4 * 3;
-  if (expected_bytes > allowed_bytes_)
+  if (expected_bytes > allowed_bytes_) {
+    log_.store().report_missing_bytes((expected_bytes - allowed_bytes_) / 3 * 4 + 4);
     return fail(Errc::kNoSpace, fmt::format("a compacted file needs {} bytes, and {} are free",
                                             expected_bytes, free));
+  }
   segment_ = TRY(log_.create_compacted_file(task));
   return {};
 }
@@ -161,10 +163,12 @@ Result<> CompactedWriter::add(Task& task, Entry entry) {
 Result<> CompactedWriter::write_chunk(Task& task) {
   // One large sync at the end would hold up the syncs of the write-ahead log.
   constexpr ByteCount kUnsyncedMax = 1_MiB;
-  if (segment_->end() + chunk_bytes_ > allowed_bytes_)
+  if (segment_->end() + chunk_bytes_ > allowed_bytes_) {
+    log_.store().report_missing_bytes(segment_->end() + chunk_bytes_);
     return fail(Errc::kNoSpace, fmt::format("{} needs more than {} bytes, and a compacted file may "
                                             "use only three quarters of the free space",
                                             segment_->path(), allowed_bytes_));
+  }
   std::vector<uint32_t> crcs;
   crcs.reserve(chunk_.size());
   for (const Entry& entry : chunk_) crcs.push_back(crc32c(entry.payload.view()));

@@ -245,13 +245,8 @@ Result<> Log::remove_files(Task& task) {
   compacted_.reset();
   replaced_.clear();
   Disk& disk = store_.runtime().disk();
-  const Result<std::vector<std::string>> names = disk.list(task, directory_);
-  if (!names) {
-    if (names.error().code == Errc::kNotFound) return {};
-    return std::unexpected(names.error());
-  }
-  for (const std::string& name : *names) TRY(disk.remove(task, directory_ + "/" + name));
-  TRY(disk.remove_directory(task, directory_));
+  if (!TRY(disk.exists(task, directory_))) return {};
+  TRY(remove_log_directory(task, disk, directory_));
   return disk.sync_directory(task, store_.options().directory + "/logs");
 }
 

@@ -387,6 +387,11 @@ Result<RecoveredFiles> Recovery::open_files(Task& task, Log& log, const LogState
   bool removed = false;
   std::vector<LogIndex> patches;
   for (const std::string& name : names ? *names : std::vector<std::string>{}) {
+    // A crash came before the deletion was durable, so the log may be opened again.
+    if (name == kRemovalMarker) {
+      TRY(disk.remove(task, log.directory() + "/" + name));
+      removed = true;
+    }
     if (const auto patch = Segment::parse_file_name(name, Segment::Kind::kPatch))
       patches.push_back(*patch);
     if (is_unnamed_compacted(name, state)) unnamed_compacted_.emplace_back(&log, name);
@@ -509,7 +514,8 @@ Result<> Recovery::remove_unnamed_compacted(Task& task) {
   return {};
 }
 
-// Directories without a log: what a removal left behind, unless damage may have taken their state.
+// A directory without a log is deleted only if a marker or a frame shows that its removal had
+// begun, and no damage may have taken its state (I-M20).
 Result<> Recovery::judge_directories(Task& task) {
   Disk& disk = runtime_.disk();
   const std::string logs = options_.directory + "/logs";
@@ -519,24 +525,26 @@ Result<> Recovery::judge_directories(Task& task) {
     const auto key = parse_log_directory(name);
     if (!key || store_.find_log(*key) != nullptr) continue;
     const std::string path = logs + "/" + name;
-    const bool keep = doubtful();
     // A crash during a removal is no damage. The files are kept, should the log have been made
     // again.
     const auto deletes_it = [&](const ScannedFrame& found) {
       return found.frame.kind == FrameKind::kDelete && found.frame.key == *key;
     };
-    if (keep && !journal_.complete && std::ranges::none_of(scan_.frames, deletes_it))
+    std::vector<std::string> files = TRY(disk.list(task, path));
+    const bool was_deleted =
+        std::erase(files, kRemovalMarker) > 0 || std::ranges::any_of(scan_.frames, deletes_it);
+    if (!was_deleted && !files.empty())
+      runtime_.log().warn("storage",
+                          "{} belongs to no known log; its files are moved to {}/damaged", path,
+                          options_.directory);
+    if (doubtful() && !journal_.complete && !was_deleted)
       report_.damage.push_back({.file = path,
                                 .position = 0,
                                 .log = *key,
                                 .what = "the state of this log is lost; its files are set aside"});
-    for (const std::string& file : TRY(disk.list(task, path))) {
-      if (keep)
-        TRY(set_aside(task, path + "/" + file, *key, file));
-      else
-        TRY(disk.remove(task, path + "/" + file));
-    }
-    TRY(disk.remove_directory(task, path));
+    if (doubtful() || !was_deleted)
+      for (const std::string& file : files) TRY(set_aside(task, path + "/" + file, *key, file));
+    TRY(remove_log_directory(task, disk, path));
     removed = true;
   }
   if (removed) TRY(disk.sync_directory(task, logs));

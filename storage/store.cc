@@ -10,6 +10,25 @@
 #include "storage/tail_cache.h"
 
 namespace taffrail {
+namespace {
+
+Result<> mark_for_removal(Task& task, Disk& disk, const std::string& directory) {
+  TRY(disk.open(task, directory + "/" + kRemovalMarker, OpenMode::kOpenOrCreate));
+  return disk.sync_directory(task, directory);
+}
+
+}  // namespace
+
+Result<> remove_log_directory(Task& task, Disk& disk, const std::string& directory) {
+  std::vector<std::string> names = TRY(disk.list(task, directory));
+  const bool is_marked = std::erase(names, kRemovalMarker) > 0;
+  for (const std::string& name : names) TRY(disk.remove(task, directory + "/" + name));
+  if (is_marked) {
+    TRY(disk.sync_directory(task, directory));
+    TRY(disk.remove(task, directory + "/" + kRemovalMarker));
+  }
+  return disk.remove_directory(task, directory);
+}
 
 Store::Store(Runtime& runtime, StoreOptions options)
     : runtime_(runtime),
@@ -85,6 +104,11 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   const auto found = logs_.find(key);
   if (found == logs_.end()) return fail(Errc::kNotFound, fmt::format("log {}", key.text()));
   Log& log = *found->second;
+  const Result<> marked = mark_for_removal(task, runtime_.disk(), log.directory());
+  // A short log has no directory. A full disk must not prevent the removal, and without the marker
+  // a crash at worst leaves files in damaged/.
+  if (!marked && marked.error().code != Errc::kNotFound && marked.error().code != Errc::kNoSpace)
+    return marked;
   TRY(wal_->wait_durable(task, log.queue_deletion()));
   TRY(log.remove_files(task));
   slots_[log.slot()] = nullptr;

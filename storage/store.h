@@ -22,6 +22,11 @@ class Promises;
 class Reclaimer;
 class TailCache;
 
+/// An empty file of this name marks the directory of a log that is being deleted.
+inline constexpr const char* kRemovalMarker = "deleted";
+/// Removes the directory with its files. The marker goes last, also after a crash.
+Result<> remove_log_directory(Task& task, Disk& disk, const std::string& directory);
+
 /// Opening recovers: what the write-ahead log holds is read, judged (recovery()), written into
 /// fresh segments and synced, before open() returns. Nothing that open() reports can be lost by the
 /// next crash.
@@ -67,6 +72,11 @@ class Store final : private Wal::Listener {
   /// Asks that the entries which logs have durably dropped leave the files of the write-ahead log.
   /// That begins at `time` at the latest, and calls before then share the work. Does not wait.
   void erase_dropped_by(Instant time);
+
+  /// Reports that a job was not begun, because it needs this many more free bytes.
+  void report_missing_bytes(ByteCount bytes) { missing_ = {bytes, runtime_.now() + 1_s}; }
+  /// What was reported within the last second, or 0.
+  ByteCount missing_bytes() const { return runtime_.now() < missing_.second ? missing_.first : 0; }
 
   /// Called whenever Wal::durable() may have moved, with what is durable now. Must not wait. One
   /// hook.
@@ -129,6 +139,7 @@ class Store final : private Wal::Listener {
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;
   std::move_only_function<void(const PartitionKey&)> hole_hook_;
+  std::pair<ByteCount, Instant> missing_;
   Mutex compaction_;
   std::unique_ptr<Wal> wal_;
   std::unique_ptr<Promises> promises_;

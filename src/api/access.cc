@@ -103,6 +103,16 @@ bool Access::permits(const Right& right) const { return check(right, mode() == A
 
 bool Access::permits_strictly(const Right& right) const { return check(right, true); }
 
+bool Access::permits_super_user(std::string_view what) const {
+  const Right any = security::on_cluster(security::Operation::kAlter);
+  if (!is_on() || (!principal().empty() &&
+                   authorizer().explain(any).reason == security::Verdict::Reason::kSuperUser))
+    return true;
+  broker_.audit().refusal({principal(), host_}, request_, std::string(what),
+                          "it needs a super user", true);
+  return false;
+}
+
 bool Access::shows(const Right& right) const { return mode() != AclMode::kEnforce || has(right); }
 
 int32_t Access::operations(ResourceType type, std::string_view name) const {

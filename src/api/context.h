@@ -42,6 +42,7 @@ class ShareSessions;
 class Store;
 struct LaneCounts;
 class TopicChecks;
+class Trash;
 
 /// A finding of `cluster health` that only the broker itself can make.
 struct Notice {
@@ -109,6 +110,7 @@ class BrokerContext {
 
   /// The logs of this shard; null while it has none.
   virtual Store* store() = 0;
+  virtual Trash& trash() = 0;
   virtual RaftDriver* driver() = 0;
   /// The error with which this shard's data directory failed; empty if it has not failed.
   virtual const std::string& directory_failure() const = 0;

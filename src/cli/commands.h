@@ -13,6 +13,7 @@ void add_produce(Subcommand root);
 void add_consume(Subcommand root);
 void add_pipe(Subcommand root);
 void add_topic(Subcommand root);
+void add_trash(Subcommand root);
 void add_sql(Subcommand root);
 void add_schema(Subcommand root);
 void add_group(Subcommand root);
@@ -36,6 +37,8 @@ void add_cluster_config(Subcommand cluster);
 void add_cluster_balance(Subcommand cluster);
 /// In schema/migration.cc: `schema adopt` and `schema import`.
 void add_schema_migration(Subcommand group);
+/// In trash.cc.
+void add_topic_undelete(Subcommand topic);
 /// In moves.cc: `topic move` and `topic elect`; `cluster drain` and `cluster decommission`.
 void add_topic_moves(Subcommand topic);
 void add_cluster_moves(Subcommand cluster);

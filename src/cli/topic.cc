@@ -5,6 +5,7 @@
 
 #include "admin/raft_state.h"
 #include "admin/retention_preview.h"
+#include "admin/stalls.h"
 #include "base/internal_topics.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -33,6 +34,11 @@ struct TopicCreate {
 struct TopicListing {
   bool internal = false;  ///< Include internal topics.
   bool names = false;     ///< Nothing but names, one a line: for scripts and completion.
+};
+
+struct TopicRemoval {
+  std::vector<std::string> names;
+  bool purge = false;
 };
 
 struct TopicAlter {
@@ -209,13 +215,26 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
       });
 }
 
-Result<ExitCode> topic_rm(Task& task, Session& session, const std::vector<std::string>& names) {
+std::string trash_note(const std::string& name, int64_t kept_ms) {
+  if (kept_ms == 0)
+    return fmt::format("note: {} is not kept in a trash, and cannot be undeleted", name);
+  return fmt::format(
+      "note: `taffrail topic undelete {}` works for up to {}, while the disks are less than 75% "
+      "full. To free the space now, find the id with `taffrail trash ls` and run `taffrail trash "
+      "purge ID --yes`",
+      name, admin::age_text(kept_ms));
+}
+
+Result<ExitCode> topic_rm(Task& task, Session& session, const TopicRemoval& options) {
+  const std::vector<std::string>& names = options.names;
   return with_cluster(
       task, session, needs_on_topics(security::Operation::kDelete, names),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         for (const std::string& name : names) {
-          TRY(client::Admin(cluster).delete_topic(task, name, deadline));
+          const int64_t kept_ms =
+              TRY(client::Admin(cluster).remove_topic(task, name, options.purge, deadline));
           TRY(session.out.fields(task, {{"removed", name}}));
+          if (kept_ms > 0 || !options.purge) TRY(session.out.note(task, trash_note(name, kept_ms)));
           if (const std::string_view loss = loss_with_topic(name); !loss.empty())
             TRY(session.out.note(task,
                                  fmt::format("warning: with the removal of {}, {}", name, loss)));
@@ -389,13 +408,15 @@ void add_topic_create(Subcommand topic) {
 
 void add_topic_rm(Subcommand topic) {
   const Subcommand c = topic.add("rm", "Delete topics and all their records", {"delete", "remove"});
-  std::vector<std::string>& names = c.runs(&topic_rm);
+  TopicRemoval& o = c.runs(&topic_rm);
+  std::vector<std::string>& names = o.names;
   c.option("NAME", names, "The topics to delete").required().completes(kTopicNames);
-  c.confirms("Confirm that the records are deleted permanently", [&names]() -> std::string {
+  c.flag("--purge", o.purge, "Bypass the trash, so that the topics cannot be undeleted");
+  c.confirms("Confirm that the records are deleted", [&names]() -> std::string {
     for (const std::string& name : names)
       if (const std::string_view loss = loss_with_topic(name); !loss.empty())
         return fmt::format("with the removal of {}, {}", name, loss);
-    return "this permanently deletes all records of these topics";
+    return "this deletes all records of these topics";
   });
 }
 
@@ -456,6 +477,7 @@ void add_topic(Subcommand root) {
       topic.add("show", "Show the partitions, offsets and configs of a topic", {"describe"});
   add_topic_name(show, show.runs(&topic_show));
   add_topic_rm(topic);
+  add_topic_undelete(topic);
   add_topic_alter(topic);
   add_topic_grow(topic);
   add_topic_trim(topic);

@@ -94,10 +94,16 @@ Result<CreatedTopic> Admin::create_topic(Task& task, const NewTopic& topic, Inst
 }
 
 Result<> Admin::delete_topic(Task& task, const std::string& name, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+  TRY(remove_topic(task, name, /*purge=*/false, deadline));
+  return {};
+}
+
+Result<int64_t> Admin::remove_topic(Task& task, const std::string& name, bool purge,
+                                    Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<int64_t> {
     const auto connection = TRY(cluster_.connect_any(task, deadline));
     const int16_t version = TRY(connection->version_of(protocol::ApiKey::kDeleteTopics));
-    protocol::DeleteTopicsRequest request;
+    protocol::DeleteTopicsRequest request{.purge = purge, .include_trash = true};
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     if (version >= 6)
       request.topics.emplace_back().name = name;
@@ -105,7 +111,8 @@ Result<> Admin::delete_topic(Task& task, const std::string& name, Instant deadli
       request.topic_names.push_back(name);
     const auto answer = TRY(connection->call(task, request, deadline, version));
     if (answer.responses.size() != 1) return mismatched_response("DeleteTopics");
-    return verdict(answer.responses[0], "topic " + name);
+    TRY(verdict(answer.responses[0], "topic " + name));
+    return answer.responses[0].trash_ms;
   });
 }
 

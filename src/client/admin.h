@@ -67,6 +67,9 @@ class Admin {
   Result<CreatedTopic> create_topic(Task& task, const NewTopic& topic, Instant deadline);
   /// Errors: kNotFound, and as above.
   Result<> delete_topic(Task& task, const std::string& name, Instant deadline);
+  /// As delete_topic(). With `purge` the logs bypass Taffrail's trash. Returns the milliseconds for
+  /// which the trash keeps them at most.
+  Result<int64_t> remove_topic(Task& task, const std::string& name, bool purge, Instant deadline);
   /// `count` is the new total. `replicas` are those of the new partitions; without them the cluster
   /// chooses. Errors: kNotFound, kInvalid, and as above.
   Result<> grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,

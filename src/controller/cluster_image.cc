@@ -196,6 +196,8 @@ Result<> ClusterImage::read_balancing(ByteReader& in) {
 // The records that restore what encode_core() leaves out. They are applied at index 0.
 std::vector<MetadataRecord> ClusterImage::later_records() const {
   std::vector<MetadataRecord> records;
+  for (const auto& [number, topic] : removals_.topics()) records.emplace_back(topic);
+  for (const auto& [replica, departure] : removals_.departures()) records.emplace_back(departure);
   if (rewound_ != Rewound{}) records.push_back(rewound_);
   for (const auto& [id, topic] : topics_)
     if (topic.replication_factor > 0)

@@ -15,6 +15,7 @@
 #include "base/entry.h"
 #include "base/result.h"
 #include "controller/cluster_settings.h"
+#include "controller/removals.h"
 #include "partition/topic_config.h"
 #include "runtime/net.h"
 #include "security/rules.h"
@@ -173,6 +174,8 @@ struct CreateTopic {
 };
 struct DeleteTopic {
   TopicId topic;
+  std::optional<WallTime> time = {};  ///< Set from format level 5 on.
+  bool purge = false;                 ///< DeletedTopic::is_purged. It needs a time.
   bool operator==(const DeleteTopic&) const = default;
 };
 struct AddPartitions {
@@ -222,12 +225,13 @@ struct SetReplicationFactor {
   int16_t factor = 0;
   bool operator==(const SetReplicationFactor&) const = default;
 };
-/// The Raft group has the members that the record of `revision` asked for. Removed replicas may
-/// delete their logs.
+/// The Raft group has the members that the record of `revision` asked for. The logs of the removed
+/// replicas go to the trash.
 struct FinishMove {
   TopicId topic;
   int32_t partition = 0;
   int64_t revision = 0;
+  std::optional<WallTime> time = {};  ///< Set from format level 5 on.
   bool operator==(const FinishMove&) const = default;
 };
 /// Removes a broker that has no current or planned replicas, and its own configs.
@@ -299,7 +303,7 @@ using MetadataRecord =
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
-                 SetReplicationFactor>;
+                 SetReplicationFactor, DeletedTopic, Departure>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -322,6 +326,8 @@ class ClusterImage {
   const std::map<std::string, TopicId, std::less<>>& names() const { return names_; }
   const std::map<BrokerId, BrokerRecord>& brokers() const { return brokers_; }
   const BrokerRecord* find_broker(BrokerId id) const;
+  const Removals& removals() const { return removals_; }
+  const Removals& unsaved_removals() const { return unsaved_removals_; }
   const ConfigMap& cluster_configs() const { return cluster_configs_; }
   const ClusterSettings& settings() const { return settings_; }
   const security::Rules& rules() const { return rules_; }
@@ -345,6 +351,8 @@ class ClusterImage {
   bool apply_one(const RegisterBroker& record, LogIndex index);
   bool apply_one(const CreateTopic& record, LogIndex index);
   bool apply_one(const DeleteTopic& record, LogIndex index);
+  bool apply_one(const DeletedTopic& record, LogIndex index);
+  bool apply_one(const Departure& record, LogIndex index);
   bool apply_one(const AddPartitions& record, LogIndex index);
   bool apply_one(const SetConfigs& record, LogIndex index);
   bool apply_one(const AllocateProducerIds& record, LogIndex index);
@@ -376,6 +384,8 @@ class ClusterImage {
 
   TopicTable topics_;
   std::map<std::string, TopicId, std::less<>> names_;
+  Removals removals_;
+  UnsavedRemovals unsaved_removals_;
   std::map<BrokerId, BrokerRecord> brokers_;
   ConfigMap cluster_configs_;
   ClusterSettings settings_;

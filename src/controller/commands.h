@@ -34,6 +34,7 @@ struct DeleteTopicsCommand {
     TopicId id;
   };
   std::vector<Which> topics;
+  bool purge = false;  ///< From format level 5 on: their logs bypass the trash.
 };
 struct CreatePartitionsCommand {
   struct Topic {
@@ -255,6 +256,7 @@ struct DecisionContext {
   WallTime now = {};                 ///< The clock of the deciding broker.
   bool is_first_id_block = false;    ///< This leader has allocated no producer ids in its term.
   std::vector<BrokerId> unfit = {};  ///< Controller::unfit.
+  WallTime agreed_time = {};         ///< Controller::agreed_time.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

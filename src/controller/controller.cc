@@ -371,6 +371,7 @@ DecisionContext Controller::State::decision_context() {
   if (self.alive_disks) context.alive_disks = self.alive_disks();
   if (self.formats) context.formats = self.formats();
   context.next_index = log.last_index() + 1;
+  context.agreed_time = self.agreed_time ? self.agreed_time() : runtime.wall_now();
   context.default_partitions = options.default_partitions;
   context.default_replicas = options.default_replicas;
   context.random = &runtime.random();

@@ -79,6 +79,8 @@ class Controller final : public ClusterView {
   std::function<std::map<BrokerId, FormatSupport>()> formats;
   /// The brokers with a full or failed disk, which new partitions avoid. The balancer measures it.
   std::vector<BrokerId> unfit;
+  /// The time to record for a removal (Clearances::agreed_time). Null: this broker's clock.
+  std::function<WallTime()> agreed_time;
   /// Answers trouble().
   std::function<std::string()> find_trouble;
   /// The metadata may have gone back, and this broker has not reported that yet.

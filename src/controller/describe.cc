@@ -24,6 +24,12 @@ class RecordText {
                        r.topic.partitions.size(), configs(r.topic.configs));
   }
   std::string operator()(const DeleteTopic& r) const { return "delete topic " + topic(r.topic); }
+  std::string operator()(const DeletedTopic& r) const {
+    return "list the deleted topic " + escaped(r.name);
+  }
+  std::string operator()(const Departure& r) const {
+    return fmt::format("list the departure of {} from n{}", r.key.text(), r.broker.value);
+  }
   std::string operator()(const AddPartitions& r) const {
     return fmt::format("add {} partitions to {}", r.partitions.size(), topic(r.topic));
   }

@@ -37,6 +37,8 @@ class FieldWriter {
   void quota(const char*, const QuotaEntity& entity, const QuotaValues& values) {
     write_quota(out_, entity, values);
   }
+  /// An optional field that this kind of record always has.
+  void present(const char*, const auto& value) { put(*value); }
   /// At least one.
   void disks(const char*, const std::vector<DiskId>& disks) { write_disks(out_, disks); }
   template <class T>
@@ -105,6 +107,7 @@ class FieldReader {
   void quota(const char*, QuotaEntity& entity, QuotaValues& values) {
     std::tie(entity, values) = read_quota(in_);
   }
+  void present(const char*, auto& value) { take(value.emplace()); }
   void disks(const char*, std::vector<DiskId>& disks) {
     disks = read_disks(in_);
     if (disks.empty()) spoil(in_);

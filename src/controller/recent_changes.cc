@@ -23,6 +23,8 @@ class AffectedBy {
 
   Affected operator()(const CreateTopic& r) const { return {"topic " + r.topic.name}; }
   Affected operator()(const DeleteTopic& r) const { return {topic(r.topic)}; }
+  Affected operator()(const DeletedTopic&) const { return {}; }
+  Affected operator()(const Departure&) const { return {}; }
   Affected operator()(const AddPartitions& r) const { return part("size", topic(r.topic)); }
   Affected operator()(const SetConfigs& r) const {
     return r.topic.is_zero() ? Affected{"configs"} : part("configs", topic(r.topic));

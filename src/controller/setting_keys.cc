@@ -152,6 +152,9 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Set by `cluster drain` to leaders, which moves the broker's leaderships away. Set by "
      "`cluster decommission` to replicas, which moves its replicas away and then unregisters it.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
+    {"taffrail.trash.retention.ms", kLong, "86400000", "", true,
+     "How long the logs of deleted topics and of moved replicas stay in the trash at most.", 0,
+     kLongMax},
     {"transaction.partition.verification.enable", kBoolean, "true", "", false,
      "Whether the broker verifies that a transactional batch belongs to an open transaction."},
 });

@@ -18,6 +18,7 @@
 #include "node/shard_count.h"
 #include "node/shard_queues.h"
 #include "node/token_upkeep.h"
+#include "node/trash.h"
 #include "node/txn_exchange.h"
 #include "security/credentials.h"
 
@@ -47,8 +48,12 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
-      audit_(std::make_unique<Audit>(*this)) {}
+      audit_(std::make_unique<Audit>(*this)),
+      trash_(std::make_unique<ShardTrash>(*this, identity_.replica, clearances_,
+                                          [this](const TopicId& topic) { on_applied({topic}); })) {}
 BrokerShard::~BrokerShard() = default;
+
+Trash& BrokerShard::trash() { return *trash_; }
 
 Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook observer) {
   identity_ = identity;
@@ -121,6 +126,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   start_clearances();
   start_balancing();
   runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
+  runtime_.spawn(scope_, "node/trash", [this](Task& t) { trash_->run(t); });
   runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
   runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_->run(t); });

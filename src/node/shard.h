@@ -38,6 +38,7 @@ class Balancer;
 class SchemaFollower;
 class ShardQueues;
 class ShardThrottle;
+class ShardTrash;
 class TxnExchange;
 struct QueueEnvelope;
 
@@ -81,6 +82,7 @@ class BrokerShard final : public BrokerContext {
                                      Instant deadline) override;
   Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) override;
   Store* store() override { return store_.get(); }
+  Trash& trash() override;
   RaftDriver* driver() override { return driver_.get(); }
   const std::string& directory_failure() const override { return directory_failure_; }
   void post(ShardId to, std::move_only_function<void(BrokerContext&)> what) override {
@@ -192,8 +194,6 @@ class BrokerShard final : public BrokerContext {
   /// Stops a replica, and before it the coordinator that lives on it.
   void stop_replica(Task& task, Partition& partition);
   void erase_replica(const PartitionKey& key);
-  /// "orders-0", for the log.
-  std::string name_of(const PartitionKey& key) const;
   TopicConfig effective_config(const TopicRecord& topic) const;
 
   // Clearances (shard_survey.cc).
@@ -268,8 +268,6 @@ class BrokerShard final : public BrokerContext {
   std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
   /// Topics in the image when this start's registration was applied.
   std::set<TopicId> old_topics_;
-  /// The names of the topics whose replicas were closed and may still have logs.
-  std::map<TopicId, std::string> closed_topics_;
   bool registered_ = false;
   std::vector<std::pair<PartitionKey, std::string>> quarantines_;
   Mutex producer_ids_;  ///< Serialises requests for producer id blocks.
@@ -282,6 +280,7 @@ class BrokerShard final : public BrokerContext {
   ShareSessions share_sessions_{runtime_.shard(), runtime_.shard_count()};
   Quotas quotas_;
   const std::unique_ptr<Audit> audit_;
+  const std::unique_ptr<ShardTrash> trash_;
   uint64_t next_job_ = 0;
   Counts counts_;
   Anchor<BrokerShard> anchor_{*this};

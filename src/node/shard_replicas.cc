@@ -1,5 +1,5 @@
-// Makes the replicas of a shard match the cluster's metadata: opens, configures, moves, closes and
-// deletes them.
+// Makes the replicas of a shard match the cluster's metadata: opens, configures, moves and closes
+// them. The logs of closed replicas belong to the trash (trash.h).
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "node/schema_follower.h"
 #include "node/shard.h"
 #include "node/shard_queues.h"
+#include "node/trash.h"
 #include "node/txn_exchange.h"
 #include "partition/queues.h"
 
@@ -21,7 +22,6 @@ namespace {
 
 const NoteKind kNoteOpen("node.open_replica");
 const NoteKind kNoteClose("node.close_replica");
-const NoteKind kNoteRemove("node.remove_replica");
 const NoteKind kNoteMoved("node.finish_move");
 
 // Visits the `chosen` topics, or else all, in the order of their ids. A topic that is created
@@ -103,9 +103,9 @@ void BrokerShard::run_reconciler(Task& task) {
     send_leaders_to_new_brokers();
     const Result<> done = reconcile(task);
     if (done || task.cancelled()) continue;
-    runtime_.log().error(
-        "node", "cannot open or delete a replica as the cluster's metadata requires: {}; retrying",
-        done.error().text());
+    runtime_.log().error("node",
+                         "cannot open a replica as the cluster's metadata requires: {}; retrying",
+                         done.error().text());
     reconcile_wanted_ = true;
     changed_topics_.reset();
     if (!runtime_.sleep_for(task, 500_ms)) return;
@@ -171,7 +171,9 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
   for (size_t count = 0; const auto& [id, partition] : to_open) {
     if (++count % 64 == 0) runtime_.scheduler().yield(task);
     const TopicRecord* topic = cluster_->image().find_topic(id);
-    if (topic == nullptr) continue;
+    if (topic == nullptr || trash_->is_removing({id, partition})) continue;
+    // The replica may have moved away meanwhile, and the trash may have deleted its log.
+    if (!is_assigned_here(topic->partitions[static_cast<size_t>(partition)])) continue;
     if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
     if (task.cancelled()) return fail(Errc::kCancelled);
   }
@@ -200,39 +202,8 @@ Result<> BrokerShard::reconcile(Task& task) {
       feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
-  // A partition's absence from the image proves nothing if the image may be older than its log.
-  // Once this start's registration is applied, the image is newer than every log.
-  if (!registered_) return opened;
-  std::vector<PartitionKey> gone;
-  for (Log* log : store_->logs())
-    if (log->key() != kMetadataPartition && !partitions_.contains(log->key()))
-      gone.push_back(log->key());
-  for (const PartitionKey& key : gone) {
-    const PartitionRecord* record = cluster_->image().find_partition(key);
-    // The partition is assigned here again: the next pass opens it.
-    if (record != nullptr && is_assigned_here(*record)) continue;
-    runtime_.log().info(
-        "node", "{}: deleting this broker's replica, because {}", name_of(key),
-        record == nullptr ? "its topic was deleted" : "it has moved to other brokers");
-    runtime_.note(kNoteRemove, [&](Note& note) {
-      note.says("deletes its log of {} {} its registration, because {}", key.text(),
-                registered_ ? "after" : "before", why_not_here(record))
-          .about(subject::log(key.text()))
-          .about(subject::entries(key.text(), INT64_MIN, INT64_MAX));
-    });
-    TRY(store_->remove_log(task, key));
-  }
-  closed_topics_.clear();
+  trash_->review(changed, registered_);
   return opened;
-}
-
-// The name of a deleted topic is known only if this run has had one of its replicas open.
-std::string BrokerShard::name_of(const PartitionKey& key) const {
-  if (const TopicRecord* topic = cluster_->image().find_topic(key.topic))
-    return fmt::format("{}-{}", topic->name, key.partition);
-  if (const auto closed = closed_topics_.find(key.topic); closed != closed_topics_.end())
-    return fmt::format("{}-{}", closed->second, key.partition);
-  return fmt::format("partition {} of the topic with id {}", key.partition, key.topic.text());
 }
 
 bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
@@ -353,7 +324,6 @@ void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
         .about(subject::log(key.text()))
         .about(subject::topic(it->second->topic_name()));
   });
-  closed_topics_[key.topic] = it->second->topic_name();
   stop_replica(task, *it->second);
   announce_.erase(key);
   erase_replica(key);

@@ -13,6 +13,7 @@ void BrokerShard::start_clearances() {
     auto* gate = dynamic_cast<RaftGate*>(&peers_);
     auto* controller = dynamic_cast<Controller*>(cluster_);
     CHECK(gate != nullptr && controller != nullptr, "shard 0 has the links and group 0 itself");
+    controller->agreed_time = [this] { return clearances_.agreed_time(); };
     Peers& peers = gate->links();
     survey_ = std::make_unique<ClusterSurvey>(runtime_, peers, *controller, *driver_);
     peers.serve(std::string(OrphanedTransactions::kService),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "api/trash.h"
 #include "base/key_bytes.h"
 #include "consensus/driver.h"
 #include "runtime/remote.h"
@@ -24,6 +25,8 @@ struct ShardUsage {
   std::optional<DiskSpace> space;
   std::string replicas;  ///< Encoded.
   std::string gaps;      ///< Encoded.
+  ByteCount trash_bytes = 0;
+  std::vector<PartitionKey> strays;
 };
 
 void write_replica_usage(ByteWriter& out, const Partition& partition) {
@@ -63,6 +66,8 @@ ShardUsage usage_of_shard(Task& task, BrokerContext& shard, const std::vector<Pa
   usage.has_failed = !shard.directory_failure().empty() || shard.store() == nullptr;
   if (usage.has_failed) return usage;
   usage.is_full = shard.store()->wal().disk_full();
+  usage.trash_bytes = shard.trash().size_bytes();
+  usage.strays = shard.trash().strays();
   ByteWriter out;
   ByteWriter gaps;
   for (const PartitionKey& key : keys)
@@ -89,7 +94,12 @@ void add_usage(Usage& usage, BrokerId broker, ByteView answer) {
   for (DiskUsage& disk : disks) disk = {in.u64(), in.u64(), in.u8() != 0};
   ByteReader replicas(in.sized());
   ByteReader gaps(in.sized());
-  if (!in.ok() || replicas.left() % kReplicaUsageBytes != 0 || gaps.left() % kGapBytes != 0) return;
+  // Versions before 0.5 neither send this list nor read it.
+  ByteReader strays(in.left() > 0 ? in.sized() : ByteView());
+  if (!in.ok() || replicas.left() % kReplicaUsageBytes != 0 || gaps.left() % kGapBytes != 0 ||
+      strays.left() % 20 != 0)
+    return;
+  while (strays.left() > 0) usage.strays.emplace(broker, read_key(strays));
   while (gaps.left() > 0) {
     EntryRanges& ranges = usage.partitions[read_key(gaps)].gaps[broker];
     const LogIndex first(gaps.i64());
@@ -148,6 +158,7 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
   std::vector<ShardUsage> directories(runtime.directory_count());
   std::string replicas;
   std::string gaps;
+  ByteWriter strays;
   for (Question<ShardUsage>& asked : questions) {
     const ShardUsage shard = TRY(asked.wait(task, deadline));
     ShardUsage& directory = directories[shard.directory];
@@ -156,6 +167,8 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
     if (shard.space) directory.space = shard.space;
     replicas += shard.replicas;
     gaps += shard.gaps;
+    directory.trash_bytes += shard.trash_bytes;
+    for (const PartitionKey& key : shard.strays) write_key(strays, key);
   }
   ByteWriter out;
   out.u8(static_cast<uint8_t>(directories.size()));
@@ -164,11 +177,14 @@ Result<Chain> serve_usage(Task& task, BrokerContext& broker, ByteView question) 
       return fail(Errc::kUnavailable, "the free space of a data directory is unknown");
     const DiskSpace space = directory.space.value_or(DiskSpace{0, 0});
     out.u64(space.total - space.reserved);  // The balancer counts as `df` does.
-    out.u64(directory.is_full ? 0 : space.free);
+    out.u64(directory.is_full
+                ? 0
+                : std::min(space.free + directory.trash_bytes, space.total - space.reserved));
     out.u8(directory.has_failed);
   }
   out.sized(replicas);
   out.sized(gaps);
+  out.sized(strays.view());
   return Chain{Slice(out.view())};
 }
 

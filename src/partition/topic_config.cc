@@ -61,8 +61,8 @@ constexpr std::array kKeys = {
                    true, "How long a tombstone stays readable after compaction.", 0},
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", true,
                    "Whether share groups may write dead letters to this topic."},
-    TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", false,
-                   "Delay before the file of a removed segment is deleted.", 0},
+    TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", true,
+                   "If it is set, the topic's logs stay in the trash for at most this time.", 0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
                    "Records between two syncs; every record is synced at once regardless.", 1},
     TopicConfigKey{

@@ -23,6 +23,7 @@ struct DescribeLogDirsRequest {
                             .flexible_from = 2};
   using Response = DescribeLogDirsResponse;
   static constexpr int16_t kIncludeReplicasTag = 10'010;
+  static constexpr int16_t kTrashTag = 10'020;
 
   struct Topic {
     std::string topic = {};
@@ -38,11 +39,13 @@ struct DescribeLogDirsRequest {
 
   std::optional<std::vector<Topic>> topics = {};  ///< Null: all.
   bool include_replicas = false;  ///< Taffrail's own: asks for DescribeLogDirsResponse::replicas.
+  Slice trash = {};               ///< Taffrail's own: a TrashRequest, which replaces the rest.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("topics", self.topics);
     walk("include_replicas", self.include_replicas, since(2).tag(kIncludeReplicasTag).ignorable());
+    walk("trash", self.trash, since(2).tag(kTrashTag).ignorable());
   }
   bool operator==(const DescribeLogDirsRequest&) const = default;
 };
@@ -184,6 +187,7 @@ struct DescribeLogDirsResponse {
   std::vector<Replica> replicas = {};
   std::vector<Notice> notices = {};
   bool has_share_groups = false;  ///< Taffrail's own: the broker coordinates a share group.
+  Slice trash = {};               ///< Taffrail's own: a TrashReply.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -193,6 +197,7 @@ struct DescribeLogDirsResponse {
     walk("replicas", self.replicas, since(2).tag(kReplicasTag).ignorable());
     walk("notices", self.notices, since(2).tag(kNoticesTag).ignorable());
     walk("has_share_groups", self.has_share_groups, since(2).tag(kShareGroupsTag).ignorable());
+    walk("trash", self.trash, since(2).tag(DescribeLogDirsRequest::kTrashTag).ignorable());
   }
   bool operator==(const DescribeLogDirsResponse&) const = default;
 };

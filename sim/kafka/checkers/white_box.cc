@@ -662,7 +662,7 @@ std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
       for (BrokerShard* shard : cluster_.node(i)->shards()) {
         if (shard->store() == nullptr) continue;
         for (Log* log : shard->store()->logs())
-          if (log->snapshot_id() && !found)
+          if (log->snapshot_id() && !found && shard->driver()->find(log->key()) != nullptr)
             if (const auto read = log->read_snapshot(task);
                 !read && read.error().code == Errc::kCorrupt)
               found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,

@@ -35,6 +35,7 @@ NodeConfig broker_config(const Scenario& scenario, const RunSettings& set) {
     config.static_configs["log.cleaner.max.compaction.lag.ms"] = std::to_string(lag_ms);
   if (const int64_t kept_ms = set.get("broker.tombstone_retention_ms"); kept_ms > 0)
     config.static_configs["log.cleaner.delete.retention.ms"] = std::to_string(kept_ms);
+  config.static_configs["taffrail.trash.retention.ms"] = set.word("trash.retention_ms");
   // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
   for (const FaultKind kind : {FaultKind::kBitRot, FaultKind::kMisdirected, FaultKind::kLostWrite})
     if (scenario.has(kind)) config.storage.sendfile = false;

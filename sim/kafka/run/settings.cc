@@ -82,6 +82,15 @@ int64_t draw_lock_time(Stream& draws, const Scenario&) {
   return (1_ms * draws.draw_between(100, 1'500, "milliseconds")).ns;
 }
 
+// An ambush may wait for the deletion of a log.
+int64_t draw_trash_retention(Stream& draws, const Scenario& s) {
+  const auto awaits_deletion = [](const Fault& f) {
+    return f.kind == KafkaFault::kAmbush && plan_of(f) == Plan::kLostDeletion;
+  };
+  if (std::ranges::any_of(s.faults, awaits_deletion)) return 0;
+  return draws.hits(1, 2, "a day") ? 86'400'000 : now_and_then<2, 1, 3'000>(draws, s);
+}
+
 bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
 bool damages_a_minority(const Scenario& s) { return s.run != RunKind::kAny; }
 bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
@@ -157,6 +166,7 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("broker.replica_lag", 10_s, 1_s, 60_s),
     time_setting("broker.housekeeping", 1_s, 100_ms, 10_s),
     number_setting("broker.requests_before_move", 64, 1, 1024),
+    number_setting("trash.retention_ms", 0, 0, 86'400'000, nullptr, draw_trash_retention),
     number_setting("shards.n1", 1, 1, 8, has_own_shards<1>),
     number_setting("shards.n2", 1, 1, 8, has_own_shards<2>),
     number_setting("shards.n3", 1, 1, 8, has_own_shards<3>),

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "api/guards/lists.h"
+#include "controller/trash_messages.h"
 #include "protocol/add_raft_voter.h"
 #include "protocol/alter_client_quotas.h"
 #include "protocol/alter_partition_reassignments.h"
@@ -39,9 +40,19 @@ Ruling<protocol::DescribeClusterResponse> describes_cluster_for_contacts(
   return guard_cluster<protocol::DescribeClusterResponse>(guard, Operation::kDescribe);
 }
 
-Ruling<protocol::DescribeLogDirsResponse> describes_cluster(Guard& guard,
-                                                            protocol::DescribeLogDirsRequest&) {
-  return guard_cluster<protocol::DescribeLogDirsResponse>(guard, Operation::kDescribe);
+// The name of a deleted topic may have changed owners, so no rule can grant access to the trash.
+Ruling<protocol::DescribeLogDirsResponse> describes_cluster(
+    Guard& guard, protocol::DescribeLogDirsRequest& message) {
+  if (message.trash.empty())
+    return guard_cluster<protocol::DescribeLogDirsResponse>(guard, Operation::kDescribe);
+  if (!guard.access.permits_super_user("access to the trash"))
+    return protocol::DescribeLogDirsResponse{.error_code =
+                                                 protocol::ErrorCode::kClusterAuthorizationFailed};
+  // The handler reports a malformed request.
+  const TrashRequest request = decode_trash_request(message.trash).value_or(TrashRequest{});
+  if (request.action == TrashRequest::Action::kPurge)
+    guard.audit("purge the closed logs of the topic with id " + request.key.topic.text());
+  return {};
 }
 
 // The state of a replica also shows its topic's offsets. The handler refuses several topics.

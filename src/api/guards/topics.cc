@@ -41,6 +41,7 @@ std::optional<Denial> check_deletion(Guard& guard, const std::string& name) {
 }
 
 std::optional<DeleteTopicsResponse::Topic> refused_deletion(Guard& guard, bool may_delete_all,
+                                                            bool purges,
                                                             const std::optional<std::string>& name,
                                                             const TopicId& id) {
   // The controller refuses an item with both a name and an id, or with neither.
@@ -50,7 +51,10 @@ std::optional<DeleteTopicsResponse::Topic> refused_deletion(Guard& guard, bool m
     denial = name ? check_deletion(guard, *name) : guard.check(Operation::kDelete, id);
   const TopicRecord* by_id = guard.broker.controller().image().find_topic(id);
   if (!denial) {
-    guard.audit("delete topic " + escaped(name ? *name : by_id ? by_id->name : id.text()));
+    guard.audit((purges ? "delete and purge topic " : "delete topic ") + escaped(name ? *name
+                                                                                 : by_id
+                                                                                     ? by_id->name
+                                                                                     : id.text()));
     return std::nullopt;
   }
   auto out = guard.filled<DeleteTopicsResponse::Topic>(*denial);
@@ -90,7 +94,7 @@ Ruling<DeleteTopicsResponse> deletes_topics(Guard& guard, protocol::DeleteTopics
     message.topics.push_back({std::move(name), {}, {}});
   const bool may_delete_all = guard.access.has(on_cluster(Operation::kDelete));
   return refuse_items(message.topics, &DeleteTopicsResponse::responses, [&](const auto& topic) {
-    return refused_deletion(guard, may_delete_all, topic.name, topic.topic_id);
+    return refused_deletion(guard, may_delete_all, message.purge, topic.name, topic.topic_id);
   });
 }
 

@@ -2,6 +2,8 @@
 
 #include "api/mutations.h"
 #include "api/pace.h"
+#include "api/trash.h"
+#include "controller/features.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -28,9 +30,13 @@ Outcome<protocol::DeleteTopicsResponse> delete_topics(const Request& request,
   for (const auto& topic : message.topics) command.topics.push_back({topic.name, topic.topic_id});
   for (const std::string& name : message.topic_names) command.topics.push_back({name, {}});
   if (!request.broker.config().may_delete_topics) return refuse_all(command, request.version);
+  // Below that level there is no trash.
+  command.purge = message.purge && feature_level(request.broker.controller().image(),
+                                                 kFormatVersion) >= kOperationsFormatLevel;
   return Outcome<protocol::DeleteTopicsResponse>::later(
       [&broker = request.broker, &connection = request.connection, version = request.version,
-       command = std::move(command), timeout_ms = message.timeout_ms](Task& task) {
+       command = std::move(command), timeout_ms = message.timeout_ms,
+       include_trash = message.include_trash](Task& task) {
         Mutations mutations(broker, connection, version >= 5);
         std::vector<int64_t> partitions;
         const ClusterImage& image = broker.controller().image();
@@ -55,6 +61,8 @@ Outcome<protocol::DeleteTopicsResponse> delete_topics(const Request& request,
           out.topic_id = items[i].topic.is_zero() ? command.topics[i].id : items[i].topic;
           out.error_code = items[i].error;
           out.error_message = message_of(items[i]);
+          if (include_trash && out.error_code == protocol::ErrorCode::kNone)
+            out.trash_ms = broker.trash().retention_ms(out.topic_id);
         }
         return response;
       });

@@ -11,6 +11,7 @@
 #include "api/pace.h"
 #include "api/replica_states.h"
 #include "api/security_notices.h"
+#include "api/trash.h"
 #include "runtime/remote.h"
 #include "storage/store.h"
 
@@ -84,6 +85,10 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
                                                             message =
                                                                 std::move(message)](Task& task) {
     protocol::DescribeLogDirsResponse response;
+    if (!message.trash.empty()) {
+      response.trash = serve_trash(task, broker, message.trash);
+      return response;
+    }
     // This answer leaves the directories out, because a disk that hangs must not delay it.
     if (message.include_replicas) {
       auto states = replica_states(task, broker);

@@ -46,7 +46,8 @@ TopicId new_topic_id(const ClusterImage& image, Random& random) {
     id.low = random.next();
     id.high = (id.high & ~uint64_t{0xf000}) | 0x4000;
     id.low = (id.low & ~(uint64_t{3} << 62)) | (uint64_t{1} << 63);
-    if (image.find_topic(id) == nullptr) return id;
+    // A command line would take an id that begins with a dash for an option.
+    if (image.find_topic(id) == nullptr && !id.text().starts_with('-')) return id;
   }
 }
 

@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <map>
 
 #include "controller/command_table.h"
+#include "controller/features.h"
 
 namespace taffrail {
 
@@ -9,7 +11,7 @@ using protocol::ErrorCode;
 namespace {
 
 Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsCommand& command,
-                              const DecisionContext&) {
+                              const DecisionContext& context) {
   // Detect a topic named twice, by name or id: the results would be ambiguous.
   std::map<TopicId, int> mentions;
   const auto find = [&](const DeleteTopicsCommand::Which& which) {
@@ -18,6 +20,7 @@ Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsComma
   for (const auto& which : command.topics)
     if (const TopicRecord* topic = find(which)) ++mentions[topic->id];
 
+  const bool has_trash = feature_level(image, kFormatVersion) >= kOperationsFormatLevel;
   Decision out;
   for (const auto& which : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -47,9 +50,29 @@ Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsComma
     }
     reply.name = topic->name;
     reply.topic = topic->id;
-    out.records.push_back(DeleteTopic{topic->id});
+    out.records.push_back(has_trash ? DeleteTopic{topic->id, context.agreed_time, command.purge}
+                                    : DeleteTopic{topic->id});
   }
   return out;
+}
+
+DeletedTopic as_deleted(const TopicRecord& topic, const DeleteTopic& record, int64_t number) {
+  DeletedTopic deleted{.id = topic.id,
+                       .number = number,
+                       .name = topic.name,
+                       .partitions = static_cast<int32_t>(topic.partitions.size()),
+                       .configs = topic.configs,
+                       .time = record.time.value_or(WallTime{}),
+                       .is_purged = record.purge};
+  for (const PartitionRecord& partition : topic.partitions) {
+    deleted.replicas = std::max(deleted.replicas, static_cast<int16_t>(partition.replicas.size()));
+    deleted.founders =
+        std::max(deleted.founders, static_cast<int16_t>(partition.first_members().size()));
+  }
+  // These lists can be long, and mean nothing without the replicas.
+  std::erase_if(deleted.configs,
+                [](const auto& config) { return config.first.ends_with(".throttled.replicas"); });
+  return deleted;
 }
 
 }  // namespace
@@ -57,19 +80,44 @@ Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsComma
 bool ClusterImage::apply_one(const DeleteTopic& record, LogIndex) {
   const auto it = topics_.find(record.topic);
   if (it == topics_.end()) return false;
+  Removals& list = record.time ? removals_ : unsaved_removals_;
+  // Ids are random. If one were used twice, its first entry would name the logs too.
+  (void)list.add(as_deleted(it->second, record, list.next_number()));
+  list.forget_old_topics(record.time.value_or(WallTime{}));
+  removals_.forget_departures(record.topic);
+  unsaved_removals_.forget_departures(record.topic);
   names_.erase(it->second.name);
   topics_.erase(record.topic);
   return true;
 }
+
+bool ClusterImage::apply_one(const DeletedTopic& record, LogIndex) { return removals_.add(record); }
 
 void add_delete_topics(CommandTable& table) {
   const auto which = [](auto& self, auto& walk) {
     walk("name", self.name);
     walk("id", self.id);
   };
+  // The first row that holds a command or a record writes it.
+  table.command<DeleteTopicsCommand>(
+      30, decide_delete_topics,
+      [which](auto& self, auto& walk) {
+        walk.each("topics", self.topics, which);
+        if constexpr (!std::is_const_v<std::remove_reference_t<decltype(self)>>) self.purge = true;
+      },
+      [](const auto& self) { return self.purge; });
   table.command<DeleteTopicsCommand>(2, decide_delete_topics, [which](auto& self, auto& walk) {
     walk.each("topics", self.topics, which);
   });
+  table.record<DeletedTopic>(26, 7, kDeletedTopicFields);
+  table.record<DeleteTopic>(
+      24, 7,
+      [](auto& self, auto& walk) {
+        walk("topic", self.topic);
+        walk.present("time", self.time);
+        walk("purge", self.purge);
+      },
+      [](const auto& self) { return self.time.has_value(); });
   table.record<DeleteTopic>(3, 1, [](auto& self, auto& walk) { walk("topic", self.topic); });
 }
 

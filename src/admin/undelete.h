@@ -1,0 +1,37 @@
+// Copies the records of closed logs into a new topic (I-M21).
+//
+// The old topic is not revived. Replicas that have purged their logs could elect an empty leader,
+// and transactions have meanwhile ended without their markers there.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/metadata.h"
+
+namespace taffrail::admin {
+
+struct UndeleteOptions {
+  std::string name;
+  TopicId id = {};          ///< Zero: the only deleted topic of that name that has logs.
+  std::string as = {};      ///< The new topic; empty: `name`.
+  bool partial = false;     ///< Copies what is left, although committed records may be missing.
+  int16_t replicas = -1;    ///< -1: as before, or the default for strays.
+  Duration timeout = 30_s;  ///< For each step, because the whole copy may take long.
+};
+
+struct UndeletedPartition {
+  int64_t records = 0;
+  std::string incomplete;  ///< Why committed records may be missing; empty if none is.
+  /// The transactions without a marker, with their first offsets. Their records were not copied.
+  std::vector<std::pair<ProducerId, Offset>> open;
+};
+
+/// Keeps partitions, order, keys, values, headers, timestamps and configs, but not offsets, and
+/// gives the new topic an unlimited retention. All logs are read once before it is created.
+/// Errors: kNotFound; kExists; kInvalid if the name is ambiguous; kCorrupt if records may be
+/// missing; and those of the client. An error says so if it leaves an incomplete topic.
+Result<std::vector<UndeletedPartition>> undelete(Task& task, client::Cluster& cluster,
+                                                 const UndeleteOptions& options);
+
+}  // namespace taffrail::admin

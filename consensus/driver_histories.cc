@@ -27,7 +27,7 @@ constexpr uint8_t kUrgentRounds = 10;
 constexpr Duration kSumsTimeout = 2_s;
 constexpr Duration kReportLasts = 5_s;
 
-enum class AskerState : uint8_t { kAgrees, kDisputes, kHasLost };
+enum class AskerState : uint8_t { kAgrees, kDisputes, kHasLost, kVerifies };
 
 bool has_history(const RaftGroupState& g) {
   return g.key == kMetadataPartition || g.log.next_offset() > Offset(0);
@@ -54,8 +54,19 @@ void mark_compared(RaftGroupState& g, LogIndex first, LogIndex end) {
   history.dispute.reset();
 }
 
-Slice sums_question(const RaftGroupState& g, LogIndex first, size_t count) {
-  AskerState state = AskerState::kAgrees;
+// An unclean election replaces an entry that no replica can read, and a damaged copy still has the
+// old checksum. A difference therefore counts only after both sides have read the entry itself.
+Result<EntrySums> read_own_sums(Task& task, RaftGroupState& g, LogIndex first, LogIndex end,
+                                bool verifies) {
+  const GroupUse use(g.uses);
+  Log& log = g.log;
+  if (verifies && first >= log.first_index() && first <= log.committed())
+    TRY(log.read_entries(task, first, 1, 1));
+  return log.read_sums(task, first, end);
+}
+
+Slice sums_question(const RaftGroupState& g, LogIndex first, size_t count, bool verifies) {
+  AskerState state = verifies ? AskerState::kVerifies : AskerState::kAgrees;
   if (g.history.dispute)
     state = g.history.dispute->is_lost ? AskerState::kHasLost : AskerState::kDisputes;
   ByteWriter out;
@@ -199,7 +210,7 @@ void HistoryChecks::run_sweep(Task& task) {
 }
 
 // Compares one range. It looks the group up after each wait.
-HistoryChecks::Step HistoryChecks::step(Task& task, const GroupRef& group) {
+HistoryChecks::Step HistoryChecks::step(Task& task, const GroupRef& group, bool verifies) {
   RaftGroupState* g = nullptr;
   const auto is_gone = [&] {
     g = driver_.find(group.key, group.incarnation);
@@ -217,20 +228,18 @@ HistoryChecks::Step HistoryChecks::step(Task& task, const GroupRef& group) {
   const std::vector<ReplicaId> voters = voters_to_ask(*g);
   if (voters.empty()) return Step::kLater;
 
-  const Result<EntrySums> own = [&](LogIndex from, LogIndex to) {
-    const GroupUse use(g->uses);
-    return g->log.read_sums(task, from, to);
-  }(first, end);
+  const Result<EntrySums> own = read_own_sums(task, *g, first, end, verifies);
   if (is_gone() || !own) return Step::kLater;
   Tally tally{{driver_.self}, {}, {}, own->first + std::ssize(own->sums)};
   if (!own->sums.empty() || is_lost) {
-    const Slice question = sums_question(*g, first, own->sums.size());
+    const Slice question = sums_question(*g, first, own->sums.size(), verifies);
     for (const ReplicaId& voter : voters) {
       const Result<EntrySums> theirs = ask(task, voter, question);
       if (is_gone()) return Step::kDone;
       if (theirs) tally.add(voter, *own, *theirs);
       if (Tally::is_quorum(*g, tally.same)) break;
     }
+    if (!tally.others.empty() && !verifies && !g->history.dispute) return step(task, group, true);
     if (is_lost || !judge(*g, first, tally)) return Step::kLater;
   }
   if (tally.end == first) return Step::kLater;
@@ -304,17 +313,18 @@ Result<Chain> HistoryChecks::serve(Task& task, const Slice& body) {
   const BrokerId asker(in.i32());
   const auto state = static_cast<AskerState>(in.u8());
   if (!in.done() || first.value < 0 || first.value > INT64_MAX - kSumsMax || count > kSumsMax ||
-      state > AskerState::kHasLost)
+      state > AskerState::kVerifies)
     return fail(Errc::kCorrupt, "the request for checksums is malformed");
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr) return Chain{};
-  if (key == kMetadataPartition && state == AskerState::kAgrees) {
+  if (key == kMetadataPartition &&
+      (state == AskerState::kAgrees || state == AskerState::kVerifies)) {
     reports_.erase(asker);
   } else if (key == kMetadataPartition && driver_.peers.connected(asker)) {
     reports_[asker] = {driver_.runtime.now(), first, state == AskerState::kHasLost};
   }
-  const GroupUse use(g->uses);
-  const Result<EntrySums> own = g->log.read_sums(task, first, first + count);
+  const Result<EntrySums> own =
+      read_own_sums(task, *g, first, first + count, state != AskerState::kAgrees);
   if (!own) return Chain{};
   ByteWriter out;
   write_replica(out, driver_.self);

@@ -77,7 +77,7 @@ class HistoryChecks {
   void hurry(RaftGroupState& g, uint8_t rounds);
   void run_urgent(Task& task);
   void run_sweep(Task& task);
-  Step step(Task& task, const GroupRef& group);
+  Step step(Task& task, const GroupRef& group, bool verifies = false);
   std::vector<ReplicaId> voters_to_ask(const RaftGroupState& g) const;
   Result<EntrySums> ask(Task& task, const ReplicaId& voter, const Slice& question);
   bool judge(RaftGroupState& g, LogIndex index, const Tally& tally);

@@ -212,7 +212,7 @@ void DrillRun::restore(bool by_command) {
 void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
   init_producer("drill");
   as_client([&](Client& c) -> Result<> {
-    BatchBuilder builder({});
+    BatchBuilder builder;
     builder.add(c.runtime.wall_now().ms - 60'000, "key", "value");
     const Connection connection = TRY(connect(c, brief_));
     const auto answer =

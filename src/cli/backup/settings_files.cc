@@ -7,6 +7,7 @@
 #include "cli/node_file.h"
 #include "cli/security/cluster_files.h"
 #include "cli/security/loader.h"
+#include "cli/security/own_certificate.h"
 #include "cli/security/sources.h"
 #include "posix/owners.h"
 

@@ -186,15 +186,6 @@ struct KeyLoader {
 
 }  // namespace
 
-bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host) {
-  if (certificate.hosts.empty() || host.empty() || host == "0.0.0.0" || host == "::") return true;
-  const std::string name = lower_case(host);
-  const std::string wildcard = "*" + name.substr(std::min(name.find('.'), name.size()));
-  return std::ranges::any_of(certificate.hosts, [&](const std::string& each) {
-    return lower_case(each) == name || lower_case(each) == wildcard;
-  });
-}
-
 Result<Passwords> parse_users_file(std::string_view text) {
   Passwords passwords;
   for (const auto& [number, line] : lines_with_content(text)) {

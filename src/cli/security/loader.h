@@ -51,7 +51,4 @@ class CredentialLoader {
 /// blanks around a name or a password. Errors: kInvalid, with the number of the line.
 Result<Passwords> parse_users_file(std::string_view text);
 
-/// A certificate without alternative names counts as valid, because clients then try its subject.
-bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host);
-
 }  // namespace taffrail::cli

@@ -66,6 +66,9 @@ set_tests_properties(sql_command PROPERTIES TIMEOUT 600)
 add_test(NAME pipe_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/pipe_command $<TARGET_FILE:taffrail>)
 set_tests_properties(pipe_command PROPERTIES TIMEOUT 600)
 
+add_test(NAME restore_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/restore_command $<TARGET_FILE:taffrail>)
+set_tests_properties(restore_command PROPERTIES TIMEOUT 600)
+
 if(NOT TAFFRAIL_SANITIZE)
   add_test(NAME allocators COMMAND ${PROJECT_SOURCE_DIR}/tests/posix/allocators $<TARGET_FILE:taffrail>)
 endif()

@@ -99,7 +99,8 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
-         name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties";
+         name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
+         name == "follows_mounted_files";
 }
 
 DataDirectory directory_at(Session& session, const std::string& path) {

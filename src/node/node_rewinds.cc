@@ -84,10 +84,14 @@ Result<> Node::State::enter_generation(Task& task) {
 // Call before group 0 runs on `log`. A sole voter in doubt may go on by itself without the entries
 // that it has lost. Every other loss needs the operator's order, and passes the driver's hook.
 Result<> Node::State::watch_for_loss(Task& task, const Log& log, Configuration members) {
-  const auto note_loss = [this](Task& t) {
+  const auto note_loss = [this](Task& t) -> Result<> {
     Lineage next = lineage_;
+    const bool is_new_duty = !next.owes_report();
     next.may_have_lost = true;
-    return save_lineage(t, next);
+    TRY(save_lineage(t, next));
+    if (is_new_duty && registered_ && !stopped_)
+      runtime_.spawn(scope_, "node/rewind", [this](Task& own) { (void)report_rewinds(own); });
+    return {};
   };
   shard_.driver()->before_metadata_loss = note_loss;
   controller_->owes_rewind = lineage_.owes_report();

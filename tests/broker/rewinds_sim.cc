@@ -1,11 +1,10 @@
 // Goal: nothing that has left a cluster is given out again after its state has gone back.
 // Method: the drills of simulated runs, and the decisions about counters that they do not reach.
-#include "controller/rewinds.h"
-
 #include <gtest/gtest.h>
 
 #include "controller/commands.h"
 #include "controller/features.h"
+#include "controller/rewinds.h"
 #include "queue/orders.h"
 #include "sim/kafka/workloads/drills.h"
 
@@ -15,7 +14,7 @@ namespace {
 void expect_drill_to_pass(sim::Drill drill) {
   for (uint64_t seed = 0; seed < 8; ++seed)
     if (const auto wrong = sim::run_drill(drill, seed))
-      ADD_FAILURE() << "seed " << seed << ": " << wrong->text();
+      ADD_FAILURE() << "seed " << seed << ": " << wrong->text;
 }
 
 TEST(Rewinds, ARestoreBeginsAGeneration) { expect_drill_to_pass(sim::Drill::kRestore); }

@@ -224,6 +224,8 @@ Result<> Compaction::compact_through(Task& task, LogIndex through, WallTime clea
   do {
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task));
     if (through < p_.log.prefix().index) return {};
+    // A replica that takes this file learns a new log start only from the file or from its entry.
+    if (p_.log_start.is_pending()) return fail(Errc::kBusy);
     // Repair comes first, and reports the damage.
     if (through > last_compactable() || !p_.group->quarantine().empty() ||
         !p_.log.holes().empty() || (p_.log.compacted() && p_.log.compacted()->damaged()) ||

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "broker/support/transaction_world.h"
+#include "controller/controller.h"
 #include "partition/partition.h"
 #include "storage/store.h"
 
@@ -17,7 +18,6 @@ struct LossWorld : TransactionCluster {
   static NodeConfig config(uint64_t snapshot_entries) {
     NodeConfig c = transaction_config();
     c.shards = 1;
-    c.storage.quiet_bytes = 1;
     c.snapshot_entries = c.metadata_snapshot_entries = snapshot_entries;
     return c;
   }
@@ -309,7 +309,12 @@ TEST_P(GivingUp, IsNotNeededForMetadataThatASnapshotCovers) {
   for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
     w.create_topic("kept" + std::to_string(i));
   w.flip_everywhere(".log", "ROTS");
-  EXPECT_TRUE(w.has_topic("ROTS"));
+  ASSERT_TRUE(w.has_topic("ROTS"));
+  w.world.run_fiber(w.cluster.broker(0), [&](Task& task, Runtime&) {
+    Log& log = *w.cluster.node(0)->context().store()->find_log(kMetadataPartition);
+    EXPECT_TRUE(log.scrub(task, log.first_index(), 1_GiB));
+  });
+  w.world.run_for(5_s);
   EXPECT_EQ(w.cluster.replica(0, kMetadataPartition)->trouble(), "");
 }
 

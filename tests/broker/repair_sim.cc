@@ -361,7 +361,7 @@ TEST_F(DamagedCoordinator, AcknowledgesNothingWithTheStateOfALaterTerm) {
   net.unblock(machine(victim), machine(asked), /*at_once=*/true);
 
   ASSERT_TRUE(w.world.run_until([&] { return damaged.is_leader(); }, 2_s));
-  ASSERT_GT(damaged.applied().term, damaged.epoch());
+  EXPECT_LE(damaged.applied().term, damaged.epoch()) << "the state was cut";
   EXPECT_NE(commit(victim, 99), protocol::ErrorCode::kNone);
 }
 

@@ -136,13 +136,18 @@ TEST(ServeConfig, FindsDataWhereAnEarlierReadingOfTheFilePutIt) {
 
 TEST(ServeConfig, ReadsTheVariablesOfASeparateController) {
   Terminal t(13);
-  t.host.set_variables = {{"KAFKA_NODE_ID", "2"}, {"KAFKA_PROCESS_ROLES", "controller"},
-    {"KAFKA_LISTENERS", "CONTROLLER://:9093"}, {"KAFKA_INTER_BROKER_LISTENER_NAME", "PLAINTEXT"},
-    {"KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"}, {"KAFKA_CONTROLLER_QUORUM_VOTERS", "1@a:9093,2@b:9093,3@c:9093"}};
+  t.host.set_variables = {{"KAFKA_NODE_ID", "2"},
+                          {"KAFKA_PROCESS_ROLES", "controller"},
+                          {"KAFKA_LISTENERS", "CONTROLLER://:9093"},
+                          {"KAFKA_INTER_BROKER_LISTENER_NAME", "PLAINTEXT"},
+                          {"KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"},
+                          {"KAFKA_CONTROLLER_QUORUM_VOTERS", "1@a:9093,2@b:9093,3@c:9093"}};
   const auto read = plan_of(t, {});
   ASSERT_EQ(read.error, "");
   EXPECT_TRUE(read.plan->config.controller_only);
   EXPECT_EQ(read.plan->config.internal.advertised.text(), "b:9093");
+  t.host.set_variables["KAFKA_METADATA_LOG_DIR"] = "/meta";
+  EXPECT_THAT(plan_of(t, {}).plan->config.data_dirs, testing::ElementsAre("/meta"));
   t.host.set_variables["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL";
   EXPECT_THAT(plan_of(t, {}).error, HasSubstr("KAFKA_INTERNAL_SECRET"));
 }

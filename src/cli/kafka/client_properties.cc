@@ -240,7 +240,7 @@ constexpr std::array kClientProperties{
     ClientProperty{"value.deserializer", kConsumerClient, Treatment::kHarmless},
 
     refused_property("bootstrap.controllers", kAdminClient, "",
-                     "Every broker is a controller: use --bootstrap-server."),
+                     "Brokers answer for the controllers: use --bootstrap-server."),
     refused_property("config.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("interceptor.classes", kProducerClient | kConsumerClient, "", kNoJavaClasses),
     refused_property("security.providers", kEveryClient, "", kNoJavaClasses),

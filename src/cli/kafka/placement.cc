@@ -27,6 +27,14 @@ const Endpoint* find_listener(const KafkaListeners& listeners, std::string_view 
 
 bool is_everywhere(const Endpoint& at) { return at.host == kAnyHost || at.host == "::"; }
 
+/// A controller has no data but the metadata.
+const char* property_of_data(const KafkaProperties& properties) {
+  const auto is_set = [&](const char* name) { return !text_of_property(properties, name).empty(); };
+  if (is_set("metadata.log.dir") && text_of_property(properties, "process.roles") == "controller")
+    return "metadata.log.dir";
+  return is_set("log.dirs") ? "log.dirs" : "log.dir";
+}
+
 class Placement {
  public:
   Placement(KafkaTranslation& translation, const std::function<std::string()>& host_name)
@@ -42,7 +50,8 @@ class Placement {
     if (const std::string id = t_.get("cluster.id"); !id.empty())
       if (const Result<> set = t_.set("cluster.id", id, "cluster.id"); !set)
         t_.out.objections.push_back(set.error().message);
-    const char* property = t_.get("log.dirs").empty() ? "log.dir" : "log.dirs";
+    const char* property = property_of_data(t_.properties());
+    if (controller_only_) t_.used.insert("metadata.log.dir");
     if (t_.get(property).empty()) t_.out.notes.emplace_back(kDataInTmp);
     return t_.set("node.data", data_directories_of(t_.properties()), property);
   }
@@ -330,8 +339,7 @@ Result<> place_broker(KafkaTranslation& translation,
 }
 
 std::vector<std::string> data_directories_of(const KafkaProperties& properties) {
-  return kafka_list(text_of_property(properties, "log.dirs",
-                                     text_of_property(properties, "log.dir", kDefaultLogDir)));
+  return kafka_list(text_of_property(properties, property_of_data(properties), kDefaultLogDir));
 }
 
 }  // namespace taffrail::cli

@@ -74,7 +74,7 @@ inline constexpr KafkaOption kVersionOption{"version", KafkaOption::kNothing,
                                             "Display the version."};
 inline constexpr KafkaOption kControllerOption{
     "bootstrap-controller", KafkaOption::kValue,
-    "Every broker is a controller: use --bootstrap-server.", Treatment::kRefused};
+    "Brokers answer for the controllers: use --bootstrap-server.", Treatment::kRefused};
 inline constexpr KafkaOption kZooKeeperOption{"zookeeper", KafkaOption::kValue,
                                               "Use --bootstrap-server.", Treatment::kRefused};
 

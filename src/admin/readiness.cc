@@ -72,6 +72,7 @@ class ReadinessCheck {
   Result<Readiness> run(Task& task, const std::vector<client::BrokerHealth>& brokers,
                         const std::vector<client::TopicView>& topics) {
     for (const client::BrokerHealth& health : brokers) {
+      brokers_.insert(health.broker.id);
       if (!health.alive) continue;
       reports_[health.broker.id];
       out_.unready[{{kMetadataTopic, 0}, health.broker.id}] = {};
@@ -117,6 +118,9 @@ class ReadinessCheck {
   /// What a follower of a leader that reports nothing must reach. That leader's high watermark is
   /// asked for as a client would. For group 0, DescribeQuorum shows the lag instead.
   void ask_old_leader(Task& task, const TopicPartition& of, BrokerId leader) {
+    // A node that is a controller only cannot be asked.
+    if (of.topic == kMetadataTopic && leader != kNoBroker && !brokers_.contains(leader))
+      targets_.try_emplace(of);
     const auto reports = reports_.find(leader);
     if (targets_.contains(of) || reports == reports_.end() || !reports->second.empty()) return;
     if (of.topic == kMetadataTopic || out_.silent.contains(leader))
@@ -142,6 +146,7 @@ class ReadinessCheck {
 
   client::Cluster& cluster_;
   const Instant give_up_;
+  std::set<BrokerId> brokers_;
   std::map<BrokerId, ReplicaReports> reports_;  ///< One for each broker that is alive.
   std::map<TopicPartition, CommitPoint> targets_;
   Readiness out_;

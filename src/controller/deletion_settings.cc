@@ -173,10 +173,10 @@ ConfigMap describe_differences(const ClusterImage& image) {
     if (brokers.size() < 2) continue;
     std::string& text = texts[std::string(name)];
     for (const auto& [value, ids] : brokers)
-      text += fmt::format("{} on broker {}; ", shown_setting(value), fmt::join(ids, ","));
+      text += fmt::format("{} on broker {}; ", shown_setting(value), fmt::join(ids, ", "));
     if (const auto deciding = brokers.find(keeping_all(name, values)); deciding != brokers.end())
       text += fmt::format("the value of broker {} applies everywhere, because it keeps most",
-                          fmt::join(deciding->second, ","));
+                          fmt::join(deciding->second, ", "));
     else
       text += "they have no policy in common, so topics that inherit it keep every record";
     for (const auto& [id, value] : values)

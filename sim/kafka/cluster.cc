@@ -233,8 +233,8 @@ client::ClusterOptions SimCluster::bootstrap() const {
   options.connection.observe = observe_clients;
   options.connection.security = options_.client_security;
   options.connection.salted_password = salted_password_;
-  for (uint32_t i = options_.controllers; i < options_.brokers; ++i)
-    options.bootstrap.push_back({world_.name(brokers_[i]), kKafkaPort});
+  // Workloads find a node's address by its number. A controller refuses their connections.
+  for (const NodeId id : brokers_) options.bootstrap.push_back({world_.name(id), kKafkaPort});
   return options;
 }
 

@@ -396,7 +396,7 @@ Result<> Node::State::register_self(Task& task) {
       continue;
     }
     if (config_.controller_only && !reply && reply.error().code == Errc::kCorrupt)
-      return fail(reply.error(),
+      return fail(Errc::kInvalid,
                   "a cluster with separate controllers needs version 0.5 or later on every node");
     // The controller accepts a new disk once the disk that it replaces has been silent for a while.
     const bool wait = refused == protocol::ErrorCode::kDuplicateBrokerRegistration;

@@ -4,6 +4,7 @@
 
 #include "controller/controller.h"
 #include "controller/features.h"
+#include "controller/roles.h"
 
 namespace taffrail::sim {
 
@@ -157,7 +158,8 @@ std::optional<Violation> BalanceWatch::check_now() {
 
 std::optional<Violation> find_imbalance(const ClusterImage& image) {
   std::map<std::optional<std::string>, std::vector<BrokerId>> racks;
-  for (const auto& [id, broker] : image.brokers()) racks[broker.rack].push_back(id);
+  for (const auto& [id, broker] : image.brokers())
+    if (!is_controller_only(broker)) racks[broker.rack].push_back(id);
   for (const auto& [id, topic] : image.topics()) {
     if (topic.placement != TopicPlacement::kAutomatic) continue;
     std::map<BrokerId, int> counts;

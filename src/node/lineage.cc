@@ -47,6 +47,7 @@ Slice Lineage::encode() const {
   out.u8(kLineageFormat);
   out.u8(static_cast<uint8_t>(stage));
   out.u8(may_have_lost ? 1 : 0);
+  out.u8(was_harmed ? 1 : 0);
   for (const ClusterId& generation : former) {
     out.u64(generation.high);
     out.u64(generation.low);
@@ -65,6 +66,7 @@ Result<Lineage> Lineage::decode(ByteView bytes) {
   Lineage lineage;
   lineage.stage = static_cast<Stage>(in.u8());
   lineage.may_have_lost = in.u8() != 0;
+  lineage.was_harmed = in.u8() != 0;
   while (in.ok() && in.left() > 0) lineage.former.push_back(Uuid{in.u64(), in.u64()});
   if (!in.done() || lineage.stage > Stage::kEntered)
     return fail(Errc::kCorrupt, fmt::format("{} is malformed", kLineageFile));

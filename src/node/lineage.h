@@ -23,6 +23,8 @@ struct Lineage {
   Stage stage = Stage::kSettled;
   /// A recovery may have given up metadata, and the node has yet to report that.
   bool may_have_lost = false;
+  /// The metadata's log was in doubt here, and it is not known yet whether a majority's was.
+  bool was_harmed = false;
   /// The generations that this directory, or its backup, has left.
   std::vector<ClusterId> former;
 

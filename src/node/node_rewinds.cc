@@ -12,6 +12,7 @@ namespace {
 const NoteKind kNoteRewind("node.rewind");
 
 constexpr std::string_view kHasEnteredService = "has-entered";
+constexpr std::string_view kUnharmedService = "unharmed";
 constexpr const char* kPausedFinding = "retention paused";
 constexpr const char* kGenerationFinding = "former generation";
 // A start waits so long for the format level that the report needs.
@@ -28,16 +29,23 @@ Result<> Node::State::load_lineage(Task& task) {
        lineage_.has_left(TRY(first.identity(task)).cluster)))
     return fail(Errc::kInvalid,
                 "a restore of this node was interrupted. Run `taffrail restore` again");
+  peers_.serve(std::string(kUnharmedService),
+               [this](Task&, const PeerIdentity&, Slice) -> Result<Chain> {
+                 if (voters_at_start_.empty())
+                   return fail(Errc::kUnavailable, "this broker is starting");
+                 return lineage_.was_harmed ? Chain{}
+                                            : Chain{Slice(as_bytes(identity_.replica.disk.text()))};
+               });
   // A process that was killed may not have synced the file's name.
-  if (lineage_.owes_report()) TRY(runtime_.disk().sync_directory(task, ""));
+  if (lineage_ != Lineage{}) TRY(runtime_.disk().sync_directory(task, ""));
   return {};
 }
 
-Result<> Node::State::save_lineage(Task& task, const Lineage& next) {
-  if (next != lineage_) TRY(DataDirectory{runtime_.disk()}.save(task, next));
-  lineage_ = next;
+// After an error, a duty that has ended is only carried out once more at the next start.
+Result<> Node::State::save_lineage(Task& task) {
   if (controller_) controller_->owes_rewind = lineage_.owes_report();
-  return {};
+  const Mutex::Lock lock = TRY(lineage_writes_.lock(task));
+  return DataDirectory{runtime_.disk()}.save(task, lineage_);
 }
 
 // A node that is restored twice into one generation has forgotten its votes and acknowledgements.
@@ -65,9 +73,8 @@ Result<> Node::State::enter_generation(Task& task) {
                                 "data directories, and it copies its data from the others",
                                 seed.text()));
     }
-    Lineage next = lineage_;
-    next.stage = Lineage::Stage::kEntered;
-    TRY(save_lineage(task, next));
+    lineage_.stage = Lineage::Stage::kEntered;
+    TRY(save_lineage(task));
     runtime_.log().info("node", "this node was restored, and is in generation {} of its cluster",
                         identity_.cluster.text());
   }
@@ -81,54 +88,73 @@ Result<> Node::State::enter_generation(Task& task) {
   return {};
 }
 
-// Call before group 0 runs on `log`. A sole voter in doubt may go on by itself without the entries
-// that it has lost. Every other loss needs the operator's order, and passes the driver's hook.
+// Call before group 0 runs on `log`. A majority that is in doubt goes on by itself with the
+// furthest log that remains. Every other loss needs the operator's order, and passes the driver's
+// hook.
 Result<> Node::State::watch_for_loss(Task& task, const Log& log, Configuration members) {
-  const auto note_loss = [this](Task& t) -> Result<> {
-    Lineage next = lineage_;
-    const bool is_new_duty = !next.owes_report();
-    next.may_have_lost = true;
-    TRY(save_lineage(t, next));
-    if (is_new_duty && registered_ && !stopped_)
-      runtime_.spawn(scope_, "node/rewind", [this](Task& own) { (void)report_rewinds(own); });
-    return {};
+  shard_.driver()->before_metadata_loss = [this](Task& t) -> Result<> {
+    lineage_.may_have_lost = true;
+    const Result<> saved = save_lineage(t);
+    if (registered_) keep_reporting();
+    return saved;
   };
-  shard_.driver()->before_metadata_loss = note_loss;
-  controller_->owes_rewind = lineage_.owes_report();
-  if (!log.possibly_longer() && !log.hard_state_doubtful()) return {};
-  if (log.promised_config())
+  if ((log.possibly_longer() || log.hard_state_doubtful()) &&
+      !std::exchange(lineage_.was_harmed, true))
+    TRY(save_lineage(task));
+  if (log.promised_config() && log.possibly_longer())
     members = TRY(decode_configuration(log.promised_config()->payload));
   else if (!log.configs().empty())
     members = TRY(decode_configuration(log.configs().back().payload));
-  return members.all_voters() == std::vector{identity_.replica} ? note_loss(task) : Result<>();
+  voters_at_start_ = members.all_voters();
+  controller_->owes_rewind = lineage_.owes_report() || lineage_.was_harmed;
+  return {};
+}
+
+// A committed entry is lost only if a majority was harmed. Each of that majority has a new disk, or
+// keeps its mark until it has seen too many unharmed voters or has reported. So the first of them
+// to decide finds the loss. A silent voter leaves the question open.
+void Node::State::count_harmed_voters(Task& task) {
+  if (!lineage_.was_harmed || lineage_.may_have_lost) return;
+  size_t harmed = 0;
+  size_t silent = 0;
+  for (const ReplicaId& voter : voters_at_start_) {
+    Result<Slice> disk = Slice();
+    if (voter.node != config_.id)
+      disk = peers_.call(task, voter.node, kUnharmedService, {}, runtime_.now() + 500_ms);
+    if (disk && as_text(*disk) != voter.disk.text()) ++harmed;
+    if (!disk && controller_->image().find_broker(voter.node) != nullptr) ++silent;
+  }
+  const size_t majority = voters_at_start_.size() / 2 + 1;
+  if (task.cancelled() || (harmed < majority && harmed + silent >= majority)) return;
+  lineage_.was_harmed = harmed >= majority;
+  lineage_.may_have_lost |= lineage_.was_harmed;
+  (void)save_lineage(task);
 }
 
 // Errors: kUnsupported below the format level of the record.
 Result<> Node::State::report_rewind(Task& task) {
   if (feature_level(controller_->image(), kFormatVersion) < kOperationsFormatLevel)
     return fail(Errc::kUnsupported);
-  Lineage next = lineage_;
-  RewindCommand command{config_.id, {}};
-  if (std::exchange(next.stage, Lineage::Stage::kSettled) != Lineage::Stage::kSettled)
-    command.generation = identity_.cluster;
-  else
-    next.may_have_lost = false;
+  const bool is_restore = lineage_.stage != Lineage::Stage::kSettled;
+  const RewindCommand command{config_.id, is_restore ? identity_.cluster : ClusterId{}};
   const ControllerReply reply = TRY(controller_->submit(task, command, runtime_.now() + 5_s));
   if (reply.items.empty() || reply.items.front().error != protocol::ErrorCode::kNone)
     return fail(Errc::kUnsupported);
   runtime_.note(kNoteRewind, [&](Note& note) {
     note.says("has reported that the metadata {}",
-              command.generation.is_zero() ? "may have lost entries" : "was restored")
+              is_restore ? "was restored" : "may have lost entries")
         .about(subject::log(kMetadataPartition.text()));
   });
-  // On a full disk the node still serves. Its next start then reports once more.
-  if (!save_lineage(task, next)) lineage_ = next;
-  controller_->owes_rewind = lineage_.owes_report();
+  lineage_.stage = Lineage::Stage::kSettled;
+  if (!is_restore) lineage_.may_have_lost = lineage_.was_harmed = false;
+  (void)save_lineage(task);
   return {};
 }
 
 // Clients must not get ids from the old counters, so the start waits for the report if it can.
 Result<> Node::State::report_rewinds(Task& task) {
+  count_harmed_voters(task);
+  controller_->owes_rewind = lineage_.owes_report();
   const Instant patience = runtime_.now() + kReportLevelWait;
   while (lineage_.owes_report()) {
     const Result<> reported = report_rewind(task);
@@ -136,13 +162,23 @@ Result<> Node::State::report_rewinds(Task& task) {
     if (reported.error().code == Errc::kUnsupported && runtime_.now() >= patience) break;
     TRY(runtime_.sleep_for(task, 50_ms));
   }
-  show_pause();
-  if (lineage_.owes_report())
-    runtime_.spawn(scope_, "node/rewind", [this](Task& t) {
-      while (lineage_.owes_report() && runtime_.sleep_for(t, 500_ms)) (void)report_rewind(t);
-      show_pause();
-    });
+  keep_reporting();
   return {};
+}
+
+void Node::State::keep_reporting() {
+  if (stopped_) return;
+  show_pause();
+  const auto has_work = [this] { return lineage_.owes_report() || lineage_.was_harmed; };
+  if (!has_work() || std::exchange(reports_rewinds_, true)) return;
+  runtime_.spawn(scope_, "node/rewind", [this, has_work](Task& task) {
+    while (has_work() && runtime_.sleep_for(task, 500_ms)) {
+      count_harmed_voters(task);
+      if (lineage_.owes_report()) (void)report_rewind(task);
+      show_pause();
+    }
+    reports_rewinds_ = false;
+  });
 }
 
 void Node::State::show_pause() {

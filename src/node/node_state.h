@@ -66,11 +66,13 @@ struct Node::State {
 
   // node_rewinds.cc
   Result<> load_lineage(Task& task);
-  Result<> save_lineage(Task& task, const Lineage& next);
+  Result<> save_lineage(Task& task);
   Result<> enter_generation(Task& task);
   Result<> watch_for_loss(Task& task, const Log& log, Configuration members);
+  void count_harmed_voters(Task& task);
   Result<> report_rewind(Task& task);
   Result<> report_rewinds(Task& task);
+  void keep_reporting();
   void show_pause();
   std::string find_other_generations() const;
   void watch_generations(const ClusterId& heard);
@@ -105,6 +107,9 @@ struct Node::State {
   const std::shared_ptr<NodeShards> shards_;
   NodeIdentity identity_;
   Lineage lineage_;
+  std::vector<ReplicaId> voters_at_start_;
+  bool reports_rewinds_ = false;
+  Mutex lineage_writes_;
   bool watches_generations_ = false;
   uint64_t incarnation_ = 0;
   std::unique_ptr<DirectoryLock> lock_;

@@ -479,6 +479,16 @@ TEST(Decommission, WithoutAnyPlaceToGoEndsAtOnceWithTheReason) {
   EXPECT_THAT(said.error, AllOf(HasSubstr("t-0 among them"), HasSubstr("Add a broker first")));
 }
 
+TEST(Decommission, IsPossibleOnceTheTopicHasFewerReplicas) {
+  Terminal t(6, 3);
+  t.ok({"topic", "create", "t", "-r", "3"});
+  EXPECT_THAT(t.type({"topic", "alter", "t", "--replicas", "4"}).error,
+              HasSubstr("only 3 broker(s) accept replicas"));
+  EXPECT_THAT(t.type({"topic", "alter", "t", "--replicas", "2"}).error,
+              HasSubstr("one stopped broker ends"));
+  t.ok({"cluster", "decommission", "3", "--timeout", "30"});
+}
+
 // It was accepted while a fourth broker could take what it holds.
 TEST(Decommission, ThatDoesNotGoOnSaysWhyAndHowToEndIt) {
   Terminal t(7, 4);

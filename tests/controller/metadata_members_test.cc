@@ -139,7 +139,7 @@ std::vector<ReplicaId> voters_after_joins(std::string_view nodes, int32_t down =
   for (int32_t id = 0; const char node : nodes) {
     BrokerRecord record = broker_record(++id);
     record.rack = std::string(1, static_cast<char>(std::tolower(node)));
-    if (std::isupper(node) != 0) record.settings["process.roles"] = "controller";
+    record.settings["process.roles"] = std::isupper(node) != 0 ? "controller" : "broker";
     cluster.run(RegisterBrokerCommand{record});
     cluster.alive.emplace_back(id);
     if (id > 5) std::erase(cluster.alive, BrokerId(down));

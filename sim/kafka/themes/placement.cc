@@ -78,7 +78,7 @@ void replace_disk_during_stuck_move(Script& play) {
   play.wait(2_s);
   play.add(KafkaFault::kHarm, {1}, play.ms(1, 500));
   set_aim(play.s.faults.back(), Aim::In::kDisk);
-  play.wait(7_s);
+  play.wait(11_s);  // The registration of the new disk may take five seconds.
 }
 
 }  // namespace

@@ -119,6 +119,7 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
 void delete_topic(uint16_t port, const std::string& topic) {
   protocol::DeleteTopicsRequest request;
   request.topic_names = {topic};
+  request.purge = true;
   request.timeout_ms = 30'000;
   if (!Wire(port, 60).ask(request, 4)) die("topic " + topic + " could not be deleted");
 }

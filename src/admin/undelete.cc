@@ -108,6 +108,7 @@ class Undeletion {
   /// Visits the batches of `stretch` and advances its start. If damage stops it, returns the next
   /// offset that may be readable.
   Result<std::optional<Offset>> walk(Task& task, CopyPlan::Stretch& stretch, const Visit& visit);
+  bool is_prefix(Task& task, const ClosedLog& log, ClosedLog best);
   Result<> plan(Task& task, size_t partition);
   Result<> copy(Task& task, client::Producer& producer, size_t partition);
   Result<> fill(Task& task, const ConfigMap& configs);
@@ -218,6 +219,14 @@ Result<std::optional<Offset>> Undeletion::walk(Task& task, CopyPlan::Stretch& st
   return std::optional<Offset>();
 }
 
+// Two logs that share an entry share all earlier ones (I-R3). A read succeeds only if the log has
+// the entry that it names.
+bool Undeletion::is_prefix(Task& task, const ClosedLog& log, ClosedLog best) {
+  if (log.last.term == best.last.term) return true;
+  best.last = log.last;
+  return read(task, best, best.end).has_value();
+}
+
 Result<> Undeletion::plan(Task& task, size_t partition) {
   CopyPlan& made = plans_[partition];
   if (made.logs.empty()) return {};
@@ -232,10 +241,10 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   while (at < best.end) {
     const Offset from = at;
     Offset readable = best.end;
-    // Another log stands in only for damage, and only if it ends in the same term. It is then a
-    // prefix of the best log (I-R3).
+    // Another log stands in only for damage.
     for (const ClosedLog* log : made.logs) {
-      if (at > from || log->last.term != best.last.term) break;
+      if (at > from) break;
+      if (log->start > from || !is_prefix(task, *log, best)) continue;
       CopyPlan::Stretch rest{log, from, std::min(log->end, readable)};
       readable = std::min(readable, TRY(walk(task, rest, note)).value_or(readable));
       at = rest.from;

@@ -14,6 +14,7 @@ namespace {
 
 const NoteKind kNoteRemove("node.remove_replica");
 const NoteKind kNoteKeepClosed("node.keep_closed");
+const NoteKind kNoteLeaveTrash("node.leave_trash");
 
 constexpr size_t kTrashLogsMax = 10'000;
 constexpr ByteCount kTrashReadBytes = 1_MiB;
@@ -92,10 +93,11 @@ void ShardTrash::review(const std::optional<std::set<TopicId>>& changed, bool is
     const PartitionKey key = log->key();
     if (!all && !changed->contains(key.topic)) continue;
     const std::optional<Item> item = judge(key, broker);
-    if (!item)
-      items_.erase(key);
-    else if (items_.insert_or_assign(key, *item).second)
-      admit(*log, *item);
+    if (item && items_.insert_or_assign(key, *item).second) admit(*log, *item);
+    if (!item && items_.erase(key) > 0)
+      shard_.runtime().note(kNoteLeaveTrash, [&](Note& note) {
+        note.says("uses its closed log of {} again", key.text()).about(subject::log(key.text()));
+      });
   }
   report_strays();
   limits_due_ = true;

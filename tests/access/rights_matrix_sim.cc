@@ -5,6 +5,7 @@
 
 #include "access/support/ruled_broker.h"
 #include "api/table.h"
+#include "controller/trash_messages.h"
 #include "protocol/messages.h"
 
 namespace taffrail::test {
@@ -342,6 +343,19 @@ TEST(RightsMatrix, EveryVersionOfEveryRequestIsRefusedWithoutEachRight) {
          version <= std::min(api.defined.max, api.advertised.max); ++version)
       EXPECT_TRUE(tested.contains({row.key, version})) << api.name << " v" << version;
   }
+}
+
+TEST(RightsMatrix, NoRuleOpensTheTrash) {
+  using Action = TrashRequest::Action;
+  RuledBroker broker;
+  broker.set_rules({cluster(kAll).rule, topic(kAll).rule});
+  for (const Action action : {Action::kList, Action::kRead, Action::kPurge})
+    for (int16_t version = 2; version <= 5; ++version) {
+      const DescribeLogDirsRequest request{.trash = encode_trash_request({action})};
+      EXPECT_TRUE(broker.ask(request, version) ==
+                  DescribeLogDirsResponse{.error_code = ErrorCode::kClusterAuthorizationFailed});
+    }
+  EXPECT_GT(broker.lines_with("access to the trash"), 0U);
 }
 
 }  // namespace rights_matrix

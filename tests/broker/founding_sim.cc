@@ -24,7 +24,7 @@ TEST(Founding, ANodeWithoutItsFirstDiskFoundsNothing) {
   w.world.restart(w.cluster.broker(0));
   ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 20_s));
   EXPECT_THAT(w.world.stops()[0].why, HasSubstr("Mount the first disk"));
-  EXPECT_THAT(w.log_lines("deleting this broker's replica"), testing::IsEmpty());
+  EXPECT_THAT(w.log_lines("this broker's replica"), testing::IsEmpty());
 }
 
 TEST(Founding, ANodeWithoutItsFirstDiskJoinsNoOtherCluster) {
@@ -37,7 +37,7 @@ TEST(Founding, ANodeWithoutItsFirstDiskJoinsNoOtherCluster) {
   w.world.restart(w.cluster.broker(1));
   ASSERT_TRUE(w.world.run_until([&] { return !w.world.stops().empty(); }, 20_s));
   EXPECT_THAT(w.world.stops()[0].why, HasSubstr("but its seeds belong to cluster"));
-  EXPECT_THAT(w.log_lines("deleting this broker's replica"), testing::IsEmpty());
+  EXPECT_THAT(w.log_lines("this broker's replica"), testing::IsEmpty());
 }
 
 TEST(Founding, SeedsWithoutTheirFirstDisksFoundNothing) {
@@ -48,7 +48,7 @@ TEST(Founding, SeedsWithoutTheirFirstDisksFoundNothing) {
   for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
   w.world.run_for(20_s);
   EXPECT_EQ(w.log_lines(": founded").size(), 3u) << "only those of the first start";
-  EXPECT_THAT(w.log_lines("deleting this broker's replica"), testing::IsEmpty());
+  EXPECT_THAT(w.log_lines("this broker's replica"), testing::IsEmpty());
 }
 
 struct LoneSeed : testing::Test {

@@ -66,7 +66,7 @@ struct GrownCluster : testing::Test {
       ASSERT_TRUE(w.world.run_until([&] { return w.world.stops().size() == starts; }, 20_s));
       EXPECT_THAT(w.world.stops().back().why, HasSubstr(why));
     }
-    EXPECT_THAT(w.log_lines("deleting this broker's replica"), testing::IsEmpty());
+    EXPECT_THAT(w.log_lines("this broker's replica"), testing::IsEmpty());
   }
   int64_t end_offset() {
     int64_t end = -1;

@@ -75,7 +75,9 @@ struct Moves : testing::Test {
 };
 
 TEST_F(Moves, APartitionGoesWhereItIsSentAndKeepsItsRecords) {
-  w = std::make_unique<BrokerWorld>(1, 5);
+  NodeConfig config = small_config();
+  config.static_configs["taffrail.trash.retention.ms"] = "0";
+  w = std::make_unique<BrokerWorld>(1, 5, config);
   const TopicId id = w->create_topic("t", 1, 3);
   const uint32_t leader = w->leader_of("t");
   std::vector<BrokerId> others;

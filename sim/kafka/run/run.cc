@@ -8,6 +8,7 @@
 #include "sim/kafka/checkers/dispute_watch.h"
 #include "sim/kafka/checkers/lane_watch.h"
 #include "sim/kafka/checkers/leader_watch.h"
+#include "sim/kafka/checkers/trash_watch.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/workloads/archivist.h"
 #include "sim/kafka/workloads/balancing.h"
@@ -232,6 +233,7 @@ void Run::add_activities() {
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
+  activities_.push_back(make_trash_watch(cluster_, settings_.on("end.trash_drill")));
   activities_.push_back(make_dispute_watch(cluster_));
   activities_.push_back(make_lane_watch(cluster_, scenario_));
 }

@@ -311,6 +311,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
     // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
     number_setting("end.drill", 0, 0, 3, nullptr, now_and_then<10, 1, 3>),
+    switch_setting("end.trash_drill", nullptr, now_and_then<12, 1, 1>),
     switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

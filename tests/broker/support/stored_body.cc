@@ -12,6 +12,7 @@
 #include "consensus/wire.h"
 #include "controller/cluster_image.h"
 #include "controller/commands.h"
+#include "controller/trash_messages.h"
 #include "group/table.h"
 #include "net/peer_wire.h"
 #include "node/founding.h"
@@ -135,6 +136,10 @@ constexpr std::array kLoaders = {
            }},
     Loader{[](ByteView b) { return goes_round(b, decode_reply, encode_reply); },
            [] { return encode_reply({}); }},
+    Loader{[](ByteView b) { return goes_round(b, decode_trash_request, encode_trash_request); },
+           [] { return encode_trash_request({}); }},
+    Loader{[](ByteView b) { return goes_round(b, decode_trash_reply, encode_trash_reply); },
+           [] { return encode_trash_reply({.logs = {ClosedLog{}}, .topics = {DeletedTopic{}}}); }},
     Loader{[](ByteView b) {
              return goes_round(b, PartitionCommand::decode,
                                [](const PartitionCommand& v) { return v.encode(); });

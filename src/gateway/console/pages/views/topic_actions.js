@@ -55,7 +55,7 @@ export function deleteTopic(topic, done) {
   return dialog({
     title: 'Delete the topic?', submit: 'Delete', danger: true, typed: topic.name,
     body: [
-      h('p', 'The topic ', h('strong', topic.name), ` (${figures.filter(Boolean).join(', ')}) will be deleted permanently, with all its records and the offsets that groups have committed for it.`),
+      h('p', 'The topic ', h('strong', topic.name), ` (${figures.filter(Boolean).join(', ')}) will be deleted, with all its records and the offsets that groups have committed for it. A super user may be able to copy the records back from the trash.`),
       topic.holds_schemas && notice('bad', h('strong', 'This deletes the whole schema registry.'), ' All subjects, their versions and their compatibility settings are lost. ',
         'Records that were written with these schemas, in any topic, can no longer be decoded, and their schema ids may be given to other schemas.'),
     ],

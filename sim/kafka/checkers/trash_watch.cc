@@ -1,0 +1,71 @@
+#include "sim/kafka/checkers/trash_watch.h"
+
+#include <set>
+
+#include "api/trash.h"
+#include "controller/features.h"
+#include "node/shard.h"
+#include "sim/kafka/workloads/trash_drill.h"
+
+namespace taffrail::sim {
+namespace {
+
+class TrashWatch final : public Activity {
+ public:
+  TrashWatch(SimCluster& cluster, bool drills) : cluster_(cluster), drills_(drills) {}
+
+  void start() override {}
+  std::optional<Violation> look() override;
+  void stop() override {}
+  bool stopped() const override { return true; }
+  std::vector<Violation> judge() override;
+  void count(std::map<std::string, uint64_t>& reached) const override {
+    reached.insert(reached_.begin(), reached_.end());
+    reached["logs trashed"] = cluster_.world().noted(*NoteKind::find("node.keep_closed"));
+    reached["trashed replicas reopened"] =
+        cluster_.world().noted(*NoteKind::find("node.leave_trash"));
+  }
+
+ private:
+  SimCluster& cluster_;
+  const bool drills_;
+  /// Topics from below format level 5. A broker that misses their removals keeps strays.
+  std::set<TopicId> early_;
+  std::map<std::string, uint64_t> reached_;
+};
+
+std::optional<Violation> TrashWatch::look() {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    const ClusterImage& image = cluster_.node(i)->context().controller().image();
+    for (const auto& [number, topic] : image.unsaved_removals().topics()) early_.insert(topic.id);
+    if (feature_level(image, kFormatVersion) < kOperationsFormatLevel)
+      for (const auto& [id, topic] : image.topics()) early_.insert(id);
+  }
+  return std::nullopt;
+}
+
+std::vector<Violation> TrashWatch::judge() {
+  std::vector<Violation> found;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      for (const PartitionKey& key : shard->trash().strays())
+        if (!early_.contains(key.topic))
+          found.push_back(violated("I-M20 named deletion",
+                                   "broker {} takes its log of {} for a stray", i + 1, key.text())
+                              .about(subject::log(key.text())));
+  }
+  if (drills_)
+    if (auto wrong = run_trash_drill(cluster_.world().seed(), reached_))
+      found.push_back(*std::move(wrong));
+  return found;
+}
+
+}  // namespace
+
+std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster, bool drills) {
+  return std::make_unique<TrashWatch>(cluster, drills);
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,15 @@
+// While the metadata loses nothing, a record names every log that a broker no longer needs, so no
+// log becomes a stray (I-M20). The loss ledger checks the converse, that strays are kept.
+#pragma once
+
+#include <memory>
+
+#include "sim/kafka/cluster.h"
+#include "sim/kafka/workloads/activity.h"
+
+namespace taffrail::sim {
+
+/// With `drills`, it also runs the trash drill when the run is judged.
+std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster, bool drills);
+
+}  // namespace taffrail::sim

@@ -1,0 +1,210 @@
+// Goal: a log is deleted only on a record that names it (I-M20), leaves the trash by each of its
+// exits, and can be undeleted until then. Method: commands as they are typed, in the simulator.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "cli/support/typed.h"
+#include "node/shard.h"
+#include "node/usage_survey.h"
+
+namespace taffrail::cli::test {
+namespace {
+
+using testing::HasSubstr;
+
+class TrashTerminal : public Terminal {
+ public:
+  using Terminal::Terminal;
+
+  /// Creates a topic of one partition with one record, and returns its id.
+  std::string fill(const std::string& name, const std::vector<std::string>& flags = {}) {
+    std::vector<std::string> words{"topic", "create", name, "-p", "1"};
+    words.insert(words.end(), flags.begin(), flags.end());
+    ok(words);
+    ok({"produce", name, "-k", "k", "-v", "value of " + name});
+    return shard().controller().image().find_topic(name)->id.text();
+  }
+  BrokerShard& shard(uint32_t broker = 0) { return *cluster.node(broker)->shards().front(); }
+  bool keeps(const std::string& id, uint32_t broker = 0) {
+    world.run_for(3_s);
+    return shard(broker).store()->find_log({Uuid::parse(id), 0}) != nullptr;
+  }
+  /// The files of the first broker that hold `text`, with its position.
+  std::map<std::string, uint64_t> files_with(const std::string& text) {
+    std::map<std::string, uint64_t> found;
+    for (const auto& [path, file] : world.disk(cluster.broker(0)).image().files())
+      if (const size_t at = file->read_durable(0, file->size()).find(text); at != std::string::npos)
+        found[path] = at;
+    return found;
+  }
+  void restart(uint32_t broker = 0) {
+    world.restart(cluster.broker(broker));
+    ASSERT_TRUE(cluster.await_serving(60_s));
+    world.run_for(1_s);
+  }
+  Usage usage() {
+    Usage found;
+    world.run_fiber(cluster.broker(0), [&](Task& task, Runtime&) {
+      found = survey_usage(task, shard(), shard().channel(), {{BrokerId(1), {}}}, false);
+    });
+    return found;
+  }
+};
+
+TEST(Strays, SurviveDamageToTheMetadataUntilTheyArePurged) {
+  TrashTerminal t(1);
+  t.ok({"topic", "create", "scratch-topic"});
+  const std::string id = t.fill("orders");
+  t.world.run_for(3_s);
+  t.world.kill(t.cluster.broker(0));
+  sim::SimDisk& disk = t.world.disk(t.cluster.broker(0));
+  for (const auto& [path, at] : t.files_with("scratch-topic"))
+    disk.rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+  t.restart();
+  ASSERT_EQ(t.ok({"topic", "ls", "--names"}), "");
+  t.ok({"cluster", "config", "--default", "taffrail.retention.paused", "-C",
+        "taffrail.trash.retention.ms=0"});
+  disk.limit_space(200_MiB);
+  ASSERT_TRUE(t.keeps(id));
+  disk.unlimit_space();
+  EXPECT_TRUE(t.usage().strays.contains({BrokerId(1), {Uuid::parse(id), 0}}));
+  const Said health = t.type({"cluster", "health"});
+  EXPECT_EQ(health.code, ExitCode::kUnhealthy);
+  EXPECT_THAT(health.out, HasSubstr("stray logs"));
+  EXPECT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
+  EXPECT_THAT(t.type({"topic", "undelete", "orders", "--id", id}).error, HasSubstr("--partial"));
+  t.ok({"topic", "undelete", "orders", "--id", id, "--partial"});
+  EXPECT_EQ(t.ok({"consume", "orders", "-e"}), "value of orders\n");
+  for (const auto& [broker, key] : t.usage().strays)
+    t.ok({"trash", "purge", key.topic.text(), "--yes"});
+  EXPECT_FALSE(t.keeps(id));
+  t.ok({"cluster", "health"});
+}
+
+TEST(Undelete, RestoresConfigsAndGuessesNoTopic) {
+  TrashTerminal t(2);
+  const std::string id = t.fill("t", {"-C", "cleanup.policy=compact", "-C", "retention.ms=1"});
+  EXPECT_EQ(t.type({"trash", "purge", id, "--yes"}).code, ExitCode::kNotFound);
+  EXPECT_THAT(t.type({"topic", "rm", "t", "--yes"}).error, HasSubstr("for up to 1 d"));
+  t.ok({"topic", "create", "t"});
+  EXPECT_EQ(t.type({"topic", "undelete", "t"}).code, ExitCode::kExists);
+  t.ok({"topic", "rm", "t", "--yes"});
+  ASSERT_TRUE(t.keeps(id));
+  EXPECT_THAT(t.type({"topic", "undelete", "t"}).error, HasSubstr("2 topics named t"));
+  t.ok({"topic", "undelete", "t", "--id", id, "--as", "u"});
+  EXPECT_EQ(t.ok({"consume", "u", "-e"}), "value of t\n");
+  EXPECT_EQ(t.shard().controller().image().find_topic("u")->configs,
+            (ConfigMap{
+                {"cleanup.policy", "compact"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"}}));
+}
+
+TEST(TrashExits, TheShortestTimeAppliesUnlessRetentionIsPaused) {
+  TrashTerminal t(3);
+  const std::string kept = t.fill("kept");
+  for (const char* config : {"retention.ms=5000", "file.delete.delay.ms=5000"}) {
+    const std::string id = t.fill("t", {"-C", config});
+    t.ok({"topic", "rm", "t", "--yes"});
+    EXPECT_TRUE(t.keeps(id)) << config;
+    t.world.run_for(1_s);
+    EXPECT_FALSE(t.keeps(id)) << config;
+  }
+  t.ok({"topic", "rm", "kept", "--yes"});
+  t.ok({"cluster", "config", "-C", "taffrail.retention.paused=true", "-C",
+        "taffrail.trash.retention.ms=0"});
+  EXPECT_TRUE(t.keeps(kept));
+  t.ok({"cluster", "config", "--default", "taffrail.retention.paused"});
+  EXPECT_FALSE(t.keeps(kept));
+}
+
+TEST(TrashExits, APurgeErasesOnABrokerThatWasDown) {
+  TrashTerminal t(4, 3);
+  const std::string id = t.fill("t");
+  ASSERT_TRUE(t.keeps(id));
+  t.world.kill(t.cluster.broker(0));
+  ASSERT_FALSE(t.files_with("value of t").empty());
+  t.world.run_for(5_s);
+  t.ok({"topic", "rm", "t", "--purge", "--yes"});
+  t.restart();
+  EXPECT_FALSE(t.keeps(id));
+  EXPECT_THAT(t.files_with("value of t"), testing::IsEmpty());
+}
+
+TEST(TrashExits, ADeadlineOfCompactionErasesAMovedReplica) {
+  TrashTerminal t(5, 2);
+  const std::string id = t.fill("t", {"-r", "2", "-C", "cleanup.policy=compact"});
+  t.ok({"topic", "move", "t", "0", "2", "--yes"});
+  ASSERT_TRUE(t.keeps(id));
+  EXPECT_THAT(t.ok({"trash", "ls"}), HasSubstr("moved"));
+  t.ok({"topic", "alter", "t", "-C", "max.compaction.lag.ms=60000"});
+  EXPECT_FALSE(t.keeps(id));
+  EXPECT_THAT(t.files_with("value of t"), testing::IsEmpty());
+}
+
+TEST(TrashExits, AFillingDiskTakesMovedReplicasFirstAndARestartTakesNothing) {
+  NodeConfig config;
+  config.storage.write_once = false;
+  TrashTerminal t(6, 2, config);
+  const std::string deleted = t.fill("deleted", {"-r", "2"});
+  const std::string moved = t.fill("moved", {"-r", "2"});
+  for (const char* name : {"deleted", "moved"}) t.ok({"produce", name}, std::string(600'000, 'v'));
+  t.ok({"topic", "rm", "deleted", "--yes"});
+  t.ok({"topic", "move", "moved", "0", "2", "--yes"});
+  ASSERT_TRUE(t.keeps(moved));
+  t.world.power_cut(t.cluster.broker(0));
+  t.restart();
+  const ByteCount quarter = t.world.knobs().disk.capacity_bytes / 4;
+  t.world.disk(t.cluster.broker(0)).limit_space(quarter + 10_MiB);
+  EXPECT_GT(t.usage().disks.at(BrokerId(1)).front().free, quarter + 11_MiB);
+  ASSERT_TRUE(t.keeps(moved));
+  t.world.disk(t.cluster.broker(0)).limit_space(quarter - 4_KiB);
+  EXPECT_FALSE(t.keeps(moved));
+  EXPECT_TRUE(t.keeps(deleted));
+  t.world.disk(t.cluster.broker(0)).limit_space(0);
+  EXPECT_FALSE(t.keeps(deleted));
+}
+
+TEST(TrashExits, TooManyUncommittedEntries) {
+  NodeConfig config;
+  config.storage.write_once = false;
+  TrashTerminal t(7, 3, config);
+  const std::string id = t.fill("t");
+  t.ok({"topic", "move", "t", "0", "1", "2", "--yes"});
+  t.world.run_for(3_s);
+  t.ok({"topic", "elect", "t", "0"});
+  t.world.kill(t.cluster.broker(1));
+  for (int i = 0; i < 2; ++i) t.ok({"produce", "t", "--acks", "1"}, std::string(600'000, 'v'));
+  t.world.run_for(5_s);
+  t.ok({"topic", "rm", "t", "--yes"});
+  EXPECT_FALSE(t.keeps(id));
+  EXPECT_TRUE(t.keeps(id, 2));
+}
+
+TEST(TrashExits, BelowFormatLevel5ALogIsDeletedAtOnce) {
+  NodeConfig config;
+  config.format_limit = 4;
+  TrashTerminal t(8, 1, config);
+  const std::string id = t.fill("t");
+  EXPECT_THAT(t.type({"topic", "rm", "t", "--yes"}).error, HasSubstr("cannot be undeleted"));
+  EXPECT_FALSE(t.keeps(id));
+}
+
+TEST(TrashRights, NoRuleReplacesASuperUser) {
+  for (const auto mode : {security::AclMode::kWarn, security::AclMode::kEnforce})
+    for (const bool is_super : {false, true}) {
+      NodeConfig config;
+      config.security.acls = mode;
+      config.security.allow_without_rules = true;
+      if (is_super) config.security.super_users = {"User:ANONYMOUS"};
+      TrashTerminal t(9, 1, config);
+      const std::string id = t.fill("t");
+      t.ok({"topic", "rm", "t", "--yes"});
+      const ExitCode expected = is_super ? ExitCode::kOk : ExitCode::kNotAllowed;
+      EXPECT_EQ(t.type({"trash", "ls"}).code, expected);
+      EXPECT_EQ(t.type({"topic", "undelete", "t"}).code, expected);
+      EXPECT_EQ(t.type({"trash", "purge", id, "--yes"}).code, expected);
+      EXPECT_EQ(t.keeps(id), !is_super);
+    }
+}
+
+}  // namespace
+}  // namespace taffrail::cli::test

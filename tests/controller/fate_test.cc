@@ -1,0 +1,56 @@
+// Goal: only a record makes a log trash, and snapshots keep those records' facts (I-M20). Method:
+// records are applied to an image.
+#include "controller/fate.h"
+
+#include <gtest/gtest.h>
+
+namespace taffrail {
+namespace {
+
+TEST(FateOf, ALogThatIsNewerThanItsDepartureIsAStray) {
+  const ReplicaId first{BrokerId(1), {1, 1}};
+  const ReplicaId second{BrokerId(2), {2, 2}};
+  const PartitionKey key{{7, 7}, 0};
+  for (const std::optional<WallTime> time :
+       {std::optional<WallTime>(), std::optional(WallTime{9})}) {
+    ClusterImage image;
+    int64_t index = 0;
+    const auto apply = [&](const MetadataRecord& record) {
+      ASSERT_TRUE(
+          image.apply(decode_records(encode_records({record})).value().at(0), LogIndex(++index)));
+    };
+    const auto saved = [&] { return ClusterImage::decode(image.encode()).value(); };
+    for (const ReplicaId& replica : {first, second})
+      apply(RegisterBroker{{replica, 0, {}, {}, {}}});
+    apply(CreateTopic{{key.topic, "t", {{{first}}}, {}}});
+    EXPECT_EQ(fate_of(image, {key, second}).fate, Fate::kStray);
+    EXPECT_EQ(fate_of(image, {{key.topic, 1}, first}).fate, Fate::kStray);
+    apply(MovePartition{key.topic, 0, {second}});
+    EXPECT_EQ(fate_of(image, {key, first}).fate, Fate::kAssigned);
+    apply(FinishMove{key.topic, 0, 4, time});
+    EXPECT_EQ(fate_of(image, {key, first, 0, 4}).fate, Fate::kMoved);
+    EXPECT_EQ(fate_of(image, {key, first, 6, 0}).fate, Fate::kStray);
+    EXPECT_EQ(fate_of(image, {key, first, 0, 6}).fate, Fate::kStray);
+    EXPECT_EQ(fate_of(saved(), {key, first}).fate, time ? Fate::kMoved : Fate::kStray);
+    apply(DeleteTopic{key.topic, time});
+    EXPECT_EQ(fate_of(image, {key, first}).since, time);
+    EXPECT_EQ(fate_of(saved(), {key, first}).fate, time ? Fate::kDeleted : Fate::kStray);
+    EXPECT_TRUE(saved() == image);
+  }
+}
+
+TEST(DeletedTopics, StayListedForAnHourAfterTheyAreDisplaced) {
+  Removals list;
+  for (uint64_t i = 1; i <= Removals::kRecentTopics + 1; ++i)
+    ASSERT_TRUE(list.add(DeletedTopic{{i, i}, list.next_number()}));
+  EXPECT_FALSE(list.is_recent(1));
+  EXPECT_TRUE(list.is_recent(2));
+  list.forget_old_topics(WallTime{3'600'000});
+  EXPECT_NE(list.find({1, 1}), nullptr);
+  list.forget_old_topics(WallTime{3'600'001});
+  EXPECT_EQ(list.find({1, 1}), nullptr);
+  EXPECT_NE(list.find({2, 2}), nullptr);
+}
+
+}  // namespace
+}  // namespace taffrail

@@ -119,6 +119,15 @@ bool has_left_group(DriverState& driver, const Log& log) {
          !holds(known.moving, driver.self);
 }
 
+// An order that cannot give anything up is not announced.
+Result<> announce_metadata_loss(Task& task, DriverState& driver) {
+  RaftGroupState* g = driver.find(kMetadataPartition);
+  if (g == nullptr || !driver.owner.before_metadata_loss) return {};
+  driver.doubts.update_assignment(*g);
+  if (!g->raft.majority_is_lost() && !g->raft.in_doubt()) return {};
+  return driver.owner.before_metadata_loss(task);
+}
+
 }  // namespace
 
 Slice RaftDriver::give_up_question(const PartitionKey& key, const std::vector<BrokerId>& alive) {
@@ -149,6 +158,7 @@ Result<Chain> serve_give_up(Task& task, DriverState& driver, Slice body) {
 
 Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& key,
                          const std::vector<BrokerId>& alive) {
+  if (key == kMetadataPartition) TRY(announce_metadata_loss(task, driver));
   RaftGroupState* g = driver.find(key);
   if (g == nullptr || !g->quarantine.empty())
     return fail(Errc::kNotFound, "the replica does not exist on this broker, or is in quarantine");
@@ -197,11 +207,8 @@ void run_unclean_start(Task& task, DriverState& driver) {
     }
     if (why.empty() || g->raft.leader()) continue;
     if (driver.options.unclean) {
-      const auto& announce = driver.owner.before_metadata_loss;
-      Result<> done = announce ? announce(task) : Result<>();
-      if (done)
-        done =
-            elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
+      const Result<> done =
+          elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());
       if (done) continue;
       why = fmt::format("--unclean has had no effect yet: {}", done.error().message);
     } else {

@@ -169,7 +169,9 @@ constexpr std::array kLoaders = {
            [] { return encode_addresses({{BrokerId(1), {"n1", 9}}}); }},
     Loader{[](ByteView b) { return is_judged(b, decode_discover); },
            [] { return encode_discover({known(), {"n1", 9}, {{"n1", 9}, {"n2", 9}}}); }},
-    Loader{[](ByteView b) { return is_judged(b, decode_greeting); },
+    Loader{[](ByteView b) {
+             return is_judged(b, [](ByteView whole) { return decode_greeting(whole); });
+           },
            [] { return encode_greeting({}).sub(4, encode_greeting({}).size() - 4); }},
     Loader{[](ByteView b) { return is_judged(b, decode_call_head); },
            [] { return encode_call_head(1, "log"); }},

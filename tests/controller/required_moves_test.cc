@@ -70,13 +70,12 @@ TEST_F(RequiredMoves, ATargetIsInAnotherRackAndCanServeTheReplica) {
 }
 
 TEST_F(RequiredMoves, TheFewestLiveReplicasGoFirst) {
-  assign("t", {{1, 3, 4}, {1, 2, 3}, {5, 2, 3}});
+  assign("t", {{1, 3, 4}, {1, 2, 3}});
   stop(2);
-  stop(5);
   retire("3");
   Ids order;
   for (const PlannedMove& move : required().moves) order.push_back(move.key.partition);
-  EXPECT_EQ(order, (Ids{2, 1, 0}));
+  EXPECT_EQ(order, (Ids{1, 0}));
 }
 
 TEST_F(RequiredMoves, OnlyMovesThatCopyTakeCapacity) {

@@ -20,7 +20,9 @@ NewTopic topic_on_first_use(BrokerContext& broker, const std::string& name) {
   const NodeConfig unset;
   if (own.default_partitions != unset.default_partitions)
     topic.partition_count = own.default_partitions;
-  if (own.default_replication_factor != unset.default_replication_factor)
+  if (needs_full_factor(image, own.static_configs))
+    topic.replication_factor = own.default_replication_factor;
+  else if (own.default_replication_factor != unset.default_replication_factor)
     topic.replication_factor = replicas_by_default(image, {}, own.default_replication_factor);
   return topic;
 }

@@ -31,6 +31,10 @@ std::vector<BrokerId> controller_only_nodes(const ClusterImage& image) {
   return nodes;
 }
 
+bool needs_full_factor(const ClusterImage& image, const ConfigMap& statics) {
+  return statics.contains(kStatedFactorConfig) && !controller_only_nodes(image).empty();
+}
+
 std::optional<std::string> why_role_is_refused(const ClusterImage& image,
                                                const BrokerRecord& node) {
   const BrokerId id = node.replica.node;

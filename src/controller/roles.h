@@ -19,6 +19,12 @@ bool is_controller_only(const ClusterImage& image, BrokerId node);
 /// All such nodes, sorted.
 std::vector<BrokerId> controller_only_nodes(const ClusterImage& image);
 
+/// The static config whose presence shows that Kafka's configuration states the default factor.
+inline constexpr const char* kStatedFactorConfig = "default.replication.factor";
+/// Whether a new topic needs the full default replication factor, however few brokers there are.
+/// Brokers do not found a cluster with separate controllers, so more of them may still be starting.
+bool needs_full_factor(const ClusterImage& image, const ConfigMap& statics);
+
 /// Why `node` cannot register in its role; nothing if it can.
 std::optional<std::string> why_role_is_refused(const ClusterImage& image, const BrokerRecord& node);
 /// Why an operator cannot assign a replica to `node`; nothing if that is possible.

@@ -25,12 +25,24 @@ TEST(SeparateControllers, CountForNeitherReplicasNorRetention) {
   Terminal t(1, with_three_controllers);
   t.ok({"kafka-console-producer", "--topic", "t"}, "a\n");
   EXPECT_EQ(t.ok({"consume", "t", "--group", "g", "-n", "1"}), "a\n");
-  EXPECT_THAT(t.ok({"kafka-topics", "--describe", "--topic", "t"}), ContainsRegex("PartitionCount: 4\tReplicationFactor: 2.*retention.ms=60000"));
+  EXPECT_THAT(t.ok({"kafka-topics", "--describe", "--topic", "t"}),
+              ContainsRegex("PartitionCount: 4\tReplicationFactor: 2.*retention.ms=60000"));
   const auto refusal = HasSubstr("that node is a controller only");
-  EXPECT_THAT(t.type({"kafka-topics", "--create", "--topic", "u", "--replica-assignment", "1"}).out, refusal);
+  EXPECT_THAT(t.type({"kafka-topics", "--create", "--topic", "u", "--replica-assignment", "1"}).out,
+              refusal);
   EXPECT_THAT(t.type({"topic", "move", "t", "0", "1", "4"}).error, refusal);
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("healthy: 2 brokers"));
   EXPECT_THAT(t.ok({"cluster", "show"}), HasSubstr("is a controller only, and leads"));
+}
+
+TEST(SeparateControllers, DoNotLowerAStatedFactorWhileBrokersStart) {
+  Terminal t(4, [](sim::World& world) {
+    sim::ClusterOptions options = with_three_controllers(world);
+    options.config.static_configs["default.replication.factor"] = "3";
+    return options;
+  });
+  EXPECT_THAT(t.type({"topic", "create", "t"}).error,
+              HasSubstr("only 2 broker(s) are registered."));
 }
 
 TEST(SeparateControllers, AreCheckedAndRemovedThroughBrokers) {

@@ -146,6 +146,8 @@ TEST(ServeConfig, ReadsTheVariablesOfASeparateController) {
   ASSERT_EQ(read.error, "");
   EXPECT_TRUE(read.plan->config.controller_only);
   EXPECT_EQ(read.plan->config.internal.advertised.text(), "b:9093");
+  t.host.set_variables["KAFKA_DEFAULT_REPLICATION_FACTOR"] = "3";
+  EXPECT_TRUE(plan_of(t, {}).plan->config.static_configs.contains("default.replication.factor"));
   t.host.set_variables["KAFKA_METADATA_LOG_DIR"] = "/meta";
   EXPECT_THAT(plan_of(t, {}).plan->config.data_dirs, testing::ElementsAre("/meta"));
   t.host.set_variables["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL";

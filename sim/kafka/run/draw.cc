@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "controller/roles.h"
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/fragile.h"
@@ -137,6 +138,7 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   shape.seeds = std::min(scenario.seeds, scenario.brokers);
   if (shape.seeds == 0 && scenario.brokers > kSmallClusterMax) shape.seeds = kSmallClusterMax;
   shape.config = broker_config(scenario, set);
+  if (shape.controllers > 0) shape.config.static_configs[kStatedFactorConfig] = "3";
   shape.config.leader_return = scenario.leader_return > 0;
   if (scenario.leader_return > 0)
     shape.config.leader_return_seconds = static_cast<int32_t>(scenario.leader_return);

@@ -5,6 +5,7 @@
 
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
+#include "controller/roles.h"
 #include "runtime/net.h"
 
 namespace taffrail::cli {
@@ -59,6 +60,8 @@ class Placement {
  private:
   Result<> read_roles() {
     const std::vector<std::string> roles = kafka_list(t_.get("process.roles", "broker"));
+    if (kafka_list(t_.get("process.roles")).size() == 1 && !t_.get(kStatedFactorConfig).empty())
+      t_.out.static_configs[kStatedFactorConfig] = t_.get(kStatedFactorConfig);
     controller_only_ = std::ranges::count(roles, "broker") == 0;
     if (controller_only_ && roles != std::vector<std::string>{"controller"})
       return t_.refuse("process.roles", "the only valid roles are broker and controller");

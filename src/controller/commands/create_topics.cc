@@ -10,6 +10,7 @@
 #include "controller/assignments.h"
 #include "controller/command_table.h"
 #include "controller/new_partitions.h"
+#include "controller/roles.h"
 #include "controller/setting_keys.h"
 
 namespace taffrail {
@@ -101,10 +102,11 @@ OrRefusal<std::vector<PartitionRecord>> partitions_of(const ClusterImage& image,
   const int32_t count =
       topic.partition_count == -1 ? context.default_partitions : topic.partition_count;
   if (count > budget) return refuse(ErrorCode::kPolicyViolation, std::string(kExcessive));
-  const int16_t replicas =
-      topic.replication_factor == -1
-          ? replicas_by_default(image, context.quorum, context.default_replicas)
-          : topic.replication_factor;
+  int16_t replicas = topic.replication_factor;
+  if (replicas == -1)
+    replicas = needs_full_factor(image, context.static_configs)
+                   ? context.default_replicas
+                   : replicas_by_default(image, context.quorum, context.default_replicas);
   return place(image, count, replicas, nullptr, loads, context);
 }
 

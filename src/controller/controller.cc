@@ -211,7 +211,7 @@ Result<ControllerReply> Controller::State::keep_trying(Task& task, const Control
   };
   const Instant forgotten = runtime.now() + kForgottenAfter;
   for (;;) {
-    if (stopping || group == nullptr)
+    if (stopping || group == nullptr || !group->quarantine().empty())
       return fail(Errc::kUnavailable,
                   "this broker's replica of the metadata is stopped or in quarantine");
     if (runtime.now() >= deadline) return timed_out();
@@ -532,7 +532,7 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
 
 Result<> Controller::State::wait_applied(Task& task, LogIndex index, Instant deadline) {
   while (applied.index < index) {
-    if (stopping || group == nullptr)
+    if (stopping || group == nullptr || !group->quarantine().empty())
       return fail(Errc::kUnavailable,
                   "this broker's replica of the metadata is stopped or in quarantine");
     TRY(changed.wait(task, deadline));

@@ -75,7 +75,9 @@ def restore_elsewhere(m: Machines) -> None:
     moves = " ".join(f"--move {host(n)}={host(n + 10)}" for n in SEEDS)
     for n in SEEDS:
         m.folder(n + 10).mkdir()
-        m.run(f"restore {n}.tar --config {m.config(n + 10)} --name monday {moves} --authority {m.authority}")
+        m.run(
+            f"restore {n}.tar --config {m.config(n + 10)} --name monday {moves} --authority {m.authority}"
+        )
     m.start(11, 12, 13)
     original, m.admin = m.admin, m.folder(11) / "client.properties"
     resume_retention(m)
@@ -124,7 +126,10 @@ def two_histories(m: Machines) -> None:
         m.finds("two histories")
         m.logs(3, "there are two histories")
         m.attempt("topic elect --all --timeout 3s")
-        require("old0" not in m.attempt("consume t --until-end --timeout 3s").stdout, "the former history is served")
+        require(
+            "old0" not in m.attempt("consume t --until-end --timeout 3s").stdout,
+            "the former history is served",
+        )
         m.traffic.flows()
         m.kill(3)
         m.finds("two histories", present=False)
@@ -301,4 +306,5 @@ def founder_without_metadata(m: Machines) -> None:
     m.stop(1)
     shutil.rmtree(m.data(1) / "shard-0")
     m.refuses_start(1, "--unclean")
+    m.configure(1, "cluster.seeds", [f"{host(n)}:19092" for n in SEEDS])
     m.start_empty(1)

@@ -1,5 +1,6 @@
 """Planned work on a cluster: restarts, upgrades, growth, moves and balancing."""
 
+import re
 import shutil
 import subprocess
 
@@ -55,6 +56,8 @@ def replace_disks(m: Machines) -> None:
         m.configure(n, "cluster.seeds", [f"{host(1)}:19092"])
         m.until(f"cluster safe-to-restart {n}")
         m.stop(n)
+        checked = m.run(f"serve --check --config {m.config(n)}")
+        m.configure(n, "cluster.generation", re.findall(r"(?m)^generation +(\S+)", checked)[0])
         m.start_empty(n)
         m.healthy()
         m.traffic.flows()

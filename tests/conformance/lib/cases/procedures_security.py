@@ -106,7 +106,9 @@ def change_secret(m: Machines) -> None:
 def protect_cluster(m: Machines) -> None:
     m.prepare(flags="--port 9093")
     for n in SEEDS:
-        replace_in(m.config(n), r"^\[(listen|tls|security|tokens)[\s\S]*?(?=^\[|\Z)|^secret_file.*", "")
+        replace_in(
+            m.config(n), r"^\[(listen|tls|security|tokens)[\s\S]*?(?=^\[|\Z)|^secret_file.*", ""
+        )
         m.configure(n, "listen.PLAINTEXT.bind", f"{host(n)}:9092")
     plain = ",".join(f"{host(n)}:9092" for n in SEEDS)
     admin, m.admin = m.admin, m.home / "plain.properties"

@@ -38,8 +38,15 @@ class Machines:
     def attempt(self, line: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         """Runs `taffrail LINE` as the administrator."""
         login = {"TAFFRAIL_COMMAND_CONFIG": str(self.admin)} if self.admin.exists() else {}
-        done = subprocess.run([self.binary, *shlex.split(line)], cwd=self.home, env=login,
-            input=stdin, capture_output=True, text=True, timeout=150)
+        done = subprocess.run(
+            [self.binary, *shlex.split(line)],
+            cwd=self.home,
+            env=login,
+            input=stdin,
+            capture_output=True,
+            text=True,
+            timeout=150,
+        )
         with open(self.home / "commands.log", "a") as log:
             log.write(f"$ taffrail {line}: status {done.returncode}\n{done.stdout}{done.stderr}")
         return done
@@ -98,7 +105,9 @@ class Machines:
         return self.home / f"tf-{machine}.log"
 
     def logs(self, machine: int, text: str) -> None:
-        wait_until(lambda: text in self.log(machine).read_text(), 40, f"tf-{machine} logs {text}", 0.2)
+        wait_until(
+            lambda: text in self.log(machine).read_text(), 40, f"tf-{machine} logs {text}", 0.2
+        )
 
     def configure(self, machine: int, name: str, value: object) -> None:
         """Changes a setting in the machine's node.toml. None removes it."""
@@ -145,7 +154,9 @@ class Machines:
             require(n not in self.running, f"tf-{n} runs already")
             with open(self.log(n), "ab") as log:
                 command = [self.binary, "serve", "--config", str(self.config(n)), *flags.split()]
-                self.running[n] = subprocess.Popen(command, env={}, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                self.running[n] = subprocess.Popen(
+                    command, env={}, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                )
 
     def exit_status(self, machine: int) -> int:
         status = self.running[machine].wait(40)

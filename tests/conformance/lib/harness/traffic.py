@@ -62,7 +62,9 @@ class Traffic:
                         self.consumed.add(HEAD.unpack(message.value())[0])
                 self.producer.poll(0)
                 value, partition = HEAD.pack(self.sent), self.sent % PARTITIONS
-                self.producer.produce(TOPIC, value, partition=partition, on_delivery=self.on_delivery)
+                self.producer.produce(
+                    TOPIC, value, partition=partition, on_delivery=self.on_delivery
+                )
                 self.sent += 1
             except (KafkaException, SystemError) as error:
                 self.errors.append(str(error))

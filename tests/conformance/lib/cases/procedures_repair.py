@@ -6,10 +6,11 @@ import shutil
 import time
 from pathlib import Path
 
-from cases.procedures import covers
 from harness.load import TOPIC, wait_until
 from harness.machines import SEEDS, Machines, host
 from harness.traffic import PARTITIONS, require
+
+from cases.procedures import covers
 
 
 def resume_retention(m: Machines) -> None:

@@ -4,10 +4,11 @@ import re
 import shutil
 import subprocess
 
-from cases.procedures import TREE, covers
 from harness.load import TOPIC, wait_until
 from harness.machines import SEEDS, Machines, host, replace_in
 from harness.traffic import require
+
+from cases.procedures import TREE, covers
 
 LAST_RELEASE = "20328bc"
 

@@ -6,10 +6,11 @@ import shutil
 import ssl
 import time
 
-from cases.procedures import covers
 from harness.load import TOPIC, wait_until
 from harness.machines import SEEDS, Machines, host, replace_in
 from harness.traffic import require
+
+from cases.procedures import covers
 
 
 def add_application(m: Machines) -> dict[str, str]:

@@ -3,6 +3,7 @@
 import contextlib
 import re
 import shutil
+import subprocess
 import time
 from pathlib import Path
 
@@ -74,11 +75,10 @@ def restore_elsewhere(m: Machines) -> None:
     m.begin()
     saved = back_up(m)
     moves = " ".join(f"--move {host(n)}={host(n + 10)}" for n in SEEDS)
+    moves += f" --authority {m.authority}"
     for n in SEEDS:
         m.folder(n + 10).mkdir()
-        m.run(
-            f"restore {n}.tar --config {m.config(n + 10)} --name monday {moves} --authority {m.authority}"
-        )
+        m.run(f"restore {n}.tar --config {m.config(n + 10)} --name monday {moves}")
     m.start(11, 12, 13)
     original, m.admin = m.admin, m.folder(11) / "client.properties"
     resume_retention(m)
@@ -244,7 +244,9 @@ def damaged_records(m: Machines) -> None:
     damage_everywhere(m, "order-1-")
     m.start(*SEEDS)
     m.traffic.flows()
-    require(not m.succeeds("consume orders --until-end --timeout 3s"), "damage is served")
+    # A consumer waits at the damage, which the leader so discovers.
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        require(m.attempt("consume orders --until-end", seconds=10).returncode, "damage is served")
     m.finds("replica damaged")
     announced = m.run("topic elect orders 0 --unclean")
     for first, last in reversed(re.findall(r"offsets (\d+) to (\d+) are lost", announced)):

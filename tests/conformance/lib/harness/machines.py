@@ -35,7 +35,9 @@ class Machines:
         self.mounts: list[Path] = []
         self.traffic = Traffic(str(home / "clients.log"))
 
-    def attempt(self, line: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    def attempt(
+        self, line: str, stdin: str = "", seconds: int = 150
+    ) -> subprocess.CompletedProcess[str]:
         """Runs `taffrail LINE` as the administrator."""
         login = {"TAFFRAIL_COMMAND_CONFIG": str(self.admin)} if self.admin.exists() else {}
         done = subprocess.run(
@@ -45,7 +47,7 @@ class Machines:
             input=stdin,
             capture_output=True,
             text=True,
-            timeout=150,
+            timeout=seconds,
         )
         with open(self.home / "commands.log", "a") as log:
             log.write(f"$ taffrail {line}: status {done.returncode}\n{done.stdout}{done.stderr}")

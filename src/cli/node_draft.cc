@@ -73,6 +73,9 @@ Result<NodeDraft> draft_on_volumes(Task& task, Host& host, const Serve& options,
   KafkaSettings& said = draft.kafka.settings;
   if (std::string why = volumes.place_data(task, directories, draft.has_default_data); !why.empty())
     said.objections.push_back(std::move(why));
+  for (const std::string& directory : directories)
+    if (volumes.is_image() && directory.starts_with('/') && !volumes.is_mounted(directory))
+      said.notes.push_back(directory + " is on no volume, so its data ends with the container");
   if (directories != data_directories_of({})) std::erase(said.notes, kDataInTmp);
   return draft;
 }

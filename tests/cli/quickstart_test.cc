@@ -66,5 +66,16 @@ TEST(Shipped, TheImageHasTheVolumesOfKafkasImages) {
   std::filesystem::remove_all(root);
 }
 
+void run_on_private_machine(const std::string& script) {
+  const tests::Ran ran = tests::run_shell(tests::source_dir() + "/tests/cli/support/" + script +
+                                          " " + tests::binary_dir() + "/taffrail");
+  if (ran.status == 77) GTEST_SKIP() << "this system allows no namespaces";
+  EXPECT_EQ(ran.status, 0) << ran.text;
+}
+
+TEST(Shipped, AContainerKeepsItsDataAndItsProtection) { run_on_private_machine("containers"); }
+
+TEST(Shipped, AWrongCertificateIsRefusedOrReported) { run_on_private_machine("certificates"); }
+
 }  // namespace
 }  // namespace taffrail

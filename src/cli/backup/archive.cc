@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "cli/disk_path.h"
+#include "cli/kafka/image_files.h"
 
 namespace taffrail::cli {
 namespace {
@@ -100,7 +101,7 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
          name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
-         name == "follows_mounted_files";
+         name == kFollowsFilesMark;
 }
 
 DataDirectory directory_at(Session& session, const std::string& path) {

@@ -11,8 +11,6 @@
 namespace taffrail::cli {
 namespace {
 
-constexpr const char* kFollowsFilesMark = "/follows_mounted_files";
-
 class ImageSearch {
  public:
   ImageSearch(Task& task, Host& host, const Volumes& volumes)
@@ -133,7 +131,7 @@ ImageFiles find_image_files(Task& task, Host& host, const Volumes& volumes,
 
 bool follows_image_files(Task& task, Host& host, const std::vector<std::string>& directories) {
   return std::ranges::any_of(directories, [&](const std::string& directory) {
-    return host.path_exists(task, directory + kFollowsFilesMark).value_or(false);
+    return host.path_exists(task, directory + "/" + kFollowsFilesMark).value_or(false);
   });
 }
 
@@ -141,7 +139,7 @@ Result<> mark_as_following_image_files(Task& task, Host& host,
                                        const std::vector<std::string>& directories) {
   if (follows_image_files(task, host, directories)) return {};
   TRY(host.make_private_directory(task, directories.front()));
-  return host.write_private_file(task, directories.front() + kFollowsFilesMark, "",
+  return host.write_private_file(task, directories.front() + "/" + kFollowsFilesMark, "",
                                  IfExists::kReplace);
 }
 

@@ -15,6 +15,8 @@ namespace taffrail::cli {
 
 /// "use" applies the files to a node of an earlier version too, and "ignore" to no node.
 inline constexpr const char* kMountedFilesVariable = "TAFFRAIL_MOUNTED_FILES";
+/// The name of the mark in a data directory.
+inline constexpr const char* kFollowsFilesMark = "follows_mounted_files";
 /// Bitnami's image copies its mounted directory to this one.
 inline constexpr std::string_view kBitnamiConfig = "/opt/bitnami/kafka/config";
 

@@ -51,8 +51,10 @@ Volumes::Volumes(Task& task, Host& host)
     if (fields.size() < 6 || fields[4] == "/") continue;
     for (size_t at; (at = fields[4].find("\\040")) != std::string::npos;)
       fields[4].replace(at, 4, " ");
-    mounts_.push_back({fields[4], fields[3] == "/" && line.contains(" - tmpfs "),
-                       fields[5].starts_with("ro"), is_anonymous_volume(fields[3])});
+    const bool is_scratch =
+        (fields[3] == "/" && line.contains(" - tmpfs ")) || fields[3].contains("~empty-dir/");
+    mounts_.push_back(
+        {fields[4], is_scratch, fields[5].starts_with("ro"), is_anonymous_volume(fields[3])});
   }
 }
 
@@ -72,7 +74,9 @@ Volumes::Intent Volumes::intent_for(const std::string& place) const {
   if (mount->is_anonymous) return place == kImageData ? Intent::kAnonymous : Intent::kNone;
   // A container with a read-only root gets these as scratch space.
   if (mount->path == "/tmp" || mount->path == "/var" || mount->path == "/var/lib")
-    return is_image_ && !mount->is_in_memory ? Intent::kSystemDirectory : Intent::kNone;
+    return is_image_ && !mount->is_scratch ? Intent::kDoubtful : Intent::kNone;
+  if (const Mount* own = find(kImageData); mount->is_scratch && own != nullptr && !own->is_scratch)
+    return Intent::kDoubtful;
   // The image's own volume ranks lower, because not every runtime shows that it is anonymous.
   return place == kImageData ? Intent::kOwn : Intent::kKafka;
 }

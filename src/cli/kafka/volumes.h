@@ -26,12 +26,12 @@ class Volumes {
  private:
   struct Mount {
     std::string path;
-    bool is_in_memory = false;
+    bool is_scratch = false;  ///< It is in memory, or ends with its pod.
     bool is_read_only = false;
     bool is_anonymous = false;  ///< The container's runtime made it, and removes it.
   };
   /// How clearly a mount is meant for the node's data, in ascending order.
-  enum class Intent : uint8_t { kNone, kAnonymous, kSystemDirectory, kOwn, kKafka };
+  enum class Intent : uint8_t { kNone, kAnonymous, kDoubtful, kOwn, kKafka };
 
   const Mount* find(const std::string& path) const;
   Intent intent_for(const std::string& place) const;

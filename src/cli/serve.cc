@@ -163,6 +163,15 @@ Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
   return credentials;
 }
 
+/// Without the mark, a new node would drop the protection of mounted files at its next start.
+Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
+  if (!plan.follows_image_files) return {};
+  const Result<> marked = mark_as_following_image_files(task, session.host, plan.config.data_dirs);
+  if (marked || !has_run(task, session.host, plan.config.data_dirs)) return marked;
+  session.runtime.log().warn("config", "{}", marked.error().text());
+  return {};
+}
+
 }  // namespace
 
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options) {
@@ -212,14 +221,15 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   for (const std::string& error : plan.config.config_errors)
     runtime.log().error("config", "{}", error);
   std::optional<CredentialLoader> loader;
-  const security::CredentialsPtr credentials = TRY(load_credentials(task, session, plan, loader));
-  if (plan.follows_image_files) {
-    // Without the mark, a new node would drop the protection of those files at its next start.
-    const Result<> marked =
-        mark_as_following_image_files(task, session.host, plan.config.data_dirs);
-    if (!marked && !has_run(task, session.host, plan.config.data_dirs)) return marked;
-    if (!marked) runtime.log().warn("config", "{}", marked.error().text());
+  const Result<security::CredentialsPtr> loaded = load_credentials(task, session, plan, loader);
+  if (const Result<> ready =
+          loaded ? mark_directories(task, session, plan) : std::unexpected(loaded.error());
+      !ready) {
+    // The other shards already run, and only a node's stop releases them.
+    Node(runtime, plan.config, std::move(shards)).stop(task);
+    return ready;
   }
+  const security::CredentialsPtr& credentials = *loaded;
   if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
     runtime.log().warn(
         "config", "cannot protect the data directories against being opened by Apache Kafka: {}",

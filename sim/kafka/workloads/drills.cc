@@ -248,9 +248,12 @@ void DrillRun::empty_seeds() {
   if (!expect(world_.run_until(all_vote, 60_s), "five brokers do not become voters")) return;
   world_.run_for(500_ms);
   const ClusterId generation = cluster_.node(0)->context().cluster();
+  // Seeds that return together can agree before a survivor has dialled either of them.
+  const Duration away = 1_ms * draws_.draw_between(1, 6'000, "until they return");
+  const int64_t spread_ms = draws_.hits(3, 4, "together") ? 1 : 4'000;
   for (uint32_t i = 0; i < cluster_.seed_count(); ++i) {
     world_.wipe(cluster_.broker(i));
-    world_.after(1_ms * draws_.draw_between(1, 6'000, "until it returns"),
+    world_.after(away + 1_ms * draws_.draw_between(0, spread_ms, "later"),
                  [this, i] { world_.restart(cluster_.broker(i)); });
   }
   expect(cluster_.await_serving(60_s), "seeds with new disks do not start");

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "api/trash.h"
 #include "client/fetched.h"
 #include "controller/controller.h"
+#include "node/shard.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/workloads/workload.h"
@@ -25,6 +27,12 @@ StoredLogs logs_of_broker(SimCluster& cluster, uint32_t broker) {
 
 InodeRef root_of_disk(SimCluster& cluster, uint32_t broker, const PartitionKey& key) {
   return disk_of_log(cluster, broker, key).image().parent_of("file").value().first;
+}
+
+bool calls_stray(SimCluster& cluster, uint32_t broker, const PartitionKey& key) {
+  return std::ranges::any_of(cluster.node(broker)->shards(), [&](BrokerShard* shard) {
+    return std::ranges::count(shard->trash().strays(), key) > 0;
+  });
 }
 
 History::Loss loss_of_entries(const HistoryKey& at, const std::vector<Entry>& entries) {
@@ -81,6 +89,7 @@ void LossLedger::survey_group(const PartitionKey& key, const LogView& log,
   Group& group = groups_[key];
   std::vector<const StoredLog*> going_on = copies;
   std::erase_if(going_on, [](const StoredLog* copy) { return !copy->state; });
+  if (going_on.empty() && key == kMetadataPartition) is_cluster_lost_ = true;
   if (!going_on.empty() && std::ranges::none_of(going_on, &StoredLog::has_front)) {
     // Each record of the metadata depends on all earlier ones.
     if (key == kMetadataPartition) going_on.clear();
@@ -96,10 +105,26 @@ void LossLedger::survey_group(const PartitionKey& key, const LogView& log,
   }
 }
 
-void LossLedger::note_topics(uint32_t broker, LogIndex entry) {
-  if (entry != topics_noted_ + 1) return;
+void LossLedger::note_topics(uint32_t broker, bool is_snapshot) {
+  const Controller& controller = *cluster_.node(broker)->controller();
+  const LogIndex entry = controller.applied();
+  if (entry <= topics_noted_) return;
+  const ClusterImage& image = controller.image();
+  // The metadata gives up a hole by a snapshot that lacks all entries from there on.
+  if (is_snapshot && has_gaps(kMetadataPartition)) {
+    const std::set<LogIndex>& missed = groups_.at(kMetadataPartition).missed;
+    LogIndex kept;
+    bool lacks_topic = false;
+    for (const auto& [id, topic] : topics_) {
+      if (image.find_topic(id) != nullptr)
+        kept = std::max(kept, topic.created);
+      else
+        lacks_topic = lacks_topic || (!topic.deleted && !topic.forgotten);
+    }
+    if (const auto from = missed.upper_bound(kept); lacks_topic && from != missed.end())
+      give_up(kMetadataPartition, *from, entry);
+  }
   topics_noted_ = entry;
-  const ClusterImage& image = cluster_.node(broker)->controller()->image();
   for (const auto& [id, topic] : image.topics())
     if (!topics_.contains(id)) topics_[id] = {topic.name, entry};
   for (auto& [id, topic] : topics_)
@@ -141,8 +166,10 @@ std::optional<Violation> LossLedger::check_strays() const {
     const auto& [key, broker] = stray;
     if (root != root_of_disk(cluster_, broker, key)) continue;
     if (!disks.contains(broker)) disks[broker] = logs_of_broker(cluster_, broker);
-    if (!disks[broker][key].state)
-      return violated("lost-log", "broker {} has deleted its log of {}-{}, and no record says so",
+    if (!disks[broker][key].state ||
+        (cluster_.serving(broker) && !calls_stray(cluster_, broker, key)))
+      return violated("lost-log",
+                      "broker {} has deleted or trashed its log of {}-{}, and no record says so",
                       broker + 1, topics_.at(key.topic).name, key.partition)
           .about(subject::log(key.text()));
   }
@@ -161,6 +188,11 @@ bool LossLedger::has_missed(const PartitionKey& key, LogIndex index) const {
 
 bool LossLedger::has_gaps(const PartitionKey& key) const {
   return groups_.contains(key) && (groups_.at(key).front_lost || !groups_.at(key).holes.empty());
+}
+
+bool LossLedger::has_gaps(std::string_view topic) const {
+  return std::ranges::any_of(partitions_of(topic),
+                             [this](const PartitionKey& key) { return has_gaps(key); });
 }
 
 size_t LossLedger::ends_lost(const PartitionKey& key) const {

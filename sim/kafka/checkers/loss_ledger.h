@@ -51,8 +51,8 @@ class LossLedger {
   bool is_beyond_promise(const PartitionKey& key) const { return groups_.contains(key); }
   /// Call before a broker starts, because its recovery removes the evidence.
   void survey();
-  /// Call when a broker has applied an entry of the metadata.
-  void note_topics(uint32_t broker, LogIndex entry);
+  /// Call when a broker has applied an entry or a snapshot of the metadata.
+  void note_topics(uint32_t broker, bool is_snapshot);
   /// A new leader lacks the committed entries from `from` to `last`. Returns false, and records
   /// nothing, if a disk held the first of them.
   bool give_up(const PartitionKey& key, LogIndex from, LogIndex last);
@@ -64,14 +64,17 @@ class LossLedger {
   bool has_gaps(const PartitionKey& key) const;
   /// The number of times that the log has lost its end.
   size_t ends_lost(const PartitionKey& key) const;
+  /// Whether no voter has kept its log of the metadata.
+  bool is_cluster_lost() const { return is_cluster_lost_; }
   uint64_t lost_count() const;
   /// The lost entries of all topics of this name. A topic whose creation was lost has lost all.
   std::vector<Entry> lost_entries(std::string_view topic) const;
+  bool has_gaps(std::string_view topic) const;
   /// Whether the metadata has lost the creation of a topic of this name.
   bool is_forgotten(std::string_view topic) const;
   /// Returns `history` without the claims about lost records.
   History without_losses(History history, const std::string& topic) const;
-  /// A log whose topic the metadata has lost stays on its disk.
+  /// A log whose topic the metadata has lost stays on its disk, and out of the trash.
   std::optional<Violation> check_strays() const;
 
  private:
@@ -110,6 +113,7 @@ class LossLedger {
   LogIndex topics_noted_;
   /// For each stray and its broker: the root of its disk, which a wipe replaces.
   std::map<std::pair<PartitionKey, uint32_t>, InodeRef> strays_;
+  bool is_cluster_lost_ = false;
   bool is_ordered_ = false;
   uint64_t given_up_ = 0;
 };

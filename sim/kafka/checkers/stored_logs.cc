@@ -131,7 +131,8 @@ class StoredLogReader {
       if (e.data_file != 0)
         return is_in_data_file(path, {e.data_file, static_cast<uint32_t>(e.position), e.size},
                                e.crc);
-      return crc32c(bytes.subspan(e.position, e.size)) == e.crc;
+      return e.position + e.size <= bytes.size() &&
+             crc32c(bytes.subspan(e.position, e.size)) == e.crc;
     };
     uint64_t intact = kSegmentHeaderSize;
     const std::string_view text = as_text(bytes);
@@ -140,12 +141,12 @@ class StoredLogReader {
       const auto size = chunk_header_bytes(key, at, bytes.subspan(at, kChunkHeaderSize));
       if (!size || *size > bytes.size() - at) continue;
       const auto chunk = parse_chunk(key, at, Slice(bytes.subspan(at, *size)));
-      if (!chunk || chunk->end > bytes.size() || !std::ranges::all_of(chunk->envelopes, is_intact))
-        continue;
-      intact += chunk->end - at;
+      if (!chunk) continue;
+      if (std::ranges::all_of(chunk->envelopes, is_intact)) intact += chunk->end - at;
       for (const Envelope& e : chunk->envelopes)
-        into.insert({e.meta.index,
-                     {e.meta.term, {path, e.data_file == 0 && e.size > 0 ? e.position : at}}});
+        if (is_intact(e))
+          into.insert({e.meta.index,
+                       {e.meta.term, {path, e.data_file == 0 && e.size > 0 ? e.position : at}}});
     }
     return intact;
   }

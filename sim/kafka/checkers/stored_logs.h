@@ -16,7 +16,7 @@ struct StoredLog {
     std::string path;
     uint64_t position = 0;
   };
-  /// An entry whose checksums match. A chunk with one damaged batch has no intact entry.
+  /// An entry whose checksums match.
   struct Intact {
     Term term;
     Place place;

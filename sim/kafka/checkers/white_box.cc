@@ -49,6 +49,12 @@ Violation about_stored(Violation violation, const RaftGroup& replica, LogIndex i
   return violation;
 }
 
+bool shows_no_damage(const RaftGroup& replica) {
+  const LogView& view = replica.raft().log();
+  return !replica.log().possibly_longer() && view.known_from() == view.prefix().index &&
+         replica.log().holes().empty();
+}
+
 // A cut has to take the memberships and the terms of its entries along, in Raft and in storage.
 std::optional<Violation> check_summaries(const RaftGroup& replica) {
   const Log& log = replica.log();
@@ -293,7 +299,9 @@ void WhiteBox::keep_applied(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
   // Any topic may become compacted later.
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
-    (*applied)[key][entry.meta.index] = {entry.meta, Slice(entry.payload.view())};
+    // The first version stays, because an unclean election puts stand-ins into holes.
+    if (const auto [kept, fresh] = (*applied)[key].try_emplace(entry.meta.index); fresh)
+      kept->second = {entry.meta, Slice(entry.payload.view())};
   };
 }
 
@@ -307,7 +315,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     RaftGroup* group = node == nullptr ? nullptr : node->find_group(key);
     if (group == nullptr) continue;
     if (sent == nullptr) keep_applied(node->find_partition(key));
-    if (sent == nullptr && unharmed(disk_of(i, key)))
+    if (sent == nullptr && (unharmed(disk_of(i, key)) || shows_no_damage(*group)))
       if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
                       &group->raft(), nullptr, nullptr, false, ledger_.is_ordered()});

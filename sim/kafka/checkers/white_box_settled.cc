@@ -8,6 +8,7 @@
 #include "controller/controller.h"
 #include "node/identity.h"
 #include "node/shard.h"
+#include "partition/command.h"
 #include "partition/producers.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
@@ -34,7 +35,6 @@ std::string producer_text(const ProducerTable& table, ProducerId id) {
                          : fmt::format("a transaction open since offset {}", state.open.value));
 }
 
-// I-S5: names the first difference between a replica's producers and those of a replay.
 // A cut forgets transactions that committed after the log's prefix, so AbortedRange::stable may be
 // higher on that replica. Ranges below `start` concern no record.
 Slice comparable_producers(ProducerTable table, Offset start) {
@@ -54,6 +54,20 @@ bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
          partition.applied().index < history.rbegin()->first && !partition.log_start_is_current();
 }
 
+ProducerTable producers_of_history(const AppliedLog& history, LogIndex last) {
+  ProducerTable table;
+  for (const auto& [index, entry] : history) {
+    if (index > last) break;
+    if (entry.meta.kind == EntryKind::kBatch)
+      table.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
+    if (entry.meta.kind != EntryKind::kCommand) continue;
+    if (const auto command = PartitionCommand::decode(entry.payload))
+      for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
+  }
+  return table;
+}
+
+// I-S5: names the first difference between a replica's producers and those of a replay.
 Violation other_producers(uint32_t broker, const ProducerTable& live,
                           const ProducerTable& replayed) {
   Violation wrong("I-S5 replay", "a replica's producer state differs from a replay of its log");
@@ -243,10 +257,7 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   // It neither leads nor serves until another replica has sent the table.
   if (partition.awaits_producer_table() || may_be_replaying(partition, history))
     return std::nullopt;
-  ProducerTable replayed;
-  for (const auto& [index, entry] : history)
-    if (index <= partition.applied().index && entry.meta.kind == EntryKind::kBatch)
-      replayed.apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+  ProducerTable replayed = producers_of_history(history, partition.applied().index);
   ProducerTable live = partition.producer_table();
   for (ProducerTable* table : {&replayed, &live})
     table->apply_start(std::max(start, partition.log().prefix_offset()));
@@ -296,11 +307,6 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               replayed = {};
               next_offset.reset();
               walked.clear();
-              continue;
-            }
-            if (!entries && ledger_.has_missed(partition->key(), next)) {
-              ++next;
-              next_offset.reset();
               continue;
             }
             if (!entries) {
@@ -363,8 +369,16 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
           // Each replica drops aborted ranges when it has compacted their records.
           const Offset from =
               partition->config().compacted ? Offset(INT64_MAX) : partition->view().log_start;
-          if (!may_be_replaying(*partition, (*applied_)[partition->key()]))
-            compare_state(states, partition->key(), at, i, comparable_producers(live, from), out);
+          const AppliedLog& history = (*applied_)[partition->key()];
+          if (may_be_replaying(*partition, history)) continue;
+          // After a lost end, the state of deleted entries may differ from that of a replay.
+          if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) continue;
+          const Slice state = comparable_producers(live, from);
+          compare_state(states, partition->key(), at, i, state, out);
+          if (comparable) continue;
+          replayed = producers_of_history(history, at);
+          if (comparable_producers(replayed, from) != state)
+            report(other_producers(i, live, replayed));
         }
       },
       30_s);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/internal_topics.h"
 #include "consensus/driver_counts.h"
 #include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
@@ -120,7 +121,7 @@ void Run::judge() {
       has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
         check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
-    add_to(found, replicas.violations);
+    if (!ledger().has_gaps(kOffsetsTopic)) add_to(found, replicas.violations);
     report_.expired = replicas.expired;
   }
   // A connection stays for a while if its close was lost, or is still on a slow link. So does that
@@ -139,9 +140,13 @@ void Run::judge() {
 }
 
 // Only a later write reveals a lost one. Without one the loss is undetectable.
-void Run::excuse_lying_disks() {
-  if (!failed() || world_.failure() || !inside_.follows_from_lie(*report_.violation)) return;
-  ++report_.lies;
+void Run::excuse_verdict() {
+  if (!failed() || world_.failure() || is_inexcusable(*report_.violation)) return;
+  if (inside_.follows_from_lie(*report_.violation))
+    ++report_.lies;
+  else if (!ledger().is_cluster_lost())
+    return;
+  report_.all_violations.clear();
   report_.violation.reset();
 }
 
@@ -162,7 +167,7 @@ Duration Run::clock_spread() const {
 }
 
 void Run::sum_up(const RunOptions& options) {
-  excuse_lying_disks();
+  excuse_verdict();
   report_.sent = workload_.history().sends().size();
   report_.acked = workload_.history().count(History::Outcome::kAcked);
   report_.generations = group_.history().generations();
@@ -178,6 +183,7 @@ void Run::sum_up(const RunOptions& options) {
   report_.asides = {{"quotas set", workload_.quotas_set()},
                     {"operator's word", workload_.gone_without() + unclean_starts_},
                     {"entries lost", ledger().lost_count()},
+                    {"excused: the cluster is lost", ledger().is_cluster_lost() ? 1 : 0},
                     {"excused: a disk lied", report_.lies},
                     {"excused: other clients after a loss", excused_},
                     {"excused: too few brokers", no_topic_ ? 1 : 0},

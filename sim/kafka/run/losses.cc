@@ -19,7 +19,7 @@ void Run::keep_ledger() {
   };
   cluster_.on_metadata = [this, other = cluster_.on_metadata](uint32_t broker, const Entry* entry) {
     if (other) other(broker, entry);
-    if (entry != nullptr) ledger().note_topics(broker, entry->meta.index);
+    ledger().note_topics(broker, entry == nullptr);
     if (is_retention_paused(cluster_.node(broker)->controller()->image()))
       losses_paused_for_ = ledger().ends_lost(kMetadataPartition);
   };
@@ -46,12 +46,8 @@ client::ClusterOptions Run::as_operator() const {
   return options;
 }
 
-// Damage that has cost nothing must heal without an operator, unless disks were replaced.
 void Run::repair_losses() {
   if (!ledger().is_open() || !check()) return;
-  ledger().survey();
-  const bool replaced = nemesis_.took_effect(FaultKind::kWipe) > 0;
-  if (!ledger().has_missed_any() && !replaced && scenario_.run != RunKind::kAny) return;
   const std::optional<std::string> why = accept_loss(nemesis_.core());
   if (check()) blame_liveness(why, "after the operator has accepted the loss: ");
   watch_holes();
@@ -61,11 +57,12 @@ void Run::repair_losses() {
 void Run::watch_holes() {
   world_.after(1_s, [this] {
     const auto waits = [this](const Partition* partition) {
-      return ledger().has_gaps(partition->key()) && partition->group() != nullptr &&
+      return ledger().is_beyond_promise(partition->key()) && partition->group() != nullptr &&
              !partition->group()->trouble().empty();
     };
     for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
       if (cluster_.serving(i) && std::ranges::any_of(cluster_.node(i)->partitions(), waits)) {
+        ledger().survey();
         workload_.go_without(as_operator());
         break;
       }

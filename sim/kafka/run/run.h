@@ -116,7 +116,7 @@ class Run {
   void conclude(std::vector<Violation> found);
   /// Whether to drop the verdict of an oracle that does not read the ledger. Counts the excuse.
   bool is_excused(const Violation& violation, const Activity* of = nullptr);
-  void excuse_lying_disks();
+  void excuse_verdict();
   std::optional<Violation> look();
   std::optional<Violation> check_trims() const;
   void sample_clocks();
@@ -149,7 +149,6 @@ class Run {
   bool unavailable_ = false;  ///< Too few brokers were left to found the cluster.
   const Activity* bookkeeper_ = nullptr;
   size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
-  bool cluster_lost_ = false;     ///< No disk holds any of the metadata, so the run has ended.
   uint64_t excused_ = 0;
   bool group_finished_ = false;
   bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.

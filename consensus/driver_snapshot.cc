@@ -354,10 +354,10 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
     const auto [node, least] = questions[i];
     if (!d.peers.connected(node)) continue;
     Result<PeerSnapshot> answer = d.snapshots.call_for_snapshot(task, node, key, 2_s, least);
-    if (!answer && answer.error().code == Errc::kNotLeader && key != kMetadataPartition && !least)
+    if (!answer && answer.error().code == Errc::kNotLeader && !least)
       questions.emplace_back(node, log.compacted() ? log.prefix().index : LogIndex(0));
     // A replica that lags has too old a table, and the next one may have a better one.
-    if (answer && key != kMetadataPartition && answer->last.index < log.prefix().index) continue;
+    if (answer && answer->last.index < log.prefix().index) continue;
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }

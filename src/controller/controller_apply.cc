@@ -117,7 +117,7 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
     if (state) {
       take_image(std::move(state->image), theirs->first);
       runtime.log().info("controller",
-                         "restored the metadata up to entry {} from the leader's snapshot",
+                         "restored the metadata up to entry {} from another node's snapshot",
                          applied.index.value);
       return;
     }
@@ -326,7 +326,8 @@ Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
   if (image_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
-  if (!log.snapshot_id()) TRY(take_snapshot(task));
+  // A follower is asked only for a repair, which its saved snapshot may be too old for.
+  if (!log.snapshot_id() || group->role() != Role::kLeader) TRY(take_snapshot(task));
   Result<Snapshot> snapshot = log.read_snapshot(task);
   if (!snapshot && snapshot.error().code == Errc::kCorrupt) {
     // The snapshot is unusable, but its content is in memory: write a new one.

@@ -242,9 +242,13 @@ void Node::State::run_members(Task& task) {
   for (;;) {
     bool under_way = false;
     RaftGroup* group = shard_.driver()->find(kMetadataPartition);
-    if (group != nullptr && group->commit_is_current() && retiring_->pass_on_group_zero()) {
+    // An image that waits for a repair lacks brokers, and would remove the members that can give
+    // it.
+    const bool decides = group != nullptr && group->commit_is_current() &&
+                         controller_->applied() >= group->opened_at();
+    if (decides && retiring_->pass_on_group_zero()) {
       under_way = true;
-    } else if (group != nullptr && group->commit_is_current()) {
+    } else if (decides) {
       MetadataMembers wanted = wanted_metadata_members(controller_->image(), group->configuration(),
                                                        alive_brokers(), config_.id);
       const Result<bool> done =

@@ -187,8 +187,11 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
                     at_node(replica.id), raft.log().prefix().index.value, raft.commit().value)
         .about(at_entry(raft.log().prefix().index));
   }
+  // A snapshot from before an unclean election names the survivors too (Raft::snapshot_offer).
+  const Configuration& first = raft.log().memberships().front().value;
   if (const auto* there = membership_at(raft.log().prefix().index);
-      there && raft.log().memberships().front().value != there->value) {
+      there && first != there->value &&
+      !(replica.overruled && first.old_voters == there->value.voters)) {
     return with_commit(violated("I-R12 snapshots",
                                 "the log of {} begins after entry {} with the members \"{}\", but "
                                 "they were \"{}\"",
@@ -408,7 +411,7 @@ std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& repl
     }
   }
   if (!unchanged) seen.memberships.assign(memberships.begin(), memberships.end());
-  if (raft.role() == Role::kLeader && uncommitted > 1) {
+  if (raft.role() == Role::kLeader && uncommitted > (replica.overruled ? 2 : 1)) {
     return violated("I-R10 config safety", "{} has {} uncommitted changes of the members at once",
                     at_node(replica.id), uncommitted)
         .about(at_entry(memberships.back().index))

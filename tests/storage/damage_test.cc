@@ -677,6 +677,7 @@ TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
   append_batches(log, Term(2), 1, 50);
   world.close();
   world.disk.spoil(replacement.file, replacement.offset - 1);  // The truncation stands before it.
+  world.disk.spoil(replacement.file, replacement.offset);
   ASSERT_TRUE(world.open(ample()));
   const Log& found = *world.store->find_log(test_key(0));
   EXPECT_EQ(found.last(), (EntryId{LogIndex(2), Term(1)}));

@@ -70,8 +70,10 @@ class Bookkeeper final : public ClientActivity {
 };
 
 Result<> Bookkeeper::work(Client& c, bool is_last) {
-  const auto created =
-      client::Admin(c.view).create_topic(c.task, {kBooksTopic, 1, replicas_}, c.in(2_s));
+  // A broker whose clock has jumped back would refuse every record for good.
+  const client::NewTopic books{
+      kBooksTopic, 1, replicas_, {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
+  const auto created = client::Admin(c.view).create_topic(c.task, books, c.in(2_s));
   if (!created && created.error().code != Errc::kExists) return std::unexpected(created.error());
   client::TransactionalOptions options{kName, 5_s};
   options.producer.linger = {};

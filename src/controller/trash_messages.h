@@ -24,7 +24,7 @@ struct ClosedLog {
   PartitionKey key;
   ReplicaId replica;
   Fate fate = Fate::kStray;
-  std::string name = {};  ///< Of its topic; empty if the metadata does not know it.
+  std::string name = {};  ///< The topic's name; empty if the metadata does not know it.
   int64_t size_bytes = 0;
   std::optional<WallTime> since = {};
   std::optional<WallTime> until = {};
@@ -35,7 +35,7 @@ struct ClosedLog {
   bool is_founder = false;
   /// It has every entry that its replica has ever acknowledged.
   bool can_vote = false;
-  /// Of its newest membership. Both are empty if it has none, and then the founders vote.
+  /// Its newest membership. Both are empty if it has none, and then the founders vote.
   std::vector<ReplicaId> voters = {};
   std::vector<ReplicaId> old_voters = {};
 };

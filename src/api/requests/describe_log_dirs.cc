@@ -77,6 +77,13 @@ Directory directory_of(Task& task, BrokerContext& shard) {
   return out;
 }
 
+// This answer leaves the directories out, because a disk that hangs must not delay it.
+protocol::DescribeLogDirsResponse response_of_replicas(Task& task, BrokerContext& broker) {
+  auto states = replica_states(task, broker);
+  if (!states) return {.error_code = ErrorCode::kRequestTimedOut};
+  return {.replicas = *std::move(states)};
+}
+
 }  // namespace
 
 Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
@@ -84,18 +91,10 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
   return Outcome<protocol::DescribeLogDirsResponse>::later([&broker = request.broker,
                                                             message =
                                                                 std::move(message)](Task& task) {
+    if (!message.trash.empty())
+      return protocol::DescribeLogDirsResponse{.trash = serve_trash(task, broker, message.trash)};
+    if (message.include_replicas) return response_of_replicas(task, broker);
     protocol::DescribeLogDirsResponse response;
-    if (!message.trash.empty()) {
-      response.trash = serve_trash(task, broker, message.trash);
-      return response;
-    }
-    // This answer leaves the directories out, because a disk that hangs must not delay it.
-    if (message.include_replicas) {
-      auto states = replica_states(task, broker);
-      if (!states) response.error_code = ErrorCode::kRequestTimedOut;
-      if (states) response.replicas = *std::move(states);
-      return response;
-    }
     std::vector<Question<Directory>> questions;
     for (uint32_t i = 0; i < broker.runtime().shard_count(); ++i) {
       const auto answer = questions.emplace_back(broker.runtime()).answer();

@@ -194,10 +194,13 @@ Result<Chain> serve_log_end(DriverState& driver, Slice body) {
 void run_unclean_start(Task& task, DriverState& driver) {
   const Instant first_check = driver.runtime.now() + kOthersStartWithin;
   std::string logged;
+  bool had_leader = false;
   while (driver.runtime.sleep_for(task, 1_s)) {
     RaftGroupState* g = driver.find(kMetadataPartition);
-    if (g != nullptr && g->raft.leader() && !g->awaits_repair()) return;
+    had_leader = had_leader || (g != nullptr && g->raft.leader());
     if (g == nullptr || driver.runtime.now() < first_check || g->raft.forces_voters()) continue;
+    // A replay may meet its damage after the election.
+    if (had_leader && !g->awaits_repair()) return;
     std::string why = driver.doubts.trouble(*g);
     if (why.empty() && g->awaits_repair()) {
       why = handle_damaged_metadata(task, driver, *g);
@@ -205,7 +208,7 @@ void run_unclean_start(Task& task, DriverState& driver) {
         driver.runtime.log().error("raft", "the cluster's metadata waits for a repair: {}", why);
       continue;
     }
-    if (why.empty() || g->raft.leader()) continue;
+    if (why.empty() || had_leader) continue;
     if (driver.options.unclean) {
       const Result<> done =
           elect_uncleanly(task, driver, kMetadataPartition, driver.heartbeats.connected_nodes());

@@ -110,7 +110,8 @@ void Controller::State::fetch_image(Task& task, const Configuration& voters) {
     if (theirs && theirs->first.index < log.prefix().index)
       theirs = fail(Errc::kUnavailable, fmt::format("the leader's snapshot reaches only entry {}",
                                                     theirs->first.index.value));
-    if (theirs && theirs->first.index > committed)
+    // I-S20. The term also rules out the image of a replica that an unclean election left out.
+    if (theirs && log.term_at(theirs->first.index) != theirs->first.term)
       theirs = fail(Errc::kUnavailable, "this replica does not have the snapshot's last entry yet");
     Result<StateSnapshot> state =
         theirs ? decode_snapshot(theirs->second) : std::unexpected(theirs.error());

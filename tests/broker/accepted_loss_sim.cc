@@ -342,6 +342,20 @@ TEST(UncleanElection, GivesUpNothingThatAStoppedReplicaMayHold) {
   EXPECT_EQ(w.read(0), "ROTS");
 }
 
+TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
+  for (const bool in_snapshot : {true, false}) {
+    LossWorld w(2, in_snapshot ? 2 : 10'000);
+    w.create_topic("ROTS");
+    w.move_to_segments();
+    if (in_snapshot)
+      w.flip(0, kMetadataPartition.text() + "/snapshot", "", 40);
+    else
+      w.flip(0, ".log", "ROTS");
+    w.restart();
+    EXPECT_TRUE(w.has_topic("ROTS")) << in_snapshot;
+  }
+}
+
 struct SoleVoter : testing::Test {
   SoleVoter() {
     w.create_topic("ROTS", 1, 2);

@@ -90,7 +90,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
   check_decommissions(task, cluster, brokers, topics,
                       std::min(deadline, cluster.runtime().now() + 2_s), findings);
   const BalancedReplicas filled =
-      quorum ? find_balanced_replicas(task, cluster, topics,
+      quorum ? find_balanced_replicas(task, cluster, topics, readiness,
                                       std::min(deadline, cluster.runtime().now() + 1_s), findings)
              : BalancedReplicas();
   for (const client::TopicView& topic : topics)

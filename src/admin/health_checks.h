@@ -49,7 +49,8 @@ void check_racks(const std::vector<client::BrokerHealth>& brokers, Findings& fin
 using BalancedReplicas = std::set<std::pair<client::TopicPartition, BrokerId>>;
 BalancedReplicas find_balanced_replicas(Task& task, client::Cluster& cluster,
                                         const std::vector<client::TopicView>& topics,
-                                        Instant deadline, Findings& findings);
+                                        const Readiness& readiness, Instant deadline,
+                                        Findings& findings);
 
 // health_partitions.cc
 void check_partition(const std::string& topic, const client::PartitionView& p,

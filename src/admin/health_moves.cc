@@ -103,11 +103,18 @@ void check_racks(const std::vector<BrokerHealth>& brokers, Findings& findings) {
 // a replica that has just been replaced.
 BalancedReplicas find_balanced_replicas(Task& task, client::Cluster& cluster,
                                         const std::vector<client::TopicView>& topics,
-                                        Instant deadline, Findings& findings) {
+                                        const Readiness& readiness, Instant deadline,
+                                        Findings& findings) {
   std::map<client::TopicPartition, const PartitionView*> lacking;
   for (const client::TopicView& topic : topics)
-    for (const PartitionView& p : topic.partitions)
-      if (p.in_sync.size() < p.replicas.size()) lacking[{topic.name, p.index}] = &p;
+    for (const PartitionView& p : topic.partitions) {
+      // `readiness` is newer than `topics`, so it may show a replica that was replaced meanwhile.
+      const auto is_unready = [&](BrokerId id) {
+        return readiness.find({topic.name, p.index}, id) != nullptr;
+      };
+      if (p.in_sync.size() < p.replicas.size() || std::ranges::any_of(p.replicas, is_unready))
+        lacking[{topic.name, p.index}] = &p;
+    }
   BalancedReplicas replicas;
   if (lacking.empty()) return replicas;
   const auto status = client::BalanceAdmin(cluster).describe(task, deadline);

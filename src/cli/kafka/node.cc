@@ -144,6 +144,9 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
     return properties;
   };
   const Result<KafkaProperties> java = read(PropertiesSyntax::kJava);
+  // Kafka does not start either. With defaults, an empty file would drop all protection.
+  if (!mounted.properties.empty() && java && !is_about_broker(*java))
+    return fail(Errc::kInvalid, file + " defines no broker: set node.id and listeners in it");
   const KafkaProperties legacy = TRY(read(PropertiesSyntax::kLegacy));
   const std::vector<std::string> old_places = data_directories_of(legacy);
   // A node that an earlier version created must find its data, wherever Java's rules point.

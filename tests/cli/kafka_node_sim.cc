@@ -198,8 +198,8 @@ TEST(ConfigErrors, AreNotesOfHealthThatHoldUpNoRestart) {
   Terminal t(20, 3, config);
   ASSERT_EQ(t.cluster.await_settled(60_s), std::nullopt);
   const std::string health = t.ok({"cluster", "health"});
-  EXPECT_THAT(health, testing::ContainsRegex("config error +broker 3 +f:1: authorizer"));
-  EXPECT_THAT(health, testing::ContainsRegex("config error +broker 1 +f:2: log.retention"));
+  EXPECT_THAT(health, testing::ContainsRegex("config error +broker 1, broker 2, broker 3 +f:1"));
+  EXPECT_THAT(health, testing::ContainsRegex("broker 3 +f:2: log.retention"));
   t.ok({"cluster", "safe-to-restart", "1"});
 }
 

@@ -12,7 +12,7 @@ from harness.machines import Machines
 Procedure = Callable[[Machines], None]
 
 TREE = Path(__file__).resolve().parents[4]
-PAGES = ("operate", "security", "balancing", "controllers")
+PAGES = ("operate", "security", "balancing", "controllers", "trash")
 PROCEDURES: dict[str, Procedure] = {}
 COVERED: set[str] = set()
 
@@ -36,6 +36,7 @@ NOT_RUN = {
     "security: What rules do not prevent": NO_STEPS,
     "balancing: Safety": NO_STEPS,
     "balancing: The voters of the metadata": NO_STEPS,
+    "trash: When a log leaves the trash": NO_STEPS,
     "controllers: Defaults of new topics": NO_STEPS,
 }
 

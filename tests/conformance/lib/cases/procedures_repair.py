@@ -138,7 +138,7 @@ def two_histories(m: Machines) -> None:
     m.start_empty(3)
 
 
-@covers("operate")
+@covers("trash", "Undelete a topic")
 def undelete(m: Machines) -> None:
     m.begin()
     values = [f"order-{i}" for i in range(100)]
@@ -255,12 +255,16 @@ def damaged_records(m: Machines) -> None:
 
 
 @covers("operate", "The metadata is damaged on every node")
+@covers("trash", "Strays")
 def damaged_metadata(m: Machines) -> None:
     begin_with_short_wal(m)
     # Each user's rules fill a chunk, so the damage spares the earlier metadata.
     for user in ("early", "late", "latest"):
         rules = " ".join(f"--producer-of {user}-{i:0200}" for i in range(1300))
         m.run(f"acl grant {user} {rules}")
+    m.run("topic create orders --partitions 1")
+    m.run("produce orders -v paid")
+    stray = m.partitions("orders")[0]["id"]
     damage_everywhere(m, "late-000")
     m.start(*SEEDS)
     m.logs(1, "waits for a repair")
@@ -268,6 +272,10 @@ def damaged_metadata(m: Machines) -> None:
     m.start(*SEEDS, flags="--unclean")
     resume_retention(m)
     require(m.succeeds(f"acl why early write early-{0:0200}"), "a change before the damage is lost")
+    m.finds("stray logs")
+    m.run(f"topic undelete orders --id={stray} --partial")
+    require(m.values("orders") == ["paid"], "the records of the stray are lost")
+    m.run(f"trash purge --yes -- {stray}")
 
 
 def lose_two_disks(m: Machines, restarts: bool) -> None:

@@ -70,6 +70,8 @@ void inspect_troubles(Script& play) {
   play.wait(5_s);
   play.add(KafkaFault::kInspect, {brokers[2]}, {});
   play.wait(4_s);
+  // Health must also name the topics that one failure would stop.
+  if (play.one_in(3)) play.s.replicas = 2;
 }
 
 // Moves to a broker that is away cannot end, and there are more of them than a decommission makes

@@ -204,6 +204,7 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
     note_acknowledged(replica.id, raft.term(), durable);
     if (auto wrong = check_leader(replica, replicas, commit_before)) return wrong;
   } else if (raft.role() != Role::kFollower && !raft.asked_as_voter() && !raft.forces_voters() &&
+             !(raft.in_doubt() && raft.promised_members().is_voter(replica.id)) &&
              !raft.log().is_voter_since(raft.commit(), replica.id)) {
     return violated("I-R11 voters only", "{} campaigns, but is no voter of \"{}\"",
                     at_node(replica.id), raft.configuration().text());

@@ -46,7 +46,8 @@ Result<std::vector<Entry>> read_whole(Task& task, std::shared_ptr<CompactedFile>
 }
 
 Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last) {
-  if (log.start_offset() > Offset(0)) return fail(Errc::kOutOfRange);
+  // While a snapshot is being installed, the log begins after the last applied entry.
+  if (log.start_offset() > Offset(0) || last < log.prefix().index) return fail(Errc::kOutOfRange);
   LogIndex next = log.first_index();
   std::vector<Entry> all = TRY(read_whole(task, log.compacted()));
   while (next <= last) {

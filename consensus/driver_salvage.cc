@@ -18,6 +18,26 @@ auto may_repair(const ReplicaId& other) {
                           other.node.value));
 }
 
+bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
+  const auto theirs =
+      g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout, LogIndex(0));
+  if (!theirs || !theirs->compacted) return false;
+  const Result<Slice> chunk = call_for_chunk(task, g.driver, g.key, *theirs, LogIndex(0));
+  return !chunk && chunk.error().code == Errc::kCorrupt;
+}
+
+bool has_damaged_entries(Task& task, RaftGroupState& g, const ReplicaId& other, LogIndex first,
+                         LogIndex end) {
+  while (first < end) {
+    const Result<Slice> answer = call_for_entries(task, g.driver, other.node, g.key, first, end);
+    if (!answer) return answer.error().code == Errc::kCorrupt;
+    const Result<std::vector<Entry>> entries = decode_entries(*answer);
+    if (!entries || entries->empty()) return false;
+    first = first + static_cast<int64_t>(entries->size());
+  }
+  return false;
+}
+
 }  // namespace
 
 Salvage::Salvage(RaftGroupState& group, std::vector<ReplicaId> others)
@@ -62,6 +82,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       continue;
     }
     const Errc code = answer.error().code;
+    if (code == Errc::kFenced && has_damaged_compacted_file(task, g_, other)) continue;
     if (code != Errc::kCorrupt && (stored || code != Errc::kUnavailable)) return may_repair(other);
   }
   return std::vector<Entry>{};
@@ -138,9 +159,18 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (!theirs) return may_repair(other);
     const LogIndex prefix = g_.log.prefix().index;
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
-    if (!theirs->compacted) return may_repair(other);
-    const Result<Slice> chunk = call_for_chunk(task, g_.driver, g_.key, *theirs, LogIndex(0));
-    if (chunk || chunk.error().code != Errc::kCorrupt) return may_repair(other);
+    if (has_damaged_compacted_file(task, g_, other)) continue;
+    if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1))
+      return may_repair(other);
+    // Each replica waits for the other. That one has the entries, and so gives up less.
+    TRY(check_leads());
+    if (!g_.raft.configuration().is_voter(other)) continue;
+    g_.driver.owner.find(g_.key)->transfer_leadership(other);
+    return fail(
+        Errc::kBusy,
+        fmt::format(
+            "broker {} is damaged too, and takes over as the leader; order the election again",
+            other.node.value));
   }
   return check_leads();
 }

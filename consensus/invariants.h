@@ -26,7 +26,7 @@ struct ReplicaView {
   const LogView* durable_log = nullptr;
   /// Its disk has lost entries at some time, so I-R8 counts what it acknowledged before.
   bool damaged = false;
-  /// An unclean election was ordered, which may replace the members without their majority.
+  /// An unclean election or a loss may have changed the members without their majority.
   bool overruled = false;
 };
 

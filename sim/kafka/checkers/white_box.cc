@@ -318,7 +318,8 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     if (sent == nullptr && (unharmed(disk_of(i, key)) || shows_no_damage(*group)))
       if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
-                      &group->raft(), nullptr, nullptr, false, ledger_.is_ordered()});
+                      &group->raft(), nullptr, nullptr, false,
+                      ledger_.is_ordered() || ledger_.is_beyond_promise(key)});
   }
   Group& group = groups_[key];
   group.checker.set_time(cluster_.world().now());

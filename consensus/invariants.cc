@@ -480,7 +480,8 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
     if (membership.index > committed_.last().index && membership.index > log.prefix().index &&
         membership.index <= raft.commit())
       memberships_.push_back(membership);
-  if (log.prefix().index > committed_.last().index) committed_.reset(log.prefix(), {});
+  // After a loss, the first log that is seen may have a hole that hides terms.
+  if (log.known_from() > committed_.last().index) committed_.reset(log.at(log.known_from()), {});
   for (LogIndex i = committed_.last().index + 1; i <= raft.commit(); ++i)
     committed_.append(log.at(i));
   commits_.push_back({raft.commit(), replica.id, now_});

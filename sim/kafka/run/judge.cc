@@ -80,6 +80,9 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
 }
 
 bool Run::is_excused(const Violation& violation, const Activity* of) {
+  // Lost metadata leaves strays, which the ledger judges.
+  if (violation.invariant == "I-M20" && violation.text.ends_with("for a stray"))
+    return ledger().ends_lost(kMetadataPartition) > 0;
   if (ledger().lost_count() == 0 || (of != nullptr && of == bookkeeper_) ||
       is_inexcusable(violation))
     return false;

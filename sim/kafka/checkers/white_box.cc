@@ -129,7 +129,8 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
     return false;
   const auto [same, fresh] =
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
-  if (same->second != found.frame->payload_crc)
+  // An unclean election replaces a lost entry by a stand-in.
+  if (same->second != found.frame->payload_crc && !ledger_.has_missed(replica.key(), index))
     blame(violated("I-R2 entry identity",
                    "entry {} of term {} has other bytes on broker {} than on another replica",
                    index.value, found.frame->meta.term.value, broker + 1)

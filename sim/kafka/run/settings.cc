@@ -301,7 +301,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("operator.replaces_disks_early",
                    [](const Scenario& s) { return s.directories > 1; }),
     // The brokers start with this limit on their level of formats; -1: they have none.
-    number_setting("upgrade.from_level", -1, -1, 3, may_be_upgraded),
+    number_setting("upgrade.from_level", -1, -1, 4, may_be_upgraded),
     // After the heal all brokers lose power once more.
     switch_setting("end.quick_writers", nullptr,
                    [](Stream& draws, const Scenario&) -> int64_t {

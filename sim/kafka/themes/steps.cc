@@ -258,6 +258,7 @@ void add_upgrades(Scenario& scenario) {
     upgrade.nodes = {broker};
   }
   if (plan.draws().hits(1, 4, "from version 0.3")) scenario.stated["upgrade.from_level"] = 3;
+  if (plan.draws().hits(1, 4, "from version 0.4")) scenario.stated["upgrade.from_level"] = 4;
 }
 
 }  // namespace taffrail::sim

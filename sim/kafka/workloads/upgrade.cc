@@ -108,6 +108,7 @@ std::optional<std::string> RollingUpgrade::newer_state(uint32_t broker) const {
 
 // An entry that was applied has been written and sent to the other replicas.
 std::optional<std::string> RollingUpgrade::newer_entry() {
+  if (old_level_ >= kQueueFormatLevel) return std::nullopt;
   const TopicId offsets = id_of_topic(kOffsetsTopic);
   for (const auto& [key, log] : applied_)
     for (auto entry = log.upper_bound(checked_[key]); entry != log.end(); ++entry) {

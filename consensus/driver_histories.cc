@@ -135,7 +135,7 @@ void HistoryChecks::suspect(RaftGroupState& g) {
   for (const Log::TermRun& term : terms.last(std::min(terms.size(), kSuspectTerms)))
     add(term.first);
   add(log_end - kSuspectEntries);
-  hurry(g, kUrgentRounds);
+  compare_soon(g, kUrgentRounds);
 }
 
 // The node may have been restored while this one kept running.
@@ -143,7 +143,7 @@ void HistoryChecks::on_link_up(RaftGroupState& g, BrokerId node) {
   if (std::ranges::count(g.raft.configuration().voters, node, &ReplicaId::node) > 0) suspect(g);
 }
 
-void HistoryChecks::hurry(RaftGroupState& g, uint8_t rounds) {
+void HistoryChecks::compare_soon(RaftGroupState& g, uint8_t rounds) {
   if (std::exchange(g.history.urgent_rounds, rounds) > 0 || rounds == 0) return;
   urgent_.emplace(g.key == kMetadataPartition ? urgent_.begin() : urgent_.end(), g.key,
                   g.incarnation);
@@ -186,9 +186,9 @@ void HistoryChecks::run_urgent(Task& task) {
     const uint8_t rounds = std::exchange(g->history.urgent_rounds, 0);
     // The repeated question keeps the report alive on the other brokers.
     if (g->history.dispute && g->key == kMetadataPartition) {
-      hurry(*g, 1);
+      compare_soon(*g, 1);
     } else if (!g->history.suspects.empty()) {
-      hurry(*g, static_cast<uint8_t>(rounds - 1));
+      compare_soon(*g, static_cast<uint8_t>(rounds - 1));
     }
     if (const auto [first, end] = next_to_compare(*g); first < end) on_commit(*g);
   }
@@ -300,7 +300,7 @@ bool HistoryChecks::judge(RaftGroupState& g, LogIndex index, const Tally& tally)
   });
   driver_.runtime.log().error("raft", "{}: {}", g.log.name(), g.history.dispute->text);
   if (is_lost && g.quarantine.empty()) put_in_quarantine(g, kOneHistory, difference);
-  hurry(g, kUrgentRounds);
+  compare_soon(g, kUrgentRounds);
   return false;
 }
 

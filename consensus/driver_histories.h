@@ -74,7 +74,7 @@ class HistoryChecks {
   };
   using Queue = std::deque<std::pair<PartitionKey, uint64_t>>;  ///< With the incarnation.
 
-  void hurry(RaftGroupState& g, uint8_t rounds);
+  void compare_soon(RaftGroupState& g, uint8_t rounds);
   void run_urgent(Task& task);
   void run_sweep(Task& task);
   Step step(Task& task, const GroupRef& group, bool verifies = false);

@@ -144,8 +144,7 @@ class RetentionPreview {
   // The estimate takes all records of a partition to have the same size.
   static int64_t excess_records(int64_t records, int64_t size_bytes, int64_t limit_bytes) {
     if (limit_bytes < 0 || size_bytes <= limit_bytes) return 0;
-    const double kept = static_cast<double>(limit_bytes) / static_cast<double>(size_bytes);
-    return records - static_cast<int64_t>(kept * static_cast<double>(records));
+    return records - static_cast<int64_t>(__int128{records} * limit_bytes / size_bytes);
   }
 
   static constexpr int64_t kReadingTimeMs = 10'000;

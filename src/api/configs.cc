@@ -36,6 +36,26 @@ std::string group_protocols(BrokerContext& broker) {
                      serves_streams_groups(broker) ? ",streams" : "");
 }
 
+// Adds the configs that Kafka lacks, where they apply.
+void add_own_configs(BrokerContext& broker, const NodeConfig& node,
+                     std::vector<StaticConfig>& out) {
+  if (!broker.config().config_errors.empty())
+    out.push_back(
+        {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
+         ConfigType::kString,
+         "Configuration errors that would stop a new broker from starting, one on each line."});
+  for (const auto& [name, text] : describe_differences(broker.controller().image()))
+    out.push_back({fmt::format("{}{}", kDifferencePrefix, name), text, ConfigType::kString,
+                   "How this setting differs between the brokers, and which value applies."});
+  if (!broker.config().gateway.bind.host.empty())
+    out.push_back({"taffrail.gateway.url",
+                   node.gateway.bind.host.empty()
+                       ? ""
+                       : fmt::format("{}://{}", node.gateway.tls == true ? "https" : "http",
+                                     node.gateway.bind.text()),
+                   ConfigType::kString, "Where this node's gateway listens."});
+}
+
 /// The static broker configs that follow from `node`.
 std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig& node) {
   std::string binds, advertised, protocols;
@@ -99,21 +119,7 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
       {"super.users", fmt::format("{}", fmt::join(node.security.super_users, ";")),
        ConfigType::kString, "The principals that may do everything, separated by semicolons."},
   };
-  if (!broker.config().config_errors.empty())
-    out.push_back(
-        {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
-         ConfigType::kString,
-         "Configuration errors that would stop a new broker from starting, one on each line."});
-  for (const auto& [name, text] : describe_differences(broker.controller().image()))
-    out.push_back({fmt::format("{}{}", kDifferencePrefix, name), text, ConfigType::kString,
-                   "How this setting differs between the brokers, and which value applies."});
-  if (!broker.config().gateway.bind.host.empty())
-    out.push_back({"taffrail.gateway.url",
-                   node.gateway.bind.host.empty()
-                       ? ""
-                       : fmt::format("{}://{}", node.gateway.tls == true ? "https" : "http",
-                                     node.gateway.bind.text()),
-                   ConfigType::kString, "Where this node's gateway listens."});
+  add_own_configs(broker, node, out);
   for (const NodeSetting& setting : node_settings())
     if (setting.type)
       out.push_back({setting.kafka, text_for_kafka(setting, node), *setting.type, setting.help});

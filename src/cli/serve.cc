@@ -211,15 +211,35 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   return plan;
 }
 
-Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
-                    std::shared_ptr<NodeShards> shards, bool stop_with_input) {
-  Runtime& runtime = session.runtime;
+void log_start_of_node(Runtime& runtime, const NodePlan& plan) {
   runtime.log().info("node", "taffrail {}, commit {}, node {}, data in {}", program_version(),
                      source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
   runtime.log().info("node", "node.shards={}, storage.memory_bytes={} for each shard",
                      plan.config.shards, plan.config.storage.memory);
   for (const std::string& error : plan.config.config_errors)
     runtime.log().error("config", "{}", error);
+}
+
+// A new node with such a flaw has been refused already.
+void log_certificate_flaw(Task& task, Session& session, const NodeConfig& config,
+                          const security::Credentials& credentials) {
+  if (!has_run(task, session.host, config.data_dirs)) return;
+  const std::string flaw = find_certificate_flaw(task, session.runtime, config, credentials, true);
+  if (!flaw.empty()) session.runtime.log().error("config", "{}", printable(flaw));
+}
+
+void finish_start_of_node(Task& task, BrokerContext& broker, const NodePlan& plan) {
+  if (plan.from_kafka)
+    for (const std::string& warning :
+         find_overridden_configs(broker.controller().image(), plan.config))
+      broker.runtime().log().warn("config", "{}", warning);
+  if (plan.once_serving) plan.once_serving(task, broker);
+}
+
+Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
+                    std::shared_ptr<NodeShards> shards, bool stop_with_input) {
+  Runtime& runtime = session.runtime;
+  log_start_of_node(runtime, plan);
   std::optional<CredentialLoader> loader;
   const Result<security::CredentialsPtr> loaded = load_credentials(task, session, plan, loader);
   if (const Result<> ready =
@@ -251,11 +271,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   if (loader) {
     node.set_credentials(credentials);
     runtime.spawn(watchers, "serve/credentials", [&](Task& t) {
-      if (has_run(t, session.host, plan.config.data_dirs))
-        if (const std::string flaw =
-                find_certificate_flaw(t, runtime, plan.config, *credentials, true);
-            !flaw.empty())
-          runtime.log().error("config", "{}", printable(flaw));
+      log_certificate_flaw(t, session, plan.config, *credentials);
       loader->watch(t,
                     [&](security::CredentialsPtr next) { node.set_credentials(std::move(next)); });
     });
@@ -276,11 +292,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     changed.notify_all();
     if (!started) return;
     gateway.start();
-    if (plan.from_kafka)
-      for (const std::string& warning :
-           find_overridden_configs(node.context().controller().image(), plan.config))
-        runtime.log().warn("config", "{}", warning);
-    if (plan.once_serving) plan.once_serving(t, node.context());
+    finish_start_of_node(t, node.context(), plan);
   });
   runtime.spawn(watchers, "serve/stop", [&](Task& t) {
     if (!session.stop.wait(t)) return;

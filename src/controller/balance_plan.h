@@ -53,7 +53,7 @@ struct ClusterLayout {
     uint32_t first = 0;  ///< Its replicas are [first, end) of `replicas`.
     uint32_t end = 0;
     bool is_moving = false;  ///< It counts where it moves to. Only a decommission redirects it.
-    uint32_t wanted = 0;     ///< Its wanted number of replicas, for which `replicas` has room.
+    uint32_t wanted = 0;     ///< Its wanted number of replicas, for which `replicas` has space.
   };
 
   /// The topics that may be balanced. Other topics are left out of the counts too: making up for

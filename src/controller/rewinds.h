@@ -20,12 +20,12 @@ inline bool is_retention_paused(const ClusterImage& image) {
 }
 
 /// The floor of producer ids and revisions: 1,000 for each millisecond. Whatever the clock says, it
-/// leaves room below 2^53, above which JSON's readers lose digits.
+/// leaves space below 2^53, above which JSON's readers lose digits.
 constexpr int64_t wide_floor(WallTime now) {
   return std::clamp<int64_t>(now.ms, 0, 8'000'000'000'000) * 1000;
 }
 /// The floor of leader epochs and schema ids: one for each second since September 2020. Whatever
-/// the clock says, it leaves room below 2^31.
+/// the clock says, it leaves space below 2^31.
 constexpr int32_t narrow_floor(WallTime now) {
   return static_cast<int32_t>(
       std::clamp<int64_t>(now.ms / 1000 - 1'600'000'000, 10'000, 2'000'000'000));

@@ -193,12 +193,12 @@ Instant Balancer::find_unfit_brokers(Task& task) {
     UsageQuestions questions;
     for (const BrokerId id : broker_.alive_brokers()) questions[id] = {};
     const Usage usage = survey_usage(task, broker_, peers_, questions);
-    const auto has_room = [](const DiskUsage& disk) {
+    const auto has_space = [](const DiskUsage& disk) {
       return disk.stays_within(kFullDiskPercent, 0);
     };
     controller_.unfit.clear();
     for (const auto& [id, disks] : usage.disks)
-      if (!std::ranges::all_of(disks, has_room)) controller_.unfit.push_back(id);
+      if (!std::ranges::all_of(disks, has_space)) controller_.unfit.push_back(id);
     disks_measured_at_ = runtime_.now();
   }
   return disks_measured_at_ + kBetweenDiskSurveys;

@@ -155,11 +155,11 @@ Result<> Node::State::report_rewind(Task& task) {
 Result<> Node::State::report_rewinds(Task& task) {
   count_harmed_voters(task);
   controller_->owes_rewind = lineage_.owes_report();
-  const Instant patience = runtime_.now() + kReportLevelWait;
+  const Instant level_deadline = runtime_.now() + kReportLevelWait;
   while (lineage_.owes_report()) {
     const Result<> reported = report_rewind(task);
     if (reported) continue;
-    if (reported.error().code == Errc::kUnsupported && runtime_.now() >= patience) break;
+    if (reported.error().code == Errc::kUnsupported && runtime_.now() >= level_deadline) break;
     TRY(runtime_.sleep_for(task, 50_ms));
   }
   keep_reporting();

@@ -18,7 +18,7 @@ const NoteKind kNoteRequiredMove("balance.require");
 
 constexpr Duration kBetweenRequiredRounds = 250_ms;
 constexpr Duration kRequiredPoll = 1_s;
-constexpr const char* kNoRoomFinding = "no room for replicas";
+constexpr const char* kNoSpaceFinding = "no space for replicas";
 
 // Brokers before version 0.3 report nothing. Their disks count as empty, and partitions as large.
 Usage assume_usage(BrokerContext& broker, const std::vector<PartitionKey>& keys) {
@@ -131,9 +131,9 @@ void RequiredMover::publish(Backlog backlog) {
   if (!plan.stuck.empty() && backlog_.plan.stuck.empty())
     runtime_.log().warn("balancer", "{}", backlog.obstacle);
   if (plan.without_space.empty())
-    broker_.notices().erase(kNoRoomFinding);
+    broker_.notices().erase(kNoSpaceFinding);
   else
-    broker_.notices()[kNoRoomFinding] = {
+    broker_.notices()[kNoSpaceFinding] = {
         backlog.obstacle +
             ". Free some space, repair the directory, purge the stray log, or add a broker",
         plan.stuck.contains(BalanceGoal::kDecommission)};

@@ -19,7 +19,7 @@ struct LostMarkers {
 
 struct StandIns {
   std::vector<Entry> entries;
-  size_t markers_placed = 0;  ///< So many of LostMarkers::possible have found room.
+  size_t markers_placed = 0;  ///< So many of LostMarkers::possible have found a place.
 };
 
 /// Every index that neither a marker nor an empty batch needs may have held a command, and gets a

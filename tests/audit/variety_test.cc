@@ -162,6 +162,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"node.id node.new node.shards cluster.seeds cluster.id internal.bind internal.advertise "
      "listen.<NAME>.bind listen.<NAME>.advertise",
      "SimCluster sets these for each broker."},
+    {"node.controller_only", "The setting `controllers` gives it to some nodes."},
+    {"cluster.generation tls.self_check", "They refuse a first start; tests/cli covers them."},
     {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "
@@ -223,6 +225,7 @@ constexpr Excuse kUndrawnConfigs[] = {
     {"write.caching flush.ms", "An administrator sets these in runs with topic.write_caching."},
     {"leader.replication.throttled.replicas follower.replication.throttled.replicas",
      "The fault `throttle` acts on the balancer's moves. tests/broker covers the lists."},
+    {"file.delete.delay.ms", "The cluster's retention of the trash varies instead."},
     {"segment.bytes", "No run reaches its least value; storage.segment_bytes has its effect."},
     {"taffrail.check.offsets confluent.key.schema.validation confluent.value.schema.validation "
      "confluent.key.subject.name.strategy confluent.value.subject.name.strategy",

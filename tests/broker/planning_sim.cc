@@ -144,11 +144,11 @@ TEST_F(Planning, AFullBrokerGetsNoReplicasAndIsReported) {
   EXPECT_EQ(count("t"), (std::vector{4, 4, 4, 0}));
   const Notices& notices =
       cluster->node(cluster->leader_of(kMetadataPartition).value())->context().notices();
-  EXPECT_TRUE(notices.contains("no room for replicas"));
+  EXPECT_TRUE(notices.contains("no space for replicas"));
   world.disk(cluster->broker(3)).unlimit_space();
   world.run_for(5_s);
   EXPECT_EQ(count("t"), (std::vector{4, 4, 0, 4}));
-  EXPECT_FALSE(notices.contains("no room for replicas"));
+  EXPECT_FALSE(notices.contains("no space for replicas"));
 }
 
 TEST_F(Planning, AStoppingBrokerSpreadsItsLeaderships) {

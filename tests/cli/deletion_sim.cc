@@ -56,7 +56,8 @@ TEST(TopicDeletion, SaysWhatIsLostWithAnInternalTopic) {
     EXPECT_THAT(removed.error, HasSubstr(loss));
   }
   EXPECT_EQ(t.ok({"consume", "t", "--group", "g", "-n", "1"}), "1\n");
-  EXPECT_EQ(t.type({"topic", "rm", "t", "--yes"}).error, "");
+  EXPECT_THAT(t.type({"topic", "rm", "t", "--yes"}).error,
+              testing::StartsWith("note: `taffrail topic undelete t` works"));
 }
 
 TEST(TopicMove, AsksOrWarnsBeforeItDropsCopies) {

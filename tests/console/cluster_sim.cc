@@ -325,7 +325,7 @@ TEST(ClusterPages, ABrokerReportsItsOwnReplicaOfExactlyOnePartition) {
 /// Each route that only reads, with the number of requests that it sends to three brokers.
 constexpr std::pair<const char*, int> kReads[] = {
     {"cluster", 11},
-    {"cluster/health", 21},
+    {"cluster/health", 23},
     {"cluster/throughput?seconds=1", 8},
     {"cluster/throughput/history", 7},
     {"cluster/raft", 4},

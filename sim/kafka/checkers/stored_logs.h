@@ -20,7 +20,7 @@ struct StoredLog {
   struct Intact {
     Term term;
     Place place;
-    WalSequence sequence = {};  ///< Of its frame, and of the first copy of that frame.
+    WalSequence sequence = {};  ///< The numbers of its frame and of that frame's first copy.
     WalSequence original = {};
   };
   using Entries = std::multimap<LogIndex, Intact>;

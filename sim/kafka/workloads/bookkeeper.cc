@@ -33,7 +33,7 @@ class Bookkeeper final : public ClientActivity {
  private:
   static constexpr const char* kName = "bookkeeper";
   /// A partition aborts a transaction that its coordinator has lost within about two minutes.
-  static constexpr Duration kPatience = 150_s;
+  static constexpr Duration kEndTimeout = 150_s;
 
   enum class Fate : uint8_t { kNotCommitted, kUnknown, kCommitted };
   struct Transaction {
@@ -243,13 +243,13 @@ Result<> Bookkeeper::check_all(Client& c) {
 
 std::optional<Violation> Bookkeeper::insist(const std::function<Result<>(Client&)>& step) {
   spawn("bookkeeper/closer", [this, step](Client& c) {
-    const Instant end = c.in(kPatience);
+    const Instant end = c.in(kEndTimeout);
     Result<> done = step(c);
     while (!done && !look() && c.runtime.now() < end && c.runtime.sleep_for(c.task, 1_s))
       done = step(c);
     if (!done) blame(violated("liveness", "the bookkeeper cannot work: {}", done.error().text()));
   });
-  (void)world_.run_until([this] { return stopped(); }, kPatience);
+  (void)world_.run_until([this] { return stopped(); }, kEndTimeout);
   if (auto stuck = await_clients()) return stuck;
   return look();
 }

@@ -51,6 +51,7 @@ class PartitionWorld {
     c.storage.memory = 1_MiB;
     c.housekeeping_interval = 500_ms;
     c.replica_lag_max = 2_s;
+    c.static_configs["taffrail.trash.retention.ms"] = "0";
     c.snapshot_entries = snapshot_entries;
     return c;
   }

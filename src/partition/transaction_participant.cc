@@ -16,6 +16,14 @@ const NoteKind kNoteJoined("partition.joined");
 const NoteKind kNoteMarker("partition.marker");
 const NoteKind kNoteRepeatedMarker("partition.repeated_marker");
 const NoteKind kNoteRefuseMarker("partition.refuse_marker");
+const NoteKind kNoteLostMarker("partition.lost_marker");
+
+// A transaction of an earlier epoch is still open only if the log has lost its marker. Its outcome
+// is unknown, and the ordered transaction has no batch here.
+bool would_commit_earlier_transaction(const TransactionMark& order, const ProducerState* state) {
+  return order.commit && state != nullptr && state->open != kNoOffset &&
+         state->epoch.value < order.epoch.value - (order.version >= 2 ? 1 : 0);
+}
 
 }  // namespace
 
@@ -235,6 +243,16 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
   if (state != nullptr && order.coordinator < state->coordinator) {
     note_order(kNoteRefuseMarker, order, "refuses, because it knows a newer coordinator,", {});
     return done(Marked::kReplaced);
+  }
+  if (would_commit_earlier_transaction(order, state)) {
+    p_.runtime.log().warn("partition",
+                          "{}: the transaction of producer {} that began at offset {} has lost its "
+                          "marker, and is aborted",
+                          p_.name(), order.producer.value, state->open.value);
+    note_order(kNoteLostMarker, order, "aborts an earlier transaction in place of", {});
+    TransactionMark instead = order;
+    instead.commit = false;
+    return mark(instead, std::move(done));
   }
   std::optional<EntryId> marker = find_marker(order);
   if (marker) {

@@ -132,6 +132,9 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
     }();
     g = driver_.find(key, incarnation);
     if (g == nullptr || !g->quarantine.empty()) return false;
+    // Even an empty probe tells the follower what is committed, and it serves only that for
+    // repairs.
+    if (!read && read.error().code == Errc::kCorrupt && plan->probe) read = std::vector<Entry>{};
     if (!read) {
       if (read.error().code == Errc::kCancelled) return false;
       // The log moved on under the plan (its start, or a truncation): Raft plans again.

@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "consensus/driver_state.h"
+#include "consensus/driver_unclean.h"
 
 namespace taffrail {
 namespace {
@@ -173,6 +175,44 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
             other.node.value));
   }
   return check_leads();
+}
+
+// A voter that needs the damaged part can store nothing after it, so a majority may never hold
+// `last`. Such a voter lacks a committed entry, and cannot be elected (I-R4). If all other voters
+// hold `last`, every later leader does too, which is all that a commit guarantees.
+Result<> Salvage::check_final(Task& task, EntryId last) {
+  TRY(check_leads());
+  if (last.term != term_ || g_.raft.durable() < last.index)
+    return fail(Errc::kBusy, "the end of the log is being written");
+  if (g_.raft.commit() >= last.index) return {};
+  const LogView& view = g_.raft.log();
+  LogIndex damaged = view.known_from();
+  for (const auto& [first, end] : g_.log.holes())
+    damaged = std::max(damaged, std::min(end - 1, g_.raft.commit()));
+  const EntryId needed = view.at(damaged);
+  std::set<ReplicaId> voters;
+  for (const LogView::Membership& membership : view.memberships())
+    for (const ReplicaId& voter : membership.value.all_voters())
+      if (view.is_voter_since(g_.raft.commit(), voter)) voters.insert(voter);
+  for (const ReplicaId& voter : voters) {
+    if (voter.node == g_.driver.self.node || g_.driver.contacts.is_replaced(voter) ||
+        has_stored(voter, last.index))
+      continue;
+    const auto theirs = call_for_log_end(task, g_.driver, voter.node, g_.key);
+    TRY(check_leads());
+    if (!theirs || (*theirs && reaches((*theirs)->last, needed)))
+      return fail(Errc::kBusy, fmt::format("broker {} must be running and catch up, or be replaced "
+                                           "by a node with an empty disk",
+                                           voter.node.value));
+  }
+  return {};
+}
+
+void Salvage::commit_snapshot(EntryId last, const Configuration& members) {
+  if (g_.driver.find(g_.key, g_.incarnation) == nullptr) return;
+  Effects effects;
+  if (g_.raft.on_snapshot_installed(last, members, g_.driver.runtime.now(), effects))
+    g_.driver.carry_out(g_, effects);
 }
 
 }  // namespace taffrail

@@ -35,6 +35,10 @@ class Salvage {
   Result<> check_no_snapshot(Task& task);
   /// Checks that no other replica has intact records in place of the compacted file.
   Result<> check_no_compacted_file(Task& task);
+  /// Checks that every later leader will hold the log up to `last`, an entry of this term.
+  Result<> check_final(Task& task, EntryId last);
+  /// Commits the log up to such an entry, after a snapshot up to there has been installed.
+  void commit_snapshot(EntryId last, const Configuration& members);
 
  private:
   Result<> check_leads() const;

@@ -42,19 +42,11 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
       return fail(Errc::kBusy, fmt::format("broker {} must be running, or be replaced by a node "
                                            "with an empty disk",
                                            voter.node.value));
-  ByteWriter question;
-  write_key(question, group.key);
   for (const BrokerId node : alive) {
     if (node == driver.self.node) continue;
-    const Result<Slice> answer = driver.peers.call(task, node, "log-end", {Slice(question.view())},
-                                                   driver.runtime.now() + kLogEndTimeout);
-    if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
-    if (answer->empty()) continue;
-    ByteReader in(*answer);
-    const ReplicaId other = read_replica(in);
-    const LogIndex index(in.i64());
-    const EntryId theirs{index, Term(in.i64())};
-    if (!in.done()) return fail(Errc::kCorrupt, "the response with the end of a log is malformed");
+    const std::optional<ReplicaEnd> end = TRY(call_for_log_end(task, driver, node, group.key));
+    if (!end) continue;
+    const auto [other, theirs] = *end;
     const bool yields =
         !members.is_voter(driver.self) && (members.is_voter(other) || other < driver.self);
     if (!reaches(own, theirs) || (theirs == own && yields))
@@ -174,6 +166,20 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
   note_unclean(*g, "stops waiting for absent voters");
   driver.carry_out(*g, effects);
   return {};
+}
+
+Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driver, BrokerId node,
+                                                   const PartitionKey& key) {
+  ByteWriter question;
+  write_key(question, key);
+  const Result<Slice> answer = driver.peers.call(task, node, "log-end", {Slice(question.view())},
+                                                 driver.runtime.now() + kLogEndTimeout);
+  if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
+  if (answer->empty()) return std::nullopt;
+  ByteReader in(*answer);
+  const ReplicaEnd end{read_replica(in), {LogIndex(in.i64()), Term(in.i64())}};
+  if (!in.done()) return fail(Errc::kCorrupt, "the response with the end of a log is malformed");
+  return end;
 }
 
 Result<Chain> serve_log_end(DriverState& driver, Slice body) {

@@ -12,6 +12,13 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
 Result<Chain> serve_give_up(Task& task, DriverState& driver, Slice body);
 /// The "log-end" service, which reports this replica's last entry.
 Result<Chain> serve_log_end(DriverState& driver, Slice body);
+struct ReplicaEnd {
+  ReplicaId replica;
+  EntryId last;
+};
+/// Calls that service. Returns nothing if the node has no replica.
+Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driver, BrokerId node,
+                                                   const PartitionKey& key);
 /// The fiber that reports why group 0 has no leader, and acts on DriverOptions::unclean.
 void run_unclean_start(Task& task, DriverState& driver);
 

@@ -474,7 +474,9 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
                     at_node(replica.id), raft.commit().value)
         .about(at_entry(raft.commit()));
   }
-  if (started_ && !replica.durable_log)
+  // Salvage::check_final() needs no quorum. I-R4 still demands the entry of every later leader.
+  const bool is_given_up = replica.overruled && log.prefix().index == raft.commit();
+  if (started_ && !replica.durable_log && !is_given_up)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
   for (const LogView::Membership& membership : log.memberships())
     if (membership.index > committed_.last().index && membership.index > log.prefix().index &&

@@ -399,12 +399,12 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   }
   if (driver.before_metadata_loss) TRY(driver.before_metadata_loss(task));
   const EntryId last = log.last();
-  if (group == nullptr || applied != kept || !group->commit_is_current() ||
-      std::min(group->commit(), group->raft().durable()) < last.index)
-    return fail(Errc::kBusy,
-                "a majority of the voters must hold the end of the log, or be replaced by nodes "
-                "with empty disks");
-  TRY(begin_log_after(task, last));
+  TRY(salvage.check_final(task, last));
+  if (group == nullptr || applied != kept) return fail(Errc::kBusy, "the damage is being repaired");
+  const Configuration members = group->raft().log().configuration_at(last.index);
+  TRY(on_snapshot(task, last, members, encode_snapshot(members, image)));
+  salvage.commit_snapshot(last, members);
+  driver.dropped_prefix(kMetadataPartition, log.prefix().index);
   std::string lost = fmt::format("the changes of the metadata in entries {} to {} are lost",
                                  kept.index.value + 1, last.index.value);
   runtime.log().warn("controller", "unclean election: {}", lost);

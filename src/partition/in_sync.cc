@@ -22,6 +22,9 @@ constexpr Duration kOpeningGrace = 2_s;
 void Partition::on_link_broken(BrokerId node) {
   State& s = *state_;
   if (s.role != Role::kLeader || s.group == nullptr) return;
+  // A learner has no pace yet, and may become a voter by what it reported before the break.
+  for (const ReplicaId& learner : s.group->configuration().learners)
+    if (learner.node == node) s.paces.try_emplace(learner);
   for (auto& [replica, pace] : s.paces)
     if (replica.node == node) pace = {.broke = s.runtime.now()};
   s.on_progress();

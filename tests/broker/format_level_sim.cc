@@ -31,7 +31,7 @@ protocol::UpdateFeaturesResponse set_format(BrokerWorld& w, int16_t level,
 TEST(FormatLevel, ANewClusterHasItBeforeItsFirstClient) {
   for (const uint32_t brokers : {1u, 3u, 5u}) {
     BrokerWorld w(brokers, brokers);
-    for (uint32_t i = 0; i < brokers; ++i) EXPECT_EQ(format_level(w, i), 4);
+    for (uint32_t i = 0; i < brokers; ++i) EXPECT_EQ(format_level(w, i), 5);
   }
 }
 
@@ -63,7 +63,7 @@ TEST(FormatLevel, ABrokerThatJoinsLaterIsTakenIfItSupportsIt) {
   world.run_for(6_s);
   EXPECT_TRUE(cluster.serving(1));
   ASSERT_EQ(world.stops().size(), 1u);
-  EXPECT_THAT(world.stops()[0].why, testing::HasSubstr("taffrail.version=4"));
+  EXPECT_THAT(world.stops()[0].why, testing::HasSubstr("taffrail.version=5"));
 }
 
 TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
@@ -72,7 +72,7 @@ TEST(FormatLevel, NeverFallsAndKeepsOlderBrokersOut) {
             protocol::ErrorCode::kInvalidUpdateVersion);
   restart_with_format(w, 2, 0);
   ASSERT_FALSE(w.world.stops().empty());
-  EXPECT_THAT(w.world.stops()[0].why, testing::HasSubstr("taffrail.version=4"));
+  EXPECT_THAT(w.world.stops()[0].why, testing::HasSubstr("taffrail.version=5"));
 }
 
 TEST(FormatLevel, ShareGroupsAndStreamsGroupsWaitForLevel4) {

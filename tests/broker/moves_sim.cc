@@ -119,6 +119,7 @@ TEST_F(Moves, APartitionGoesWhereItIsSentAndKeepsItsRecords) {
         << "broker " << i << " keeps a log that nobody asks for";
   }
   EXPECT_EQ(read("t"), 50);
+  w->world.run_for(10_s);  // The first replica takes the leadership.
   // Quiet, it stays led and in sync: those that came say so without having anything to acknowledge.
   const uint32_t led_by = w->leader_of("t");
   const Term epoch = w->replica(led_by, "t")->epoch();

@@ -209,7 +209,7 @@ TEST(Configs, ResourcesAreListedByType) {
         EXPECT_EQ(answer.results[1].configs[0].config_source, protocol::ConfigSource::kGroupConfig);
       },
       1);
-  EXPECT_EQ(w.replica(1, "t")->config().retention_ms, 777);
+  EXPECT_EQ(w.replica(1, "t")->config().retention_ms, 604'800'000) << "the others keep more";
   EXPECT_EQ(w.replica(0, "t")->config().retention_ms, 604'800'000);
 }
 

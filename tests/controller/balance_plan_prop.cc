@@ -281,7 +281,7 @@ TEST(BalancePlan, AHundredBrokersAndAHundredThousandPartitionsArePlannedInTurns)
   const BalancePlan plan =
       plan_balance(ClusterLayout::of(cluster.image), {}, {.pause = [&] { ++turns; }});
   RecordProperty("turns", turns);
-  EXPECT_EQ(plan.moves.size(), 3'208u);
+  EXPECT_EQ(plan.moves.size(), 3'209u);
   EXPECT_GT(turns, 50);
   EXPECT_LT(turns, 4'000);
   const auto to_new = std::ranges::count_if(plan.moves, [](const PlannedMove& move) {

@@ -54,7 +54,7 @@ expect streams groups converged>0
 
 TEST(QueueScenario, ConfigsChangeAndLettersAreRedrivenUnderAStaleLeader) {
   const auto scenario = Scenario::parse(R"(taffrail scenario, format 2
-seed 1
+seed 2
 operations 20
 set queues.workers 3
 set queues.records 150

@@ -202,13 +202,14 @@ void LogRepairs::resume(RaftGroupState& g) {
   g.events.on_commit(g.raft.commit(), g.commit_offset);
 }
 
-// Serves committed entries only, because others may still be truncated. Errors: kOutOfRange if the
-// log begins after them; kFenced if they were compacted.
+// Serves uncommitted entries only on request, because they may be truncated. Errors: kOutOfRange if
+// the log begins after them; kFenced if they were compacted.
 Result<Chain> LogRepairs::serve_entries(Task& task, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
   const LogIndex first(in.i64());
   const LogIndex end(in.i64());
+  const bool with_uncommitted = in.left() == 1 && in.u8() != 0;
   if (!in.done() || end <= first)
     return fail(Errc::kCorrupt, "the request for entries is malformed");
   RaftGroupState* g = driver_.find(key);
@@ -216,7 +217,8 @@ Result<Chain> LogRepairs::serve_entries(Task& task, Slice body) {
   if (first < g->log.first_index())
     return fail(g->log.compacted() ? Errc::kFenced : Errc::kOutOfRange,
                 "the requested entries were deleted or compacted");
-  const LogIndex last = std::min(g->raft.commit(), end - 1);
+  const LogIndex last =
+      std::min(with_uncommitted ? g->log.last_index() : g->raft.commit(), end - 1);
   if (last < first)
     return fail(Errc::kUnavailable, "the requested entries are not committed on this replica");
   const size_t most = std::min(kPieceEntries, static_cast<size_t>(last - first) + 1);

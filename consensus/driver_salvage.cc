@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/key_bytes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_unclean.h"
 
@@ -38,6 +39,19 @@ bool has_damaged_entries(Task& task, RaftGroupState& g, const ReplicaId& other, 
     first = first + static_cast<int64_t>(entries->size());
   }
   return false;
+}
+
+// A replica that ends among the terms which a hole hides cannot be told what is committed. Its
+// entries count only if their term proves them to be this log's (check_same_history).
+Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const ReplicaId& other,
+                                    LogIndex first, LogIndex end) {
+  ByteWriter question;
+  write_key(question, g.key);
+  question.i64(first.value);
+  question.i64(end.value);
+  question.u8(1);
+  return g.driver.peers.call(task, other.node, "entries", {Slice(question.view())},
+                             g.driver.runtime.now() + kSalvageTimeout);
 }
 
 }  // namespace
@@ -74,9 +88,13 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
   for (const Entry& config : g_.log.configs())
     if (config.meta.index == first) return std::vector{config};
   for (const ReplicaId& other : others_) {
-    const Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
+    Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
     TRY(check_leads());
     const bool stored = has_stored(other, first);
+    if (!answer && answer.error().code == Errc::kUnavailable && !stored) {
+      answer = call_for_held_entries(task, g_, other, first, end);
+      TRY(check_leads());
+    }
     if (answer) {
       std::vector<Entry> entries = TRY(decode_entries(*answer));
       if (!entries.empty() && check_same_history(g_, entries.back().meta.id(), stored))

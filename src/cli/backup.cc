@@ -79,6 +79,8 @@ Result<ByteCount> write_backup(Task& task, Session& session, const std::string& 
   const std::vector<std::string>& paths = plan.config.data_dirs;
   TRY(archive.add(task, std::string(kOwnerMember),
                   posix::owner_of(fmt::format("{}/{}", paths.front(), kIdentityFile))));
+  if (has_protected_listener(plan.config))
+    TRY(archive.add(task, std::string(kProtectedMember), ""));
   TRY(archive_settings(task, session, archive, serve, plan));
   for (size_t i = 0; i < paths.size(); ++i) {
     const DataDirectory directory = directory_at(session, paths[i]);
@@ -112,6 +114,14 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   Disk& disk = session.runtime.disk();
   const std::string path =
       disk_path(session.host.current_directory(), TRY(posix::resolve_output_path(options.file)));
+  TRY(check_outside_data(options.file, plan.config));
+  if (TRY(disk.exists(task, path))) {
+    const auto present = TRY(disk.open(task, path, OpenMode::kRead));
+    if (!TRY(is_empty_or_tar(task, *present)))
+      return fail(Errc::kExists, fmt::format("{} is not an earlier backup, so it is not replaced: "
+                                             "give another name for the archive",
+                                             options.file));
+  }
   const std::string unfinished = path + ".new";
   const Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
   if (!size) {

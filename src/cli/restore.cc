@@ -38,6 +38,7 @@ class Restore {
 
  private:
   Result<> open_archive(Task& task);
+  Result<NodeIdentity> check_fit(Task& task, const NodeConfig& config) const;
   Result<> lock_directories(Task& task);
   Result<Lineage> check(Task& task) const;
   Result<> unpack(Task& task, size_t number) const;
@@ -65,7 +66,33 @@ Result<> Restore::open_archive(Task& task) {
       return fail(Errc::kInvalid, fmt::format("the backup is configured by a file {}: give "
                                               "--config with a path that has the same ending",
                                               member.name.substr(kNodeFileMember.size())));
-  return files_.add_missing(task, *archive_);
+  return {};
+}
+
+// Returns the identity in the backup, if that belongs to the node of `config`.
+Result<NodeIdentity> Restore::check_fit(Task& task, const NodeConfig& config) const {
+  const auto saved = [&](std::string_view name) {
+    return archive_->read(task, data_member(0) + std::string(name)).value_or("");
+  };
+  Result<NodeIdentity> backup = NodeIdentity::decode(saved(kIdentityFile));
+  if (!backup) backup = TRY(NodeIdentity::decode(saved(kIdentityCopyFile)));
+  if (backup->replica.node != config.id || backup->directories != config.data_dirs.size())
+    return fail(Errc::kInvalid,
+                fmt::format("the backup is of node {} with {} data directories, but this is node "
+                            "{} with {}. Give each node its own backup",
+                            backup->replica.node.value, backup->directories, config.id.value,
+                            config.data_dirs.size()));
+  for (const std::string& path : config.data_dirs) {
+    const Result<NodeIdentity> present = directory_at(session_, path).identity(task);
+    if (!present || present->cluster.is_zero()) continue;
+    const bool is_related = are_related(present->cluster, backup->cluster);
+    if (!is_related || present->replica.node != config.id)
+      return fail(Errc::kInvalid,
+                  fmt::format("{} holds the data of another {} than the backup. Check the archive, "
+                              "or empty the directory if its data is not needed",
+                              path, is_related ? "node" : "cluster"));
+  }
+  return backup;
 }
 
 Result<> Restore::lock_directories(Task& task) {
@@ -84,28 +111,25 @@ Result<> Restore::lock_directories(Task& task) {
 
 // Returns what the node has to remember: the backup's lineage, and that of the data it replaces.
 Result<Lineage> Restore::check(Task& task) const {
-  const auto saved = [&](std::string_view name) {
-    return archive_->read(task, data_member(0) + std::string(name)).value_or("");
-  };
-  Result<NodeIdentity> backup = NodeIdentity::decode(saved(kIdentityFile));
-  if (!backup) backup = TRY(NodeIdentity::decode(saved(kIdentityCopyFile)));
-  if (backup->replica.node != plan_.config.id || backup->directories != directories_.size())
+  const NodeIdentity backup = TRY(check_fit(task, plan_.config));
+  TRY(check_outside_data(options_.file, plan_.config));
+  if (archive_->read(task, kProtectedMember) && !has_protected_listener(plan_.config))
     return fail(Errc::kInvalid,
-                fmt::format("the backup is of node {} with {} data directories, but this is node "
-                            "{} with {}. Give each node its own backup",
-                            backup->replica.node.value, backup->directories, plan_.config.id.value,
-                            directories_.size()));
+                "the node of the backup had TLS or SASL, but this configuration would serve its "
+                "data to everyone. Restore with the node's original file, mounts and variables");
   Lineage lineage = TRY(directories_.front().lineage(task));
   const bool has_run =
       lineage.stage == Lineage::Stage::kSettled || lineage.stage == Lineage::Stage::kEntered;
   if (const auto present = directories_.front().identity(task); present && has_run)
     lineage.leave(present->cluster);
-  const Lineage older = Lineage::decode(as_bytes(saved(kLineageFile))).value_or(Lineage());
+  const std::string saved =
+      archive_->read(task, data_member(0) + std::string(kLineageFile)).value_or("");
+  const Lineage older = Lineage::decode(as_bytes(saved)).value_or(Lineage());
   for (const ClusterId& former : older.former) lineage.leave(former);
   const auto led_to_backup = [&](const ClusterId& former) {
-    return generation_after(former, options_.name) == backup->cluster;
+    return generation_after(former, options_.name) == backup.cluster;
   };
-  if (lineage.has_left(generation_after(backup->cluster, options_.name)) ||
+  if (lineage.has_left(generation_after(backup.cluster, options_.name)) ||
       std::ranges::any_of(lineage.former, led_to_backup))
     return std::unexpected(restore_name_is_used(options_.name));
   for (const std::string& path : plan_.config.data_dirs)
@@ -177,12 +201,20 @@ Result<> Restore::finish(Task& task) const {
 Result<> Restore::run(Task& task) {
   files_.moves = TRY(parse_moves(options_.moves));
   // On a new machine, the node's file does not exist until it is taken from the archive.
-  if (const Result<NodeDraft> draft = draft_node(task, session_.host, options_.serve))
+  const Result<NodeDraft> draft = draft_node(task, session_.host, options_.serve);
+  if (draft)
     files_.node_file = draft->file;
   else if (files_.node_file.empty() && options_.serve.set.empty() &&
            !variables_define_broker(session_.host))
     files_.node_file = kInstalledFile;
-  if (!options_.file.empty()) TRY(open_archive(task));
+  if (!options_.file.empty()) {
+    TRY(open_archive(task));
+    // The keys of a wrong archive would stay, because only missing files are written.
+    if (draft &&
+        session_.host.read_whole_file(task, draft->file, 1_MiB).value_or("") != example_node_file())
+      TRY(check_fit(task, draft->config));
+    TRY(files_.add_missing(task, *archive_));
+  }
   plan_ = TRY(serve_config(task, session_, options_.serve));
   TRY(lock_directories(task));
   const Lineage lineage = TRY(archive_ ? check(task) : directories_.front().lineage(task));

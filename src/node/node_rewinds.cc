@@ -18,6 +18,18 @@ constexpr const char* kGenerationFinding = "former generation";
 // A start waits so long for the format level that the report needs.
 constexpr Duration kReportLevelWait = 3_s;
 
+// Whether a majority of the voters has gone on to another generation.
+// A restored copy may claim the original's addresses, but the original's links then stay up.
+bool is_generation_abandoned(const std::vector<ReplicaId>& voters, const ClusterImage& image,
+                             const std::vector<ForeignBrokers::Broker>& successors, Peers& peers) {
+  const auto gone = std::ranges::count_if(successors, [&](const ForeignBrokers::Broker& other) {
+    const BrokerRecord* known = image.find_broker(other.node);
+    return known != nullptr && known->internal == other.at && !peers.connected(other.node) &&
+           std::ranges::count(voters, other.node, &ReplicaId::node) > 0;
+  });
+  return gone * 2 > std::ssize(voters);
+}
+
 }  // namespace
 
 // Runs before the identity is loaded, which would take a half-restored directory for a new one.
@@ -233,6 +245,18 @@ void Node::State::watch_generations(const ClusterId& heard) {
       if (why.empty()) break;
       if (std::exchange(shard_.notices()[kGenerationFinding].why, why) != why)
         runtime_.log().error("node", "{}", why);
+      // Partitions need no metadata to acknowledge records, which the restored cluster would lack.
+      // After its next start the node cannot register, and so serves no client.
+      const RaftGroup* group =
+          registered_ && !stopped_ ? shard_.driver()->find(kMetadataPartition) : nullptr;
+      std::vector<ForeignBrokers::Broker> successors = foreign_.recent(identity_.cluster);
+      std::erase_if(successors, [&](const ForeignBrokers::Broker& other) {
+        return other.node == config_.id || !are_related(other.cluster, identity_.cluster) ||
+               lineage_.has_left(other.cluster);
+      });
+      if (group != nullptr && is_generation_abandoned(group->configuration().all_voters(),
+                                                      controller_->image(), successors, peers_))
+        return runtime_.stop_node("most of the metadata's voters were restored without this node");
     }
     shard_.notices().erase(kGenerationFinding);
     watches_generations_ = false;

@@ -109,6 +109,13 @@ Decision end(const Transaction* known, const EndRequest& request, const Moment& 
     const bool ended = known->status != Status::kEmpty && known->status != Status::kOngoing;
     return answer(ended ? error_of_repeated(*known, request) : ErrorCode::kProducerFenced);
   }
+  if (known->status == Status::kOngoing && request.commit &&
+      known->start_ms < request.least_start_ms) {
+    // The producer is then answered as after a timeout.
+    Decision aborts = abort(*known, moment);
+    if (aborts.next) aborts.wait = Wait::kForMarkers;
+    return aborts;
+  }
   if (known->status == Status::kOngoing)
     return prepare(*known, request.commit, request.version >= 2, known->producer, moment);
   if (request.version < 2) {

@@ -56,6 +56,8 @@ struct EndRequest {
   Identity producer;
   bool commit = false;
   uint8_t version = 2;
+  /// A transaction that began before this time may have lost records in a restore.
+  int64_t least_start_ms = INT64_MIN;
 };
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment);
 

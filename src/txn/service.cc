@@ -62,6 +62,7 @@ void Service::init_producer(const std::string& id, InitRequest request, Callback
   ask({"InitProducerId", id, request.has, deciding(txn::init, request), std::move(reply)});
 }
 
+// A commit that a restore has made unsafe waits for the markers of its abort, and is then refused.
 void Service::end_transaction(const std::string& id, const EndRequest& request, Callback reply) {
   ask({"EndTxn", id, request.producer, deciding(txn::end, request), std::move(reply)});
 }

@@ -1,14 +1,21 @@
 // EndTxn is answered once the outcome is committed. The markers follow while the client goes on.
 #include "protocol/end_txn.h"
 
+#include "api/common.h"
 #include "api/transactions.h"
 
 namespace taffrail::handlers {
 
 Outcome<protocol::EndTxnResponse> end_txn(const Request& request, protocol::EndTxnRequest message) {
-  const txn::EndRequest end{.producer = {message.producer_id, message.producer_epoch},
-                            .commit = message.committed,
-                            .version = request.version >= 5 ? uint8_t{2} : uint8_t{1}};
+  // The base of revisions is the time of the rewind. Newer producers do not depend on that clock.
+  const Rewound& rewound = request.broker.controller().image().rewound();
+  const bool predates_restore =
+      !rewound.generation.is_zero() && message.producer_id.value < rewound.first_producer_id;
+  const txn::EndRequest end{
+      .producer = {message.producer_id, message.producer_epoch},
+      .commit = message.committed,
+      .version = request.version >= 5 ? uint8_t{2} : uint8_t{1},
+      .least_start_ms = predates_restore ? rewound.revision_base / 1000 : INT64_MIN};
   return when_decided<protocol::EndTxnResponse>(
       ask_transactions(request.broker, message.transactional_id, &txn::Service::end_transaction,
                        end),

@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "cli/disk_path.h"
 #include "cli/kafka/image_files.h"
+#include "posix/output_path.h"
 
 namespace taffrail::cli {
 namespace {
@@ -18,6 +19,7 @@ constexpr size_t kTarBlock = 512;
 constexpr size_t kTarNameMax = 100;
 constexpr size_t kTarSizeAt = 124;
 constexpr size_t kTarSumAt = 148;
+constexpr size_t kTarMagicAt = 257;
 constexpr size_t kTarPrefixAt = 345;
 constexpr size_t kTarPrefixMax = 155;
 
@@ -54,7 +56,7 @@ std::string tar_header(const std::string& name, uint64_t size) {
   put(136, "00000000001");
   put(kTarSumAt, "        ");
   put(156, name.ends_with('/') ? "5" : "0");
-  put(257, "ustar");
+  put(kTarMagicAt, "ustar");
   put(263, "00");
   const ByteView bytes = as_bytes(header);
   put(kTarSumAt, fmt::format("{:06o}", std::accumulate(bytes.begin(), bytes.end(), 0U)) + '\0');
@@ -102,6 +104,33 @@ bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
          name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
          name == kFollowsFilesMark;
+}
+
+bool has_protected_listener(const NodeConfig& config) {
+  return std::ranges::any_of(config.listeners, [](const auto& listener) {
+    return listener.second.security.protocol != security::Protocol::kPlaintext;
+  });
+}
+
+Result<bool> is_empty_or_tar(Task& task, File& file) {
+  const uint64_t size = TRY(file.size(task));
+  if (size < kTarBlock) return size == 0;
+  return TRY(read_range(task, file, kTarMagicAt, 5)) == "ustar";
+}
+
+Result<> check_outside_data(const std::string& file, const NodeConfig& config) {
+  const std::string real = TRY(posix::resolve_output_path(file));
+  for (const std::string& directory : config.data_dirs) {
+    const std::string lock = TRY(posix::resolve_output_path(directory + "/lock"));
+    const std::string top = lock.substr(0, lock.rfind('/') + 1);
+    if (real.starts_with(top) && is_node_data(real.substr(top.size())))
+      return fail(
+          Errc::kInvalid,
+          fmt::format(
+              "{} counts as the node's data, which a restore deletes: keep the archive outside {}",
+              file, directory));
+  }
+  return {};
 }
 
 DataDirectory directory_at(Session& session, const std::string& path) {

@@ -9,11 +9,13 @@
 
 #include "cli/base/session.h"
 #include "node/lineage.h"
+#include "settings/node_config.h"
 
 namespace taffrail::cli {
 
 // The names of members, or how they begin.
 inline constexpr std::string_view kOwnerMember = "owner";
+inline constexpr std::string_view kProtectedMember = "protected";
 inline constexpr std::string_view kNodeFileMember = "node/";
 inline constexpr std::string_view kBesideMember = "beside/";
 inline constexpr std::string_view kElsewhereMember = "elsewhere/";
@@ -24,6 +26,12 @@ inline std::string data_member(size_t directory) {
 /// Whether a name at the top of a data directory is the node's data. The directory may also hold
 /// other things, such as the backup itself.
 bool is_node_data(std::string_view name);
+/// Whether a listener has TLS or SASL.
+bool has_protected_listener(const NodeConfig& config);
+/// Whether the file is empty, or begins like a tar archive of any origin.
+Result<bool> is_empty_or_tar(Task& task, File& file);
+/// Errors: kInvalid if a restore would delete the archive `file` along with the node's data.
+Result<> check_outside_data(const std::string& file, const NodeConfig& config);
 /// The data directory at a path of the operating system.
 DataDirectory directory_at(Session& session, const std::string& path);
 /// Keeps the node from starting. Errors: kBusy if it runs.

@@ -95,6 +95,13 @@ void Run::lose_majority() {
   for (int i = 0; i < 1'000 && are_fit() && !has_synced_all_commits(cluster_, third); ++i)
     world_.run_for(10_ms);
   if (!are_fit()) return;
+  // A partition with fewer than three replicas waits for a stopped one, even after an order, and
+  // a sole replica has no other copy of its end.
+  const auto has_few_voters = [](const Partition* partition) {
+    return partition->group() != nullptr && partition->group()->configuration().voters.size() < 3;
+  };
+  for (const uint32_t i : {victim, away})
+    if (std::ranges::any_of(cluster_.node(i)->partitions(), has_few_voters)) return;
 
   const std::vector<NodeId> survivors{cluster_.broker(victim), cluster_.broker(third)};
   damaged_[victim] = true;

@@ -116,6 +116,7 @@ class Undeletion {
   client::Cluster& cluster_;
   const UndeleteOptions& options_;
   const std::string name_;
+  Instant listed_at_ = cluster_.runtime().now();
   TrashListing found_;
   std::vector<CopyPlan> plans_;
 };
@@ -186,6 +187,11 @@ Result<> Undeletion::choose_logs() {
 }
 
 Result<TrashReply> Undeletion::read(Task& task, const ClosedLog& log, Offset from) {
+  // A listing makes all brokers keep the topic's logs for some minutes.
+  if (cluster_.runtime().now() >= listed_at_ + 1_min) {
+    (void)ask_every_trash(task, cluster_, {.key = log.key}, cluster_.runtime().now() + 5_s);
+    listed_at_ = cluster_.runtime().now();
+  }
   const TrashRequest request{TrashRequest::Action::kRead, log.key, from, log.last};
   const Instant deadline = soon();
   for (client::Backoff pause = cluster_.backoff();;) {

@@ -164,6 +164,31 @@ std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId 
   return std::nullopt;
 }
 
+std::optional<std::string> why_it_cannot_replace(const ClusterImage& image,
+                                                 const BrokerRecord& broker) {
+  const BrokerId id = broker.replica.node;
+  const BrokerRecord* known = image.find_broker(id);
+  if (known == nullptr || known->replica == broker.replica || broker.settings.empty() ||
+      is_controller_only(broker))
+    return std::nullopt;
+  for (const std::string_view name : deletion_setting_names()) {
+    ValuesOfBrokers values = registered_values(image, name);
+    if (!values.contains(id)) break;
+    const std::string before = keeping_all(name, values);
+    values[id] = own_setting(image, id, broker.settings, name);
+    const std::string after = keeping_all(name, values);
+    if (keeping_both(name, after, before) != after)
+      return fmt::format(
+          "it replaces the disk of broker {}, and {} would change from {} to {}, which deletes "
+          "more. "
+          "Start it with the former value{}",
+          id.value, name, shown_setting(before), shown_setting(after),
+          decides_deletion(name) ? ", or set one for all brokers with `taffrail cluster config`"
+                                 : "");
+  }
+  return std::nullopt;
+}
+
 ConfigMap describe_differences(const ClusterImage& image) {
   ConfigMap texts;
   for (const std::string_view name : deletion_setting_names()) {

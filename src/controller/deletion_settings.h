@@ -40,6 +40,9 @@ Expiries longest_expiries(const ClusterImage& image);
 /// Why more would be deleted without `broker`, and what to do; nothing if it may leave. Other
 /// brokers that are being decommissioned count as gone.
 std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId broker);
+/// Why more would be deleted if `broker` replaced the disk that is registered under its id.
+std::optional<std::string> why_it_cannot_replace(const ClusterImage& image,
+                                                 const BrokerRecord& broker);
 /// For each setting that differs, a text that names the values and the broker that decides.
 ConfigMap describe_differences(const ClusterImage& image);
 

@@ -63,10 +63,15 @@ bool Requirements::are_served_by(const PartitionKey& key, const std::vector<Brok
   if (!std::ranges::all_of(added_brokers(present, to),
                            [this](BrokerId id) { return takes_replicas(image_, id); }))
     return false;
-  if (!has_leaving(partition))
+  // The move of a decommission may be given another target.
+  const std::vector<BrokerId> original = brokers_of(partition.original);
+  const bool redirects =
+      std::ranges::any_of(original, [this](BrokerId id) { return is_leaving(id); });
+  if (!has_leaving(partition) && !redirects)
     return !partition.moving() && present.size() != wanted && to.size() == wanted;
   const auto is_removed_rightly = [&](BrokerId id) {
-    return is_leaving(id) || std::ranges::count(to, id) > 0;
+    return is_leaving(id) || std::ranges::count(to, id) > 0 ||
+           (redirects && std::ranges::count(original, id) == 0);
   };
   return std::ranges::all_of(present, is_removed_rightly) &&
          !std::ranges::is_permutation(present, to) && to.size() <= present.size() &&

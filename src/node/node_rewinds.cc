@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "controller/newcomers.h"
 #include "controller/rewinds.h"
 #include "node/node_state.h"
 
@@ -194,6 +195,14 @@ void Node::State::keep_reporting() {
 }
 
 void Node::State::show_pause() {
+  constexpr const char* kWaitFinding = "retention waits";
+  if (awaits_settings(controller_->image(), config_.id))
+    shard_.notices()[kWaitFinding] = {
+        "this new broker deletes nothing by config or time, because brokers before version 0.5 may "
+        "keep more than it would. Upgrade them, or compare their settings before you remove them",
+        false};
+  else
+    shard_.notices().erase(kWaitFinding);
   const bool is_paused = is_retention_paused(controller_->image());
   if (!is_paused && !(registered_ && lineage_.owes_report()))
     return void(shard_.notices().erase(kPausedFinding));

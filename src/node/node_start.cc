@@ -7,6 +7,7 @@
 #include "api/controller_reports.h"
 #include "base/check.h"
 #include "controller/deletion_settings.h"
+#include "controller/newcomers.h"
 #include "controller/roles.h"
 #include "node/founding.h"
 #include "node/lone_founder.h"
@@ -285,6 +286,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->alive_disks = [this] { return alive_disks(); };
   controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) {
+    look_for_upgrade();
     on_applied(entry);
     if (node_.on_metadata) node_.on_metadata(entry);
   };
@@ -359,6 +361,12 @@ void Node::State::accept_lanes() {
   peers_.accept_lanes(lanes_.emplace(runtime_, std::move(inboxes)));
 }
 
+void Node::State::look_for_upgrade() {
+  const BrokerRecord* own = controller_->image().find_broker(config_.id);
+  if (own != nullptr && own->replica == identity_.replica && predates_settings(*own))
+    was_upgraded_ = true;
+}
+
 Result<> Node::State::register_self(Task& task) {
   if (known_cluster_ && TRY(retiring_->has_left(task))) {
     remember_leaving(task);
@@ -382,6 +390,13 @@ Result<> Node::State::register_self(Task& task) {
   TRY(bind_listeners(task));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound_->at(name));
+  const auto add_upgrade_mark = [&] {
+    return was_upgraded_ && lacks_settings(controller_->image()) &&
+           !command.broker.settings.empty() &&
+           command.broker.settings.emplace(kUpgradedSetting, "true").second;
+  };
+  look_for_upgrade();
+  add_upgrade_mark();
   std::string said;
   std::optional<Instant> refused_since;
   for (;;) {
@@ -407,6 +422,8 @@ Result<> Node::State::register_self(Task& task) {
     if (refused != protocol::ErrorCode::kNone && !wait)
       return fail(Errc::kInvalid, fmt::format("the cluster refuses to register this broker: {}",
                                               reply->items.front().message));
+    // The previous registration may not have been known to be committed until now.
+    if (reply && !wait && add_upgrade_mark()) continue;
     if (reply && !wait) break;
     const std::string why =
         wait ? "the other node with this id to stop: " + reply->items.front().message

@@ -74,6 +74,7 @@ struct Node::State {
   Result<> report_rewinds(Task& task);
   void keep_reporting();
   void show_pause();
+  void look_for_upgrade();
   std::string find_other_generations() const;
   void watch_generations(const ClusterId& heard);
 
@@ -130,6 +131,7 @@ struct Node::State {
   std::map<uint32_t, ClusterId> directory_clusters_;
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
+  bool was_upgraded_ = false;  ///< predates_settings() has held for this disk.
   std::optional<BrokerShard::Endpoints> bound_;
   bool metadata_loaded_ = false;
   bool twin_checked_ = true;         ///< False if no seed could say where this node is registered.

@@ -7,6 +7,7 @@
 
 #include "controller/features.h"
 #include "controller/required_moves.h"
+#include "controller/setting_keys.h"
 #include "node/balancer_status.h"
 #include "node/usage_survey.h"
 #include "runtime/sync.h"
@@ -16,6 +17,8 @@ namespace {
 
 const NoteKind kNoteRequiredMove("balance.require");
 
+// A move that was planned up to kFullDiskPercent may end slightly above it.
+constexpr uint32_t kFilledTargetPercent = kFullDiskPercent + 3;
 constexpr Duration kBetweenRequiredRounds = 250_ms;
 constexpr Duration kRequiredPoll = 1_s;
 constexpr const char* kNoSpaceFinding = "no space for replicas";
@@ -34,18 +37,45 @@ Usage assume_usage(BrokerContext& broker, const std::vector<PartitionKey>& keys)
   return usage;
 }
 
+// The brokers that the move takes the partition from, and that are being decommissioned.
+std::vector<BrokerId> emptied_brokers(const ClusterImage& image, const RunningMove& move) {
+  std::vector<BrokerId> left = move.from;
+  std::erase_if(left, [&](BrokerId id) {
+    return retirement_of(image, id) != Retirement::kReplicas || std::ranges::count(move.to, id) > 0;
+  });
+  return left;
+}
+
+std::vector<std::pair<PartitionKey, BrokerId>> targets_of_decommissions(const ClusterImage& image) {
+  std::vector<std::pair<PartitionKey, BrokerId>> targets;
+  const auto leaves = [&](const auto& broker) {
+    return retirement_of(image, broker.first) == Retirement::kReplicas;
+  };
+  if (std::ranges::none_of(image.brokers(), leaves)) return targets;
+  for (const RunningMove& move : moves_in_progress(image).required)
+    if (!emptied_brokers(image, move).empty())
+      for (const BrokerId id :
+           added_brokers(brokers_of(image.find_partition(move.key)->original), move.to))
+        targets.emplace_back(move.key, id);
+  return targets;
+}
+
 }  // namespace
 
 Instant RequiredMover::take_round(Task& task, bool is_asked) {
-  if (!controller_.is_leader() || Requirements(controller_.image()).are_met()) {
+  const Instant watch_at = watch_targets(task);
+  if (task.cancelled()) return Instant::never();
+  if (!controller_.is_leader() ||
+      (unfit_since_.empty() && Requirements(controller_.image()).are_met())) {
     publish({});
-    return Instant::never();
+    return watch_at;
   }
   if (!is_asked && runtime_.now() < next_round_at_) return next_round_at_;
   const int64_t index = controller_.applied().value;
-  const MovesInProgress running = moves_in_progress(controller_.image());
+  MovesInProgress running = moves_in_progress(controller_.image());
   ClusterLayout layout =
       ClusterLayout::with_requirements(controller_.image(), broker_.alive_brokers());
+  take_back_stalled(layout, running);
   const PlanOptions options{.disk_percent = balance_disk_percent(controller_.image()),
                             .pause = [&task] { give_way(task); }};
   // A draft without sizes shows which partitions have to be measured.
@@ -66,6 +96,43 @@ Instant RequiredMover::take_round(Task& task, bool is_asked) {
   if (!step.start.empty() && controller_.is_leader()) start(task, index, step.start);
   next_round_at_ = runtime_.now() + kBetweenRequiredRounds;
   return runtime_.now() + kRequiredPoll;
+}
+
+Instant RequiredMover::watch_targets(Task& task) {
+  if (!controller_.is_leader() || targets_of_decommissions(controller_.image()).empty()) {
+    unfit_since_.clear();
+    return watch_at_ = Instant::never();
+  }
+  watch_at_ = std::min(watch_at_, runtime_.now() + broker_.config().replica_lag_max);
+  if (runtime_.now() < watch_at_) return watch_at_;
+  const Usage usage = measure(task, {}, {});
+  const auto before = std::exchange(unfit_since_, {});
+  for (const auto& target : targets_of_decommissions(controller_.image())) {
+    const DiskUsage* disk = usage.disk_of(target.second, target.first);
+    if (disk == nullptr || !disk->stays_within(kFilledTargetPercent, 0))
+      unfit_since_[target] = before.contains(target) ? before.at(target) : runtime_.now();
+  }
+  return watch_at_ = runtime_.now() + kRequiredPoll;
+}
+
+void RequiredMover::take_back_stalled(ClusterLayout& layout, MovesInProgress& running) const {
+  const auto number_of = [&](BrokerId id) {
+    return static_cast<uint32_t>(std::ranges::find(layout.brokers, id, &ClusterLayout::Broker::id) -
+                                 layout.brokers.begin());
+  };
+  for (const auto& [target, since] : unfit_since_) {
+    const auto& [key, unfit] = target;
+    const auto move = std::ranges::find(running.required, key, &RunningMove::key);
+    if (move == running.required.end() || runtime_.now() < since + broker_.config().replica_lag_max)
+      continue;
+    const std::vector<BrokerId> emptied = emptied_brokers(controller_.image(), *move);
+    if (emptied.empty() || std::ranges::count(move->to, unfit) == 0) continue;
+    const auto topic = std::ranges::find(layout.topics, key.topic, &ClusterLayout::Topic::id);
+    const auto& partition = layout.partitions[topic->first + static_cast<uint32_t>(key.partition)];
+    std::replace(layout.replicas.begin() + partition.first, layout.replicas.begin() + partition.end,
+                 number_of(unfit), number_of(emptied.front()));
+    running.required.erase(move);
+  }
 }
 
 Usage RequiredMover::measure(Task& task, const BalancePlan& draft, const MovesInProgress& running) {

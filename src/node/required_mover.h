@@ -3,7 +3,9 @@
 // alive, so each round measures and plans anew.
 #pragma once
 
+#include <map>
 #include <string>
+#include <utility>
 
 #include "api/context.h"
 #include "controller/balance_step.h"
@@ -30,6 +32,10 @@ class RequiredMover {
   const Backlog& backlog() const { return backlog_; }
 
  private:
+  /// Watches the targets of running decommissions, and returns when that is due again.
+  Instant watch_targets(Task& task);
+  /// Makes the plan treat the moves to targets that have long been unfit as not begun.
+  void take_back_stalled(ClusterLayout& layout, MovesInProgress& running) const;
   Usage measure(Task& task, const BalancePlan& draft, const MovesInProgress& running);
   void start(Task& task, int64_t planned_at, const std::vector<PlannedMove>& moves);
   std::string describe_obstacle(const BalancePlan& plan, const BalanceStep& step) const;
@@ -41,6 +47,8 @@ class RequiredMover {
   PeerChannel& peers_;
   Backlog backlog_;
   Instant next_round_at_;
+  Instant watch_at_ = Instant::never();
+  std::map<std::pair<PartitionKey, BrokerId>, Instant> unfit_since_;
 };
 
 }  // namespace taffrail

@@ -1,6 +1,7 @@
 // How a shard reaches the survey on shard 0, and what it does before it grants a clearance. The
 // search for orphaned transactions starts here too, because it needs both.
 #include "base/check.h"
+#include "controller/newcomers.h"
 #include "controller/rewinds.h"
 #include "node/orphaned_transactions.h"
 #include "node/raft_gate.h"
@@ -27,7 +28,10 @@ void BrokerShard::start_clearances() {
       });
     });
   }
-  clearances_.is_paused = [this] { return owes_rewind_ || is_retention_paused(cluster_->image()); };
+  clearances_.is_paused = [this] {
+    return owes_rewind_ || is_retention_paused(cluster_->image()) ||
+           awaits_settings(cluster_->image(), config_.id);
+  };
   runtime_.spawn(scope_, "node/clearances", [this](Task& t) { clearances_.run(t); });
   runtime_.spawn(scope_, "txn/orphans",
                  [this](Task& t) { OrphanedTransactions(*this, peers_, clearances_).run(t); });

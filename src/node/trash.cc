@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "consensus/configuration.h"
 #include "controller/deletion_settings.h"
@@ -18,6 +19,7 @@ const NoteKind kNoteLeaveTrash("node.leave_trash");
 
 constexpr size_t kTrashLogsMax = 10'000;
 constexpr ByteCount kTrashReadBytes = 1_MiB;
+constexpr Duration kUndeleteHold = 5_min;
 constexpr const char* kStraysFinding = "stray logs";
 
 std::optional<Configuration> newest_members(const Log& log) {
@@ -287,7 +289,7 @@ Result<> ShardTrash::make_space(Task& task) {
   if (excess == 0 || (!is_urgent && runtime.now() < space_shows_at_)) return {};
   for (const auto& [key, item] : select(&Item::is_trash)) {
     // An undelete fills the disk with its copy, and must not push out its own source.
-    if (!is_urgent && key.topic == read_topic_ && runtime.now() < read_at_ + 60_min) continue;
+    if (!is_urgent && is_held(key.topic)) continue;
     if (!TRY(remove_if(task, key, &Item::is_trash, "the disk needs space"))) continue;
     space_shows_at_ = runtime.now() + store.options().spare_kept * 2;
     if (item.size_bytes >= excess) break;
@@ -310,11 +312,24 @@ Result<> ShardTrash::expire(Task& task) {
   if (!cleared) return {};
   const Condition has_expired = [&](const Item& item) { return item.has_expired(cleared->time); };
   for (const auto& [key, item] : due)
-    if (has_expired(item)) TRY(remove_if(task, key, has_expired, "its time in the trash is over"));
+    if (has_expired(item) && !is_held(key.topic))
+      TRY(remove_if(task, key, has_expired, "its time in the trash is over"));
   return {};
 }
 
 // --- The operator's requests. ---
+
+void ShardTrash::hold(const TopicId& topic) {
+  std::erase_if(held_at_, [this](const auto& held) { return !is_held(held.first); });
+  held_at_[topic] = shard_.runtime().wall_now();
+}
+
+// A hold runs on the same clock as the deadlines. A clock that is set back must not prolong it.
+bool ShardTrash::is_held(const TopicId& topic) const {
+  const auto held = held_at_.find(topic);
+  return held != held_at_.end() &&
+         std::abs(shard_.runtime().wall_now().ms - held->second.ms) < kUndeleteHold.ms();
+}
 
 ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {
   ClosedLog out{.key = log.key(),
@@ -343,8 +358,7 @@ Result<TrashReply> ShardTrash::read(Task& task, const TrashRequest& request) {
   if (log == nullptr ||
       (log->last() != request.last && log->term_at(request.last.index) != request.last.term))
     return fail(Errc::kNotFound, "the log is no longer in the trash");
-  read_topic_ = request.key.topic;
-  read_at_ = shard_.runtime().now();
+  hold(request.key.topic);
   const auto batches = log->read_batches(task, request.from, log->next_offset(), kTrashReadBytes);
   TrashReply reply;
   if (batches || batches.error().code != Errc::kCorrupt) {
@@ -373,6 +387,8 @@ Result<TrashReply> ShardTrash::serve(Task& task, const TrashRequest& request) {
     if (const Log* log = shard_.store()->find_log(key);
         log != nullptr && (key.topic == topic || (topic.is_zero() && !purges)))
       reply.logs.push_back(describe(*log, item));
+  // An undelete lists its topic every minute, because it reads only one log at a time.
+  if (!purges && !topic.is_zero() && !reply.logs.empty()) hold(topic);
   if (!purges || reply.logs.empty()) return reply;
   for (ClosedLog& log : std::exchange(reply.logs, {}))
     if (TRY(remove_if(task, log.key, [](const Item&) { return true; }, "an operator purges it")))

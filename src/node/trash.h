@@ -73,6 +73,8 @@ class ShardTrash final : public Trash {
   Result<> keep_limits(Task& task);
   Result<> make_space(Task& task);
   Result<> expire(Task& task);
+  void hold(const TopicId& topic);
+  bool is_held(const TopicId& topic) const;
   ClosedLog describe(const Log& log, const Item& item) const;
   Result<TrashReply> read(Task& task, const TrashRequest& request);
 
@@ -87,8 +89,7 @@ class ShardTrash final : public Trash {
   WaitQueue reviewed_;
   bool is_registered_ = false;
   bool limits_due_ = false;
-  TopicId read_topic_;  ///< The topic that was read last.
-  Instant read_at_;
+  std::map<TopicId, WallTime> held_at_;  ///< The sources of undeletes.
   Instant sync_at_ = Instant::never();
   Instant space_shows_at_;  ///< By then the disk shows the space that was freed last.
 };

@@ -175,6 +175,13 @@ void Cases::add_topics() {
   };
   add<AlterConfigsRequest>({cluster(kAlterConfigs), cluster(kAlter)}, retire);
   add<IncrementalAlterConfigsRequest>({cluster(kAlterConfigs), cluster(kAlter)}, retire);
+  const auto resize = [](auto& r, int16_t) {
+    r.resources.push_back({.resource_type = ConfigResourceType::kTopic,
+                           .resource_name = "t",
+                           .configs = {{.name = "taffrail.replicas", .value = "1"}}});
+  };
+  add<AlterConfigsRequest>({topic(kAlterConfigs), cluster(kAlter)}, resize);
+  add<IncrementalAlterConfigsRequest>({topic(kAlterConfigs), cluster(kAlter)}, resize);
 }
 
 void Cases::add_groups() {
@@ -352,8 +359,10 @@ TEST(RightsMatrix, NoRuleOpensTheTrash) {
   for (const Action action : {Action::kList, Action::kRead, Action::kPurge})
     for (int16_t version = 2; version <= 5; ++version) {
       const DescribeLogDirsRequest request{.trash = encode_trash_request({action})};
-      EXPECT_TRUE(broker.ask(request, version) ==
-                  DescribeLogDirsResponse{.error_code = ErrorCode::kClusterAuthorizationFailed});
+      // Version 2 has no place for the error.
+      const ErrorCode code =
+          version < 3 ? ErrorCode::kNone : ErrorCode::kClusterAuthorizationFailed;
+      EXPECT_TRUE(broker.ask(request, version) == DescribeLogDirsResponse{.error_code = code});
     }
   EXPECT_GT(broker.lines_with("access to the trash"), 0U);
 }

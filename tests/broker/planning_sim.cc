@@ -5,6 +5,7 @@
 #include "broker/support/broker_world.h"
 #include "client/balance_admin.h"
 #include "controller/controller.h"
+#include "sim/world/sim_net.h"
 
 namespace taffrail::test {
 namespace {
@@ -149,6 +150,38 @@ TEST_F(Planning, AFullBrokerGetsNoReplicasAndIsReported) {
   world.run_for(5_s);
   EXPECT_EQ(count("t"), (std::vector{4, 4, 0, 4}));
   EXPECT_FALSE(notices.contains("no space for replicas"));
+}
+
+struct StalledDecommission : Planning {
+  /// `harm` hits the target as soon as it is chosen.
+  void expect_another_target(const std::function<void(uint32_t)>& harm) {
+    begin("aaaaa", 5);
+    create("t", 1, 3);
+    const auto partition = [this] { return topic("t").partitions[0]; };
+    const int32_t leaving = partition().replicas[2].node.value;
+    set(4, std::to_string(leaving).c_str(), "taffrail.retire", "replicas");
+    ASSERT_TRUE(world.run_until([&] { return partition().moving(); }, 5_s));
+    const auto target = static_cast<uint32_t>(partition().replicas[2].node.value - 1);
+    harm(target);
+    world.run_for(small_config().replica_lag_max * 2 + 10_s);
+    EXPECT_FALSE(partition().moving());
+    std::vector expected(5, 1);
+    expected[target] = expected[static_cast<size_t>(leaving - 1)] = 0;
+    EXPECT_EQ(count("t"), expected);
+  }
+};
+
+TEST_F(StalledDecommission, LeavesATargetThatDies) {
+  expect_another_target([this](uint32_t i) { world.kill(cluster->broker(i)); });
+}
+
+TEST_F(StalledDecommission, LeavesATargetThatFills) {
+  expect_another_target([this](uint32_t i) {
+    world.disk(cluster->broker(i)).limit_space(0);
+    // The log is so short that it would fit into the files that the target has.
+    const uint32_t leader = cluster->leader_of({topic("t").id, 0}).value();
+    world.net().block(cluster->broker(leader).value, cluster->broker(i).value);
+  });
 }
 
 TEST_F(Planning, AStoppingBrokerSpreadsItsLeaderships) {

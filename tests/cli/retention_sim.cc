@@ -15,14 +15,18 @@ using testing::HasSubstr;
 // Four brokers that look often for what has expired. `first` changes only the first of them.
 Terminal with_odd_broker(const std::function<void(NodeConfig&)>& first) {
   return {1, [=](sim::World&) {
-    sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = {}};
-    NodeConfig& all = options.config;
-    all.housekeeping_interval = all.groups.retention_check = all.transactions.expiration_check = 500_ms;
-    all.groups.offsets_retention = all.producer_expiration = all.transactions.id_expiration = 3_s;
-    all.groups.offsets_partitions = all.transactions.partitions = 1;
-    options.adjust = [=](uint32_t i, NodeConfig& config) { if (i == 0) first(config); };
-    return options;
-  }};
+            sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = {}};
+            NodeConfig& all = options.config;
+            all.housekeeping_interval = all.groups.retention_check =
+                all.transactions.expiration_check = 500_ms;
+            all.groups.offsets_retention = all.producer_expiration =
+                all.transactions.id_expiration = 3_s;
+            all.groups.offsets_partitions = all.transactions.partitions = 1;
+            options.adjust = [=](uint32_t i, NodeConfig& config) {
+              if (i == 0) first(config);
+            };
+            return options;
+          }};
 }
 
 void produce_ancient(Terminal& t, const std::string& topic) {
@@ -41,8 +45,10 @@ TEST(DifferingSettings, AnAddedBrokerDeletesNothingThatOthersKeep) {
   t.world.run_for(10_s);
   produce_ancient(t, "t");
   ASSERT_EQ(records_after_a_while(t, "t"), "a\nb\n");
-  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "t", "--all"}), HasSubstr(" retention.ms=-1 "));
-  EXPECT_THAT(t.type({"cluster", "health", "-o", "json"}).out, HasSubstr("the value of broker 1 applies"));
+  EXPECT_THAT(t.ok({"kafka-configs", "--describe", "--topic", "t", "--all"}),
+              HasSubstr(" retention.ms=-1 "));
+  EXPECT_THAT(t.type({"cluster", "health", "-o", "json"}).out,
+              HasSubstr("the value of broker 1 applies"));
   const auto refusal = HasSubstr("log.retention.ms would then change from -1 to 604800000");
   EXPECT_THAT(t.type({"cluster", "decommission", "1"}).error, refusal);
   EXPECT_THAT(t.type({"kafka-cluster", "unregister", "--id", "1"}).error, refusal);
@@ -50,7 +56,8 @@ TEST(DifferingSettings, AnAddedBrokerDeletesNothingThatOthersKeep) {
   t.ok({"cluster", "decommission", "1"});
   EXPECT_EQ(t.type({"cluster", "config", "--broker", "4", "-C", "log.retention.ms=1"}).error, "");
   EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
-  EXPECT_THAT(t.type({"cluster", "config", "--default", "log.retention.ms"}).error, HasSubstr("deletes up to 2 records of topic t\n"));
+  EXPECT_THAT(t.type({"cluster", "config", "--default", "log.retention.ms"}).error,
+              HasSubstr("deletes up to 2 records of topic t\n"));
   EXPECT_EQ(records_after_a_while(t, "t"), "");
 }
 
@@ -59,7 +66,9 @@ TEST(DifferingSettings, CountBeforeTheFormatLevelRises) {
     sim::ClusterOptions options;
     options.config.housekeeping_interval = 500_ms;
     options.config.format_limit = 4;
-    options.adjust = [](uint32_t i, NodeConfig& config) { if (i == 0) config.static_configs["log.cleanup.policy"] = "compact"; };
+    options.adjust = [](uint32_t i, NodeConfig& config) {
+      if (i == 0) config.static_configs["log.cleanup.policy"] = "compact";
+    };
     return options;
   });
   for (const uint32_t i : {0U, 1U}) {
@@ -74,22 +83,80 @@ TEST(DifferingSettings, CountBeforeTheFormatLevelRises) {
   EXPECT_THAT(t.ok({"cluster", "health", "-o", "json"}), HasSubstr("no policy in common"));
 }
 
+TEST(DifferingSettings, ANewBrokerWaitsForThoseOfAnEarlierRelease) {
+  Terminal t(4, [](sim::World&) {
+    sim::ClusterOptions options;
+    options.config.housekeeping_interval = 500_ms;
+    options.config.format_limit = 4;
+    options.adjust = [](uint32_t i, NodeConfig& config) {
+      if (i == 0) config.static_configs["log.retention.ms"] = "-1";
+    };
+    return options;
+  });
+  const auto upgrade = [&](uint32_t i) {
+    t.cluster.set_format_limit(i, INT16_MAX);
+    t.world.kill(t.cluster.broker(i));
+    t.world.restart(t.cluster.broker(i));
+    ASSERT_TRUE(t.cluster.await_serving(60_s));
+    t.world.run_for(2_s);
+  };
+  t.world.kill(t.cluster.broker(2));
+  t.world.wipe(t.cluster.broker(2));
+  for (const uint32_t i : {2U, 1U, 2U, 1U}) upgrade(i);
+  for (const std::string broker : {"2", "3"}) {
+    t.ok({"kafka-topics", "--create", "--topic", "on" + broker, "--replica-assignment", broker});
+    produce_ancient(t, "on" + broker);
+  }
+  EXPECT_EQ(records_after_a_while(t, "on2"), "");
+  ASSERT_EQ(records_after_a_while(t, "on3"), "a\nb\n");
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("retention waits"));
+  upgrade(0);
+  EXPECT_EQ(records_after_a_while(t, "on3"), "a\nb\n");
+  EXPECT_FALSE(t.ok({"cluster", "health"}).contains("retention waits"));
+  t.ok({"cluster", "config", "-C", "log.retention.ms=1"});
+  EXPECT_EQ(records_after_a_while(t, "on3"), "");
+}
+
+TEST(DifferingSettings, AReplacedMachineShortensNothing) {
+  bool keeps = true;
+  Terminal t = with_odd_broker([&](NodeConfig& c) {
+    if (keeps) c.static_configs["log.retention.ms"] = "-1";
+  });
+  t.ok({"topic", "create", "t", "-p", "1"});
+  produce_ancient(t, "t");
+  keeps = false;
+  t.world.kill(t.cluster.broker(0));
+  t.world.wipe(t.cluster.broker(0));
+  t.world.restart(t.cluster.broker(0));
+  t.world.run_for(15_s);
+  ASSERT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+  ASSERT_FALSE(t.world.stops().empty());
+  EXPECT_THAT(t.world.stops().back().why, HasSubstr("from -1 to 604800000"));
+  t.ok({"cluster", "config", "-C", "log.retention.ms=-1"});
+  if (!t.world.up(t.cluster.broker(0))) t.world.restart(t.cluster.broker(0));
+  EXPECT_TRUE(t.cluster.await_serving(60_s));
+}
+
 TEST(DifferingSettings, TheLongestExpiriesApply) {
   bool keeps = true;
   Terminal t = with_odd_broker([&](NodeConfig& c) {
-    if (keeps) c.groups.offsets_retention = c.producer_expiration = c.transactions.id_expiration = 600_s;
+    if (keeps)
+      c.groups.offsets_retention = c.producer_expiration = c.transactions.id_expiration = 600_s;
   });
   t.ok({"cluster", "drain", "1"});
   t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "4"});
   t.ok({"produce", "t", "-v", "1", "--txn", "the-id"});
   t.ok({"consume", "t", "--group", "the-group", "-n", "1"});
-  EXPECT_THAT(t.ok({"cluster", "config", "--broker", "4", "--all"}), ContainsRegex("offsets.retention.minutes +10 "));
+  EXPECT_THAT(t.ok({"cluster", "config", "--broker", "4", "--all"}),
+              ContainsRegex("offsets.retention.minutes +10 "));
   const auto expect_kept = [&] {
     t.world.run_for(10_s);
     EXPECT_EQ(t.ok({"group", "ls"}).contains("the-group"), keeps);
     EXPECT_EQ(t.ok({"txn", "ls"}).contains("the-id"), keeps);
     const auto replicas = t.cluster.node(3)->partitions();
-    EXPECT_EQ(std::ranges::any_of(replicas, [](const Partition* p) { return !p->producers().empty(); }), keeps);
+    EXPECT_EQ(
+        std::ranges::any_of(replicas, [](const Partition* p) { return !p->producers().empty(); }),
+        keeps);
   };
   expect_kept();
   keeps = false;

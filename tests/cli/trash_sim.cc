@@ -6,6 +6,7 @@
 #include "cli/support/typed.h"
 #include "node/shard.h"
 #include "node/usage_survey.h"
+#include "sim/world/sim_net.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -29,10 +30,10 @@ class TrashTerminal : public Terminal {
     world.run_for(3_s);
     return shard(broker).store()->find_log({Uuid::parse(id), 0}) != nullptr;
   }
-  /// The files of the first broker that hold `text`, with its position.
-  std::map<std::string, uint64_t> files_with(const std::string& text) {
+  /// The files of the broker that hold `text`, with its position.
+  std::map<std::string, uint64_t> files_with(const std::string& text, uint32_t broker = 0) {
     std::map<std::string, uint64_t> found;
-    for (const auto& [path, file] : world.disk(cluster.broker(0)).image().files())
+    for (const auto& [path, file] : world.disk(cluster.broker(broker)).image().files())
       if (const size_t at = file->read_durable(0, file->size()).find(text); at != std::string::npos)
         found[path] = at;
     return found;
@@ -79,6 +80,56 @@ TEST(Strays, SurviveDamageToTheMetadataUntilTheyArePurged) {
     t.ok({"trash", "purge", key.topic.text(), "--yes"});
   EXPECT_FALSE(t.keeps(id));
   t.ok({"cluster", "health"});
+}
+
+TEST(Strays, AreNotOverwrittenByNewPartitions) {
+  TrashTerminal t(10, 3);
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1"});
+  const std::string id = t.shard().controller().image().find_topic("t")->id.text();
+  const auto widen = [&](const std::string& assignment) {
+    return t.type({"kafka-topics", "--alter", "--topic", "t", "--partitions", "2",
+                   "--replica-assignment", assignment});
+  };
+  t.world.run_for(1_s);
+  t.ok({"topic", "create", "scratch-topic"});
+  ASSERT_EQ(widen("1,1").code, ExitCode::kOk);
+  t.ok({"produce", "t", "-p", "1", "-v", "old"});
+  t.world.run_for(3_s);
+  for (uint32_t i = 0; i < 3; ++i) {
+    t.world.kill(t.cluster.broker(i));
+    for (const auto& [path, at] : t.files_with("scratch-topic", i))
+      t.world.disk(t.cluster.broker(i))
+          .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+  }
+  for (const uint32_t i : {1U, 2U}) t.world.restart(t.cluster.broker(i));
+  t.restart();
+  ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
+  t.ok({"topic", "alter", "t", "--replicas", "3"});
+  t.world.run_for(3_s);
+  EXPECT_THAT(widen("1:2:3,2:3:1").out, HasSubstr("Broker 1 has a stray log of partition 1"));
+  t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
+  EXPECT_EQ(t.ok({"consume", "u", "-e"}), "old\n");
+  t.ok({"trash", "purge", id, "--yes"});
+  EXPECT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+}
+
+TEST(Undelete, KeepsItsSourceFromExpiring) {
+  TrashTerminal t(11);
+  const std::string id = t.fill("t", {"-C", "file.delete.delay.ms=5000"});
+  t.ok({"topic", "rm", "t", "--yes"});
+  ASSERT_TRUE(t.keeps(id));
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    while (t.shard().controller().image().find_topic("t") == nullptr)
+      if (!runtime.sleep_for(task, 10_us)) return;
+    t.world.net().block(t.cluster.client(0).value, t.cluster.broker(0).value);
+    (void)runtime.sleep_for(task, 4_s);
+    t.world.net().heal();
+  };
+  t.ok({"topic", "undelete", "t"});
+  t.meanwhile = nullptr;
+  EXPECT_EQ(t.ok({"consume", "t", "-e"}), "value of t\n");
+  t.world.run_for(5_min);
+  EXPECT_FALSE(t.keeps(id));
 }
 
 TEST(Undelete, RestoresConfigsAndGuessesNoTopic) {
@@ -186,6 +237,20 @@ TEST(TrashExits, BelowFormatLevel5ALogIsDeletedAtOnce) {
   const std::string id = t.fill("t");
   EXPECT_THAT(t.type({"topic", "rm", "t", "--yes"}).error, HasSubstr("cannot be undeleted"));
   EXPECT_FALSE(t.keeps(id));
+}
+
+TEST(TrashSize, PaddedConfigsDoNotStayInTheMetadata) {
+  TrashTerminal t(12);
+  const std::string policy = "cleanup.policy=compact" + std::string(30'000, ' ');
+  t.fill("t", {"-C", policy, "-C", "segment.index.bytes=" + std::string(30'000, '0') + "4096", "-C",
+               "min.cleanable.dirty.ratio=0.25" + std::string(30'000, '0')});
+  t.ok({"topic", "rm", "t", "--yes"});
+  const ClusterImage& image = t.shard().controller().image();
+  ASSERT_LT(image.encode().size(), 2_KiB);
+  EXPECT_EQ(image.removals().topics().at(1).configs,
+            (ConfigMap{{"cleanup.policy", "compact"},
+                       {"min.cleanable.dirty.ratio", "0.25"},
+                       {"segment.index.bytes", "4096"}}));
 }
 
 TEST(TrashRights, NoRuleReplacesASuperUser) {

@@ -1,4 +1,8 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <charconv>
 #include <map>
 
 #include "controller/command_table.h"
@@ -56,6 +60,21 @@ Decision decide_delete_topics(const ClusterImage& image, const DeleteTopicsComma
   return out;
 }
 
+// A valid value may have any number of blanks or digits. Nobody can remove a deleted topic from the
+// metadata, so its size must be bounded.
+std::string without_padding(std::string_view name, std::string_view value) {
+  std::string text = fmt::format("{}", fmt::join(config_list(value), ","));
+  const TopicConfigKey* key = find_topic_config_key(name);
+  constexpr size_t kNumberLengthMax = 24;
+  if (key == nullptr || key->type == ConfigType::kString || key->type == ConfigType::kList ||
+      text.size() <= kNumberLengthMax)
+    return text;
+  if (key->type != ConfigType::kDouble) return std::to_string(config_number(text));
+  double number = 0;
+  std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(), number);
+  return fmt::format("{}", number);
+}
+
 DeletedTopic as_deleted(const TopicRecord& topic, const DeleteTopic& record, int64_t number) {
   DeletedTopic deleted{.id = topic.id,
                        .number = number,
@@ -72,6 +91,8 @@ DeletedTopic as_deleted(const TopicRecord& topic, const DeleteTopic& record, int
   // These lists can be long, and mean nothing without the replicas.
   std::erase_if(deleted.configs,
                 [](const auto& config) { return config.first.ends_with(".throttled.replicas"); });
+  // An assignment could keep the memory of the long value.
+  for (auto& [name, value] : deleted.configs) without_padding(name, value).swap(value);
   return deleted;
 }
 

@@ -5,6 +5,7 @@
 #include "consensus/configuration.h"
 #include "controller/assignments.h"
 #include "controller/command_table.h"
+#include "controller/deletion_settings.h"
 #include "controller/features.h"
 #include "controller/roles.h"
 
@@ -47,7 +48,9 @@ Decision decide_register_broker(const ClusterImage& image, const RegisterBrokerC
     reply.message = second_node_text(replica.node, known->internal);
     return out;
   }
-  if (const auto why = why_role_is_refused(image, command.broker)) {
+  std::optional<std::string> why = why_role_is_refused(image, command.broker);
+  if (!why) why = why_it_cannot_replace(image, command.broker);
+  if (why) {
     refuse(reply, ErrorCode::kInvalidRegistration, *why);
     return out;
   }

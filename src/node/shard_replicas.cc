@@ -24,6 +24,25 @@ const NoteKind kNoteOpen("node.open_replica");
 const NoteKind kNoteClose("node.close_replica");
 const NoteKind kNoteMoved("node.finish_move");
 
+// No other replica can restore the end of this log, so the partition goes on without it.
+void report_cut_log(BrokerContext& shard, const RecoveryReport& recovery, const Log& log) {
+  if (!log.possibly_longer() || std::ranges::none_of(recovery.damage, [&](const Damage& damage) {
+        return !damage.log || *damage.log == log.key();
+      }))
+    return;
+  shard.runtime().log().error("node",
+                              "{}: the only replica was damaged. Any records from offset {} on are "
+                              "lost, and new records get their offsets",
+                              log.name(), log.next_offset().value);
+  shard.notices()["log cut"] = {
+      "damage may have cost partitions with one replica their newest records, whose offsets are "
+      "used again. "
+      "The broker's log names them with \"the only replica was damaged\". Restore a backup, or "
+      "write the records again "
+      "and check the offsets of their groups. This note ends at the next restart",
+      false};
+}
+
 // Visits the `chosen` topics, or else all, in the order of their ids. A topic that is created
 // between two turns may be left out, but its creation asks for another pass.
 void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
@@ -273,6 +292,7 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
   log->set_name(fmt::format("{}-{}", topic.name, partition));
+  if (record.everywhere().size() == 1) report_cut_log(*this, store_->recovery(), *log);
   Configuration bootstrap;
   bootstrap.voters = sorted_replicas(record.first_members());
   constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.

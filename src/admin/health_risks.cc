@@ -82,12 +82,15 @@ void note_topic_risks(const client::TopicView& topic, const client::ReplicaMoves
   }
   if (fewest < kTolerantSize) {
     const char* users = topic.name == kOffsetsTopic ? "consumer groups" : "transactions";
-    note_about_topic("few replicas", topic.name,
-                     is_internal_topic(topic.name)
-                         ? fmt::format("{} depend on this topic, and {}", users,
-                                       few_replicas_text(fewest, topic.name))
-                         : few_replicas_text(fewest),
-                     findings);
+    note_about_topic(
+        "few replicas", topic.name,
+        is_internal_topic(topic.name)
+            ? fmt::format("{} depend on this topic, and one stopped broker ends reads and writes "
+                          "of a partition. On three or more brokers it grows by itself. If you "
+                          "have placed it manually, run `taffrail topic alter {} --replicas 3`",
+                          users, topic.name)
+            : few_replicas_text(fewest),
+        findings);
   }
   for (const std::string& rack : needed_racks)
     note_about_topic(

@@ -3,6 +3,7 @@
 // with a schema are decoded on a terminal, and with --decode.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 
 #include "cli/access/refusals.h"
@@ -195,6 +196,35 @@ class Silence {
   bool reported_ = false;
 };
 
+/// Ends --until-end once no unfinished partition has advanced for --timeout. Only the time in polls
+/// counts, because a slow reader of the output may hold the command up for any time.
+class ReadStall {
+ public:
+  explicit ReadStall(const Session& session)
+      : limit_(Duration::from_ms(session.global.timeout_s * 1000)) {}
+
+  /// `reader` is a consumer or a member, whose last poll took `waited`.
+  Result<> check(const auto& reader, const Ends& ends, Duration waited) {
+    std::map<client::TopicPartition, Offset> unfinished;
+    for (const auto& [at, end] : ends)
+      if (reader.position(at) < end) unfinished[at] = reader.position(at);
+    waited_ = unfinished == unfinished_ ? waited_ + waited : Duration{};
+    unfinished_ = std::move(unfinished);
+    if (unfinished_.empty() || waited_ < limit_) return {};
+    const auto& [at, position] = *unfinished_.begin();
+    return fail(
+        Errc::kTimedOut,
+        fmt::format(
+            "{} ends at offset {}, but no records arrive{}", at.text(), ends.at(at).value,
+            position == kNoOffset ? "" : fmt::format(" from offset {} on", position.value)));
+  }
+
+ private:
+  Duration limit_;
+  Duration waited_{};
+  std::map<client::TopicPartition, Offset> unfinished_;
+};
+
 /// Reports a topic that was deleted and created again. That is an error if reading was to stop at
 /// an offset of the old topic.
 Result<> report_recreated(Task& task, Session& session, const std::string& topic, bool has_end) {
@@ -228,11 +258,14 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
                   [&](const auto& end) { return consumer.position(end.first) >= end.second; });
   };
   Silence silence;
+  ReadStall stall(session);
   RecordPrinter printer(session, cluster, options, shown);
   client::TopicWatch watch(cluster);
   watch.watch(options.topics);
   while (left > 0 && (!assigned.ends || !ends.empty())) {
-    const auto polled = TRY(consumer.poll(task, session.runtime.now() + 1_s));
+    const Instant began = session.runtime.now();
+    const auto polled = TRY(consumer.poll(task, began + 1_s));
+    const Duration waited = session.runtime.now() - began;
     TRY(follow_topics(task, session, options, assigned.ends, watch, consumer));
     for (const client::Polled& part : polled) {
       for (const auto& record : part.records) {
@@ -249,6 +282,7 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
     drop_finished();
     if (polled.empty()) TRY(silence.report_once(task, session, cluster, options, left < wanted));
     TRY(printer.flush(task));
+    if (options.until_end) TRY(stall.check(consumer, ends, waited));
   }
   return ExitCode::kOk;
 }
@@ -300,6 +334,13 @@ class Progress {
   Result<> last_commit_;
 };
 
+Ends ends_owned_by(const client::GroupMember& member, const Ends& ends) {
+  Ends owned;
+  for (const auto& at : member.owned())
+    if (const auto end = ends.find(at); end != ends.end()) owned.insert(*end);
+  return owned;
+}
+
 // Commits after each fetch and before partitions are revoked.
 Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
                         const Consume& options, const Shown& shown, client::GroupMember& member,
@@ -315,16 +356,20 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
   const auto is_over = [&] {
     if (left == 0 || session.stop.is_set()) return true;
     if (!options.until_end || member.place().generation < 0) return false;
-    for (const auto& at : member.owned())
-      if (const auto end = ends.find(at); end != ends.end() && member.position(at) < end->second)
-        return false;
+    for (const auto& [at, end] : ends_owned_by(member, ends))
+      if (member.position(at) < end) return false;
     return true;
   };
   RecordPrinter printer(session, cluster, options, shown);
   Result<> done;
   Result<> decoded;
+  ReadStall stall(session);
   while (done && decoded && !is_over()) {
-    const auto polled = TRY(member.poll(task, session.runtime.now() + 300_ms));
+    constexpr Duration kMemberPoll = 300_ms;
+    const Instant began = session.runtime.now();
+    const auto polled = TRY(member.poll(task, began + kMemberPoll));
+    // A longer poll has waited for the group, and not for records.
+    const Duration waited = std::min(session.runtime.now() - began, kMemberPoll);
     for (const client::Polled& part : polled)
       for (const auto& record : part.records) {
         if (left > 0 && decoded) decoded = printer.add(task, part.from, record);
@@ -342,6 +387,8 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
       progress.forget();
       done = report_recreated(task, session, change.topic, options.until_end);
     }
+    if (done && member.place().generation >= 0)
+      done = stall.check(member, ends_owned_by(member, ends), waited);
   }
   // The last records may not have been printed.
   if (!done) member.before_giving_back = nullptr;

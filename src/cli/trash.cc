@@ -13,6 +13,8 @@
 namespace taffrail::cli {
 namespace {
 
+constexpr const char* kListTrashHint = "`taffrail trash ls` lists the deleted topics and their ids";
+
 struct TopicUndelete {
   admin::UndeleteOptions options;
   std::optional<std::string> id;
@@ -70,8 +72,10 @@ Result<ExitCode> run_on_trash(Task& task, Session& session, const TrashRequest& 
         const admin::TrashListing found =
             TRY(admin::ask_every_trash(task, cluster, request, deadline));
         const bool is_empty = found.logs.empty() && found.failed.empty();
-        if (purges && is_empty)
-          return fail(Errc::kNotFound, "no broker has a closed log of that topic");
+        if (purges && is_empty) {
+          session.out.suggest(kListTrashHint);
+          return fail(Errc::kNotFound, "the trash has no log of that topic");
+        }
         if (purges)
           TRY(session.out.fields(task, {{"purged", request.key.topic.text()},
                                         {"logs", static_cast<int64_t>(found.logs.size())}}));
@@ -118,6 +122,7 @@ Result<ExitCode> topic_undelete(Task& task, Session& session, const TopicUndelet
         const auto copied = admin::undelete(task, cluster, options);
         if (!copied && copied.error().code == Errc::kExists)
           session.out.suggest("--as NAME copies the records into a topic of another name");
+        if (!copied && copied.error().code == Errc::kNotFound) session.out.suggest(kListTrashHint);
         if (!copied) return std::unexpected(copied.error());
         TRY(print_undeleted(task, session.out, *copied));
         return ExitCode::kOk;

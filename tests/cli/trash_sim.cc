@@ -132,6 +132,39 @@ TEST(Undelete, KeepsItsSourceFromExpiring) {
   EXPECT_FALSE(t.keeps(id));
 }
 
+void damage_only_replica(TrashTerminal& t, bool in_segment) {
+  t.fill("orders");
+  t.ok({"produce", "orders", "-v", "later"});
+  if (in_segment)
+    t.world.run_fiber(t.cluster.broker(0), [&](Task& task, Runtime&) {
+      EXPECT_TRUE(t.shard().store()->checkpoint(task));
+    });
+  t.world.run_for(3_s);
+  t.world.kill(t.cluster.broker(0));
+  for (const auto& [path, at] : t.files_with("value of orders"))
+    if (path.ends_with(".wal") != in_segment)
+      t.world.disk(t.cluster.broker(0))
+          .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+  t.restart();
+}
+
+TEST(OnlyReplica, HealthNotesALogThatDamageHasCut) {
+  TrashTerminal t(1);
+  damage_only_replica(t, false);
+  EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("log cut"));
+  t.world.kill(t.cluster.broker(0));
+  t.restart();
+  EXPECT_THAT(t.ok({"cluster", "health"}), testing::Not(HasSubstr("log cut")));
+}
+
+TEST(OnlyReplica, ReadingToTheEndTimesOutAtDamagedRecords) {
+  TrashTerminal t(1);
+  damage_only_replica(t, true);
+  for (const char* how : {"--partition=0", "--group=g"})
+    EXPECT_THAT(t.type({"consume", "orders", "-e", "--timeout", "3s", how}).error,
+                HasSubstr("orders-0 ends at offset 2, but no records arrive from offset 0 on"));
+}
+
 TEST(Undelete, RestoresConfigsAndGuessesNoTopic) {
   TrashTerminal t(2);
   const std::string id = t.fill("t", {"-C", "cleanup.policy=compact", "-C", "retention.ms=1"});

@@ -92,8 +92,16 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     TRY(check_leads());
     const bool stored = has_stored(other, first);
     if (!answer && answer.error().code == Errc::kUnavailable && !stored) {
+      // A broker that is stopping gives the same error, so only the end of its log is proof.
+      const auto theirs = call_for_log_end(task, g_.driver, other.node, g_.key);
+      TRY(check_leads());
+      if (!theirs) return may_repair(other);
+      if (!*theirs || (*theirs)->last.index < first) continue;
       answer = call_for_held_entries(task, g_, other, first, end);
       TRY(check_leads());
+      // Versions before 0.5 refuse this request with the code that otherwise means damage.
+      if (!answer && answer.error().message.contains("request for entries is malformed"))
+        return may_repair(other);
     }
     if (answer) {
       std::vector<Entry> entries = TRY(decode_entries(*answer));
@@ -103,7 +111,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     }
     const Errc code = answer.error().code;
     if (code == Errc::kFenced && has_damaged_compacted_file(task, g_, other)) continue;
-    if (code != Errc::kCorrupt && (stored || code != Errc::kUnavailable)) return may_repair(other);
+    if (code != Errc::kCorrupt) return may_repair(other);
   }
   return std::vector<Entry>{};
 }

@@ -408,6 +408,10 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   std::string lost = fmt::format("the changes of the metadata in entries {} to {} are lost",
                                  kept.index.value + 1, last.index.value);
   runtime.log().warn("controller", "unclean election: {}", lost);
+  runtime.log().warn("controller",
+                     "check users and access rules: revoked passwords and rights may be valid "
+                     "again, and allow.everyone.if.no.acl.found opens every resource that has lost "
+                     "its rules");
   return lost;
 }
 

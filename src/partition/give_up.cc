@@ -195,6 +195,7 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
     return EndMarker{id, state == nullptr ? ProducerEpoch(0) : state->epoch, commit, 0};
   };
   LostMarkers markers;
+  markers.may_have_queues = p_.applied.index + 1 < gap.first || !p_.queues.table().empty();
   std::set<ProducerId> aborted;
   for (const AbortedRange& range : p_.producers.aborted().all()) {
     if (range.marker < gap.base_offset) continue;

@@ -36,8 +36,9 @@ Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
   StandIns out{batches_of_gap(gap, placed)};
   if (out.entries.size() > indexes || gap.next_offset < gap.base_offset)
     return fail(Errc::kCorrupt, "the entries around the damage contradict each other");
-  // A guessed marker must not take the last index at which a command may have been.
-  const size_t batches_max = std::max(out.entries.size(), indexes - 1);
+  // A guessed marker must not take the last index at which a queue may have changed.
+  const size_t batches_max =
+      std::max(out.entries.size(), indexes - (markers.may_have_queues ? 1 : 0));
   for (Offset at = gap.base_offset;
        at < gap.next_offset && out.markers_placed < markers.possible.size(); ++at) {
     if (!placed.emplace(at, markers.possible[out.markers_placed]).second) continue;

@@ -257,6 +257,24 @@ TEST_P(GivingUp, AnUnappliedMarkerAbortsItsTransaction) {
   EXPECT_EQ(w.offset(), 1);
 }
 
+// The gap is one batch and a marker. The producer's next transaction commits in the same epoch.
+TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
+  LossWorld w(1, 10'000, 1);
+  ASSERT_EQ(w.send(0, "x"), kAccepted);
+  w.move_to_segments();
+  std::pair<std::string, size_t> end;
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
+    if (path.starts_with(w.replica(0, "t")->log().directory()) && path.ends_with(".log"))
+      end = {path, file->size()};
+  w.transact({"y"}, false);
+  w.move_to_segments();
+  w.transact({"b"}, true);
+  w.flip(0, end.first, "", end.second + 20);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("is aborted"));
+  EXPECT_EQ(w.read(0), "b");
+}
+
 TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
   for (const char* lost : {"MIDDLE", "LAST"}) {
     LossWorld w(GetParam());
@@ -297,6 +315,7 @@ TEST_P(GivingUp, TheMetadataEndsAtTheDamage) {
   for (uint32_t i = 0; i < GetParam(); ++i) ASSERT_TRUE(w.has_topic("t", i));
   EXPECT_FALSE(w.has_topic("ROTS"));
   EXPECT_FALSE(w.log_lines("the changes of the metadata in entries").empty());
+  EXPECT_FALSE(w.log_lines("check users and access rules").empty());
   EXPECT_FALSE(w.log_lines("taffrail.retention.paused").empty());
   EXPECT_EQ(w.read(0), "a");
   w.create_topic("later");
@@ -340,6 +359,17 @@ TEST(UncleanElection, GivesUpNothingThatAStoppedReplicaMayHold) {
   w.world.restart(w.cluster.broker(2));
   w.world.run_for(20_s);
   EXPECT_EQ(w.read(0), "ROTS");
+}
+
+TEST(UncleanElection, GivesUpNoEntryThatADamagedChunkElsewhereHolds) {
+  LossWorld w(3);
+  const std::vector<std::string> values{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};
+  for (const std::string& value : values) w.write(value);
+  w.move_to_segments();
+  for (uint32_t i = 0; i < 3; ++i) w.flip(i, ".log", values[i]);
+  w.flip_everywhere(".log", "ROTS");
+  EXPECT_EQ(w.elect(), "the records at offsets 3 to 3 are lost");
+  EXPECT_EQ(w.read(0), "FIRSTSECONDTHIRDLAST");
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

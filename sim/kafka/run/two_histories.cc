@@ -112,7 +112,9 @@ void Run::split_history() {
   if (failed()) return;
   world_.kill(cluster_.broker(split.victim));
   world_.restart(cluster_.broker(split.victim));
-  blame(split.await_report(**altered));
+  const std::optional<Violation> wrong = split.await_report(**altered);
+  // Earlier damage to both copies of the identity shows only at this start.
+  blame(needs_new_disk(split.victim) ? world_.failure() : wrong);
 }
 
 }  // namespace taffrail::sim

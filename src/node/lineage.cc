@@ -127,6 +127,11 @@ Result<ClusterId> begin_generation(Task& task, const std::vector<DataDirectory>&
   const bool has_run = lineage.stage == Stage::kSettled || lineage.stage == Stage::kEntered;
   if (lineage.has_left(to) || (to == present && has_run))
     return std::unexpected(restore_name_is_used(name));
+  // A second step would lead to a generation that no other node computes.
+  if (lineage.stage == Stage::kRestored && from == present && !lineage.has_left(present))
+    return fail(Errc::kExists,
+                "these directories were restored under another name, and have not run since. Use "
+                "that name on every node, or put the backup into empty directories again");
   std::vector<NodeIdentity> identities = TRY(identities_of_one_node(task, directories, from, to));
   // A node does not start in a generation that it has left, so the first identity comes last.
   lineage.leave(from);

@@ -1,8 +1,9 @@
-// Finds the stray logs of partitions whose creation the metadata has lost. A new partition of the
-// same number would take such a log for its own, and replace its entries or mix two histories.
+// Finds the stray logs that a loss of metadata has left. A new partition or replica would take such
+// a log for its own, and replace its entries or mix two histories.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -13,7 +14,13 @@ namespace taffrail {
 /// It takes no question, and answers with the TrashReply that lists all closed logs.
 inline constexpr std::string_view kClosedLogsService = "closed-logs";
 
-/// For each topic with such a log on a broker that answers, why it cannot get more partitions.
+/// The strays of the brokers that answer. It asks nobody unless metadata was ever lost.
+std::set<std::pair<BrokerId, PartitionKey>> find_strays(Task& task, BrokerContext& broker);
+
+/// The message that refuses a new replica in the place of a stray.
+std::string stray_refusal_text(BrokerId broker, const PartitionKey& key);
+
+/// For each topic with a stray beyond its last partition, why it cannot get more partitions.
 std::map<std::string, std::string> find_lost_partitions(Task& task, BrokerContext& broker);
 
 }  // namespace taffrail

@@ -43,6 +43,18 @@ class TrashTerminal : public Terminal {
     ASSERT_TRUE(cluster.await_serving(60_s));
     world.run_for(1_s);
   }
+  /// Damages the record with that text on all three brokers.
+  void lose_metadata_from(const std::string& text) {
+    world.run_for(3_s);
+    for (uint32_t i = 0; i < 3; ++i) {
+      world.kill(cluster.broker(i));
+      for (const auto& [path, at] : files_with(text, i))
+        world.disk(cluster.broker(i))
+            .rot_at(path, at, 1, 1, world.stream(sim::StreamKind::kWorkload));
+    }
+    for (const uint32_t i : {1U, 2U}) world.restart(cluster.broker(i));
+    restart();
+  }
   Usage usage() {
     Usage found;
     world.run_fiber(cluster.broker(0), [&](Task& task, Runtime&) {
@@ -94,15 +106,7 @@ TEST(Strays, AreNotOverwrittenByNewPartitions) {
   t.ok({"topic", "create", "scratch-topic"});
   ASSERT_EQ(widen("1,1").code, ExitCode::kOk);
   t.ok({"produce", "t", "-p", "1", "-v", "old"});
-  t.world.run_for(3_s);
-  for (uint32_t i = 0; i < 3; ++i) {
-    t.world.kill(t.cluster.broker(i));
-    for (const auto& [path, at] : t.files_with("scratch-topic", i))
-      t.world.disk(t.cluster.broker(i))
-          .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
-  }
-  for (const uint32_t i : {1U, 2U}) t.world.restart(t.cluster.broker(i));
-  t.restart();
+  t.lose_metadata_from("scratch-topic");
   ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
   t.ok({"topic", "alter", "t", "--replicas", "3"});
   t.world.run_for(3_s);
@@ -111,6 +115,22 @@ TEST(Strays, AreNotOverwrittenByNewPartitions) {
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "old\n");
   t.ok({"trash", "purge", id, "--yes"});
   EXPECT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+}
+
+TEST(Strays, AreNotOverwrittenByAReassignment) {
+  TrashTerminal t(10, 3);
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1"});
+  const std::string id = t.shard().controller().image().find_topic("t")->id.text();
+  t.world.run_for(1_s);
+  t.ok({"topic", "create", "scratch-topic"});
+  t.ok({"topic", "move", "t", "0", "--to", "2"});
+  t.world.run_for(2_s);
+  t.ok({"produce", "t", "-v", "moved"});
+  t.lose_metadata_from("scratch-topic");
+  EXPECT_THAT(t.type({"topic", "move", "t", "0", "--to", "1,2"}).error,
+              HasSubstr("Broker 2 has a stray log of partition 0"));
+  t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
+  EXPECT_EQ(t.ok({"consume", "u", "-e"}), "moved\n");
 }
 
 TEST(Undelete, KeepsItsSourceFromExpiring) {

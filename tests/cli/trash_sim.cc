@@ -123,11 +123,11 @@ TEST(Strays, AreNotOverwrittenByAReassignment) {
   const std::string id = t.shard().controller().image().find_topic("t")->id.text();
   t.world.run_for(1_s);
   t.ok({"topic", "create", "scratch-topic"});
-  t.ok({"topic", "move", "t", "0", "--to", "2"});
+  t.ok({"topic", "move", "t", "0", "2"});
   t.world.run_for(2_s);
   t.ok({"produce", "t", "-v", "moved"});
   t.lose_metadata_from("scratch-topic");
-  EXPECT_THAT(t.type({"topic", "move", "t", "0", "--to", "1,2"}).error,
+  EXPECT_THAT(t.type({"topic", "move", "t", "0", "1", "2"}).error,
               HasSubstr("Broker 2 has a stray log of partition 0"));
   t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "moved\n");

@@ -222,6 +222,7 @@ TEST(Queues, TheIdlePollEndsWithTheLastQueueAndReturnsWithTheNext) {
     w.on(*w.leader(), [&](Task& task, Runtime&) { count = task.scheduler().fiber_count(); });
     return count;
   };
+  w.world.run_for(15_s);  // The fibers of the start end.
   const size_t with_queue = fibers();
   ASSERT_TRUE(w.order({.kind = QueueOrder::Kind::kDrop}));
   EXPECT_EQ(fibers(), with_queue - 1);

@@ -117,6 +117,8 @@ constexpr Exception kExceptions[] = {
      "thread_local: SQLite's allocator has no argument that could name the running query"},
     {"src/partition/topic_config.cc", "floating point",
      "min.cleanable.dirty.ratio is a fraction in Kafka; one product makes it a whole number"},
+    {"src/controller/commands/delete_topics.cc", "floating point",
+     "that fraction is converted to its shortest text, and not computed with"},
     {"src/protocol/walks.h", "floating point",
      "Kafka's wire format has a float64 (quotas); carried, not computed with"},
     {"src/protocol/testing/print_and_generate.h", "floating point", "the same, for tests"},

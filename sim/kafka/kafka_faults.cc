@@ -128,7 +128,7 @@ Plan plan_of(const Fault& ambush) { return Plan{ambush.words[0]}; }
 void set_plan(Fault& ambush, Plan plan) { ambush.words[0] = std::to_underlying(plan); }
 
 void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
-                 std::vector<Fault>& faults) {
+                 std::vector<Fault>& faults, uint32_t controllers) {
   Stream& plan = tape.stream({.kind = StreamKind::kFaultPlan, .a = kFirstChange});
   const uint64_t count = 1 + plan.draw(8, "how many changes");
   const size_t drawn = faults.size() - 1;  // Without the heal.
@@ -145,7 +145,8 @@ void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
     if (f.kind == KafkaFault::kMove) {
       f.nodes = shuffled(s, profile.servers);
       // A broker that leaves needs another that has none of it.
-      const uint32_t most = std::min(profile.replicas + 1, profile.servers - (one_less ? 1 : 0));
+      const uint32_t most =
+          std::min(profile.replicas + 1, profile.servers - controllers - (one_less ? 1 : 0));
       // Four of five may well leave the leader out, and no two of the four are most of them.
       f.nodes.resize(s.hits(profile.servers > 4 ? 2 : 1, 4, "to one more") ? most
                                                                            : profile.replicas);

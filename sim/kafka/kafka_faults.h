@@ -214,9 +214,9 @@ void set_plan(Fault& ambush, Plan plan);
 /// What an operator does in the meantime with a topic of so many partitions and profile.replicas
 /// replicas, and, of more brokers than that, with one of them; put among `faults` by time. Drawn
 /// from streams of its own: the faults stay what they were, but some strike when a change has just
-/// begun.
+/// begun. Of the profile's servers, so many `controllers` take no replicas.
 void add_changes(const Profile& profile, uint32_t partitions, Tape& tape,
-                 std::vector<Fault>& faults);
+                 std::vector<Fault>& faults, uint32_t controllers = 0);
 
 /// Adds faults that chance rarely puts in the right place: at a leader, at a start, or at a disk
 /// that a partition leaves and comes back to. Drawn from a stream of their own.

@@ -27,6 +27,7 @@ void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
   s.brokers = draws.hits(1, 30, "five brokers") ? 5 : changing ? 4 : 3;
   s.partitions = draws.hits(1, 3, "two partitions") ? 2 : 1;
   grow_some_clusters(s, tape);
+  const uint32_t brokers = s.brokers;
   add_controllers_to_some(s, tape);
   const Profile profile{.run = s.run,
                         .servers = s.brokers,
@@ -37,7 +38,7 @@ void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
                         .faults_max = 6};
   s.faults = expand(profile, tape);
   const auto partitions = static_cast<uint32_t>(s.partitions);
-  if (changing) add_changes(profile, partitions, tape, s.faults);
+  if (changing) add_changes(profile, partitions, tape, s.faults, s.brokers - brokers);
   add_aimed(profile, partitions, tape, s.faults);
   if (draws.hits(1, 10, "two data directories")) s.directories = 2;
   s.other_shards = draws.hits(1, 8, "other shards");

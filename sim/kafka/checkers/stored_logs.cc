@@ -37,6 +37,7 @@ class StoredLogReader {
     for (const auto& [path, file] : files)
       if (const auto number = parse_wal_file_name(last_component(path)))
         read_wal(path, *number, readable_bytes(*file, 0, file->size()));
+    for (const Frame& frame : frames_) take_frame(frame.frame, frame.payload, frame.place);
     for (const auto& [path, file] : files)
       if (const auto key = parse_log_directory(last_component(path.substr(0, path.rfind('/')))))
         read_file_of(*key, path, readable_bytes(*file, 0, file->size()));
@@ -45,6 +46,12 @@ class StoredLogReader {
   }
 
  private:
+  struct Frame {
+    WalFrame frame;
+    Slice payload;
+    StoredLog::Place place;
+  };
+
   // `named_in` is a file of the same shard.
   bool is_in_data_file(const std::string& named_in, const DataPlace& place, uint32_t crc) const {
     const Result<InodeRef> file =
@@ -58,6 +65,8 @@ class StoredLogReader {
     for (uint64_t at = kWalBlock; file && at < bytes.size(); at += kWalBlock) {
       const auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
       if (!group || group->extent() > bytes.size() - at) continue;
+      WalSequence& floor = floors_[shard_of_file(path)];
+      floor = std::max(floor, group->floor);
       const Slice body = unstamp_wal(bytes.subspan(at, group->extent()), at);
       for (uint64_t in = group->frames_at(); in < group->size();) {
         const auto header = parse_wal_frame_header(file->owner, number, body.view().subspan(in));
@@ -68,13 +77,15 @@ class StoredLogReader {
         const ByteView payload =
             body.view().subspan(in + kWalFrameHeaderSize, header->payload_size);
         if (crc32c(payload) == header->frame.payload_crc)
-          take_frame(header->frame, payload, {path, group->position_of(in)});
+          frames_.push_back({header->frame, Slice(payload), {path, group->position_of(in)}});
         in += kWalFrameHeaderSize + header->payload_size;
       }
     }
   }
 
   void take_frame(const WalFrame& frame, ByteView payload, const StoredLog::Place& place) {
+    // The write-ahead log has released such a frame, although its file may still exist.
+    if (frame.sequence < floors_.at(shard_of_file(place.path))) return;
     StoredLog& log = logs_[frame.key];
     sequences_[shard_of_file(place.path)].insert(frame.sequence);
     if (frame.kind == FrameKind::kDelete) log = {};
@@ -153,6 +164,8 @@ class StoredLogReader {
 
   const DiskImage& disk_;
   StoredLogs logs_;
+  std::vector<Frame> frames_;
+  std::map<std::string, WalSequence> floors_;               ///< By shard.
   std::map<std::string, std::set<WalSequence>> sequences_;  ///< The intact frames of each shard.
 };
 

@@ -65,7 +65,8 @@ bool has_durable_hard_state(SimDisk& disk, const Log& log, const HardState& want
 bool has_durable_caching_flag(SimDisk& disk, const Log& log) {
   const OnMedium found =
       durable_frame(disk, log.places_of_hard_state().second, log.store().options().owner);
-  if (!found.frame) return found.harmed;
+  // A misdirected write may have put another intact frame in its place.
+  if (!found.frame || found.harmed) return found.harmed;
   const Result<LogState> state = decode_log_state(as_bytes(found.payload));
   return state && state->caching;
 }

@@ -5,6 +5,8 @@
 #include "consensus/driver_histories.h"
 #include "consensus/wire.h"
 #include "node/shard.h"
+#include "sim/kafka/checkers/on_medium.h"
+#include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/run/run.h"
 
 namespace taffrail::sim {
@@ -42,6 +44,14 @@ struct SplitLog {
   PartitionKey key;
   std::vector<uint32_t> others;  ///< The voters that hold the leader's entry.
   uint32_t victim = 0;
+
+  // Earlier damage may end the victim's log at its next start, and it then copies the true entry.
+  bool loses_entry(LogIndex index) const {
+    const StoredLog log = read_stored_logs(disk_of_log(cluster, victim, key).image())[key];
+    for (; index > LogIndex{} && log.ends_without(index); index = index - 1)
+      if (!log.has(index, std::nullopt)) return true;
+    return false;
+  }
 
   std::optional<Violation> await_report(LogIndex index) const {
     const auto has_deleted = [&](uint32_t i) {
@@ -111,6 +121,7 @@ void Run::split_history() {
   blame(split.await_report(**altered));
   if (failed()) return;
   world_.kill(cluster_.broker(split.victim));
+  if (split.loses_entry(**altered)) return;
   world_.restart(cluster_.broker(split.victim));
   const std::optional<Violation> wrong = split.await_report(**altered);
   // Earlier damage to both copies of the identity shows only at this start.

@@ -128,9 +128,13 @@ void Run::restore_metadata() {
   inspect_on(world_, cluster_.client(0), [this](Task& task, Runtime& runtime) {
     client::Cluster view(runtime, as_operator());
     const WorkloadOptions& load = workload_.options();
-    (void)client::Admin(view).create_topic(
-        task, {load.topic, load.partitions, load.replication_factor, load.topic_configs},
-        runtime.now() + 10_s);
+    client::Admin admin(view);
+    const Instant deadline = runtime.now() + 10_s;
+    // A client may have created the topic again, with the default number of partitions.
+    if (!admin.create_topic(
+            task, {load.topic, load.partitions, load.replication_factor, load.topic_configs},
+            deadline))
+      (void)admin.grow_topic(task, load.topic, load.partitions, deadline);
     view.close(task);
   });
 }

@@ -66,6 +66,7 @@ inline constexpr uint32_t kFirstBalancingStream = 58'000;
 inline constexpr uint32_t kFirstPlacementStream = 58'500;
 inline constexpr uint32_t kFirstBookkeeperStream = 70'000;
 inline constexpr uint32_t kFirstArchivistStream = 71'000;
+inline constexpr uint32_t kFirstClerkStream = 72'000;
 inline constexpr uint32_t kFirstQueueStream = 59'000;
 inline constexpr uint32_t kFirstStreamsGroupStream = 60'000;
 

@@ -177,9 +177,14 @@ std::optional<Violation> LossLedger::check_strays() const {
 }
 
 bool LossLedger::has_missed_any() const {
-  return std::ranges::any_of(groups_, [](const auto& one) {
-    return !one.second.missed.empty() || one.second.front_lost || !one.second.ends.empty();
-  });
+  return std::ranges::any_of(groups_, [](const auto& one) { return one.second.has_missed_any(); });
+}
+
+bool LossLedger::has_missed_any(std::string_view topic) const {
+  return is_forgotten(topic) ||
+         std::ranges::any_of(partitions_of(topic), [this](const PartitionKey& key) {
+           return groups_.contains(key) && groups_.at(key).has_missed_any();
+         });
 }
 
 bool LossLedger::has_missed(const PartitionKey& key, LogIndex index) const {

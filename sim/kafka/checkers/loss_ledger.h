@@ -59,6 +59,7 @@ class LossLedger {
 
   /// Whether a survey has missed an entry or a snapshot.
   bool has_missed_any() const;
+  bool has_missed_any(std::string_view topic) const;
   bool has_missed(const PartitionKey& key, LogIndex index) const;
   /// Whether holes or a lost snapshot keep a replica's state from being that of a full replay.
   bool has_gaps(const PartitionKey& key) const;
@@ -88,6 +89,7 @@ class LossLedger {
     std::set<LogIndex> holes;  ///< The part of `missed` that lay in segments.
     bool front_lost = false;
     std::vector<End> ends;
+    bool has_missed_any() const { return !missed.empty() || front_lost || !ends.empty(); }
   };
   struct Topic {
     std::string name;

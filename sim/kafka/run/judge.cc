@@ -83,7 +83,7 @@ bool Run::is_excused(const Violation& violation, const Activity* of) {
   // Lost metadata leaves strays, which the ledger judges.
   if (violation.invariant == "I-M20" && violation.text.ends_with("for a stray"))
     return ledger().ends_lost(kMetadataPartition) > 0;
-  if (ledger().lost_count() == 0 || (of != nullptr && of == bookkeeper_) ||
+  if (ledger().lost_count() == 0 || (of != nullptr && of->reads_ledger()) ||
       is_inexcusable(violation))
     return false;
   ++excused_;
@@ -116,11 +116,11 @@ void Run::judge() {
   for (Violation& wrong : group_.history().check())
     of_others.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
   for (const auto& activity : activities_)
-    add_to(activity.get() == bookkeeper_ ? found : of_others, activity->judge());
+    add_to(activity->reads_ledger() ? found : of_others, activity->judge());
   add_to(of_others, group_.false_count());
   std::erase_if(of_others, [this](const Violation& violation) { return is_excused(violation); });
   add_to(found, of_others);
-  if (bookkeeper_ != nullptr || scenario_.members > 0 || scenario_.transactions > 0 ||
+  if (settings_.on("clients.books") || scenario_.members > 0 || scenario_.transactions > 0 ||
       has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
         check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);

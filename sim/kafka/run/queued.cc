@@ -5,6 +5,7 @@
 #include "sim/kafka/queues/streams_workload.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/queues.h"
+#include "sim/kafka/workloads/clerk.h"
 
 namespace taffrail::sim {
 namespace {
@@ -58,12 +59,19 @@ QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set) {
 void configure_queues(const Scenario& scenario, const RunSettings& set, NodeConfig& config) {
   const Duration session = std::max(1'500_ms, config.raft.election_min * 3);
   const Duration interval = set.time("group.assignment_interval");
-  if (has_queues(scenario)) {
-    group::ShareOptions& share = config.groups.share;
-    const queue::Config drawn = draw_queue_config(set);
+  group::ShareOptions& share = config.groups.share;
+  const bool has_clerk = set.get<ClerkWork>("clients.clerk") == ClerkWork::kQueue;
+  if (has_queues(scenario) || has_clerk) {
     share.session_timeout = session;
     share.heartbeat_interval = 200_ms;
     share.assignment_interval = interval;
+  }
+  // The metadata may lose a group's configs, so the clerk's are the brokers' defaults.
+  if (has_clerk)
+    share.queue = {
+        .reset = queue::Config::Reset::kEarliest, .lock_duration = 1_s, .delivery_limit = 25};
+  if (has_queues(scenario)) {
+    const queue::Config drawn = draw_queue_config(set);
     share.queue.lock_duration = drawn.lock_duration;
     share.queue.locks_max = drawn.locks_max;
     // The groups that have workers override this limit.

@@ -14,6 +14,7 @@
 #include "sim/kafka/workloads/balancing.h"
 #include "sim/kafka/workloads/bookkeeper.h"
 #include "sim/kafka/workloads/bulk.h"
+#include "sim/kafka/workloads/clerk.h"
 #include "sim/kafka/workloads/drills.h"
 #include "sim/kafka/workloads/fleeting.h"
 #include "sim/kafka/workloads/idle_ids.h"
@@ -184,10 +185,11 @@ void Run::add_activities() {
         cluster_, inside_.applied(),
         {load.replication_factor, load.operations, load.spread, scenario_.transactions > 0}));
   if (settings_.on("clients.books"))
-    bookkeeper_ = activities_
-                      .emplace_back(make_bookkeeper(cluster_, ledger(), load.replication_factor,
-                                                    scenario_.length))
-                      .get();
+    activities_.push_back(
+        make_bookkeeper(cluster_, ledger(), load.replication_factor, scenario_.length));
+  if (const auto work = settings_.get<ClerkWork>("clients.clerk"); work != ClerkWork::kNone)
+    activities_.push_back(
+        make_clerk(cluster_, ledger(), work, load.replication_factor, scenario_.length));
   if (const auto keepers = settings_.get<uint32_t>("archive.keepers"))
     activities_.push_back(make_archivist(cluster_, keepers));
   if (scenario_.raw_clients)
@@ -354,7 +356,7 @@ void Run::watch_directories(bool replaces_early) {
 bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
   const bool moves = scenario_.has(KafkaFault::kMove) || scenario_.has(KafkaFault::kElect) ||
-                     settings_.on("balance");
+                     settings_.on("balance") || settings_.on("placement.factors");
   if (moves && key != kMetadataPartition) return false;
   if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;

@@ -145,9 +145,8 @@ class Run {
   std::vector<bool> damaged_;  ///< By broker: a fault damages its disk.
   /// The least and the most that a broker's wall clock was ahead of the world, in ms.
   std::optional<std::pair<int64_t, int64_t>> clock_offsets_;
-  bool no_topic_ = false;     ///< Too few brokers were left to create it.
-  bool unavailable_ = false;  ///< Too few brokers were left to found the cluster.
-  const Activity* bookkeeper_ = nullptr;
+  bool no_topic_ = false;         ///< Too few brokers were left to create it.
+  bool unavailable_ = false;      ///< Too few brokers were left to found the cluster.
   size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
   uint64_t excused_ = 0;
   bool group_finished_ = false;

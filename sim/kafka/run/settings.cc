@@ -137,6 +137,8 @@ constexpr std::string_view kDiffersWords[] = {"retention", "policy", "bytes"};
 // In the order of CachingUse.
 constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
+// In the order of ClerkWork.
+constexpr std::string_view kClerkWords[] = {"none", "table", "queue"};
 // In the order of SchemasOrigin.
 constexpr std::string_view kOriginWords[] = {"created", "missing", "adopted"};
 // In the order of queue::Config::Reset, QueueCleanup, QueueDeadLetters and QueueFilter.
@@ -232,6 +234,9 @@ constexpr RunSetting kRunSettings[] = {
 
     // The client of sim/kafka/workloads/bookkeeper.h runs.
     switch_setting("clients.books", [](const Scenario& s) { return s.run != RunKind::kLiveness; }),
+    // What the client of sim/kafka/workloads/clerk.h does with the topic of the queues' workers.
+    word_setting("clients.clerk", kClerkWords,
+                 [](const Scenario& s) { return has_bookkeeper(s) && !has_queues(s); }),
     // The files of so many brokers keep old records (sim/kafka/workloads/archivist.h).
     number_setting("archive.keepers", 0, 0, 100,
                    [](const Scenario& s) { return s.run == RunKind::kSurvivable; }),

@@ -10,8 +10,9 @@ namespace {
 
 void add_ruin(themes::Script& play) {
   const Scenario& s = play.s;
-  const int64_t log = play.one_of<int64_t>(
+  int64_t log = play.one_of<int64_t>(
       {0, kOfBooks, kOfBooks, kOfCoordinator, kOfTransactions, kOfMetadata, kOfMetadata});
+  if (s.stated.at("clients.clerk") != 0 && !play.one_in(3)) log = kOfJobs;
   RuinIn in = play.one_of(
       {RuinIn::kWal, RuinIn::kWal, RuinIn::kSegment, RuinIn::kSegment, RuinIn::kSnapshot});
   std::vector<uint32_t> victims = play.brokers(s.brokers);
@@ -33,6 +34,7 @@ void play_losses(themes::Script& play) {
   if (s.brokers == 2 && !play.one_in(3)) s.seeds = 1;
   if (s.brokers == 1 || s.seeds == 1) play.wait(themes::kLoneSeedWaits - 500_ms);
   s.stated["clients.books"] = 1;
+  s.stated["clients.clerk"] = play.one_of({0, 0, 0, 1, 2});
   s.stated["group.offsets_partitions"] = s.stated["txn.partitions"] = 1;
   s.stated["txn.first_epoch"] = s.stated["txn.ids_expire"] = 0;
   s.stated["raft.snapshot_entries"] = play.one_of({2, 5, 60});

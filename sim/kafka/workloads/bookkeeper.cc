@@ -4,36 +4,34 @@
 
 #include "base/internal_topics.h"
 #include "client/cluster_admin.h"
-#include "client/consumer.h"
 #include "client/group_offsets.h"
 #include "client/transactional_producer.h"
 #include "protocol/offset_commit.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/loss_ledger.h"
 #include "sim/kafka/streams.h"
-#include "sim/kafka/workloads/client_activity.h"
+#include "sim/kafka/workloads/ledger_client.h"
 
 namespace taffrail::sim {
 namespace {
 
-class Bookkeeper final : public ClientActivity {
+class Bookkeeper final : public LedgerClient {
  public:
   Bookkeeper(SimCluster& cluster, const LossLedger& ledger, int16_t replicas, Duration length)
-      : ClientActivity(cluster, kFirstBookkeeperStream, length),
-        ledger_(ledger),
-        replicas_(replicas) {}
+      : LedgerClient(cluster, ledger, kName, kFirstBookkeeperStream, length), replicas_(replicas) {}
 
   void start() override {
     spawn("bookkeeper/worker", [this](Client& c) {
       while (rest(c, 100_ms)) (void)work(c, /*is_last=*/false);
     });
   }
-  std::optional<Violation> finish() override;
+  std::optional<Violation> finish() override {
+    return finish_with([this](Client& c) { return work(c, /*is_last=*/true); },
+                       [this](Client& c) { return check_all(c); });
+  }
 
  private:
   static constexpr const char* kName = "bookkeeper";
-  /// A partition aborts a transaction that its coordinator has lost within about two minutes.
-  static constexpr Duration kEndTimeout = 150_s;
 
   enum class Fate : uint8_t { kNotCommitted, kUnknown, kCommitted };
   struct Transaction {
@@ -46,7 +44,6 @@ class Bookkeeper final : public ClientActivity {
     std::optional<size_t> losses_after = {};
   };
 
-  static std::string text_of(int64_t number) { return fmt::format("<entry {}>", number); }
   Result<> work(Client& c, bool is_last);
   Result<> take_step(Client& c, client::TransactionalProducer& producer,
                      client::CoordinatorLink& group);
@@ -55,11 +52,8 @@ class Bookkeeper final : public ClientActivity {
   Result<> check_offset(Client& c, client::CoordinatorLink& group);
   Result<> check_all(Client& c);
   void check_records(const std::multimap<std::string, Offset>& read, Offset start);
-  bool is_lost(std::string_view topic, const std::string& text) const;
   bool is_touched_by_loss(const Transaction& transaction) const;
-  std::optional<Violation> insist(const std::function<Result<>(Client&)>& step);
 
-  const LossLedger& ledger_;
   const int16_t replicas_;
   const client::TopicPartition books_{kBooksTopic, 0};
   int64_t next_number_ = 1;
@@ -70,11 +64,7 @@ class Bookkeeper final : public ClientActivity {
 };
 
 Result<> Bookkeeper::work(Client& c, bool is_last) {
-  // A broker whose clock has jumped back would refuse every record for good.
-  const client::NewTopic books{
-      kBooksTopic, 1, replicas_, {{"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}}};
-  const auto created = client::Admin(c.view).create_topic(c.task, books, c.in(2_s));
-  if (!created && created.error().code != Errc::kExists) return std::unexpected(created.error());
+  TRY(ensure_topic(c, {kBooksTopic, 1, replicas_}));
   client::TransactionalOptions options{kName, 5_s};
   options.producer.linger = {};
   options.producer.request_timeout = options.producer.delivery_timeout = 2_s;
@@ -169,12 +159,6 @@ Result<> Bookkeeper::check_offset(Client& c, client::CoordinatorLink& group) {
   return {};
 }
 
-bool Bookkeeper::is_lost(std::string_view topic, const std::string& text) const {
-  return std::ranges::any_of(ledger_.lost_entries(topic), [&](const Entry& entry) {
-    return as_text(entry.payload.view()).contains(text);
-  });
-}
-
 // A marker has the epoch after that of its transaction. A transaction that was open across a hole
 // is aborted, and then it has lost a batch or its marker, because there is only one producer.
 bool Bookkeeper::is_touched_by_loss(const Transaction& transaction) const {
@@ -224,46 +208,12 @@ Result<> Bookkeeper::check_all(Client& c) {
     if (!ledger_.is_forgotten(name))
       TRY(client::Admin(c.view).offsets(c.task, {name, 0}, c.in(2_s)));
   const client::OffsetRange range = TRY(client::Admin(c.view).offsets(c.task, books_, c.in(2_s)));
-  client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
-  consumer.assign(books_, client::StartAt::offset(range.begin));
+  const std::vector<client::ConsumedRecord> records = TRY(read_all(c, books_, range));
   std::multimap<std::string, Offset> read;
-  for (int polls = 0; polls < 40 && consumer.position(books_) < range.end; ++polls)
-    for (const auto& part :
-         consumer.poll(c.task, c.in(100_ms)).value_or(std::vector<client::Polled>{}))
-      for (const client::ConsumedRecord& record : part.records)
-        read.emplace(record.value.value_or(""), record.offset);
-  const Offset reached = consumer.position(books_);
-  consumer.close(c.task);
-  if (reached < range.end)
-    return fail(Errc::kTimedOut, fmt::format("reading {} stops at offset {} of {}", books_.text(),
-                                             reached.value, range.end.value));
+  for (const client::ConsumedRecord& record : records)
+    read.emplace(record.value.value_or(""), record.offset);
   check_records(read, range.begin);
   return {};
-}
-
-std::optional<Violation> Bookkeeper::insist(const std::function<Result<>(Client&)>& step) {
-  spawn("bookkeeper/closer", [this, step](Client& c) {
-    const Instant end = c.in(kEndTimeout);
-    Result<> done = step(c);
-    while (!done && !look() && c.runtime.now() < end && c.runtime.sleep_for(c.task, 1_s))
-      done = step(c);
-    if (!done) blame(violated("liveness", "the bookkeeper cannot work: {}", done.error().text()));
-  });
-  (void)world_.run_until([this] { return stopped(); }, kEndTimeout);
-  if (auto stuck = await_clients()) return stuck;
-  return look();
-}
-
-std::optional<Violation> Bookkeeper::finish() {
-  if (auto stuck = await_clients()) return stuck;
-  if (auto wrong = insist([this](Client& c) { return work(c, /*is_last=*/true); })) return wrong;
-  if (auto wrong = insist([this](Client& c) { return check_all(c); })) return wrong;
-  if (!ledger_.has_missed_any()) return std::nullopt;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (cluster_.serving(i)) world_.restart(cluster_.broker(i));
-  if (auto wrong = insist([this](Client& c) { return check_all(c); })) return wrong;
-  if (const auto why = cluster_.await_settled(30_s)) return Violation("liveness", *why);
-  return std::nullopt;
 }
 
 }  // namespace

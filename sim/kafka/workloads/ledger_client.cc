@@ -1,0 +1,72 @@
+#include "sim/kafka/workloads/ledger_client.h"
+
+#include <algorithm>
+
+#include "client/consumer.h"
+#include "sim/kafka/checkers/loss_ledger.h"
+
+namespace taffrail::sim {
+namespace {
+
+// A partition aborts a transaction that its coordinator has lost within about two minutes.
+constexpr Duration kRecoveryTimeMax = 150_s;
+
+}  // namespace
+
+bool LedgerClient::is_lost(std::string_view topic, const std::string& text) const {
+  return std::ranges::any_of(ledger_.lost_entries(topic), [&](const Entry& entry) {
+    return as_text(entry.payload.view()).contains(text);
+  });
+}
+
+Result<> LedgerClient::ensure_topic(Client& c, client::NewTopic topic) {
+  // A broker whose clock has jumped back would refuse every record for good.
+  topic.configs["message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
+  const auto created = client::Admin(c.view).create_topic(c.task, topic, c.in(2_s));
+  if (!created && created.error().code != Errc::kExists) return std::unexpected(created.error());
+  return {};
+}
+
+Result<std::vector<client::ConsumedRecord>> LedgerClient::read_all(
+    Client& c, const client::TopicPartition& at, const client::OffsetRange& range) {
+  client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
+  consumer.assign(at, client::StartAt::offset(range.begin));
+  std::vector<client::ConsumedRecord> read;
+  for (int polls = 0; polls < 40 && consumer.position(at) < range.end; ++polls)
+    for (const auto& part :
+         consumer.poll(c.task, c.in(100_ms)).value_or(std::vector<client::Polled>{}))
+      read.insert(read.end(), part.records.begin(), part.records.end());
+  const Offset reached = consumer.position(at);
+  consumer.close(c.task);
+  if (reached < range.end)
+    return fail(Errc::kTimedOut, fmt::format("reading {} stops at offset {} of {}", at.text(),
+                                             reached.value, range.end.value));
+  return read;
+}
+
+std::optional<Violation> LedgerClient::insist(const Step& step) {
+  spawn(name_ + "/closer", [this, step](Client& c) {
+    const Instant end = c.in(kRecoveryTimeMax);
+    Result<> done = step(c);
+    while (!done && !look() && c.runtime.now() < end && c.runtime.sleep_for(c.task, 1_s))
+      done = step(c);
+    if (!done) blame(violated("liveness", "the {} cannot work: {}", name_, done.error().text()));
+  });
+  (void)world_.run_until([this] { return stopped(); }, kRecoveryTimeMax);
+  if (auto stuck = await_clients()) return stuck;
+  return look();
+}
+
+std::optional<Violation> LedgerClient::finish_with(const Step& last_work, const Step& check) {
+  if (auto stuck = await_clients()) return stuck;
+  if (auto wrong = insist(last_work)) return wrong;
+  if (auto wrong = insist(check)) return wrong;
+  if (!ledger_.has_missed_any()) return std::nullopt;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.serving(i)) world_.restart(cluster_.broker(i));
+  if (auto wrong = insist(check)) return wrong;
+  if (const auto why = cluster_.await_settled(30_s)) return Violation("liveness", *why);
+  return std::nullopt;
+}
+
+}  // namespace taffrail::sim

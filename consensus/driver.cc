@@ -84,6 +84,9 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   CHECK(!d.groups.contains(key), "a replica joins its group once");
 
   LogView view = TRY(view_of(log, bootstrap));
+  // Recovery runs before the metadata is known, and treats the log of a sole voter differently.
+  if (key != kMetadataPartition && bootstrap.voters == std::vector{d.self})
+    log.promise_first_config(encode_configuration(bootstrap));
   std::optional<StoredMembers> stored;
   if (const std::optional<Entry>& promised = log.promised_config();
       promised && log.possibly_longer())

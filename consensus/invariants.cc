@@ -469,7 +469,10 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   // A leader that commits its own removal has stepped down by the time it is looked at.
   const auto leader = leaders_.find(raft.term());
   const bool led = leader != leaders_.end() && leader->second.id == replica.id;
-  if (started_ && !led) {
+  // A sole voter is its own quorum, and its recovery commits up to a damaged entry.
+  const bool is_alone =
+      replica.overruled && raft.configuration().all_voters() == std::vector{replica.id};
+  if (started_ && !led && !is_alone) {
     return violated("I-R8 commit rule", "{} commits entry {} before any leader did",
                     at_node(replica.id), raft.commit().value)
         .about(at_entry(raft.commit()));

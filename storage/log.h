@@ -129,6 +129,9 @@ class Log {
   /// Ends the doubt: clears possibly_longer() and hard_state_doubtful(), and makes the log's newest
   /// membership the promised one.
   WalSequence settle();
+  /// Gives the promised membership, as entry 0, to a log that has none. It reaches the journal with
+  /// the next term or vote.
+  void promise_first_config(Slice payload);
   /// Sets or clears the flag of write.caching, which says that this replica may be counted for
   /// entries that are not synced. A start that finds it puts the log in doubt (I-S19).
   /// Store::close() clears it.
@@ -424,6 +427,11 @@ class Log {
   /// Appends an entry that was first written at `original`. An entry with a `place` in a data file
   /// has no payload.
   void restore_entry(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
+  /// Commits all entries and moves them to segments, durably. If they are `damaged`, their chunks
+  /// become holes. Errors: kNoSpace, kIo.
+  Result<> restore_to_segments(Task& task, bool damaged);
+  /// Appends a hole for lost entries of the last term. Call restore_to_segments() first.
+  void restore_gap(LogIndex next, Offset next_offset);
   /// `journaled` is the last sequence that the journal covers, if the journal lists this log.
   void restore_promise(const Promise& promise, bool possibly_longer,
                        std::optional<WalSequence> journaled);

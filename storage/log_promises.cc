@@ -36,6 +36,11 @@ bool Log::caching_is_durable() const {
   return caching_ && !removed_ && store_.wal().durable() >= promise_sequence_;
 }
 
+void Log::promise_first_config(Slice payload) {
+  if (!promised_ && configs_.empty())
+    promised_ = {{{}, {}, EntryKind::kConfig, {}}, std::move(payload)};
+}
+
 bool Log::reaches_promised_config() const {
   return !promised_ ||
          std::tie(last_.term, last_.index) >= std::tie(promised_->meta.term, promised_->meta.index);
@@ -43,6 +48,7 @@ bool Log::reaches_promised_config() const {
 
 // Returns whether that changed the promise.
 bool Log::promise_newest_config() {
+  if (configs_.empty() && promised_ && promised_->meta.index == LogIndex(0)) return false;
   if (configs_.empty()) return std::exchange(promised_, std::nullopt).has_value();
   if (promised_ && promised_->meta.id() == configs_.back().meta.id()) return false;
   promised_ = configs_.back();

@@ -1,4 +1,5 @@
 // Fills a new log with the state, files and entries that recovery found.
+#include "storage/checkpointer.h"
 #include "storage/log.h"
 #include "storage/promise_format.h"
 #include "storage/store.h"
@@ -38,6 +39,26 @@ void Log::restore_files(const LogState& state, RecoveredFiles files) {
 
 void Log::restore_entry(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place) {
   push_tail(std::move(entry), original, crc, place);
+}
+
+Result<> Log::restore_to_segments(Task& task, bool damaged) {
+  const auto lock = TRY(store_.checkpointer().lock_files(task));
+  set_committed(last_.index);
+  while (flushed_index() < last_.index) {
+    TRY(flush_chunk(task, last_.index));
+    if (damaged) segments_.back()->add_hole_at(flushed_.last.index);
+  }
+  while (!tail_.empty()) pop_front_tail();
+  return sync_segments(task);
+}
+
+void Log::restore_gap(LogIndex next, Offset next_offset) {
+  lost_.emplace_back(last_.index + 1, next);
+  committed_ = last_.index = next - 1;
+  next_offset_ = next_offset;
+  flushed_.last = last_;
+  flushed_.next_offset = next_offset;
+  synced_ = flushed_;
 }
 
 void Log::restore_promise(const Promise& promise, bool possibly_longer,

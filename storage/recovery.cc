@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -223,8 +224,8 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
                                           std::vector<ScannedFrame*>& frames) {
   // An entry copied forward keeps its first sequence: replay in that order.
   std::sort(frames.begin(), frames.end(), [](const ScannedFrame* a, const ScannedFrame* b) {
-    return std::pair(a->frame.original, a->frame.sequence) <
-           std::pair(b->frame.original, b->frame.sequence);
+    return std::tie(a->frame.original, a->damaged, a->frame.sequence) <
+           std::tie(b->frame.original, b->damaged, b->frame.sequence);
   });
   const bool lossy = scan_.all_damaged || scan_.all_possibly_longer ||
                      scan_.damaged.contains(key) || scan_.possibly_longer.contains(key);
@@ -309,57 +310,19 @@ Result<> Recovery::restore_all(Task& task, std::map<PartitionKey, Replay>& repla
   return {};
 }
 
-namespace {
-
-// I-R3: frames that are lost between two entries may have cut the first and put another in its
-// place. Index and offset fit then, and only an equal term proves that the two belong together.
-bool may_have_been_replaced(const WalFrame& entry, const WalFrame& next, const WalScan& scan) {
-  if (entry.meta.term == next.meta.term) return false;
-  const auto find = [&](WalSequence sequence) {
-    return std::ranges::lower_bound(scan.frames, sequence, {},
-                                    [](const ScannedFrame& f) { return f.frame.sequence; });
-  };
-  const auto between = static_cast<int64_t>(next.original.value - entry.sequence.value);
-  return between > 0 && find(next.original) - find(entry.sequence) < between;
-}
-
-}  // namespace
-
 Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   const PartitionKey& key = log.key();
   const bool damaged = r.damaged || scan_.all_damaged || scan_.damaged.contains(key);
   const bool torn = scan_.all_possibly_longer || scan_.possibly_longer.contains(key);
+  const bool has_bad_entry = std::ranges::any_of(r.entries, &ScannedFrame::damaged);
   bool salvaged = false;
-  if (damaged || torn) salvaged = TRY(salvage_chunks(task, log, r.state));
+  if (damaged || torn || has_bad_entry) salvaged = TRY(salvage_chunks(task, log, r.state));
   const LogState& state = r.state;
   log.restore_files(state, TRY(open_files(task, log, state)));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
-  const WalFrame* before = nullptr;
-  // Entries continue where segments end; a gap ends what can be read.
-  for (ScannedFrame* e : r.entries) {
-    const EntryMeta& meta = e->frame.meta;
-    if (salvaged && meta.id() == log.last()) before = &e->frame;
-    if (meta.index <= log.last().index && !found.known_last) continue;
-    // Salvaged chunks may be of a later history than the frames that are left (I-R3).
-    const bool unproven = before != nullptr
-                              ? damaged && may_have_been_replaced(*before, e->frame, scan_)
-                              : salvaged && meta.term != log.last().term;
-    const bool continues = !found.known_last && meta.index == log.last().index + 1 &&
-                           meta.base_offset == log.next_offset() && meta.term >= log.last().term &&
-                           (meta.kind == EntryKind::kBatch || meta.offset_count == 0);
-    if (!continues || unproven || !TRY(restore_entry(task, log, *e))) {
-      found.known_last = meta.id();
-      if (e->frame.kind == FrameKind::kPlacedEntry)
-        cut_off_data_.insert(
-            PlacedBatch::decode(e->frame.payload).value_or(PlacedBatch{}).place.file);
-      continue;
-    }
-
-    before = &e->frame;
-  }
-
-  if (found.known_last && !damaged && !torn)
+  found.known_last = TRY(restore_entries(task, log, r, damaged, salvaged));
+  if (found.known_last && !damaged && !torn && !has_bad_entry)
     report_.damage.push_back(
         {.file = options_.directory + "/wal",
          .position = 0,

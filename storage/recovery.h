@@ -59,7 +59,12 @@ class Recovery {
   Result<> start_journal(Task& task);
   Result<> restore_all(Task& task, std::map<PartitionKey, Replay>& replays);
   Result<> restore(Task& task, Log& log, Replay& replay);
-  Result<bool> restore_entry(Task& task, Log& log, ScannedFrame& entry);
+  Result<std::optional<EntryId>> restore_entries(Task& task, Log& log, const Replay& replay,
+                                                 bool damaged, bool salvaged);
+  bool may_keep_holes(const Log& log, const Replay& replay) const;
+  Result<> restore_gap_before(Task& task, Log& log, const WalFrame& next, bool& in_hole);
+  Result<> verify_placed(Task& task, const Log& log, ScannedFrame& entry);
+  Result<> restore_entry(Task& task, Log& log, ScannedFrame& entry);
   Result<> find_missing_data(Task& task, const Log& log, LogIndex first, RecoveredFiles& files);
   Result<> keep_data_of(Task& task, const std::string& segment, const PartitionKey& key);
   Result<> keep_unnamed_data(Task& task);
@@ -91,7 +96,7 @@ class Recovery {
   FoundPromises journal_;
   std::vector<PartitionKey> deleted_;  ///< Logs whose deletion has not reached the journal.
   std::set<uint64_t> kept_data_;       ///< Data files that got a link in `damaged`.
-  std::set<uint64_t> cut_off_data_;  ///< Data files with entries that do not connect to their log.
+  std::set<uint64_t> cut_off_data_;    ///< Data files with damaged or unconnected entries.
   /// Compacted files, and their indexes, that the state of their log does not name.
   std::vector<std::pair<Log*, std::string>> unnamed_compacted_;
   std::set<std::string> to_move_;  ///< Damaged segments of which the disk has no space for copies.

@@ -8,30 +8,46 @@
 
 namespace taffrail {
 
-// Adds an entry to the log's tail. False if its batch is lost.
-Result<bool> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) {
-  WalFrame& frame = entry.frame;
-  if (frame.kind == FrameKind::kEntry) {
-    // The state frame that placed this entry in a segment was lost or torn.
-    if (entry.left_there)
-      frame.payload = TRY(read_scanned(task, runtime_.disk(), options_.directory, entry));
-    log.restore_entry({frame.meta, frame.payload}, frame.original, frame.payload_crc);
-    return true;
-  }
+// Marks an entry as damaged if its batch should be in a data file, and is not.
+Result<> Recovery::verify_placed(Task& task, const Log& log, ScannedFrame& entry) {
+  const WalFrame& frame = entry.frame;
+  if (frame.kind != FrameKind::kPlacedEntry) return {};
   const std::optional<PlacedBatch> batch = PlacedBatch::decode(frame.payload);
-  if (!batch || frame.meta.kind != EntryKind::kBatch) return false;
-  if (const Result<Slice> read = store_.data_files().read_verified(task, *batch); !read) {
-    if (read.error().code != Errc::kCorrupt) return std::unexpected(read.error());
+  entry.damaged = !batch || frame.meta.kind != EntryKind::kBatch;
+  if (entry.damaged) return {};
+  const Result<Slice> read = store_.data_files().read_verified(task, *batch);
+  if (read) return {};
+  if (read.error().code != Errc::kCorrupt) return std::unexpected(read.error());
+  entry.damaged = true;
+  cut_off_data_.insert(batch->place.file);
+  // Of consecutive reports about one file and log, the first is enough.
+  const std::string file = store_.data_files().path_of(batch->place.file);
+  const std::vector<Damage>& known = report_.damage;
+  if (known.empty() || known.back().file != file || known.back().log != log.key())
     report_.damage.push_back(
-        {.file = store_.data_files().path_of(batch->place.file),
+        {.file = file,
          .position = batch->place.position,
          .size_bytes = batch->place.size,
          .log = log.key(),
          .what = fmt::format("entry {} is missing or damaged", frame.meta.index.value)});
-    return false;
-  }
-  log.restore_entry({frame.meta, {}}, frame.original, batch->crc, batch->place);
-  return true;
+  return {};
+}
+
+// Adds an entry to the log's tail. A damaged one keeps its checksum, so that it never reads.
+Result<> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) {
+  WalFrame& frame = entry.frame;
+  if (frame.kind == FrameKind::kPlacedEntry && frame.meta.kind == EntryKind::kBatch)
+    if (const std::optional<PlacedBatch> batch = PlacedBatch::decode(frame.payload)) {
+      log.restore_entry({frame.meta, {}}, frame.original, batch->crc, batch->place);
+      return {};
+    }
+  if (entry.damaged)
+    frame.payload = Slice(std::string(entry.payload_size, '\0'));
+  else if (entry.left_there)  // The state frame that placed this entry in a segment was lost or
+                              // torn.
+    frame.payload = TRY(read_scanned(task, runtime_.disk(), options_.directory, entry));
+  log.restore_entry({frame.meta, frame.payload}, frame.original, frame.payload_crc);
+  return {};
 }
 
 // Chunks that name a missing file are holes at once. Other damage is found by reads and the scrub.

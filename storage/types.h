@@ -1,6 +1,7 @@
 // Types shared across storage: damage reports and sizes.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -46,6 +47,8 @@ struct StoreOptions {
   WalOwner owner;
   /// The store was fully opened before, so a missing write-ahead log means loss, not a new store.
   bool used_before = false;
+  /// Whether this replica is the only voter of a membership, given as the payload of its entry.
+  std::function<bool(ByteView)> is_sole_voter;
 
   ByteCount wal_first_segment_bytes = 1u << 20;
   /// Later files begin at this size, and double up to wal_segment_bytes while more than two are in

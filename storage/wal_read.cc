@@ -181,12 +181,12 @@ class FileWalk {
         continue;
       }
       const ByteView payload = body.subspan(payload_at, frame->payload_size);
+      ScannedFrame found{.frame = frame->frame,
+                         .at = {out_.number, header.position_of(at)},
+                         .payload_size = frame->payload_size,
+                         .stamped = header.stamped};
       if (crc32c(payload) == frame->frame.payload_crc) {
-        out_.frames.push_back({frame->frame,
-                               {out_.number, header.position_of(at)},
-                               frame->payload_size,
-                               false,
-                               header.stamped});
+        out_.frames.push_back(std::move(found));
       } else {
         // The frame's header still gives its log and the next frame's position.
         out_.bad.push_back({.file = out_.file,
@@ -196,6 +196,8 @@ class FileWalk {
                             .sequences = std::pair(sequence, sequence + 1),
                             .group_next = header.next,
                             .logs = std::vector{frame->frame.key}});
+        found.damaged = true;
+        if (found.frame.kind == FrameKind::kEntry) out_.bad.back().entry = std::move(found);
       }
       at = payload_at + frame->payload_size;
       ++sequence;

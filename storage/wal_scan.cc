@@ -10,6 +10,8 @@
 namespace taffrail {
 namespace {
 
+WalSequence sequence_of(const ScannedFrame& found) { return found.frame.sequence; }
+
 // The newest segment with anything in it may say that there is a newer one, which was whole by
 // then. Empty it may be: nothing has been written to it yet.
 std::optional<BadStretch> missing_segment(const std::vector<WalFileScan>& files,
@@ -138,7 +140,6 @@ std::vector<WalSequence> gather_frames(std::vector<WalFileScan>& files, WalScan&
                              .log = std::nullopt,
                              .what = "the segment's header is damaged"});
   }
-  const auto sequence_of = [](const ScannedFrame& found) { return found.frame.sequence; };
   if (!std::ranges::is_sorted(scan.frames, {}, sequence_of))
     std::ranges::sort(scan.frames, {}, sequence_of);
   std::ranges::sort(have);
@@ -187,7 +188,12 @@ std::vector<WalGap> find_wal_gaps(const WalScan& scan, const std::vector<WalSequ
 void note_doubt(const WalVerdict& verdict, const BadStretch& bad, WalScan& scan) {
   const bool damage = verdict.loss == WalVerdict::kDamage;
   if (verdict.skips_sequence) ++scan.next;
-  if (verdict.logs == WalVerdict::kAll)
+  // A damaged entry whose header is intact hides nothing, so the replay of its log decides.
+  if (damage && bad.entry)
+    scan.frames.insert(
+        std::ranges::upper_bound(scan.frames, sequence_of(*bad.entry), {}, sequence_of),
+        *bad.entry);
+  else if (verdict.logs == WalVerdict::kAll)
     (damage ? scan.all_damaged : scan.all_possibly_longer) = true;
   else
     (damage ? scan.damaged : scan.possibly_longer).insert(bad.logs->begin(), bad.logs->end());

@@ -27,6 +27,7 @@ struct ScannedFrame {
   /// An entry that, by a later state of its log, lies in segments: its payload was not kept.
   bool left_there = false;
   bool stamped = false;
+  bool damaged = false;  ///< An entry of which only the header is intact. It has no payload.
 
   /// The range of its file that holds it, and its payload from the bytes of that range.
   uint64_t span() const;
@@ -52,6 +53,7 @@ struct BadStretch {
   bool was_whole = false;
   /// Its group has an unwritten sector. Unless a mark says otherwise, it was never synced.
   bool unwritten = false;
+  std::optional<ScannedFrame> entry = {};  ///< Set if the range is one entry with an intact header.
 };
 
 /// One file, seen alone.
@@ -82,7 +84,7 @@ Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
 
 /// The combined scan of all segments.
 struct WalScan {
-  std::vector<ScannedFrame> frames;  ///< Good and needed, in order of sequence.
+  std::vector<ScannedFrame> frames;  ///< Those that are needed, in order of sequence.
   WalSequence floor;                 ///< Below it nothing counts.
   WalSequence mark;                  ///< The highest that a surviving header calls durable.
   WalSequence next;                  ///< Above every sequence that was ever given out here.

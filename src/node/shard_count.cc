@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "consensus/configuration.h"
 #include "storage/reshard.h"
 
 namespace taffrail {
@@ -14,6 +15,10 @@ StoreOptions store_options(const NodeConfig& config, const NodeIdentity& identit
   options.owner = {identity.replica.disk, shard.value};
   // The cluster id is saved only after all the directory's stores have been opened.
   options.used_before = !identity.cluster.is_zero();
+  options.is_sole_voter = [self = identity.replica](ByteView payload) {
+    const Result<Configuration> members = decode_configuration(payload);
+    return members && members->all_voters() == std::vector{self};
+  };
   options.wal_segment_bytes = config.storage.wal_segment_bytes;
   options.wal_segments_kept = config.storage.wal_segments_kept;
   const uint32_t scale = config.storage.scale_down;

@@ -152,25 +152,41 @@ TEST(Undelete, KeepsItsSourceFromExpiring) {
   EXPECT_FALSE(t.keeps(id));
 }
 
-void damage_only_replica(TrashTerminal& t, bool in_segment) {
+// The damage begins `before` bytes ahead of the text.
+void damage_only_replica(TrashTerminal& t, bool in_segment,
+                         const std::string& text = "value of orders", uint32_t before = 0) {
   t.fill("orders");
-  t.ok({"produce", "orders", "-v", "later"});
+  t.ok({"produce", "orders", "-v", "the later record"});
   if (in_segment)
     t.world.run_fiber(t.cluster.broker(0), [&](Task& task, Runtime&) {
       EXPECT_TRUE(t.shard().store()->checkpoint(task));
     });
   t.world.run_for(3_s);
   t.world.kill(t.cluster.broker(0));
-  for (const auto& [path, at] : t.files_with("value of orders"))
+  for (const auto& [path, at] : t.files_with(text))
     if (path.ends_with(".wal") != in_segment)
       t.world.disk(t.cluster.broker(0))
-          .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+          .rot_at(path, at - before, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
   t.restart();
+}
+
+TEST(OnlyReplica, KeepsTheRecordsAfterADamagedOneInTheWriteAheadLog) {
+  TrashTerminal t(1);
+  damage_only_replica(t, false);
+  const std::string health = t.type({"cluster", "health"}).out;
+  EXPECT_THAT(health, HasSubstr("replica damaged"));
+  EXPECT_THAT(health, testing::Not(HasSubstr("log cut")));
+  t.ok({"topic", "elect", "orders", "0", "--unclean"});
+  t.ok({"produce", "orders", "-v", "new"});
+  t.world.kill(t.cluster.broker(0));
+  t.restart();
+  EXPECT_EQ(t.ok({"consume", "orders", "-e"}), "the later record\nnew\n");
+  t.ok({"cluster", "health"});
 }
 
 TEST(OnlyReplica, HealthNotesALogThatDamageHasCut) {
   TrashTerminal t(1);
-  damage_only_replica(t, false);
+  damage_only_replica(t, false, "the later record", 100);  // That is the header of the last frame.
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("log cut"));
   t.world.kill(t.cluster.broker(0));
   t.restart();

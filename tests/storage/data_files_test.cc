@@ -385,5 +385,22 @@ TEST_F(DataFilesTest, AStartReplaysFewFramesHoweverManyWereWritten) {
   EXPECT_LT(world.store->recovery().frames, 100u);
 }
 
+TEST_F(DataFilesTest, ASoleVoterKeepsTheEntriesAfterADamagedOne) {
+  options.is_sole_voter = [](ByteView) { return true; };
+  start();
+  log().promise_first_config(Slice("alone"));
+  log().save_hard_state({Term(1), {}});
+  write(3, 1, /*commit=*/false);
+  world.close();
+  world.disk.spoil(files()[0], 13_KiB);
+  for (int starts = 0; starts < 2; ++starts) {
+    restart();
+    EXPECT_EQ(log().next_offset(), Offset(3));
+    EXPECT_EQ(readable(), 2);
+    EXPECT_THAT(log().holes(), testing::ElementsAre(std::pair(LogIndex(2), LogIndex(3))));
+    EXPECT_FALSE(log().possibly_longer());
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

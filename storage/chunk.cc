@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "storage/read_damaged.h"
 #include "storage/segment.h"
 
 namespace taffrail {
@@ -150,14 +151,22 @@ Result<uint32_t> chunk_header_bytes(const PartitionKey& key, uint64_t position, 
                                fixed.side_bytes);
 }
 
-Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, Slice header) {
-  const Fixed fixed = TRY(parse_fixed(key, position, header.view()));
-  const size_t size = kChunkHeaderSize + fixed.entry_count * kEnvelopeSize + fixed.side_bytes;
-  if (header.size() != size) return fail(Errc::kCorrupt, "the file ends inside a chunk's header");
-  const ByteView rest = header.view().subspan(kChunkHeaderSize);
-  if (crc32c(rest, crc32c(header.view().first(kChunkHeaderSize - 4))) != fixed.crc)
-    return fail(Errc::kCorrupt, "the checksum of a chunk's header does not match");
+namespace {
 
+constexpr size_t kEntryCountAt = 8;
+constexpr size_t kSideBytesAt = 48;
+constexpr size_t kChunkCrcAt = kChunkHeaderSize - 4;
+
+// The XOR of a header's stored and computed checksums.
+uint32_t crc_difference(ByteView header) {
+  return crc32c(header.subspan(kChunkHeaderSize), crc32c(header.first(kChunkCrcAt))) ^
+         ByteReader(header.subspan(kChunkCrcAt)).u32();
+}
+
+// Does not verify the header's checksum.
+Result<ChunkDirectory> parse_envelopes(const Fixed& fixed, Slice header) {
+  const uint64_t position = fixed.position;
+  const size_t size = header.size();
   ChunkDirectory chunk;
   chunk.position = position;
   chunk.data_position = position + size;
@@ -167,7 +176,7 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
   chunk.base_offset = fixed.base_offset;
   chunk.next_offset = fixed.next_offset;
   chunk.envelopes.reserve(fixed.entry_count);
-  ByteReader in(rest);
+  ByteReader in(header.view().subspan(kChunkHeaderSize));
   uint64_t side = position + kChunkHeaderSize + fixed.entry_count * kEnvelopeSize;
   uint64_t data = chunk.data_position;
   for (uint32_t i = 0; i < fixed.entry_count; ++i) {
@@ -206,6 +215,87 @@ Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, S
     return fail(Errc::kCorrupt, "the sizes of a chunk's entries do not add up to its size");
   chunk.note = header.sub(header.size() - fixed.note_bytes, fixed.note_bytes);
   chunk.header = std::move(header);
+  return chunk;
+}
+
+// The size that the fixed fields state, whether or not they are valid.
+uint64_t stated_header_bytes(ByteView fixed) {
+  return kChunkHeaderSize +
+         uint64_t{ByteReader(fixed.subspan(kEntryCountAt)).u32()} * kEnvelopeSize +
+         ByteReader(fixed.subspan(kSideBytesAt)).u32();
+}
+
+// The envelopes hold the checksums of the internal payloads. The header's checksum can be computed
+// from those instead of the payloads, and then verifies everything else at its full strength.
+std::optional<ChunkDirectory> verify_around_payloads(const PartitionKey& key, uint64_t position,
+                                                     const Slice& header) {
+  const Result<Fixed> fixed = parse_fixed(key, position, header.view());
+  if (!fixed) return std::nullopt;
+  Result<ChunkDirectory> chunk = parse_envelopes(*fixed, header);
+  if (!chunk) return std::nullopt;
+  const ByteView bytes = header.view();
+  uint32_t crc = crc32c(bytes.first(kChunkCrcAt));
+  size_t covered = kChunkHeaderSize;
+  for (const Envelope& e : chunk->envelopes) {
+    if (e.meta.kind == EntryKind::kBatch) continue;
+    const size_t at = e.position - position;
+    crc = crc32c_combine(crc32c(bytes.subspan(covered, at - covered), crc), e.crc, e.size);
+    covered = at + e.size;
+  }
+  if (crc32c(bytes.subspan(covered), crc) != fixed->crc) return std::nullopt;
+  for (const Envelope& e : chunk->envelopes) {
+    if (e.meta.kind == EntryKind::kBatch) continue;
+    const MutableBytes payload = header.mutable_view().subspan(e.position - position, e.size);
+    if (crc32c(payload) != e.crc) correct_payload(payload, e.crc);
+  }
+  return *std::move(chunk);
+}
+
+std::optional<ChunkDirectory> parse_flipped(const PartitionKey& key, uint64_t position,
+                                            ByteView bytes, size_t bit) {
+  const Slice fixed(bytes.first(kChunkHeaderSize));
+  if (bit < kChunkHeaderSize * 8) flip_bit(fixed.mutable_view(), bit);
+  const Result<uint32_t> size = chunk_header_bytes(key, position, fixed.view());
+  if (!size || *size > bytes.size()) return std::nullopt;
+  const Slice header(bytes.first(*size));
+  flip_bit(header.mutable_view(), bit);
+  Result<ChunkDirectory> chunk = parse_chunk(key, position, header);
+  return chunk ? std::optional(*std::move(chunk)) : std::nullopt;
+}
+
+// The checksum lies between the fixed fields and the rest of the bytes that it covers.
+std::optional<size_t> flipped_bit_of(ByteView header) {
+  const size_t covered = header.size() - 4;
+  const auto bit = find_flipped_bit(covered, crc_difference(header));
+  if (!bit || *bit < kChunkCrcAt * 8) return bit;
+  return *bit < covered * 8 ? *bit + 32 : *bit - (covered - kChunkCrcAt) * 8;
+}
+
+}  // namespace
+
+Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, Slice header) {
+  const Fixed fixed = TRY(parse_fixed(key, position, header.view()));
+  if (header.size() != stated_header_bytes(header.view()))
+    return fail(Errc::kCorrupt, "the file ends inside a chunk's header");
+  if (crc_difference(header.view()) != 0)
+    return fail(Errc::kCorrupt, "the checksum of a chunk's header does not match");
+  return parse_envelopes(fixed, std::move(header));
+}
+
+std::optional<ChunkDirectory> salvage_chunk(const PartitionKey& key, uint64_t position,
+                                            ByteView bytes) {
+  if (bytes.size() < kChunkHeaderSize) return std::nullopt;
+  std::optional<ChunkDirectory> chunk;
+  if (const uint64_t size = stated_header_bytes(bytes); size <= bytes.size()) {
+    chunk = verify_around_payloads(key, position, Slice(bytes.first(size)));
+    if (const auto bit = chunk ? std::nullopt : flipped_bit_of(bytes.first(size)))
+      chunk = parse_flipped(key, position, bytes, *bit);
+  }
+  // A flipped bit in these two fields hides how many bytes the checksum covers.
+  for (const size_t field : {kEntryCountAt, kSideBytesAt})
+    for (size_t bit = field * 8; !chunk && bit < (field + 4) * 8; ++bit)
+      chunk = parse_flipped(key, position, bytes, bit);
+  if (chunk) chunk->salvaged = true;
   return chunk;
 }
 

@@ -16,6 +16,9 @@ namespace {
 
 constexpr uint32_t kChunkMagicBytes = 0x5446434b;
 constexpr size_t kSearchWindow = 1u << 20;
+constexpr ByteCount kSalvagedHeaderMax = 4_MiB;
+constexpr std::string_view kSalvagedChunk =
+    "a chunk's header is damaged, but its intact entries can be read";
 
 std::string_view ending_of(Segment::Kind kind) {
   if (kind == Segment::Kind::kLog) return ".log";
@@ -85,6 +88,10 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
       std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kWrite));
   const Slice head = TRY(read_damaged(task, *segment->file_, 0, kSegmentHeaderSize));
+  if (correct_header(head.mutable_view()))
+    damage.push_back({.file = segment->path_,
+                      .log = key,
+                      .what = "the segment's header has a flipped bit, which is corrected"});
   const SegmentHeader header = TRY(parse_segment_header(head.view(), segment->path_));
   if (header.key != key || header.first != first)
     return fail(Errc::kCorrupt, fmt::format("{} is a segment of {} from index {}", segment->path_,
@@ -151,8 +158,9 @@ void Segment::note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk) {
     if (e.data_file != 0) note_place({e.data_file, static_cast<uint32_t>(e.position), e.size});
     if (terms_.empty() || terms_.back().term != e.meta.term)
       terms_.push_back({e.meta.index, e.meta.term, e.meta.base_offset});
-    if (e.meta.kind == EntryKind::kConfig)
-      configs_.push_back({e.meta, chunk.header.sub(e.position - chunk.position, e.size)});
+    if (e.meta.kind != EntryKind::kConfig) continue;
+    const Slice payload = chunk.header.sub(e.position - chunk.position, e.size);
+    if (!chunk.salvaged || crc32c(payload) == e.crc) configs_.push_back({e.meta, payload});
   }
 }
 
@@ -219,10 +227,20 @@ Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key
   for (uint64_t at = from; at < end;) {
     Result<ChunkDirectory> chunk = read_chunk_at(task, file, key, at, end);
     if (!chunk && chunk.error().code != Errc::kCorrupt) return std::unexpected(chunk.error());
+    if (!chunk) {
+      const Slice bytes = TRY(read_damaged(task, file, at, std::min(kSalvagedHeaderMax, end - at)));
+      if (auto salvaged = salvage_chunk(key, at, bytes.view())) chunk = *std::move(salvaged);
+    }
     if (chunk && chunk->end > end) chunk = fail(Errc::kCorrupt, "the file ends inside a chunk");
     if (chunk && chunk->first_index < least)
       chunk = fail(Errc::kCorrupt, "a chunk repeats earlier entries");
     if (chunk) {
+      if (chunk->salvaged)
+        scan.damage.push_back({.file = {},
+                               .position = at,
+                               .size_bytes = chunk->header.size(),
+                               .log = key,
+                               .what = std::string(kSalvagedChunk)});
       at = chunk->end;
       least = chunk->next_index;
       scan.chunks.push_back(*std::move(chunk));
@@ -261,6 +279,7 @@ Result<> Segment::scan(Task& task, uint64_t end, std::vector<Damage>& damage) {
     }
     ref.data_bytes += ref.placed_bytes;
     note_chunk(ref, chunk);
+    if (chunk.salvaged && kind_ != Kind::kCompacted) add_hole_at(chunk.first_index);
   }
   for (Damage& d : scanned->damage) {
     d.file = path_;
@@ -311,6 +330,8 @@ Result<std::shared_ptr<const ChunkDirectory>> Segment::read_directory(Task& task
   if (last_directory_ && last_directory_->position == ref.position) return last_directory_;
   const Slice header = TRY(read_damaged(task, *file_, ref.position, ref.header_bytes));
   Result<ChunkDirectory> chunk = parse_chunk(key_, ref.position, header);
+  if (auto salvaged = chunk ? std::nullopt : salvage_chunk(key_, ref.position, header.view()))
+    chunk = *std::move(salvaged);
   if (chunk && (chunk->first_index != ref.first_index || chunk->next_index != ref.next_index))
     chunk = fail(Errc::kCorrupt, "the chunk holds other entries than the index lists");
   if (!chunk) return fail(chunk.error(), fmt::format("{} at {}", path_, ref.position));
@@ -397,6 +418,9 @@ Result<std::vector<Damage>> Segment::scrub(Task& task) {
 Result<ByteCount> Segment::check_chunk(Task& task, LogIndex first) {
   last_directory_.reset();  // From the disk, not from memory.
   const auto chunk = TRY(read_directory(task, first));
+  if (chunk->salvaged)
+    return fail(Errc::kCorrupt,
+                fmt::format("{} at {}: {}", path_, chunk->position, kSalvagedChunk));
   for (size_t at = 0; at < chunk->envelopes.size();)
     at += TRY(read_payloads(task, *chunk, at, chunk->envelopes.size())).size();
   ByteCount bytes = 0;

@@ -52,6 +52,7 @@ struct ChunkDirectory {
   std::vector<Envelope> envelopes;  ///< Ascending by index.
   Slice header;                     ///< With the payloads that clients never see.
   Slice note;                       ///< Its bytes; empty if there is none.
+  bool salvaged = false;            ///< Its bytes in the file are damaged (salvage_chunk).
 };
 
 /// What the sparse index keeps of a chunk.
@@ -87,6 +88,11 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
 Result<uint32_t> chunk_header_bytes(const PartitionKey& key, uint64_t position, ByteView fixed);
 /// Parses and verifies a whole header. Errors: kCorrupt.
 Result<ChunkDirectory> parse_chunk(const PartitionKey& key, uint64_t position, Slice header);
+/// Recovers a header that parse_chunk() refuses, if it has one flipped bit or only its internal
+/// payloads are damaged. Such payloads fail their own checksums. `bytes` begins with the header,
+/// and may be longer.
+std::optional<ChunkDirectory> salvage_chunk(const PartitionKey& key, uint64_t position,
+                                            ByteView bytes);
 
 std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base,
                                   bool with_places = false);

@@ -514,7 +514,7 @@ std::optional<uint32_t> DiskImage::beginning(const Inode& file, uint64_t page) {
 }
 
 void DiskImage::rot(Inode& file, uint64_t page, uint32_t bits, Stream& draws, uint32_t from,
-                    uint32_t within) {
+                    uint32_t within, bool in_pairs) {
   Inode::Entry& entry = file.at(page);
   const uint64_t end =
       std::min<uint64_t>({kPageBytes, uint64_t{from} + within, file.size_ - page * kPageBytes});
@@ -522,7 +522,7 @@ void DiskImage::rot(Inode& file, uint64_t page, uint32_t bits, Stream& draws, ui
   uint8_t* bytes = rotten.own();
   for (uint32_t i = 0; i < bits; ++i) {
     const uint64_t bit = from * 8 + draws.draw((end - from) * 8, "which bit rots");
-    bytes[bit / 8] ^= static_cast<uint8_t>(1U << (bit % 8));
+    bytes[bit / 8] ^= static_cast<uint8_t>(in_pairs ? 3U << (bit & 6) : 1U << (bit % 8));
   }
   entry.durable = rotten;
   entry.cache = rotten;

@@ -179,9 +179,10 @@ class DiskImage {
   /// Where in a page the newest write that began there did.
   static std::optional<uint32_t> beginning(const Inode& file, uint64_t page);
   /// Flips `bits` drawn bits of a page durably, among the `within` bytes from `from` on, as far as
-  /// the page and the file go.
+  /// the page and the file go. With `in_pairs` the neighbour of each bit flips too, because storage
+  /// corrects a single bit in many places.
   static void rot(Inode& file, uint64_t page, uint32_t bits, Stream& draws, uint32_t from = 0,
-                  uint32_t within = kPageBytes);
+                  uint32_t within = kPageBytes, bool in_pairs = true);
   /// What the medium holds of each page of the file.
   static std::vector<PageRef> durable_pages(const Inode& file);
   /// The medium holds `content` in place of the page, and so does the cache.

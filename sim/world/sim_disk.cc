@@ -599,7 +599,7 @@ bool SimDisk::rot(uint32_t bits, Stream& draws) {
       const uint32_t from =
           place == Place::kWriteHead ? DiskImage::beginning(file, page).value_or(0) : 0;
       DiskImage::rot(file, page, bits, draws, from,
-                     place == Place::kAnywhere ? kPageBytes : kHeadBytes);
+                     place == Place::kAnywhere ? kPageBytes : kHeadBytes, /*in_pairs=*/false);
       report("has bits flipped in", file, page * kPageBytes + from,
              place == Place::kAnywhere ? kPageBytes : kHeadBytes);
       ++fault_stats_.rotten_pages;

@@ -98,7 +98,7 @@ class SimDisk final : public Disk, public EventSink {
   void misdirect_pages(uint32_t count) { misdirecting_ += count; }
   /// Flips so many bits in each of some drawn pages at rest; false if nothing is at rest.
   bool rot(uint32_t bits, Stream& draws);
-  /// Flips `bits` bits in a range of a file, within one page; false if there is no such file.
+  /// Flips `bits` pairs of bits in a range of a file, within one page; false without such a file.
   bool rot_at(std::string_view path, uint64_t position, uint32_t size, uint32_t bits,
               Stream& draws);
   /// A page of a file of this disk holds `content` from now on: zeros, or what it held earlier.

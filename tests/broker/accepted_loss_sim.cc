@@ -56,7 +56,7 @@ struct LossWorld : TransactionCluster {
         EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
       });
   }
-  /// Stops the broker, and flips a bit `shift` bytes after `needle` in the files with `suffix`.
+  /// Stops the broker, and flips bits `shift` bytes after `needle` in the files with `suffix`.
   void flip(uint32_t broker, std::string_view suffix, std::string_view needle, size_t shift = 0) {
     world.run_for(2_s);
     if (cluster.node(broker) != nullptr) world.kill(cluster.broker(broker));

@@ -363,5 +363,69 @@ TEST(Segments, AnIndexBuiltAnewEqualsTheOldOne) {
   EXPECT_EQ(look(), with_index);
 }
 
+// A segment of two chunks, each of three commands. Returns the size of the first chunk.
+uint64_t write_command_chunks(Task& task, TestWorld& world) {
+  EXPECT_TRUE(world.disk.make_directory(task, "log"));
+  const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {});
+  for (const int64_t first : {1, 4}) {
+    std::vector<Entry> entries;
+    std::vector<uint32_t> crcs;
+    for (int64_t i = first; i < first + 3; ++i) {
+      entries.push_back(batch_entry(LogIndex(i), Term(1), Offset(0), 0, 20));
+      entries.back().meta.kind = EntryKind::kCommand;
+      crcs.push_back(crc32c(entries.back().payload.view()));
+    }
+    EXPECT_TRUE(segment->append(task, entries, crcs, as_bytes("note")));
+  }
+  return segment->chunks().front().header_bytes;
+}
+
+// The indexes of the entries that read as they were written.
+std::string readable_commands(Task& task, TestWorld& world) {
+  std::vector<Damage> damage;
+  const auto segment = Segment::open(task, world.disk, test_key(0), "log", LogIndex(1), 0, damage);
+  EXPECT_FALSE(damage.empty());
+  std::string found;
+  for (size_t i = 0; segment && i < 6; ++i) {
+    const LogIndex index(static_cast<int64_t>(i) + 1);
+    const auto chunk = (*segment)->read_directory(task, index);
+    if (!chunk) continue;
+    const auto read = (*segment)->read_payloads(task, **chunk, i % 3, i % 3 + 1);
+    if (!read) continue;
+    EXPECT_EQ(read->front().meta.id(), (EntryId{index, Term(1)}));
+    EXPECT_EQ(read->front().payload, batch_entry(index, Term(1), {}, 0, 20).payload);
+    found += std::to_string(index.value);
+  }
+  return found;
+}
+
+TEST(Segments, NoSingleFlippedBitInAHeaderLosesAnEntry) {
+  TestWorld world;
+  world.run([&](Task& task) {
+    const uint64_t end = kSegmentHeaderSize + write_command_chunks(task, world);
+    const std::string file = "log/" + Segment::file_name(LogIndex(1));
+    for (uint64_t bit = 0; bit < end * 8; ++bit) {
+      const auto mask = static_cast<uint8_t>(1U << (bit % 8));
+      world.disk.spoil(file, bit / 8, mask);
+      ASSERT_EQ(readable_commands(task, world), "123456") << bit;
+      world.disk.spoil(file, bit / 8, mask);
+    }
+  });
+}
+
+TEST(Segments, ADestroyedCommandCostsNoOtherEntryOfItsChunk) {
+  TestWorld world;
+  world.run([&](Task& task) {
+    write_command_chunks(task, world);
+    const std::string file = "log/" + Segment::file_name(LogIndex(1));
+    const uint64_t envelopes = kSegmentHeaderSize + kChunkHeaderSize;
+    for (uint64_t i = 20; i < 40; ++i)
+      world.disk.spoil(file, envelopes + 3 * kEnvelopeSize + i, 0xff);
+    EXPECT_EQ(readable_commands(task, world), "13456");
+    world.disk.spoil(file, envelopes + 15);  // Nothing proves the first entry's term any more.
+    EXPECT_EQ(readable_commands(task, world), "456");
+  });
+}
+
 }  // namespace
 }  // namespace taffrail

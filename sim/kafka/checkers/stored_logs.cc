@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/crc32c.h"
+#include "storage/read_damaged.h"
 #include "storage/recovery.h"
 #include "storage/segment.h"
 
@@ -26,6 +27,26 @@ std::vector<uint8_t> readable_bytes(const Inode& file, uint64_t from, uint64_t s
 std::string_view last_component(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
 std::string shard_of_file(const std::string& path) { return path.substr(0, path.find('/')); }
+
+// A damaged header is salvaged only where the previous chunk says that one begins.
+std::vector<ChunkDirectory> chunks_in(const PartitionKey& key, ByteView bytes) {
+  std::vector<ChunkDirectory> chunks;
+  uint64_t expected = kSegmentHeaderSize;
+  for (size_t at = expected; at < bytes.size();) {
+    const ByteView rest = bytes.subspan(at);
+    std::optional<ChunkDirectory> chunk;
+    if (const auto size = chunk_header_bytes(key, at, rest); size && *size <= rest.size())
+      if (auto parsed = parse_chunk(key, at, Slice(rest.first(*size)))) chunk = *std::move(parsed);
+    if (!chunk && at == expected) chunk = salvage_chunk(key, at, rest);
+    if (chunk) {
+      at = expected = chunk->end;
+      chunks.push_back(*std::move(chunk));
+    } else {
+      at = as_text(bytes).find("TFCK", at + 1);
+    }
+  }
+  return chunks;
+}
 
 class StoredLogReader {
  public:
@@ -124,9 +145,11 @@ class StoredLogReader {
   // Returns the number of the file's bytes that are intact.
   uint64_t read_chunks(const PartitionKey& key, const std::string& path, ByteView bytes,
                        StoredLog::Entries& into) const {
-    if (bytes.size() < kSegmentHeaderSize ||
-        !parse_segment_header(bytes.first(kSegmentHeaderSize), path))
-      return 0;
+    if (bytes.size() < kSegmentHeaderSize) return 0;
+    const Slice head(bytes.first(kSegmentHeaderSize));
+    // A start removes a patch that has any damage.
+    if (!path.ends_with(".patch")) correct_header(head.mutable_view());
+    if (!parse_segment_header(head.view(), path)) return 0;
     const auto is_intact = [&](const Envelope& e) {
       if (e.data_file != 0)
         return is_in_data_file(path, {e.data_file, static_cast<uint32_t>(e.position), e.size},
@@ -135,16 +158,16 @@ class StoredLogReader {
              crc32c(bytes.subspan(e.position, e.size)) == e.crc;
     };
     uint64_t intact = kSegmentHeaderSize;
-    const std::string_view text = as_text(bytes);
-    for (size_t at = text.find("TFCK"); at < text.size() && at + kChunkHeaderSize <= text.size();
-         at = text.find("TFCK", at + 1)) {
-      const auto size = chunk_header_bytes(key, at, bytes.subspan(at, kChunkHeaderSize));
-      if (!size || *size > bytes.size() - at) continue;
-      const auto chunk = parse_chunk(key, at, Slice(bytes.subspan(at, *size)));
-      if (!chunk) continue;
-      if (std::ranges::all_of(chunk->envelopes, is_intact)) intact += chunk->end - at;
-      for (const Envelope& e : chunk->envelopes)
-        if (is_intact(e))
+    for (const ChunkDirectory& chunk : chunks_in(key, bytes)) {
+      const uint64_t at = chunk.position;
+      const auto is_readable = [&](const Envelope& e) {
+        if (e.meta.kind == EntryKind::kBatch) return is_intact(e);
+        return crc32c(chunk.header.sub(e.position - at, e.size)) == e.crc;
+      };
+      if (!chunk.salvaged && std::ranges::all_of(chunk.envelopes, is_intact))
+        intact += chunk.end - at;
+      for (const Envelope& e : chunk.envelopes)
+        if (is_readable(e))
           into.insert({e.meta.index,
                        {e.meta.term, {path, e.data_file == 0 && e.size > 0 ? e.position : at}}});
     }

@@ -92,7 +92,7 @@ class TestDisk final : public Disk {
   std::vector<std::string> paths() const;
   /// Cache and platter at once, as rot is: the bytes of a file, to look at or to spoil.
   std::string contents(const std::string& path) const;
-  void spoil(const std::string& path, uint64_t position, uint8_t mask = 0x10);
+  void spoil(const std::string& path, uint64_t position, uint8_t mask = 0x30);
   void overwrite(const std::string& path, const std::string& bytes);
 
  private:

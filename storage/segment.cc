@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "record/batch.h"
 #include "storage/data_files.h"
 #include "storage/read_damaged.h"
 
@@ -200,19 +201,44 @@ Result<ChunkDirectory> read_chunk_at(Task& task, File& file, const PartitionKey&
   return parse_chunk(key, position, whole);
 }
 
-// A bad chunk's length cannot be trusted, so search for the next chunk.
+// The size of the batch that `bytes` seem to begin with, or 0.
+uint64_t apparent_batch_size(ByteView bytes) {
+  constexpr ByteCount kSizeMax = 128_MiB;
+  if (bytes[BatchLayout::kMagic] != 2 || bytes[BatchLayout::kAttributes] != 0) return 0;
+  const auto u32_at = [&](size_t at) { return ByteReader(bytes.subspan(at)).u32(); };
+  const uint64_t size = BatchLayout::kLogOverhead + u32_at(BatchLayout::kLength);
+  const bool fits = size >= BatchLayout::kHeaderSize && size <= kSizeMax &&
+                    u32_at(BatchLayout::kBaseOffset) <= UINT16_MAX &&
+                    u32_at(BatchLayout::kRecordCount) <= u32_at(BatchLayout::kLastOffsetDelta) + 1;
+  return fits ? size : 0;
+}
+
+// A bad chunk's length cannot be trusted, so search for the next chunk. A client's record may
+// imitate one, and therefore the search skips every intact batch.
 Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, LogIndex least,
                             uint64_t from, uint64_t end) {
-  for (uint64_t window = from; window < end; window += kSearchWindow) {
-    // Three bytes more, for a magic number that lies across two windows.
-    const size_t size = std::min<uint64_t>(kSearchWindow + 3, end - window);
-    const Slice bytes = TRY(read_damaged(task, file, window, size));
-    for (size_t i = 0; i + 4 <= bytes.size() && i < kSearchWindow; ++i) {
-      if (ByteReader(bytes.view().subspan(i, 4)).u32() != kChunkMagicBytes) continue;
-      const Result<ChunkDirectory> chunk = read_chunk_at(task, file, key, window + i, end);
-      if (chunk && chunk->end <= end && chunk->first_index >= least) return window + i;
+  ByteCount wasted = 0;
+  Slice window;
+  for (uint64_t at = from; at + kChunkHeaderSize <= end && wasted < 1_GiB;) {
+    if (window.size() < kChunkHeaderSize)
+      window = TRY(read_damaged(task, file, at, std::min<uint64_t>(kSearchWindow, end - at)));
+    if (window.size() < kChunkHeaderSize) break;
+    if (ByteReader(window.view()).u32() == kChunkMagicBytes) {
+      const Result<ChunkDirectory> chunk = read_chunk_at(task, file, key, at, end);
+      if (chunk && chunk->end <= end && chunk->first_index >= least) return at;
       if (!chunk && chunk.error().code != Errc::kCorrupt) return std::unexpected(chunk.error());
     }
+    uint64_t step = 1;
+    if (const uint64_t size = apparent_batch_size(window.view()); size != 0 && size <= end - at) {
+      const Slice bytes = size <= window.size() ? window : TRY(read_damaged(task, file, at, size));
+      const Result<BatchView> batch = BatchView::parse(bytes.view());
+      if (batch && batch->check_crc())
+        step = size;
+      else
+        wasted += size;
+    }
+    at += step;
+    window = step < window.size() ? window.sub(step, window.size() - step) : Slice();
   }
   return end;
 }

@@ -83,7 +83,7 @@ class FileWalk {
   Result<> walk_headers() {
     for (uint64_t at = kWalBlock; at + kWalGroupHeaderSize <= file_.size();) {
       const ByteView block = TRY(file_.at(at, kWalBlock));
-      if (const auto header = parse_wal_group_header(owner_, out_.number, at, block)) {
+      if (const auto header = group_in(at, block)) {
         out_.groups.push_back(*header);
         stamped_ = header->stamped;
         // The rest is stale data from before the file was recycled.
@@ -93,7 +93,7 @@ class FileWalk {
       }
       // No sync ended at an unwritten sector, unless a good header follows.
       const bool clean = is_unwritten(at, block);
-      const uint64_t next = TRY(find_group(at + kWalBlock));
+      const uint64_t next = TRY(find_group(at));
       if (!clean || next < file_.size())
         out_.bad.push_back(
             {.file = out_.file,
@@ -111,11 +111,43 @@ class FileWalk {
     return has_unwritten_sector({owner_, out_.number, at}, block);
   }
 
-  // A bad group's length cannot be trusted, so search for the next one block by block.
-  Result<uint64_t> find_group(uint64_t from) {
-    for (uint64_t at = from; at + kWalGroupHeaderSize <= file_.size(); at += kWalBlock)
-      if (parse_wal_group_header(owner_, out_.number, at, TRY(file_.at(at, kWalBlock)))) return at;
+  // A sector that this use of the file has not written holds old payloads, never a header.
+  std::optional<WalGroupHeader> group_in(uint64_t at, ByteView block) const {
+    const auto header = parse_wal_group_header(owner_, out_.number, at, block);
+    if (!header || has_unwritten_sector({owner_, out_.number, at}, block)) return std::nullopt;
+    return header;
+  }
+
+  // A bad group's length cannot be trusted, so search for the next one block by block. A client's
+  // record may imitate a header, and therefore the search skips every intact frame.
+  Result<uint64_t> find_group(uint64_t bad) {
+    uint64_t searched = bad;
+    for (uint64_t at = bad + kWalBlock; at + kWalGroupHeaderSize <= file_.size(); at += kWalBlock) {
+      if (at < searched || !group_in(at, TRY(file_.at(at, kWalBlock)))) continue;
+      searched = TRY(end_of_frame_around(at, searched));
+      if (searched == at) return at;
+    }
     return file_.size();
+  }
+
+  // The end of the intact frame that begins at or after `from` and spans `at`, or else `at`.
+  Result<uint64_t> end_of_frame_around(uint64_t at, uint64_t from) {
+    if (!stamped_) return at;
+    const Slice before = unstamp_wal(TRY(file_.at(from, at - from)), from);
+    for (uint64_t in = 0; in < before.size();) {
+      const auto header = parse_wal_frame_header(owner_, out_.number, before.view().subspan(in));
+      const uint64_t size = header ? kWalFrameHeaderSize + header->payload_size : 1;
+      if (in + size > before.size()) {
+        const ScannedFrame frame{.frame = {},
+                                 .at = {out_.number, wal_advance(from, in)},
+                                 .payload_size = header->payload_size,
+                                 .stamped = true};
+        const Slice payload = frame.payload_in(TRY(file_.at(frame.at.offset, frame.span())));
+        return crc32c(payload) == header->frame.payload_crc ? frame.at.offset + frame.span() : at;
+      }
+      in += size;
+    }
+    return at;
   }
 
   void read_group(const WalGroupHeader& header, ByteView bytes) {

@@ -684,5 +684,50 @@ TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
   EXPECT_TRUE(found.possibly_longer());
 }
 
+// A mark whose floor would void every frame.
+std::string forged_mark(uint64_t position) {
+  const WalSequence far(1000);
+  return encode_wal_group_header(ample().owner, {.segment = 1,
+                                                 .position = position,
+                                                 .first = far,
+                                                 .next = far,
+                                                 .durable = {},
+                                                 .floor = far,
+                                                 .stamped = true});
+}
+
+TEST(Damage, ARecordThatImitatesAGroupIsNotTakenForOne) {
+  TestWorld world;
+  write_ten_groups(world);
+  const uint64_t group = world.store->wal().written().end.offset;
+  Entry entry = batch_entry(LogIndex(6), Term(1), Offset(5), 1, 1000);
+  std::ranges::copy(forged_mark(group + kWalBlock), entry.payload.mutable_view().begin() +
+                                                        kWalContent - kWalGroupHeaderSize -
+                                                        kWalLogSize - kWalFrameHeaderSize);
+  world.store->find_log(test_key(0))->append({&entry, 1});
+  world.close();
+  const std::string file = wal_segment_path("shard-0", 1);
+  ASSERT_EQ(world.disk.contents(file).substr(group + kWalBlock, 4), "TFWG");
+  world.disk.spoil(file, group + 20);
+  ASSERT_TRUE(world.open(ample()));
+  for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
+}
+
+TEST(Damage, ARecordOfAnEarlierUseOfTheFileIsNotTakenForAGroup) {
+  TestWorld world;
+  write_ten_groups(world);
+  world.close();
+  const std::string file = wal_segment_path("shard-0", 1);
+  const uint64_t at = 32_KiB;
+  const std::string mark = forged_mark(at);
+  const ByteView content[] = {as_bytes(mark)};
+  const Slice stale = stamp_wal({ample().owner, 7, at}, content, kWalBlock);
+  world.disk.overwrite(file,
+                       world.disk.contents(file).replace(at, kWalBlock, as_text(stale.view())));
+  ASSERT_TRUE(world.open(ample()));
+  EXPECT_TRUE(world.store->recovery().damage.empty());
+  for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
+}
+
 }  // namespace
 }  // namespace taffrail

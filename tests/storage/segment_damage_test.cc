@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
+#include "record/builder.h"
 #include "storage/inspect.h"
 #include "storage/segment.h"
 #include "storage/support/test_world.h"
@@ -424,6 +425,35 @@ TEST(Segments, ADestroyedCommandCostsNoOtherEntryOfItsChunk) {
     EXPECT_EQ(readable_commands(task, world), "13456");
     world.disk.spoil(file, envelopes + 15);  // Nothing proves the first entry's term any more.
     EXPECT_EQ(readable_commands(task, world), "456");
+  });
+}
+
+TEST(Segments, ARecordThatImitatesAChunkIsNotTakenForOne) {
+  const auto entry_holding = [](const std::string& value) {
+    BatchBuilder builder;
+    builder.add(1, "key", value);
+    return Entry{{LogIndex(1), Term(1), EntryKind::kBatch, Offset(0), 1}, builder.finish()};
+  };
+  const Entry forged{{LogIndex(9), Term(7), EntryKind::kCommand, Offset(1)}, Slice("forged")};
+  const uint32_t forged_crc = crc32c(forged.payload);
+  const auto forge_at = [&](uint64_t position) {
+    return encode_chunk(test_key(0), position, {&forged, 1}, {&forged_crc, 1}).header;
+  };
+  const uint64_t position = kSegmentHeaderSize + kChunkHeaderSize + kEnvelopeSize +
+                            as_text(entry_holding(forge_at(0)).payload.view()).find("TFCK");
+  const Entry entry = entry_holding(forge_at(position));
+  const uint32_t crc = crc32c(entry.payload);
+  TestWorld world;
+  world.run([&](Task& task) {
+    ASSERT_TRUE(world.disk.make_directory(task, "log"));
+    const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {});
+    ASSERT_TRUE(segment->append(task, {&entry, 1}, {&crc, 1}));
+    append_test_chunk(task, *segment, 1, 100);
+    for (uint64_t i = 0; i < kChunkHeaderSize; ++i)
+      world.disk.spoil(segment->path(), kSegmentHeaderSize + i, 0xff);
+    const SegmentScan scan = *scan_segment(task, *segment->file(), test_key(0));
+    ASSERT_EQ(scan.chunks.size(), 1u);
+    EXPECT_EQ(scan.chunks.front().first_index, LogIndex(2));
   });
 }
 

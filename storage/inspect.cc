@@ -97,6 +97,7 @@ Result<> inspect_wal(Task& task, Disk& disk, const std::string& path, uint64_t n
   // No two rows of a segment begin at one place.
   std::sort(report.rows.begin(), report.rows.end(),
             [](const InspectRow& a, const InspectRow& b) { return a.position < b.position; });
+  report.damage.insert(report.damage.end(), scan.corrected.begin(), scan.corrected.end());
   for (const BadStretch& bad : scan.bad)
     report.damage.push_back(
         {.file = path,

@@ -170,6 +170,7 @@ Result<> Recovery::run(Task& task) {
   if (!report_.fresh)
     runtime_.note(kNoteVerdict, [&](Note& note) { describe_verdict(note, directory, scan_); });
   TRY(check_promises());
+  report_.damage.insert(report_.damage.end(), scan_.corrected.begin(), scan_.corrected.end());
   TRY(remove_needless(task));
 
   const Instant scanned = runtime_.now();

@@ -2,10 +2,13 @@
 
 #include <fmt/core.h>
 
+#include <bit>
+
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
 #include "storage/promise_format.h"
+#include "storage/read_damaged.h"
 
 namespace taffrail {
 
@@ -254,6 +257,29 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
   frame.kind = static_cast<FrameKind>(kind);
   frame.meta.kind = static_cast<EntryKind>(entry_kind);
   return header;
+}
+
+std::optional<WalGroupHeader> correct_wal_group_header(const WalSectors& at, ByteView sector) {
+  if (sector.size() < kWalBlock || std::popcount(ByteReader(sector).u32() ^ kGroupMagic) > 1 ||
+      has_unwritten_sector(at, sector))
+    return std::nullopt;
+  const Slice bytes(sector.first(kWalGroupHeaderSize));
+  if (!correct_header(bytes.mutable_view(), identity_crc(at.owner))) return std::nullopt;
+  const auto header = parse_wal_group_header(at.owner, at.segment, at.position, bytes.view());
+  return header && header->stamped ? header : std::nullopt;
+}
+
+bool correct_wal_frame(const WalOwner& owner, uint64_t segment, MutableBytes bytes) {
+  if (bytes.size() < kWalFrameHeaderSize) return false;
+  const bool in_header = !parse_wal_frame_header(owner, segment, bytes) &&
+                         correct_header(bytes.first(kWalFrameHeaderSize), identity_crc(owner));
+  const auto header = parse_wal_frame_header(owner, segment, bytes);
+  if (!header || header->payload_size > bytes.size() - kWalFrameHeaderSize) return false;
+  const WalFrame& frame = header->frame;
+  if (frame.kind == FrameKind::kEntry && frame.meta.kind == EntryKind::kBatch) return in_header;
+  const MutableBytes payload = bytes.subspan(kWalFrameHeaderSize, header->payload_size);
+  return (crc32c(payload) != frame.payload_crc && correct_payload(payload, frame.payload_crc)) ||
+         in_header;
 }
 
 std::string encode_hard_state(const LogHardState& state) {

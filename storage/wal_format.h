@@ -96,6 +96,12 @@ struct WalFrameHeader {
 std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint64_t segment,
                                                      ByteView bytes);
 
+/// The header of a written sector that would be valid here but for one flipped bit.
+std::optional<WalGroupHeader> correct_wal_group_header(const WalSectors& at, ByteView sector);
+/// Corrects one flipped bit in the header of the frame that `bytes` begins with, and one in its
+/// payload unless that is a batch. Returns whether it has changed a bit.
+bool correct_wal_frame(const WalOwner& owner, uint64_t segment, MutableBytes bytes);
+
 void write_hard_state(ByteWriter& out, const LogHardState& state);
 LogHardState read_hard_state(ByteReader& in);
 std::string encode_hard_state(const LogHardState& state);

@@ -84,6 +84,7 @@ class FileWalk {
     for (uint64_t at = kWalBlock; at + kWalGroupHeaderSize <= file_.size();) {
       const ByteView block = TRY(file_.at(at, kWalBlock));
       if (const auto header = group_in(at, block)) {
+        if (!parse_wal_group_header(owner_, out_.number, at, block)) note_corrected(at, {});
         out_.groups.push_back(*header);
         stamped_ = header->stamped;
         // The rest is stale data from before the file was recycled.
@@ -114,8 +115,15 @@ class FileWalk {
   // A sector that this use of the file has not written holds old payloads, never a header.
   std::optional<WalGroupHeader> group_in(uint64_t at, ByteView block) const {
     const auto header = parse_wal_group_header(owner_, out_.number, at, block);
-    if (!header || has_unwritten_sector({owner_, out_.number, at}, block)) return std::nullopt;
-    return header;
+    if (!header) return correct_wal_group_header({owner_, out_.number, at}, block);
+    return has_unwritten_sector({owner_, out_.number, at}, block) ? std::nullopt : header;
+  }
+
+  void note_corrected(uint64_t at, std::optional<PartitionKey> log) {
+    out_.corrected.push_back({.file = out_.file,
+                              .position = at,
+                              .log = log,
+                              .what = "a flipped bit was corrected, and nothing is lost"});
   }
 
   // A bad group's length cannot be trusted, so search for the next one block by block. A client's
@@ -151,12 +159,20 @@ class FileWalk {
   }
 
   void read_group(const WalGroupHeader& header, ByteView bytes) {
-    if (!header.stamped) return read_frames(header, bytes, {});
+    if (!header.stamped) return read_frames(header, bytes, {}, {});
     bytes = bytes.first(std::min<uint64_t>(bytes.size(), header.extent()));
     const size_t before = out_.bad.size();
-    read_frames(header, unstamp_wal(bytes, header.position).view(), bytes);
+    const size_t frames_before = out_.frames.size();
+    const Slice body = unstamp_wal(bytes, header.position);
+    read_frames(header, body.view(), bytes, {});
     if (out_.bad.size() == before) return;
     const bool unwritten = has_unwritten_sector({owner_, out_.number, header.position}, bytes);
+    // A torn write may differ from a whole one in a single bit, but it is no damage.
+    if (!unwritten) {
+      out_.bad.resize(before);
+      out_.frames.resize(frames_before);
+      read_frames(header, body.view(), bytes, body.mutable_view());
+    }
     for (BadStretch& bad : std::span(out_.bad).subspan(before)) {
       bad.unwritten = unwritten;
       bad.was_whole = !unwritten;
@@ -182,8 +198,10 @@ class FileWalk {
     return found;
   }
 
-  // `sectors` is the group with its stamps, or empty if it has none.
-  void read_frames(const WalGroupHeader& header, ByteView body, ByteView sectors) {
+  // `sectors` is the group with its stamps, or empty if it has none. `correctable` is `body` again
+  // if flipped bits are to be corrected in it, and otherwise empty.
+  void read_frames(const WalGroupHeader& header, ByteView body, ByteView sectors,
+                   MutableBytes correctable) {
     std::optional<std::vector<PartitionKey>> logs;
     if (header.frames_at() <= body.size())
       logs = parse_wal_logs(header, body.subspan(kWalGroupHeaderSize));
@@ -191,6 +209,8 @@ class FileWalk {
     uint64_t at = header.frames_at();
     // Each search reads the rest of the group, so their number is limited.
     for (int searches_left = 8; sequence < header.next;) {
+      const bool corrected = at < correctable.size() &&
+                             correct_wal_frame(owner_, out_.number, correctable.subspan(at));
       const auto frame =
           parse_wal_frame_header(owner_, out_.number, body.subspan(std::min(at, body.size())));
       const uint64_t payload_at = at + kWalFrameHeaderSize;
@@ -218,6 +238,10 @@ class FileWalk {
                          .payload_size = frame->payload_size,
                          .stamped = header.stamped};
       if (crc32c(payload) == frame->frame.payload_crc) {
+        if (corrected) {
+          note_corrected(found.at.offset, found.frame.key);
+          found.frame.payload = Slice(payload);
+        }
         out_.frames.push_back(std::move(found));
       } else {
         // The frame's header still gives its log and the next frame's position.
@@ -251,10 +275,12 @@ class LaterStates {
     for (auto found = file.frames.rbegin(); found != file.frames.rend(); ++found) {
       const WalFrame& frame = found->frame;
       const auto known = in_segments_.find(frame.key);
-      found->left_there = frame.kind == FrameKind::kEntry && known != in_segments_.end() &&
-                          frame.meta.index <= known->second;
+      const bool corrected = !frame.payload.empty();
+      found->left_there = !corrected && frame.kind == FrameKind::kEntry &&
+                          known != in_segments_.end() && frame.meta.index <= known->second;
       if (found->left_there) continue;
-      found->frame.payload = found->payload_in(TRY(window.at(found->at.offset, found->span())));
+      if (!corrected)
+        found->frame.payload = found->payload_in(TRY(window.at(found->at.offset, found->span())));
       if (known != in_segments_.end()) continue;
       if (frame.kind == FrameKind::kDelete) in_segments_.emplace(frame.key, LogIndex(INT64_MAX));
       if (frame.kind != FrameKind::kState) continue;

@@ -98,6 +98,7 @@ void sum_up_headers(const std::vector<WalFileScan>& files, WalScan& scan) {
       scan.next = std::max(scan.next, group.next);
     }
     scan.groups += file.groups.size();
+    scan.corrected.insert(scan.corrected.end(), file.corrected.begin(), file.corrected.end());
     if (file.groups.empty() && file.bad.empty() && !is_spoken_of(file.number, files))
       scan.unused_files.push_back(file.file);
   }

@@ -68,6 +68,7 @@ struct WalFileScan {
   std::vector<WalGroupHeader> groups;
   std::vector<ScannedFrame> frames;
   std::vector<BadStretch> bad;
+  std::vector<Damage> corrected;  ///< Single flipped bits, which cost nothing.
 };
 
 /// Reads one segment. `number` is that of its name; `owner` empty: taken from its first block (for
@@ -95,8 +96,9 @@ struct WalScan {
   /// Files with nothing at or above the floor, unless there is damage: a later one has all.
   std::vector<std::string> dead_files;
   std::set<std::string> damaged_files;
-  std::vector<Damage> damage;  ///< Bad below a mark: was once durable.
-  ByteCount torn_bytes = 0;    ///< Bad above every mark: a crash, or rarely rot after a sync.
+  std::vector<Damage> damage;     ///< Bad below a mark: was once durable.
+  std::vector<Damage> corrected;  ///< Single flipped bits, which cost nothing.
+  ByteCount torn_bytes = 0;       ///< Bad above every mark: a crash, or rarely rot after a sync.
   /// Logs that may have acknowledged more than was read; and whether that is all logs of the store.
   std::set<PartitionKey> possibly_longer;
   bool all_possibly_longer = false;

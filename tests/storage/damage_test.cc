@@ -729,5 +729,35 @@ TEST(Damage, ARecordOfAnEarlierUseOfTheFileIsNotTakenForAGroup) {
   for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
 }
 
+// The second start leaves one state frame and the entries in one group, and a mark after it.
+TEST(Damage, NoSingleFlippedBitInAHeaderOrStateLosesAnything) {
+  const auto write = [](TestWorld& world) {
+    ASSERT_TRUE(world.open(ample()));
+    Log& log = **world.store->create_log(test_key(0));
+    append_batches(log, Term(1), 2, 100);
+    log.set_committed(LogIndex(2));
+    world.run([&](Task& task) { EXPECT_TRUE(world.store->checkpoint(task)); });
+    append_batches(log, Term(1), 1, 100);
+    world.close();
+    ASSERT_TRUE(world.open(ample()));
+    world.close();
+  };
+  TestWorld sample;
+  write(sample);
+  const Found entry = frames(sample, "entry", 0).at(0);
+  const uint64_t group = frames(sample, "group", std::nullopt).at(0).row.position;
+  for (uint64_t at = group; at < entry.row.position + kWalFrameHeaderSize; ++at) {
+    TestWorld world;
+    write(world);
+    world.disk.spoil(entry.file, at, static_cast<uint8_t>(1U << (at % 8)));
+    ASSERT_TRUE(world.open(ample()));
+    const Log& log = *world.store->find_log(test_key(0));
+    ASSERT_EQ(log.last_index(), LogIndex(3)) << at;
+    ASSERT_FALSE(log.possibly_longer()) << at;
+    const bool in_list = at - group - kWalGroupHeaderSize < kWalLogSize;  // Nothing needs the list.
+    ASSERT_EQ(world.store->recovery().damage.size(), in_list ? 0u : 1u) << at;
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

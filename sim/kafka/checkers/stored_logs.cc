@@ -77,11 +77,19 @@ class StoredLogReader {
     if (bytes.size() < kWalBlock) return;
     const auto file = parse_wal_segment_header(bytes.first(kWalBlock), path);
     for (uint64_t at = kWalBlock; file && at < bytes.size(); at += kWalBlock) {
-      const auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
+      auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
+      const WalSectors sectors{file->owner, number, at};
+      if (!group && bytes.size() - at >= kWalBlock)
+        group = correct_wal_group_header(sectors, bytes.subspan(at, kWalBlock));
       if (!group || group->extent() > bytes.size() - at) continue;
       const Slice body = unstamp_wal(bytes.subspan(at, group->extent()), at);
+      const bool is_torn = has_unwritten_sector(sectors, bytes.subspan(at, group->extent()));
+      bool is_expected = true;
       for (uint64_t in = group->frames_at(); in < group->size();) {
+        if (is_expected && !is_torn)
+          correct_wal_frame(file->owner, number, body.mutable_view().subspan(in));
         const auto header = parse_wal_frame_header(file->owner, number, body.view().subspan(in));
+        is_expected = header.has_value();
         if (!header) {
           ++in;
           continue;

@@ -283,12 +283,9 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
     }
   }
   if (!r.alive && !r.entries.empty()) {
-    // The log's state was lost, so its start is unknown, unless these entries begin at the first
-    // index; peers then refill it.
+    // The log's state was lost, so it is rebuilt from entry 1 on, as far as its files reach.
     r.alive = true;
     r.damaged = true;
-    const EntryMeta& front = r.entries.front()->frame.meta;
-    if (front.index != LogIndex(1) || front.base_offset != Offset(0)) r.entries.clear();
   }
   if (r.damaged && !lossy)
     report_.damage.push_back(

@@ -70,6 +70,7 @@ class Recovery {
   Result<> keep_unnamed_data(Task& task);
   Result<> keep_data(Task& task, const std::set<uint64_t>& files);
   Result<bool> salvage_chunks(Task& task, const Log& log, LogState& state);
+  Result<bool> salvage_segment(Task& task, const Log& log, LogIndex first, LogState& state);
   Result<> set_end_aside(Task& task, const Segment& segment, const PartitionKey& key,
                          uint64_t from);
   Result<RecoveredFiles> open_files(Task& task, Log& log, const LogState& state);

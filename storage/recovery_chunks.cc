@@ -1,4 +1,4 @@
-// What a start does about the end of a log's last segment when frames of the log are lost. The
+// What a start does about the end of a log's segments when frames of the log are lost. The
 // state frame that named that end may be among them, and the entries' own frames may be gone too.
 // A chunk holds committed entries only, so a whole one is right whether or not a frame names it.
 #include <fmt/core.h>
@@ -39,21 +39,37 @@ Result<LogState> with_whole_chunks(Task& task, Segment& segment, LogState state)
 
 }  // namespace
 
-// Moves `state` past the whole chunks, and sets aside what Segment::open() will then cut. Returns
+// Moves `state` past the whole chunks of its last segment and of those that continue it. Returns
 // whether it has moved.
 Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& state) {
-  if (state.last_segment.value == 0 || state.last_segment_end == 0) return false;
+  const EntryId named = state.flushed;
+  bool goes_on = true;
+  if (state.last_segment.value != 0)
+    goes_on =
+        state.last_segment_end != 0 && TRY(salvage_segment(task, log, state.last_segment, state));
+  while (goes_on && state.last_segment <= state.flushed.index)
+    goes_on = TRY(salvage_segment(task, log, state.flushed.index + 1, state));
+  return state.flushed != named;
+}
+
+// Sets aside what Segment::open() will then cut. Returns whether `state` ends where the file does.
+Result<bool> Recovery::salvage_segment(Task& task, const Log& log, LogIndex first,
+                                       LogState& state) {
   std::vector<Damage> unnamed;  // Reported when the segment is opened, if it lies before the end.
   const Result<std::unique_ptr<Segment>> opened =
-      Segment::open(task, runtime_.disk(), log.key(), log.directory(), state.last_segment, 0,
-                    unnamed, Segment::Kind::kLog, &store_.data_files());
+      Segment::open(task, runtime_.disk(), log.key(), log.directory(), first, 0, unnamed,
+                    Segment::Kind::kLog, &store_.data_files());
   if (!opened && opened.error().code != Errc::kCorrupt && opened.error().code != Errc::kNotFound)
     return std::unexpected(opened.error());
   if (!opened) return false;
   Segment& segment = **opened;
-  const uint64_t named_end = state.last_segment_end;
-  LogState longer = TRY(with_whole_chunks(task, segment, state));
-  if (longer.last_segment_end > named_end) {
+  const bool is_named = first == state.last_segment;
+  const uint64_t named_end = is_named ? state.last_segment_end : 0;
+  LogState longer = state;
+  longer.last_segment = first;
+  longer.last_segment_end = std::max<uint64_t>(named_end, kSegmentHeaderSize);
+  longer = TRY(with_whole_chunks(task, segment, std::move(longer)));
+  if (longer.flushed != state.flushed) {
     // After a failed sync the page cache shows bytes that the disk does not have.
     File& file = *segment.file();
     const Result<> synced =
@@ -63,9 +79,10 @@ Result<bool> Recovery::salvage_chunks(Task& task, const Log& log, LogState& stat
     TRY(runtime_.disk().sync_directory(task, log.directory()));
     if (synced) state = std::move(longer);
   }
+  if (state.last_segment != first) return false;
   if (segment.end() > state.last_segment_end)
     TRY(set_end_aside(task, segment, log.key(), state.last_segment_end));
-  return state.last_segment_end > named_end;
+  return segment.end() == state.last_segment_end;
 }
 
 // The copy has the segment's header and a hole before `from`, since chunks name their positions.

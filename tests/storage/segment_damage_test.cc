@@ -457,5 +457,26 @@ TEST(Segments, ARecordThatImitatesAChunkIsNotTakenForOne) {
   });
 }
 
+TEST(Segments, ALogWithoutAnyStateFrameIsRebuiltFromItsFiles) {
+  TestWorld world;
+  write_segments(world);
+  append_batches(*world.store->find_log(test_key(0)), Term(2), 2, 100);
+  world.close();
+  ASSERT_TRUE(world.open(ample()));
+  const Log::Place state = world.store->find_log(test_key(0))->places_of_hard_state().second;
+  world.close();
+  world.disk.spoil(state.file, state.offset + 20);
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(world.open(ample()));
+    Log& log = *world.store->find_log(test_key(0));
+    ASSERT_EQ(log.last(), (EntryId{LogIndex(62), Term(2)}));
+    EXPECT_TRUE(log.possibly_longer());
+    world.run([&](Task& task) {
+      EXPECT_EQ(log.read_batches(task, Offset(0), Offset(62), 1_MiB).value().size(), 62u);
+    });
+    world.crash(true);
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

@@ -27,6 +27,7 @@ struct ScannedFrame {
   /// An entry that, by a later state of its log, lies in segments: its payload was not kept.
   bool left_there = false;
   bool stamped = false;
+  bool damaged = false;  ///< An entry of which only the header is intact. It has no payload.
 
   /// The range of its file that holds it, and its payload from the bytes of that range.
   uint64_t span() const;
@@ -52,6 +53,7 @@ struct BadStretch {
   bool was_whole = false;
   /// Its group has an unwritten sector. Unless a mark says otherwise, it was never synced.
   bool unwritten = false;
+  std::optional<ScannedFrame> entry = {};  ///< Set if the range is one entry with an intact header.
 };
 
 /// One file, seen alone.
@@ -66,6 +68,7 @@ struct WalFileScan {
   std::vector<WalGroupHeader> groups;
   std::vector<ScannedFrame> frames;
   std::vector<BadStretch> bad;
+  std::vector<Damage> corrected;  ///< Single flipped bits, which cost nothing.
 };
 
 /// Reads one segment. `number` is that of its name; `owner` empty: taken from its first block (for
@@ -82,7 +85,7 @@ Result<std::vector<WalFileScan>> scan_wal_files(Task& task, Runtime& runtime,
 
 /// The combined scan of all segments.
 struct WalScan {
-  std::vector<ScannedFrame> frames;  ///< Good and needed, in order of sequence.
+  std::vector<ScannedFrame> frames;  ///< Those that are needed, in order of sequence.
   WalSequence floor;                 ///< Below it nothing counts.
   WalSequence mark;                  ///< The highest that a surviving header calls durable.
   WalSequence next;                  ///< Above every sequence that was ever given out here.
@@ -93,8 +96,9 @@ struct WalScan {
   /// Files with nothing at or above the floor, unless there is damage: a later one has all.
   std::vector<std::string> dead_files;
   std::set<std::string> damaged_files;
-  std::vector<Damage> damage;  ///< Bad below a mark: was once durable.
-  ByteCount torn_bytes = 0;    ///< Bad above every mark: a crash, or rarely rot after a sync.
+  std::vector<Damage> damage;     ///< Bad below a mark: was once durable.
+  std::vector<Damage> corrected;  ///< Single flipped bits, which cost nothing.
+  ByteCount torn_bytes = 0;       ///< Bad above every mark: a crash, or rarely rot after a sync.
   /// Logs that may have acknowledged more than was read; and whether that is all logs of the store.
   std::set<PartitionKey> possibly_longer;
   bool all_possibly_longer = false;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
+#include "record/builder.h"
 #include "storage/inspect.h"
 #include "storage/segment.h"
 #include "storage/support/test_world.h"
@@ -361,6 +362,120 @@ TEST(Segments, AnIndexBuiltAnewEqualsTheOldOne) {
   }
   EXPECT_GT(indexes, 2);
   EXPECT_EQ(look(), with_index);
+}
+
+// A segment of two chunks, each of three commands. Returns the size of the first chunk.
+uint64_t write_command_chunks(Task& task, TestWorld& world) {
+  EXPECT_TRUE(world.disk.make_directory(task, "log"));
+  const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {});
+  for (const int64_t first : {1, 4}) {
+    std::vector<Entry> entries;
+    std::vector<uint32_t> crcs;
+    for (int64_t i = first; i < first + 3; ++i) {
+      entries.push_back(batch_entry(LogIndex(i), Term(1), Offset(0), 0, 20));
+      entries.back().meta.kind = EntryKind::kCommand;
+      crcs.push_back(crc32c(entries.back().payload.view()));
+    }
+    EXPECT_TRUE(segment->append(task, entries, crcs, as_bytes("note")));
+  }
+  return segment->chunks().front().header_bytes;
+}
+
+// The indexes of the entries that read as they were written.
+std::string readable_commands(Task& task, TestWorld& world) {
+  std::vector<Damage> damage;
+  const auto segment = Segment::open(task, world.disk, test_key(0), "log", LogIndex(1), 0, damage);
+  EXPECT_FALSE(damage.empty());
+  std::string found;
+  for (size_t i = 0; segment && i < 6; ++i) {
+    const LogIndex index(static_cast<int64_t>(i) + 1);
+    const auto chunk = (*segment)->read_directory(task, index);
+    if (!chunk) continue;
+    const auto read = (*segment)->read_payloads(task, **chunk, i % 3, i % 3 + 1);
+    if (!read) continue;
+    EXPECT_EQ(read->front().meta.id(), (EntryId{index, Term(1)}));
+    EXPECT_EQ(read->front().payload, batch_entry(index, Term(1), {}, 0, 20).payload);
+    found += std::to_string(index.value);
+  }
+  return found;
+}
+
+TEST(Segments, NoSingleFlippedBitInAHeaderLosesAnEntry) {
+  TestWorld world;
+  world.run([&](Task& task) {
+    const uint64_t end = kSegmentHeaderSize + write_command_chunks(task, world);
+    const std::string file = "log/" + Segment::file_name(LogIndex(1));
+    for (uint64_t bit = 0; bit < end * 8; ++bit) {
+      const auto mask = static_cast<uint8_t>(1U << (bit % 8));
+      world.disk.spoil(file, bit / 8, mask);
+      ASSERT_EQ(readable_commands(task, world), "123456") << bit;
+      world.disk.spoil(file, bit / 8, mask);
+    }
+  });
+}
+
+TEST(Segments, ADestroyedCommandCostsNoOtherEntryOfItsChunk) {
+  TestWorld world;
+  world.run([&](Task& task) {
+    write_command_chunks(task, world);
+    const std::string file = "log/" + Segment::file_name(LogIndex(1));
+    const uint64_t envelopes = kSegmentHeaderSize + kChunkHeaderSize;
+    for (uint64_t i = 20; i < 40; ++i)
+      world.disk.spoil(file, envelopes + 3 * kEnvelopeSize + i, 0xff);
+    EXPECT_EQ(readable_commands(task, world), "13456");
+    world.disk.spoil(file, envelopes + 15);  // Nothing proves the first entry's term any more.
+    EXPECT_EQ(readable_commands(task, world), "456");
+  });
+}
+
+TEST(Segments, ARecordThatImitatesAChunkIsNotTakenForOne) {
+  const auto entry_holding = [](const std::string& value) {
+    BatchBuilder builder;
+    builder.add(1, "key", value);
+    return Entry{{LogIndex(1), Term(1), EntryKind::kBatch, Offset(0), 1}, builder.finish()};
+  };
+  const Entry forged{{LogIndex(9), Term(7), EntryKind::kCommand, Offset(1)}, Slice("forged")};
+  const uint32_t forged_crc = crc32c(forged.payload);
+  const auto forge_at = [&](uint64_t position) {
+    return encode_chunk(test_key(0), position, {&forged, 1}, {&forged_crc, 1}).header;
+  };
+  const uint64_t position = kSegmentHeaderSize + kChunkHeaderSize + kEnvelopeSize +
+                            as_text(entry_holding(forge_at(0)).payload.view()).find("TFCK");
+  const Entry entry = entry_holding(forge_at(position));
+  const uint32_t crc = crc32c(entry.payload);
+  TestWorld world;
+  world.run([&](Task& task) {
+    ASSERT_TRUE(world.disk.make_directory(task, "log"));
+    const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {});
+    ASSERT_TRUE(segment->append(task, {&entry, 1}, {&crc, 1}));
+    append_test_chunk(task, *segment, 1, 100);
+    for (uint64_t i = 0; i < kChunkHeaderSize; ++i)
+      world.disk.spoil(segment->path(), kSegmentHeaderSize + i, 0xff);
+    const SegmentScan scan = *scan_segment(task, *segment->file(), test_key(0));
+    ASSERT_EQ(scan.chunks.size(), 1u);
+    EXPECT_EQ(scan.chunks.front().first_index, LogIndex(2));
+  });
+}
+
+TEST(Segments, ALogWithoutAnyStateFrameIsRebuiltFromItsFiles) {
+  TestWorld world;
+  write_segments(world);
+  append_batches(*world.store->find_log(test_key(0)), Term(2), 2, 100);
+  world.close();
+  ASSERT_TRUE(world.open(ample()));
+  const Log::Place state = world.store->find_log(test_key(0))->places_of_hard_state().second;
+  world.close();
+  world.disk.spoil(state.file, state.offset + 20);
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(world.open(ample()));
+    Log& log = *world.store->find_log(test_key(0));
+    ASSERT_EQ(log.last(), (EntryId{LogIndex(62), Term(2)}));
+    EXPECT_TRUE(log.possibly_longer());
+    world.run([&](Task& task) {
+      EXPECT_EQ(log.read_batches(task, Offset(0), Offset(62), 1_MiB).value().size(), 62u);
+    });
+    world.crash(true);
+  }
 }
 
 }  // namespace

@@ -20,6 +20,14 @@ constexpr size_t kPieceEntries = 1000;
 constexpr size_t kMetaBytes =
     8 + 8 + 1 + 8 + 4 + 8 + 4;  // Bytes of an entry in an answer, without its payload.
 
+// Whether replication has shown that this log and that of `other` agree up to `index`.
+bool is_matched_with(const RaftGroupState& g, const ReplicaId& other, LogIndex index) {
+  if (g.raft.leader() == other) return g.raft.log().last().term == g.raft.term();
+  return std::ranges::any_of(g.raft.progress(), [&](const Progress& progress) {
+    return progress.replica == other && progress.match >= index;
+  });
+}
+
 }  // namespace
 
 Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
@@ -35,9 +43,14 @@ Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
 // A replica that an unclean election left out may return with other committed entries. Two logs are
 // equal up to an entry that both hold (I-R3). They are also equal up to an entry of the other log
 // if this log has a later entry of the same term, because one leader wrote both entries.
-Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched) {
+//
+// The replacement of a given-up entry may have another term than this replica remembers for its
+// damaged entry. Only a replica with the same later entries is believed in that case.
+Result<> check_same_history(const RaftGroupState& g, const ReplicaId& source, EntryId last,
+                            bool vouched) {
   const LogView& view = g.raft.log();
   std::optional<Term> own = g.log.term_at(last.index);
+  if (!own && is_matched_with(g, source, last.index)) return {};
   if (!own) own = view.term_at(last.index);
   if (own && *own != last.term)
     return fail(Errc::kInvalid,
@@ -166,7 +179,7 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   const Result<std::vector<Entry>> entries = decode_entries(*answer);
   Result<> filled = fail(Errc::kCorrupt, "the response is truncated");
   if (entries && !entries->empty())
-    filled = check_same_history(*g, entries->back().meta.id(), vouched);
+    filled = check_same_history(*g, member, entries->back().meta.id(), vouched);
   if (filled) {
     driver_.runtime.note(kNoteRepair, [&](Note& note) {
       const EntryMeta& front = entries->front().meta;

@@ -15,9 +15,11 @@ Result<std::vector<Entry>> decode_entries(const Slice& answer);
 Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
                                const PartitionKey& key, LogIndex first, LogIndex end);
 
-/// Checks that another replica's entries up to `last` are the entries that this log held. `vouched`
-/// is the result of an earlier LogRepairs::vouches(). Errors: kInvalid, kUnavailable.
-Result<> check_same_history(const RaftGroupState& g, EntryId last, bool vouched);
+/// Checks that the entries of `source` up to `last` are those that this log held, or replace them
+/// after an unclean election. `vouched` is the result of an earlier LogRepairs::vouches(). Errors:
+/// kInvalid, kUnavailable.
+Result<> check_same_history(const RaftGroupState& g, const ReplicaId& source, EntryId last,
+                            bool vouched);
 
 class LogRepairs {
  public:

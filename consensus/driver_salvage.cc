@@ -105,7 +105,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     }
     if (answer) {
       std::vector<Entry> entries = TRY(decode_entries(*answer));
-      if (!entries.empty() && check_same_history(g_, entries.back().meta.id(), stored))
+      if (!entries.empty() && check_same_history(g_, other, entries.back().meta.id(), stored))
         return entries;
       continue;
     }

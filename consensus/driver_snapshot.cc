@@ -309,7 +309,7 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
       if (last < lowest || last > std::min(g.raft.commit(), g.raft.durable()))
         return fail(Errc::kUnavailable,
                     "it does not end within the committed entries of this replica");
-      return check_same_history(g, snapshot.last, vouched);
+      return check_same_history(g, member, snapshot.last, vouched);
     };
     TRY(driver_.in_group(group, check_fits));
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "record/batch.h"
@@ -117,15 +118,19 @@ void Log::add_config(const Entry& config) {
   if (at == configs_.end() || at->meta.index != config.meta.index) configs_.insert(at, config);
 }
 
+// The patch decides the terms of its entries, because an unclean election may have changed them.
 void Log::adopt_patch(std::shared_ptr<Segment> patch) {
-  for (const Segment::TermStart& run : patch->terms())
-    terms_.push_back({run.first, run.term, run.start});
-  std::sort(terms_.begin(), terms_.end(),
-            [](const TermRun& a, const TermRun& b) { return a.first < b.first; });
-  const auto again =
-      std::unique(terms_.begin(), terms_.end(),
-                  [](const TermRun& a, const TermRun& b) { return a.term == b.term; });
-  terms_.erase(again, terms_.end());
+  const auto add = [this](const TermRun& run) {
+    if (terms_.empty() || terms_.back().term < run.term) terms_.push_back(run);
+  };
+  const std::vector<TermRun> old = std::exchange(terms_, {});
+  auto run = old.begin();
+  for (; run != old.end() && run->first < patch->first(); ++run) add(*run);
+  for (const Segment::TermStart& start : patch->terms())
+    add({start.first, start.term, start.start});
+  const auto later = std::ranges::upper_bound(run, old.end(), patch->next(), {}, &TermRun::first);
+  if (later != run) add({patch->next(), std::prev(later)->term, patch->next_offset()});
+  std::for_each(later, old.end(), add);
   for (const Entry& config : patch->configs()) add_config(config);
   const auto at = std::lower_bound(patches_.begin(), patches_.end(), patch->first(),
                                    [](const auto& p, LogIndex i) { return p->first() < i; });

@@ -56,6 +56,24 @@ struct LossWorld : TransactionCluster {
         EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
       });
   }
+  /// The file and the position of the next chunk of `topic`, by broker.
+  using Chunks = std::map<uint32_t, std::pair<std::string, size_t>>;
+  Chunks next_chunks(const std::string& topic = "t") {
+    move_to_segments();
+    Chunks chunks;
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      if (const Partition* partition = replica(i, topic))
+        for (const auto& [path, file] : world.disk(cluster.broker(i)).image().files())
+          if (path.starts_with(partition->log().directory()) && path.ends_with(".log"))
+            chunks[i] = {path, file->size()};
+    return chunks;
+  }
+  /// The brokers keep running.
+  void rot_headers(const Chunks& chunks) {
+    for (const auto& [i, at] : chunks)
+      EXPECT_TRUE(world.disk(cluster.broker(i))
+                      .rot_at(at.first, at.second, 32, 20, world.stream(sim::StreamKind::kTest)));
+  }
   /// Stops the broker, and flips a bit `shift` bytes after `needle` in the files with `suffix`.
   void flip(uint32_t broker, std::string_view suffix, std::string_view needle, size_t shift = 0) {
     world.run_for(2_s);
@@ -370,6 +388,26 @@ TEST(UncleanElection, GivesUpNoEntryThatADamagedChunkElsewhereHolds) {
   w.flip_everywhere(".log", "ROTS");
   EXPECT_EQ(w.elect(), "the records at offsets 3 to 3 are lost");
   EXPECT_EQ(w.read(0), "FIRSTSECONDTHIRDLAST");
+}
+
+// The replicas still know the three terms of the chunk when its header rots.
+TEST_P(GivingUp, AChunkOfSeveralTermsIsReplacedOnAllReplicas) {
+  LossWorld w(GetParam());
+  w.write("a");
+  const LossWorld::Chunks chunks = w.next_chunks();
+  for (int term = 0; term < 3; ++term) {
+    w.write("x");
+    if (term < 2) w.restart();
+  }
+  w.move_to_segments();
+  w.restart();
+  w.write("b");
+  w.move_to_segments();
+  w.rot_headers(chunks);
+  EXPECT_EQ(w.elect(), "the records at offsets 1 to 3 are lost");
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

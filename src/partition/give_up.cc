@@ -30,6 +30,8 @@ class GivingUp {
 
   Result<> run();
   std::string losses() const;
+  /// The last entry that was replaced, if there is one.
+  std::optional<LogIndex> last_replaced() const { return last_replaced_; }
 
  private:
   void report(std::string loss);
@@ -44,6 +46,7 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
+  std::optional<LogIndex> last_replaced_;
 };
 
 Result<> GivingUp::run() {
@@ -146,6 +149,7 @@ Result<> GivingUp::fill_first_hole() {
   const StandIns stand_ins = TRY(make_stand_ins(*gap, *markers));
   const bool loses_queues = p_.applied.index < first && !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
+  last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
   TRY(salvage_.fill(task_, stand_ins.entries));
   report(gap->base_offset == gap->next_offset
              ? fmt::format("entries {} to {} are lost, which held no records", first.value,
@@ -243,6 +247,9 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
 Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   GivingUp giving_up(task, *this, salvage);
   const Result<> done = giving_up.run();
+  // A replica that replays the replacements loses its queues, although they have survived here.
+  if (const auto last = giving_up.last_replaced(); last && *last <= applied.index)
+    queues.restate_all();
   std::string losses = giving_up.losses();
   if (done) return losses;
   return fail(Errc::kBusy,

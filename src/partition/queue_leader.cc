@@ -202,6 +202,19 @@ void QueueLeader::close_all() {
   for (const auto& [group, led] : std::exchange(queues_, {})) close(*led);
 }
 
+void QueueLeader::restate_all() {
+  for (const std::string& group : doubted_) {
+    const queue::Queue& queue = *p_.queues.table().find(group);
+    add_change(queue::restatement_of(group, queue, queue.configs));
+  }
+  for (const auto& [group, led] : queues_) {
+    const queue::Decider& decider = led->decider;
+    add_change(queue::restatement_of(
+        group, decider.queue(),
+        queue_configs_digest(decider.config(), decider.rules()->obeys_headers)));
+  }
+}
+
 void QueueLeader::end() {
   has_ended_ = true;
   close_all();

@@ -65,6 +65,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   void end();
   /// Serves no queue any more until it is reset.
   void close_all();
+  void restate_all();
 
   void set_host(QueueHost& host);
   void on_config_change();

@@ -153,6 +153,10 @@ void Queues::lose_all() {
   if (leader_) leader_->close_all();
 }
 
+void Queues::restate_all() {
+  if (leader_) leader_->restate_all();
+}
+
 void Queues::on_applied() {
   if (!leader_ && table_.empty()) return;
   count_memory();

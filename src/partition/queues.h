@@ -223,6 +223,8 @@ class Queues {
   void apply(const queue::Change& change, LogIndex entry);
   const QueueOpenings& openings() const { return openings_; }
   void lose_all();
+  /// The leader appends the whole state of each queue, for replicas that replay given-up entries.
+  void restate_all();
   /// Takes a snapshot's table. The replica does not lead.
   void restore(queue::Table table, QueueOpenings openings);
   /// Call after entries were applied, and when the leader begins to serve.

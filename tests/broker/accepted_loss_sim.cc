@@ -6,6 +6,7 @@
 #include "broker/support/transaction_world.h"
 #include "controller/controller.h"
 #include "partition/partition.h"
+#include "partition/queues.h"
 #include "storage/store.h"
 
 namespace taffrail::test {
@@ -99,12 +100,19 @@ struct LossWorld : TransactionCluster {
     for (uint32_t i = 0; i < cluster.broker_count(); ++i) flip(i, suffix, needle, shift);
     restart();
   }
+  bool is_assigned(std::string_view topic, uint32_t broker) {
+    const TopicRecord* record = cluster.node(broker)->controller()->image().find_topic(topic);
+    return record == nullptr ||
+           std::ranges::count(record->partitions.at(0).replicas,
+                              BrokerId(static_cast<int32_t>(broker + 1)), &ReplicaId::node) > 0;
+  }
   /// Has every running replica find its damage, and returns what they report to health.
   std::string troubles(const std::string& topic = "t") {
     std::string all;
     for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
       if (!cluster.serving(i)) continue;
       Partition* partition = replica(i, topic);
+      if (partition == nullptr && !is_assigned(topic, i)) continue;
       if (partition == nullptr) return "not open";
       world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
         EXPECT_TRUE(partition->log().scrub(task, partition->log().first_stored(), 1_GiB));
@@ -124,6 +132,16 @@ struct LossWorld : TransactionCluster {
     world.run_for(5_s);
     EXPECT_EQ(troubles(topic).empty(), expected == kAccepted);
     return result.error_message.value_or("");
+  }
+  void move(const std::string& topic, const std::vector<uint32_t>& brokers) {
+    std::vector<BrokerId> ids;
+    ids.reserve(brokers.size());
+    for (const uint32_t broker : brokers) ids.emplace_back(static_cast<int32_t>(broker + 1));
+    protocol::AlterPartitionReassignmentsRequest request;
+    request.topics.push_back({topic, {{0, ids, {}}}, {}});
+    EXPECT_EQ(ask(0, request, 1).responses.at(0).partitions.at(0).error_code, kAccepted);
+    world.run_for(10_s);
+    EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
   }
   bool has_topic(std::string_view name, uint32_t broker = 0) {
     return cluster.serving(broker) &&
@@ -408,6 +426,27 @@ TEST_P(GivingUp, AChunkOfSeveralTermsIsReplacedOnAllReplicas) {
   w.restart();
   EXPECT_EQ(w.troubles(), "");
   EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST(UncleanElection, KeepsASurvivingQueueThroughTheNextMove) {
+  LossWorld w(3);
+  w.create_topic("q");
+  const uint32_t first = w.leader_of("q");
+  const LossWorld::Chunks chunks = w.next_chunks("q");
+  w.world.run_fiber(w.cluster.broker(first), [&](Task& task, Runtime&) {
+    EXPECT_TRUE(w.replica(first, "q")->queues().order(task, {.group = "g", .serial = 7}));
+  });
+  w.move_to_segments();
+  // These records push the queue's entry out of the broker's memory.
+  for (int i = 0; i < 600; ++i) w.write(std::string(10'000, 'x'));
+  w.rot_headers(chunks);
+  EXPECT_THAT(w.elect("q"), HasSubstr("held no records"));
+  const uint32_t next = (first + 1) % 3;
+  w.move("q", {next});
+  const queue::Queue* queue = w.replica(next, "q")->queues().table().find("g");
+  ASSERT_NE(queue, nullptr);
+  EXPECT_FALSE(queue->lost);
+  EXPECT_EQ(queue->serial, 7);
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

@@ -21,6 +21,12 @@ auto may_repair(const ReplicaId& other) {
                           other.node.value));
 }
 
+// A replica that is in quarantine, or not open yet, refuses with the same code.
+bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
+  return !answer && answer.error().code == Errc::kNotLeader &&
+         answer.error().message.contains("snapshot is damaged");
+}
+
 bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
   const auto theirs =
       g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout, LogIndex(0));
@@ -172,9 +178,18 @@ Result<> Salvage::check_no_snapshot(Task& task) {
                                                               kSalvageTimeout, LogIndex(0));
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
+    if (has_damaged_snapshot(theirs)) continue;
     if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
+    if (theirs) continue;
+    const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
+    TRY(check_leads());
+    if (!end || (*end && (*end)->last.index >= prefix))
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} may hold the state, but its replica has stopped; restart "
+                              "it, or replace it by a node with an empty disk",
+                              other.node.value));
   }
   return check_leads();
 }

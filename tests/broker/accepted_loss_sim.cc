@@ -449,6 +449,23 @@ TEST(UncleanElection, KeepsASurvivingQueueThroughTheNextMove) {
   EXPECT_EQ(queue->serial, 7);
 }
 
+TEST(UncleanElection, GivesUpNoStateThatAReplicaInQuarantineHolds) {
+  LossWorld w(3);
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.trim(1);
+  const std::string snapshot = w.replica(0, "t")->log().directory() + "/snapshot";
+  for (const uint32_t i : {0U, 1U}) w.flip(i, snapshot, "", 40);
+  w.world.run_fiber(w.cluster.broker(2), [&](Task&, Runtime&) {
+    w.replica(2, "t")->group()->put_in_quarantine("I-R6 match bound", "a test");
+  });
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.elect("t", protocol::ErrorCode::kEligibleLeadersNotAvailable),
+              HasSubstr("broker 3 may hold the state"));
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+}
+
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
   for (const bool in_snapshot : {true, false}) {
     LossWorld w(2, in_snapshot ? 2 : 10'000);

@@ -105,7 +105,7 @@ class GroupEvents {
   virtual int64_t own_entry_time_ms() { return -1; }
   /// The snapshot is damaged, and nothing is applied until another one arrives.
   virtual bool lacks_state() const { return false; }
-  /// Every other member was asked in vain for the damaged entries.
+  /// The reachable members were asked in vain for the damaged entries.
   virtual void on_unrepaired(Task&) {}
   /// Leader only: an unclean election gives up whatever no replica can read. Returns a description
   /// of the loss. Errors: kBusy if another replica can still repair it.

@@ -145,7 +145,8 @@ bool LogRepairs::repair(Task& task, const PartitionKey& key) {
   const auto was_asked = [&](const ReplicaId& member) {
     return member == driver_.self || driver_.peers.connected(member.node);
   };
-  if (driver_.options.unclean ||
+  // A leader may need what this replica has applied, and cannot wait for a member that is down.
+  if (driver_.options.unclean || g->raft.leader() ||
       std::ranges::all_of(g->raft.configuration().members(), was_asked)) {
     const GroupUse use(g->uses);
     g->events.on_unrepaired(task);

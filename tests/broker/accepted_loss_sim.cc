@@ -466,6 +466,24 @@ TEST(UncleanElection, GivesUpNoStateThatAReplicaInQuarantineHolds) {
   EXPECT_EQ(w.troubles(), "");
 }
 
+// Only the first broker has applied the damaged entry, and a restart would lose that.
+TEST(UncleanElection, IsNotNeededWhileAVoterHasAppliedTheMetadata) {
+  LossWorld w(3);
+  const std::string metadata = w.cluster.replica(0, kMetadataPartition)->log().directory();
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  w.restart();
+  w.world.kill(w.cluster.broker(2));
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
+    if (path.starts_with(metadata) && path.ends_with(".log")) w.rot_headers({{0, {path, 64}}});
+  w.flip(1, ".log", "ROTS");
+  w.cluster.set_unclean(1, true);
+  w.world.restart(w.cluster.broker(1));
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.has_topic("ROTS", 1));
+  EXPECT_THAT(w.log_lines("the changes of the metadata in entries"), testing::IsEmpty());
+}
+
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
   for (const bool in_snapshot : {true, false}) {
     LossWorld w(2, in_snapshot ? 2 : 10'000);

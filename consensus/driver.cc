@@ -120,6 +120,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   RaftGroup* group =
       d.groups.emplace(key, std::unique_ptr<RaftGroup>(new RaftGroup(std::move(state))))
           .first->second.get();
+  d.histories.restore_quarantine(g);
   d.heartbeats.on_group_added(g);
   Effects effects;
   if (log.possibly_longer() || log.hard_state_doubtful())

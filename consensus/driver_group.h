@@ -75,7 +75,7 @@ struct GroupRef {
   uint64_t incarnation = 0;
 };
 
-/// Stops the replica until its broker restarts. It then neither votes nor serves.
+/// Stops the replica at least until its broker restarts. It then neither votes nor serves.
 void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std::string& detail);
 
 /// Raft's view of the log: the terms and memberships that storage keeps in memory.

@@ -88,6 +88,34 @@ std::string remedy_for_dispute(BrokerId node, bool is_lost) {
       node.value);
 }
 
+std::string difference_at(const RaftGroupState& g, LogIndex index,
+                          const std::optional<BrokerId>& other) {
+  return fmt::format("committed entry {} on broker {} differs from that on {}", index.value,
+                     g.driver.self.node.value,
+                     other ? fmt::format("broker {}", other->value) : "a majority of the replicas");
+}
+
+// Without `other`, a majority holds the other entry.
+void report_dispute(RaftGroupState& g, LogIndex index, const std::optional<BrokerId>& other) {
+  const std::string difference = difference_at(g, index, other);
+  g.history.dispute = std::make_unique<HistoryProgress::Dispute>(
+      index, !other,
+      fmt::format("there are two histories: {}. {}", difference,
+                  remedy_for_dispute(g.driver.self.node, !other)));
+  g.driver.runtime.note(kNoteDispute, [&](Note& note) {
+    note.says("finds two histories of {}: {}", g.key.text(), difference)
+        .about(subject::entries(g.key.text(), index.value, index.value));
+  });
+  g.driver.runtime.log().error("raft", "{}: {}", g.log.name(), g.history.dispute->text);
+}
+
+// After an error, such as a full disk, the next step tries again.
+Result<> store_quarantine(Task& task, RaftGroupState& g) {
+  if (!g.history.dispute || !g.history.dispute->is_lost || g.log.quarantined_at()) return {};
+  const GroupUse use(g.uses);
+  return g.log.save_quarantine(task, g.history.dispute->index);
+}
+
 }  // namespace
 
 // What the voters hold at the first entry of a range.
@@ -116,6 +144,15 @@ struct HistoryChecks::Tally {
     });
   }
 };
+
+// The group has no role yet, so its owner needs no event.
+void HistoryChecks::restore_quarantine(RaftGroupState& g) {
+  const std::optional<LogIndex> index = g.log.quarantined_at();
+  if (!index) return;
+  report_dispute(g, *index, std::nullopt);
+  g.quarantine = kOneHistory;
+  if (driver_.owner.on_quarantine) driver_.owner.on_quarantine(g.key, g.quarantine);
+}
 
 void HistoryChecks::suspect(RaftGroupState& g) {
   if (!has_history(g)) return;
@@ -217,6 +254,9 @@ HistoryChecks::Step HistoryChecks::step(Task& task, const GroupRef& group, bool 
     return g == nullptr || task.cancelled();
   };
   if (is_gone()) return Step::kDone;
+  const bool is_stored = store_quarantine(task, *g).has_value();
+  if (is_gone()) return Step::kDone;
+  if (!is_stored && g->key != kMetadataPartition) return Step::kLater;
   const bool is_lost = g->history.dispute && g->history.dispute->is_lost;
   const auto [first, end] = next_to_compare(*g);
   if (first >= end || (is_lost && g->key != kMetadataPartition)) return Step::kDone;
@@ -240,7 +280,11 @@ HistoryChecks::Step HistoryChecks::step(Task& task, const GroupRef& group, bool 
       if (Tally::is_quorum(*g, tally.same)) break;
     }
     if (!tally.others.empty() && !verifies && !g->history.dispute) return step(task, group, true);
-    if (is_lost || !judge(*g, first, tally)) return Step::kLater;
+    if (is_lost) return Step::kLater;
+    if (!judge(*g, first, tally)) {
+      (void)store_quarantine(task, *g);
+      return Step::kLater;
+    }
   }
   if (tally.end == first) return Step::kLater;
   mark_compared(*g, first, tally.end);
@@ -285,21 +329,11 @@ bool HistoryChecks::judge(RaftGroupState& g, LogIndex index, const Tally& tally)
   const bool is_lost = std::ranges::any_of(
       tally.others, [&](const auto& side) { return Tally::is_quorum(g, side.second); });
   if (g.history.dispute && !is_lost) return false;
-  const std::string difference = fmt::format(
-      "committed entry {} on broker {} differs from that on {}", index.value,
-      driver_.self.node.value,
-      is_lost ? "a majority of the replicas"
-              : fmt::format("broker {}", tally.others.begin()->second.front().node.value));
-  g.history.dispute = std::make_unique<HistoryProgress::Dispute>(
-      index, is_lost,
-      fmt::format("there are two histories: {}. {}", difference,
-                  remedy_for_dispute(driver_.self.node, is_lost)));
-  driver_.runtime.note(kNoteDispute, [&](Note& note) {
-    note.says("finds two histories of {}: {}", g.key.text(), difference)
-        .about(subject::entries(g.key.text(), index.value, index.value));
-  });
-  driver_.runtime.log().error("raft", "{}: {}", g.log.name(), g.history.dispute->text);
-  if (is_lost && g.quarantine.empty()) put_in_quarantine(g, kOneHistory, difference);
+  const std::optional<BrokerId> other =
+      is_lost ? std::nullopt : std::optional(tally.others.begin()->second.front().node);
+  report_dispute(g, index, other);
+  if (is_lost && g.quarantine.empty())
+    put_in_quarantine(g, kOneHistory, difference_at(g, index, other));
   compare_soon(g, kUrgentRounds);
   return false;
 }

@@ -9,9 +9,10 @@
 // up. The starts of the last terms and the end of the log are therefore compared at once. A slow
 // sweep compares all other entries, whatever made them differ.
 //
-// Nothing is stored, so a start finds a difference anew. Only entries that both replicas hold and
-// know to be committed are compared, so deletion, damage and lag cannot cause a report. Quarantine
-// is safe for Raft, because the other replicas cannot distinguish it from a crash.
+// The log stores a quarantine, and a start finds any other difference anew. Only entries that both
+// replicas hold and know to be committed are compared, so deletion, damage and lag cannot cause a
+// report. Quarantine is safe for Raft, because the other replicas cannot distinguish it from a
+// crash.
 #pragma once
 
 #include <deque>
@@ -38,7 +39,7 @@ struct HistoryProgress {
   };
   struct Dispute {
     LogIndex index;
-    bool is_lost = false;  ///< A quorum holds another entry. This lasts until the next start.
+    bool is_lost = false;  ///< A quorum holds another entry. This lasts as long as the log.
     std::string text;      ///< For RaftGroup::trouble().
   };
 
@@ -53,6 +54,8 @@ class HistoryChecks {
  public:
   explicit HistoryChecks(DriverState& driver) : driver_(driver) {}
 
+  /// Puts a group that is being added back in the quarantine that its log has stored.
+  void restore_quarantine(RaftGroupState& g);
   /// Has the likeliest places of a difference compared soon.
   void suspect(RaftGroupState& g);
   void on_link_up(RaftGroupState& g, BrokerId node);

@@ -91,12 +91,16 @@ struct EntrySums {
   std::vector<uint32_t> sums = {};
 };
 
+/// The name of the file that Log::save_quarantine() writes, without the entry's index at its end.
+inline constexpr std::string_view kQuarantineFilePrefix = "quarantine-";
+
 /// The files of a log that recovery has opened.
 struct RecoveredFiles {
   std::vector<std::shared_ptr<Segment>> segments;   ///< Ascending.
   std::vector<std::pair<LogIndex, LogIndex>> lost;  ///< Entries that no segment covers.
   std::vector<std::shared_ptr<Segment>> patches;
   std::shared_ptr<CompactedFile> compacted;
+  std::optional<LogIndex> quarantined_at;
 };
 
 class Log {
@@ -338,6 +342,11 @@ class Log {
   /// or terms that do not fit between what is known on both sides; kIo, kNoSpace, kCancelled.
   Result<> fill_hole(Task& task, std::span<const Entry> entries);
 
+  /// Stores that the committed entry `index` differs from that of a majority. The mark lasts as
+  /// long as the log. Errors: kIo, kNoSpace, kCancelled.
+  Result<> save_quarantine(Task& task, LogIndex index);
+  std::optional<LogIndex> quarantined_at() const { return quarantined_at_; }
+
   // --- Snapshots: one at a time; a new one replaces the old one atomically. ---
 
   /// Returns when `snapshot` is durable. Does not touch the log. An older one than the present is
@@ -573,6 +582,7 @@ class Log {
 
   std::optional<EntryId> snapshot_id_;
   bool snapshot_damaged_ = false;
+  std::optional<LogIndex> quarantined_at_;
   int64_t joined_ = 0;
   std::optional<Entry> promised_;
   WalSequence born_;      ///< The frame that made it; 0 if that was before this start.

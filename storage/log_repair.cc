@@ -112,6 +112,15 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   return {};
 }
 
+Result<> Log::save_quarantine(Task& task, LogIndex index) {
+  const auto lock = TRY(store_.checkpointer().lock_files(task));
+  TRY(make_own_directory(task));
+  TRY(replace_file(task, store_.runtime().disk(),
+                   fmt::format("{}/{}{}", directory_, kQuarantineFilePrefix, index.value), {}));
+  quarantined_at_ = index;
+  return {};
+}
+
 void Log::add_config(const Entry& config) {
   const auto at = std::lower_bound(configs_.begin(), configs_.end(), config.meta.index,
                                    [](const Entry& c, LogIndex i) { return c.meta.index < i; });

@@ -19,6 +19,7 @@ void Log::restore_files(const LogState& state, RecoveredFiles files) {
   committed_ = state.flushed.index;
   segments_ = std::move(files.segments);
   lost_ = std::move(files.lost);
+  quarantined_at_ = files.quarantined_at;
   for (const auto& segment : segments_) {
     for (const Segment::TermStart& run : segment->terms())
       if (terms_.empty() || terms_.back().term != run.term)

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -21,6 +22,16 @@ const NoteKind kNoteDamage("recovery.damage");
 const NoteKind kNoteRecovered("recovery.log");
 const NoteKind kNoteSetAside("recovery.set_aside");
 const NoteKind kNoteDropSegment("recovery.delete");
+
+std::optional<LogIndex> parse_quarantine_file(std::string_view name) {
+  if (!name.starts_with(kQuarantineFilePrefix)) return std::nullopt;
+  name.remove_prefix(kQuarantineFilePrefix.size());
+  int64_t index = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), index);
+  if (error != std::errc() || end != name.data() + name.size() || index < 0 || index == INT64_MAX)
+    return std::nullopt;
+  return LogIndex(index);
+}
 
 }  // namespace
 
@@ -394,6 +405,7 @@ Result<RecoveredFiles> Recovery::open_files(Task& task, Log& log, const LogState
     }
     if (const auto patch = Segment::parse_file_name(name, Segment::Kind::kPatch))
       patches.push_back(*patch);
+    if (const auto index = parse_quarantine_file(name)) files.quarantined_at = index;
     if (is_unnamed_compacted(name, state)) unnamed_compacted_.emplace_back(&log, name);
     const auto first = Segment::parse_file_name(name);
     if (!first) continue;

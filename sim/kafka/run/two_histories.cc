@@ -71,6 +71,24 @@ struct SplitLog {
                         i + 1, key.text());
     return std::nullopt;
   }
+
+  // A replica that has stopped must not take part for a moment after the restart.
+  std::optional<Violation> restart_victim() const {
+    World& world = cluster.world();
+    const auto group = [&] { return cluster.replica(victim, key); };
+    const bool has_stopped = group() != nullptr && group()->quarantine() == kOneHistory;
+    const auto is_stored = [&] { return group() == nullptr || group()->log().quarantined_at(); };
+    if (has_stopped && !world.run_until(is_stored, 60_s))
+      return violated(kOneHistory, "broker {} does not store the quarantine of {}", victim + 1,
+                      key.text());
+    world.kill(cluster.broker(victim));
+    world.restart(cluster.broker(victim));
+    if (has_stopped && world.run_until([&] { return group() != nullptr; }, 60_s) &&
+        group()->quarantine().empty())
+      return violated(kOneHistory, "broker {} has forgotten the quarantine of {} at its start",
+                      victim + 1, key.text());
+    return std::nullopt;
+  }
 };
 
 }  // namespace
@@ -110,9 +128,8 @@ void Run::split_history() {
   if (!world_.run_until(is_committed, 2_s)) return blame(world_.failure());
   blame(split.await_report(**altered));
   if (failed()) return;
-  world_.kill(cluster_.broker(split.victim));
-  world_.restart(cluster_.broker(split.victim));
-  const std::optional<Violation> wrong = split.await_report(**altered);
+  std::optional<Violation> wrong = split.restart_victim();
+  if (!wrong) wrong = split.await_report(**altered);
   // Earlier damage to both copies of the identity shows only at this start.
   blame(needs_new_disk(split.victim) ? world_.failure() : wrong);
 }

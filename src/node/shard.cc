@@ -83,6 +83,8 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook ob
   driver_ = std::make_unique<RaftDriver>(runtime_, *store_, peers_, identity_.replica, raft);
   driver_->on_quarantine = [this](const PartitionKey& key, const std::string& invariant) {
     quarantines_.push_back({key, invariant});
+    reconcile_wanted_ = true;
+    reconcile_wake_.notify_all();
   };
   driver_->assignment_of = [this](const PartitionKey& key) {
     return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders_, key);

@@ -222,6 +222,15 @@ Result<> BrokerShard::reconcile(Task& task) {
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
   trash_->review(changed, registered_);
+  // An unclean election may have given up entries of a log while that was in the trash.
+  for (const auto& [key, invariant] : auto(quarantines_)) {
+    const Partition* partition = find_partition(key);
+    if (partition == nullptr || partition->group() == nullptr ||
+        partition->group()->quarantine().empty() || !trash_->is_from_trash(partition->log()))
+      continue;
+    close_partition(task, key);
+    TRY(trash_->discard_returned(task, key));
+  }
   return opened;
 }
 

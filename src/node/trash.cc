@@ -190,6 +190,41 @@ Result<bool> ShardTrash::remove_if(Task& task, const PartitionKey& key, const Co
   return true;
 }
 
+bool ShardTrash::is_from_trash(const Log& log) const {
+  const ClusterImage& image = shard_.controller().image();
+  const PartitionRecord* record = image.find_partition(log.key());
+  const Departure* left = image.removals().find(log.key(), self_.node);
+  const std::optional<Configuration> members = newest_members(log);
+  if (!is_registered_ || record == nullptr || left == nullptr || !members) return false;
+  const int64_t returned = record->joined_at(self_);
+  return record->moving() && left->joined >= log.joined() && left->revision < returned &&
+         members->revision < returned &&
+         (!members->is_member(self_) || members->revision <= left->revision);
+}
+
+// The trash could have deleted the log before its return, and the replica has not voted since.
+Result<> ShardTrash::discard_returned(Task& task, const PartitionKey& key) {
+  const Mutex::Lock lock = TRY(using_.lock(task));
+  const Log* log = has_store() ? shard_.store()->find_log(key) : nullptr;
+  if (log == nullptr || shard_.find_partition(key) != nullptr || !is_from_trash(*log)) {
+    reopen_(key.topic);
+    return {};
+  }
+  shard_.runtime().log().warn(
+      "node",
+      "{}: deleting the log that has returned from the trash, because it contradicts the other "
+      "replicas; the move copies the partition again",
+      log->name());
+  shard_.runtime().note(kNoteRemove, [&](Note& note) {
+    note.says("deletes its log of {}, which has returned with another history", key.text())
+        .about(subject::log(key.text()))
+        .about(subject::entries(key.text(), INT64_MIN, INT64_MAX));
+  });
+  items_.erase(key);
+  removing_.insert(key);
+  return finish_removal(task, key);
+}
+
 // After an error the log may be half deleted. It stays in removing_, and run() tries again.
 Result<> ShardTrash::finish_removal(Task& task, PartitionKey key) {
   const Result<> removed = shard_.store()->remove_log(task, key);

@@ -35,6 +35,12 @@ class ShardTrash final : public Trash {
   /// Such a log must not be opened.
   bool is_removing(const PartitionKey& key) const { return removing_.contains(key); }
 
+  /// Whether `log` has come back from the trash, and has not yet received the membership that adds
+  /// its replica again. It is then still the log that the record of its departure names.
+  bool is_from_trash(const Log& log) const;
+  /// Deletes such a log, which is closed, so that its replica begins with an empty one.
+  Result<> discard_returned(Task& task, const PartitionKey& key);
+
   ByteCount size_bytes() const override;
   std::vector<PartitionKey> strays() const override;
   int64_t retention_ms(const TopicId& deleted) const override;

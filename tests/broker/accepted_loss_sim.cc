@@ -484,6 +484,19 @@ TEST(UncleanElection, IsNotNeededWhileAVoterHasAppliedTheMetadata) {
   EXPECT_THAT(w.log_lines("the changes of the metadata in entries"), testing::IsEmpty());
 }
 
+TEST(ShorterLog, ReplacesALongerOneThatReturnsFromTheTrash) {
+  LossWorld w(3);
+  for (const char* value : {"a", "ROTS", "x"}) w.write(value);
+  w.move("t", {0, 1});
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".wal", "ROTS");
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  w.write("b");
+  w.move("t", {2});
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
+}
+
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
   for (const bool in_snapshot : {true, false}) {
     LossWorld w(2, in_snapshot ? 2 : 10'000);

@@ -199,8 +199,12 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
                                                               kSalvageTimeout, LogIndex(0));
     TRY(check_leads());
-    if (!theirs) return may_repair(other);
     const LogIndex prefix = g_.log.prefix().index;
+    // A replica without a snapshot gives no file, unless it can first take the snapshot of this
+    // one.
+    if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
+      continue;
+    if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, other)) continue;
     if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1))

@@ -143,6 +143,25 @@ struct LossWorld : TransactionCluster {
     world.run_for(10_s);
     EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
   }
+  /// The topic "c" gets a batch for each key, and is compacted.
+  void write_compacted(const std::vector<std::string>& keys) {
+    create_topic("c", 1, static_cast<int16_t>(cluster.broker_count()),
+                 {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+    for (const std::string& key : keys)
+      run(
+          [&](Wire& wire) {
+            BatchBuilder batch;
+            batch.add(wire.runtime().wall_now().ms, key, "v");
+            wire.produce("c", batch.finish());
+          },
+          leader_of("c"));
+    world.run_for(20_s);
+  }
+  std::string fetch_compacted() {
+    std::string records;
+    run([&](Wire& wire) { records = as_text(wire.fetch("c", 0).records.flat()); }, leader_of("c"));
+    return records;
+  }
   bool has_topic(std::string_view name, uint32_t broker = 0) {
     return cluster.serving(broker) &&
            cluster.node(broker)->controller()->image().find_topic(name) != nullptr;
@@ -314,26 +333,11 @@ TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
 TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
   for (const char* lost : {"MIDDLE", "LAST"}) {
     LossWorld w(GetParam());
-    w.create_topic("c", 1, static_cast<int16_t>(GetParam()),
-                   {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
-    for (const char* key : {"FIRST", "MIDDLE", "LAST"})
-      w.run(
-          [&](Wire& wire) {
-            BatchBuilder batch;
-            batch.add(wire.runtime().wall_now().ms, key, "v");
-            wire.produce("c", batch.finish());
-          },
-          w.leader_of("c"));
-    w.world.run_for(20_s);
+    w.write_compacted({"FIRST", "MIDDLE", "LAST"});
     w.flip_everywhere(".compacted", lost);
     EXPECT_THAT(w.elect("c"), HasSubstr(lost[0] == 'M' ? "offsets 1 to 1" : "offsets 2 to 2"));
     w.restart();
-    w.run(
-        [&](Wire& wire) {
-          const std::string records(as_text(wire.fetch("c", 0).records.flat()));
-          EXPECT_THAT(records, HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
-        },
-        w.leader_of("c"));
+    EXPECT_THAT(w.fetch_compacted(), HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
   }
 }
 
@@ -495,6 +499,17 @@ TEST(ShorterLog, ReplacesALongerOneThatReturnsFromTheTrash) {
   w.move("t", {2});
   EXPECT_EQ(w.troubles(), "");
   EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST_P(GivingUp, ASnapshotAndACompactedBatchKeepTheOtherRecords) {
+  LossWorld w(GetParam());
+  w.write_compacted({"FIRST", "MIDDLE", "LAST"});
+  const std::string snapshot = w.replica(0, "c")->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "MIDDLE");
+  EXPECT_THAT(w.elect("c"), HasSubstr("offsets 1 to 1"));
+  w.restart();
+  EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("FIRST"), HasSubstr("LAST")));
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

@@ -60,6 +60,26 @@ Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const Replica
                              g.driver.runtime.now() + kSalvageTimeout);
 }
 
+// How many of `entries` can follow `before` at the beginning of the gap. The log knows all of its
+// memberships, so a membership in the gap belongs to another history.
+size_t count_fitting(const RaftGroupState& g, const LogGap& gap, EntryMeta before,
+                     std::span<const Entry> entries) {
+  size_t count = 0;
+  for (const Entry& entry : entries) {
+    const EntryMeta& meta = entry.meta;
+    if (meta.index != before.index + 1 || meta.index >= gap.end ||
+        meta.base_offset != before.next_offset() || meta.offset_count < 0 ||
+        meta.offset_count > gap.next_offset - meta.base_offset ||
+        (meta.index + 1 == gap.end && meta.next_offset() != gap.next_offset) ||
+        meta.term < before.term || meta.term > gap.term || meta.kind == EntryKind::kConfig ||
+        g.raft.log().term_at(meta.index).value_or(meta.term) != meta.term)
+      break;
+    before = meta;
+    ++count;
+  }
+  return count;
+}
+
 }  // namespace
 
 Salvage::Salvage(RaftGroupState& group, std::vector<ReplicaId> others)
@@ -111,8 +131,10 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     }
     if (answer) {
       std::vector<Entry> entries = TRY(decode_entries(*answer));
-      if (!entries.empty() && check_same_history(g_, other, entries.back().meta.id(), stored))
-        return entries;
+      // A later leader may have replaced only the last of its uncommitted entries.
+      while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
+        entries.pop_back();
+      if (!entries.empty()) return entries;
       continue;
     }
     const Errc code = answer.error().code;
@@ -154,6 +176,41 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
   }
   const EntryMeta next = TRY(std::move(meta));
   return LogGap{first, next.index, base, next.base_offset, next.term, next.max_timestamp};
+}
+
+// The result is empty if that replica lacks the first entry, or cannot read it.
+Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& other, LogIndex first,
+                                              LogIndex end) {
+  const Result<Slice> answer = call_for_held_entries(task, g_, other, first, end);
+  TRY(check_leads());
+  if (answer) return decode_entries(*answer);
+  if (answer.error().code == Errc::kTimedOut) return may_repair(other);
+  return std::vector<Entry>{};
+}
+
+// Nothing proves that these entries were committed: a later leader may have replaced the last few.
+// They are taken as a survivor's are when a majority is lost, unless that log differs before them.
+Result<std::vector<Entry>> Salvage::read_unconfirmed(Task& task, const LogGap& gap) {
+  Log& log = g_.log;
+  const bool has_header = log.read_meta(task, gap.first).has_value();
+  EntryMeta before{log.prefix().index, log.prefix().term, EntryKind::kNoop, gap.base_offset};
+  if (gap.first > log.first_index()) {
+    const Result<EntryMeta> meta = log.read_meta(task, gap.first - 1);
+    // That is an earlier hole, which is filled first.
+    if (!meta && meta.error().code == Errc::kCorrupt) return std::vector<Entry>{};
+    before = TRY(meta);
+  }
+  std::vector<Entry> best;
+  for (const ReplicaId& other : others_) {
+    const std::vector<Entry> previous = TRY(read_held(task, other, before.index, gap.first));
+    if (!previous.empty() && previous.front().meta.id() != before.id()) continue;
+    std::vector<Entry> entries = TRY(read_held(task, other, gap.first, gap.end));
+    entries.resize(count_fitting(g_, gap, before, entries));
+    if (entries.empty() || (has_header && entries.front().meta.term != gap.term)) continue;
+    if (best.empty() || !reaches(best.back().meta.id(), entries.back().meta.id()))
+      best = std::move(entries);
+  }
+  return best;
 }
 
 Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {

@@ -29,6 +29,9 @@ class Salvage {
   Result<std::vector<Entry>> read_intact(Task& task, LogIndex first, LogIndex end);
   /// The gap that begins at `first`.
   Result<LogGap> find_gap(Task& task, LogIndex first);
+  /// The first entries of `gap` as another replica holds them, if they fit there. That replica does
+  /// not know whether they were committed, and the damage hides the terms that would show it.
+  Result<std::vector<Entry>> read_unconfirmed(Task& task, const LogGap& gap);
   /// Puts `entries` in the place of the log's first damaged entries.
   Result<> fill(Task& task, std::span<const Entry> entries);
   /// Checks that no other replica has a snapshot to give.
@@ -44,6 +47,8 @@ class Salvage {
   Result<> check_leads() const;
   bool has_stored(const ReplicaId& other, LogIndex index) const;
   Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
+  Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& other, LogIndex first,
+                                       LogIndex end);
 
   RaftGroupState& g_;
   const Term term_;

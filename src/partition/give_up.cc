@@ -37,6 +37,7 @@ class GivingUp {
   void report(std::string loss);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
+  Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
                        const std::function<bool(const BatchView&, EntryId)>& visit);
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
@@ -142,6 +143,7 @@ Result<> GivingUp::fill_first_hole() {
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
+  if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
@@ -165,6 +167,21 @@ Result<> GivingUp::fill_first_hole() {
           markers->possible[i].producer.value, gap->base_offset.value,
           i < stand_ins.markers_placed ? "is aborted" : "ends with the producer's next marker"));
   return {};
+}
+
+// Returns false if no replica has entries for the beginning of the gap.
+Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
+  const std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
+  if (entries.empty()) return false;
+  // Those reads may have found an earlier hole.
+  if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;
+  last_replaced_ = std::max(last_replaced_, std::optional(entries.back().meta.index));
+  TRY(salvage_.fill(task_, entries));
+  if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
+    report(fmt::format(
+        "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
+        gap.base_offset.value, end.value - 1));
+  return true;
 }
 
 Result<> GivingUp::for_batches(LogIndex from, LogIndex end,

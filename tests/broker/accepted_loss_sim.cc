@@ -52,10 +52,12 @@ struct LossWorld : TransactionCluster {
   }
   void move_to_segments() {
     world.run_for(1_s);
-    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (cluster.node(i) == nullptr) continue;
       world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
         EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
       });
+    }
   }
   /// The file and the position of the next chunk of `topic`, by broker.
   using Chunks = std::map<uint32_t, std::pair<std::string, size_t>>;
@@ -510,6 +512,28 @@ TEST_P(GivingUp, ASnapshotAndACompactedBatchKeepTheOtherRecords) {
   EXPECT_THAT(w.elect("c"), HasSubstr("offsets 1 to 1"));
   w.restart();
   EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("FIRST"), HasSubstr("LAST")));
+}
+
+// The third replica ends inside the damaged chunk, and forgets at its start what is committed.
+TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
+  LossWorld w(3);
+  w.write("a");
+  LossWorld::Chunks chunks = w.next_chunks();
+  chunks.erase(2);
+  for (const char* value : {"b", "c"}) w.write(value);
+  w.world.run_for(100_ms);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  for (const char* value : {"x", "d"}) {
+    w.write(value);
+    w.move_to_segments();
+  }
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("the records at offsets 3 to 3 are lost"));
+  EXPECT_EQ(w.read(0), "abcd");
+  EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

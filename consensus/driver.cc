@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "consensus/driver_intact.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_transfer.h"
@@ -196,6 +197,7 @@ Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body
   if (state_->stopping) return fail(Errc::kUnavailable, "this broker is stopping");
   if (service == "entries") return state_->repairs.serve_entries(task, std::move(body));
   if (service == "compacted") return state_->snapshots.serve_compacted(task, std::move(body));
+  if (service == "intact") return serve_intact_run(task, *state_, body);
   if (service == "sums") return state_->histories.serve(task, body);
   if (service == "transfer") return serve_transfer(task, *state_, std::move(body));
   if (service == "give-up") return serve_give_up(task, *state_, std::move(body));

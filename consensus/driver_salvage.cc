@@ -263,9 +263,14 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
       continue;
     if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
-    if (has_damaged_compacted_file(task, g_, other)) continue;
-    if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1))
+    if (has_damaged_compacted_file(task, g_, other)) {
+      // Only the files are merged, so the replica with the shortest file has the most to give.
+      if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
+          !has_stored(other, g_.raft.commit()))
+        continue;
+    } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
+    }
     // Each replica waits for the other. That one has the entries, and so gives up less.
     TRY(check_leads());
     if (!g_.raft.configuration().is_voter(other)) continue;
@@ -277,6 +282,29 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
             other.node.value));
   }
   return check_leads();
+}
+
+// A file that is compacted less far may hold values whose tombstones this one has forgotten.
+Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
+  IntactRun best = TRY(read_intact_run(task, file, from));
+  const Offset damage_ends = best.first;
+  for (const ReplicaId& other : others_) {
+    if (best.first <= from) break;
+    Result<IntactRun> theirs = call_for_intact_run(task, g_.driver, other.node, g_.key, from);
+    TRY(check_leads());
+    // Versions before 0.5 have no such service.
+    if (!theirs && theirs.error().code == Errc::kNotFound) continue;
+    if (!theirs) return may_repair(other);
+    if (theirs->first == theirs->end || theirs->first >= best.first ||
+        theirs->clean_point < file.state().forgotten_below)
+      continue;
+    best = *std::move(theirs);
+    best.end = std::min(best.end, damage_ends);
+    std::erase_if(best.entries, [&](const Entry& entry) {
+      return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
+    });
+  }
+  return best;
 }
 
 // A voter that needs the damaged part can store nothing after it, so a majority may never hold

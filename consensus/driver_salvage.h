@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "consensus/driver.h"
+#include "consensus/driver_intact.h"
 
 namespace taffrail {
 
@@ -38,6 +39,9 @@ class Salvage {
   Result<> check_no_snapshot(Task& task);
   /// Checks that no other replica has intact records in place of the compacted file.
   Result<> check_no_compacted_file(Task& task);
+  /// The first part of `file` from the offset `from` on that this or another replica can read. It
+  /// is empty if there is none.
+  Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, Offset from);
   /// Checks that every later leader will hold the log up to `last`, an entry of this term.
   Result<> check_final(Task& task, EntryId last);
   /// Commits the log up to such an entry, after a snapshot up to there has been installed.

@@ -92,38 +92,31 @@ void GivingUp::report(std::string loss) {
   losses_.push_back(std::move(loss));
 }
 
-// Offsets have gaps in this file anyway, so unreadable batches are simply left out.
+// Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
 Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const std::shared_ptr<CompactedFile> old = p_.log.compacted();
   if (!old || !old->damaged()) return {};
   const EntryId prefix = p_.log.prefix();
   TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
-  Offset reached = p_.log.start_offset();
-  bool skipped = false;
-  const auto skips = [&](const auto& read) {
-    const bool damaged = !read && read.error().code == Errc::kCorrupt;
-    skipped = skipped || damaged;
-    return damaged;
-  };
-  for (size_t i = 0; i < old->chunks().size(); ++i) {
-    skips(old->check_nothing_lost_before(i));
-    auto directory = old->segment()->read_directory(task_, old->chunks()[i].first_index);
-    if (skips(directory)) continue;
-    const auto chunk = TRY(std::move(directory));
-    for (size_t at = 0; at < chunk->envelopes.size(); ++at) {
-      auto read = old->segment()->read_payloads(task_, *chunk, at, at + 1);
-      if (skips(read)) continue;
-      const Entry entry = TRY(std::move(read)).front();
-      // A no-op at the end could take the index that a lost last batch needs.
-      if (skipped && entry.meta.base_offset == old->state().next_offset) continue;
-      if (std::exchange(skipped, false)) lost.emplace_back(reached, entry.meta.base_offset);
-      reached = entry.meta.next_offset();
+  const Offset end = old->state().next_offset;
+  EntryMeta before;
+  for (Offset at = p_.log.start_offset(); at < end;) {
+    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, at));
+    if (at < run.first) lost.emplace_back(at, run.first);
+    for (const Entry& entry : run.entries) {
+      const EntryMeta& meta = entry.meta;
+      // Two runs may share a no-op. One at the end could take the index of an empty last batch.
+      if (meta.index <= before.index || meta.index > prefix.index || meta.term < before.term ||
+          meta.base_offset < before.next_offset() ||
+          (meta.base_offset == end && before.next_offset() < end))
+        continue;
+      before = meta;
       TRY(writer.add(task_, entry));
     }
+    at = run.end;
   }
-  if (const Offset end = old->state().next_offset; reached < end) {
-    lost.emplace_back(reached, end);
+  if (before.next_offset() < end) {
     const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
     const StandIns empty = TRY(make_stand_ins(last, {}));
     TRY(writer.add(task_, empty.entries.front()));
@@ -131,10 +124,9 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, old->state()));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
-  for (const auto& [first, end] : lost)
-    if (first < end)
-      report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
-                         end.value - 1));
+  for (const auto& [first, after] : lost)
+    report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
+                       after.value - 1));
   return p_.log.store().wal().wait_durable(task_, installed);
 }
 

@@ -536,6 +536,18 @@ TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
   EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
 }
 
+TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
+  LossWorld w(3);
+  const std::vector<std::string> keys{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};
+  w.write_compacted(keys);
+  for (uint32_t i = 0; i < 3; ++i) w.flip(i, ".compacted", keys[i]);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_EQ(w.elect("c"), "the compacted records at offsets 3 to 3 are lost");
+  w.restart();
+  const std::string records = w.fetch_compacted();
+  for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
+}
+
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
   for (const bool in_snapshot : {true, false}) {
     LossWorld w(2, in_snapshot ? 2 : 10'000);

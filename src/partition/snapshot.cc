@@ -52,43 +52,50 @@ bool fits_log(const PartitionState& s, const SavedState& state) {
          state.aborted_from <= std::max(s.log.prefix_offset(), s.log.start_offset());
 }
 
-Result<std::vector<Entry>> read_compacted_batches(Task& task, CompactedFile* file) {
-  std::vector<Entry> batches;
+Result<> load_machine(PartitionState& s, const SavedState& state) {
+  if (s.machine == nullptr) return {};
+  TRY(s.machine->load(state.machine.value_or(s.empty_machine)));
+  for (const Entry& entry : state.machine_batches)
+    s.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+  return {};
+}
+
+// Only one chunk of the file is in memory at a time.
+Result<> rebuild_machine(Task& task, PartitionState& s) {
+  const std::shared_ptr<CompactedFile> file = s.log.compacted();
+  TRY(s.machine->load(s.empty_machine));
   for (LogIndex next; file != nullptr;) {
     const std::vector<Entry> entries = TRY(file->read_entries(task, next));
     if (entries.empty()) break;
     for (const Entry& entry : entries)
-      if (entry.meta.kind == EntryKind::kBatch) batches.push_back(entry);
+      if (entry.meta.kind == EntryKind::kBatch)
+        s.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
     next = entries.back().meta.index + 1;
   }
-  return batches;
+  return {};
 }
 
-// Cuts `state`, and has its state machine rebuilt from the compacted records. If some of those are
-// deleted or damaged, the machine's table stays, and replayed records replace its rows.
-Result<> cut_and_rebuild(Task& task, const PartitionState& s, SavedState& state,
-                         const LogFront& front, CompactedFile* file) {
+// Cuts `state`, and rebuilds the state machine from the compacted records. If some of those are
+// deleted or unreadable, the machine takes the state's table, and replayed records replace its
+// rows. Nothing uses the machine meanwhile, because the replica has no state that reaches its log.
+Result<> cut_and_rebuild(Task& task, PartitionState& s, SavedState& state, const LogFront& front) {
   s.runtime.note(kNoteCutState, [&](Note& note) {
     note.says("takes a state of {} back from entry {} of term {} to entry {}", s.key.text(),
               state.last.index.value, state.last.term.value, front.prefix.index.value)
         .about(subject::entries(s.key.text(), front.prefix.index.value, state.last.index.value));
   });
   cut(state, front);
-  if (s.machine == nullptr || (state.machine && front.start > Offset(0))) return {};
-  Result<std::vector<Entry>> batches = read_compacted_batches(task, file);
-  if (!batches && batches.error().code == Errc::kCorrupt && state.machine) return {};
-  state.machine_batches = TRY(std::move(batches));
-  state.machine.reset();
-  return {};
+  if (s.machine == nullptr || (state.machine && front.start > Offset(0)))
+    return load_machine(s, state);
+  s.installing = true;
+  const Result<> rebuilt = rebuild_machine(task, s);
+  s.installing = false;
+  return rebuilt || !state.machine ? rebuilt : load_machine(s, state);
 }
 
-Result<> adopt_state(PartitionState& s, SavedState state) {
+// Takes all of `state` but the state machine's table.
+void adopt_tables(PartitionState& s, SavedState state) {
   CHECK(holds_entry(s.log, state.last), "I-S20 a state ends at an entry of its log");
-  if (s.machine != nullptr) {
-    TRY(s.machine->load(state.machine.value_or(s.empty_machine)));
-    for (const Entry& entry : state.machine_batches)
-      s.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
-  }
   s.producers = std::move(state.producers);
   s.queues.restore(std::move(state.queues), std::move(state.openings));
   s.compaction.restore(state.forget_below, state.aborted_from);
@@ -99,6 +106,11 @@ Result<> adopt_state(PartitionState& s, SavedState state) {
   s.table_missing = false;
   s.apply_wake.notify_all();
   note_table(kNoteLoadProducers, s, "loads");
+}
+
+Result<> adopt_state(PartitionState& s, SavedState state) {
+  TRY(load_machine(s, state));
+  adopt_tables(s, std::move(state));
   return {};
 }
 
@@ -167,11 +179,11 @@ Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) 
 }
 
 Result<> PartitionState::restart_from(Task& task, SavedState state) {
-  const std::shared_ptr<CompactedFile> file = log.compacted();
-  TRY(cut_and_rebuild(task, *this, state, front_of(log), file.get()));
-  if (!table_missing || installing || state.last != log.prefix())
+  if (!table_missing || installing)
     return fail(Errc::kBusy, "another replica has sent its snapshot");
-  return adopt_state(*this, std::move(state));
+  TRY(cut_and_rebuild(task, *this, state, front_of(log)));
+  adopt_tables(*this, std::move(state));
+  return {};
 }
 
 Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap) {
@@ -282,8 +294,7 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
                 "a partition's snapshot does not end where its compacted file does");
   const Offset start = records.file ? records.start : begins;
   const auto needs_state = [&] { return table_missing || applied.index < last.index; };
-  if (needs_state())
-    TRY(cut_and_rebuild(task, *this, theirs, {last, begins, start}, records.file.get()));
+  if (installing) return fail(Errc::kBusy, "this replica is rebuilding its state");
   if (!needs_state()) {
     // A repair needs the records only, and a leader has decided on top of its own table.
     state = encode_state(*this, begins);
@@ -306,7 +317,8 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
   installing = false;
   // The state follows the log, which may have its new beginning even after an error.
   if (needs_state() && log.prefix() == last) {
-    TRY(adopt_state(*this, std::move(theirs)));
+    TRY(cut_and_rebuild(task, *this, theirs, {last, begins, start}));
+    adopt_tables(*this, std::move(theirs));
     outdate_snapshot(*this);
     compaction.wake();
   }

@@ -34,9 +34,9 @@ struct LossWorld : TransactionCluster {
     EXPECT_EQ(commits ? commit() : abort(), kAccepted);
     world.run_for(100_ms);
   }
-  void commit_offset(int64_t at, const std::string& metadata = "") {
+  void commit_offset(int64_t at, const std::string& metadata = "", const char* group = "g") {
     protocol::OffsetCommitRequest request;
-    request.group_id = "g";
+    request.group_id = group;
     request.topics.emplace_back().name = "t";
     auto& partition = request.topics[0].partitions.emplace_back();
     partition.committed_offset = Offset(at);
@@ -546,6 +546,28 @@ TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
   w.restart();
   const std::string records = w.fetch_compacted();
   for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
+}
+
+// The table of groups is rebuilt from the compacted file, once that has been rewritten.
+TEST_P(GivingUp, ACoordinatorsSnapshotAndCompactedBatchKeepTheOtherOffsets) {
+  const std::string topic(kOffsetsTopic);
+  LossWorld w(GetParam());
+  protocol::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = decltype(resource.resource_type){2};
+  resource.resource_name = topic;
+  auto& config = resource.configs.emplace_back();
+  config.name = "max.compaction.lag.ms";
+  config.value = "3000";
+  ASSERT_EQ(w.ask(0, request, 1).responses.at(0).error_code, kAccepted);
+  w.commit_offset(1, "ROTS", "other");
+  w.commit_offset(7);
+  w.world.run_for(20_s);
+  const std::string snapshot = w.replica(0, topic)->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_THAT(w.elect(topic), HasSubstr("offsets 0 to 0"));
+  EXPECT_EQ(w.offset(), 7);
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

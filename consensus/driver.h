@@ -105,7 +105,7 @@ class GroupEvents {
   virtual int64_t own_entry_time_ms() { return -1; }
   /// The snapshot is damaged, and nothing is applied until another one arrives.
   virtual bool lacks_state() const { return false; }
-  /// Every other member was asked in vain for the damaged entries.
+  /// The reachable members were asked in vain for the damaged entries.
   virtual void on_unrepaired(Task&) {}
   /// Leader only: an unclean election gives up whatever no replica can read. Returns a description
   /// of the loss. Errors: kBusy if another replica can still repair it.
@@ -235,8 +235,8 @@ class RaftDriver {
   /// From Peers: the node sends nothing until it dials again. last_heard() forgets it.
   void on_sender_gone(BrokerId node);
   /// Answers the calls of other drivers, each on the shard of its group: kServices.
-  static constexpr std::array<std::string_view, 7> kServices{
-      "snapshot", "compacted", "entries", "transfer", "give-up", "log-end", "sums"};
+  static constexpr std::array<std::string_view, 8> kServices{
+      "snapshot", "compacted", "entries", "transfer", "give-up", "log-end", "sums", "intact"};
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
   /// replica on `to`. The response comes once it has stepped down. The service's errors:

@@ -30,11 +30,14 @@ class GivingUp {
 
   Result<> run();
   std::string losses() const;
+  /// The last entry that was replaced, if there is one.
+  std::optional<LogIndex> last_replaced() const { return last_replaced_; }
 
  private:
   void report(std::string loss);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
+  Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
                        const std::function<bool(const BatchView&, EntryId)>& visit);
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
@@ -44,6 +47,7 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
+  std::optional<LogIndex> last_replaced_;
 };
 
 Result<> GivingUp::run() {
@@ -88,38 +92,31 @@ void GivingUp::report(std::string loss) {
   losses_.push_back(std::move(loss));
 }
 
-// Offsets have gaps in this file anyway, so unreadable batches are simply left out.
+// Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
 Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const std::shared_ptr<CompactedFile> old = p_.log.compacted();
   if (!old || !old->damaged()) return {};
   const EntryId prefix = p_.log.prefix();
   TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
-  Offset reached = p_.log.start_offset();
-  bool skipped = false;
-  const auto skips = [&](const auto& read) {
-    const bool damaged = !read && read.error().code == Errc::kCorrupt;
-    skipped = skipped || damaged;
-    return damaged;
-  };
-  for (size_t i = 0; i < old->chunks().size(); ++i) {
-    skips(old->check_nothing_lost_before(i));
-    auto directory = old->segment()->read_directory(task_, old->chunks()[i].first_index);
-    if (skips(directory)) continue;
-    const auto chunk = TRY(std::move(directory));
-    for (size_t at = 0; at < chunk->envelopes.size(); ++at) {
-      auto read = old->segment()->read_payloads(task_, *chunk, at, at + 1);
-      if (skips(read)) continue;
-      const Entry entry = TRY(std::move(read)).front();
-      // A no-op at the end could take the index that a lost last batch needs.
-      if (skipped && entry.meta.base_offset == old->state().next_offset) continue;
-      if (std::exchange(skipped, false)) lost.emplace_back(reached, entry.meta.base_offset);
-      reached = entry.meta.next_offset();
+  const Offset end = old->state().next_offset;
+  EntryMeta before;
+  for (Offset at = p_.log.start_offset(); at < end;) {
+    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, at));
+    if (at < run.first) lost.emplace_back(at, run.first);
+    for (const Entry& entry : run.entries) {
+      const EntryMeta& meta = entry.meta;
+      // Two runs may share a no-op. One at the end could take the index of an empty last batch.
+      if (meta.index <= before.index || meta.index > prefix.index || meta.term < before.term ||
+          meta.base_offset < before.next_offset() ||
+          (meta.base_offset == end && before.next_offset() < end))
+        continue;
+      before = meta;
       TRY(writer.add(task_, entry));
     }
+    at = run.end;
   }
-  if (const Offset end = old->state().next_offset; reached < end) {
-    lost.emplace_back(reached, end);
+  if (before.next_offset() < end) {
     const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
     const StandIns empty = TRY(make_stand_ins(last, {}));
     TRY(writer.add(task_, empty.entries.front()));
@@ -127,10 +124,9 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, old->state()));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
-  for (const auto& [first, end] : lost)
-    if (first < end)
-      report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
-                         end.value - 1));
+  for (const auto& [first, after] : lost)
+    report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
+                       after.value - 1));
   return p_.log.store().wal().wait_durable(task_, installed);
 }
 
@@ -139,6 +135,7 @@ Result<> GivingUp::fill_first_hole() {
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
+  if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
@@ -146,6 +143,7 @@ Result<> GivingUp::fill_first_hole() {
   const StandIns stand_ins = TRY(make_stand_ins(*gap, *markers));
   const bool loses_queues = p_.applied.index < first && !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
+  last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
   TRY(salvage_.fill(task_, stand_ins.entries));
   report(gap->base_offset == gap->next_offset
              ? fmt::format("entries {} to {} are lost, which held no records", first.value,
@@ -161,6 +159,21 @@ Result<> GivingUp::fill_first_hole() {
           markers->possible[i].producer.value, gap->base_offset.value,
           i < stand_ins.markers_placed ? "is aborted" : "ends with the producer's next marker"));
   return {};
+}
+
+// Returns false if no replica has entries for the beginning of the gap.
+Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
+  const std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
+  if (entries.empty()) return false;
+  // Those reads may have found an earlier hole.
+  if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;
+  last_replaced_ = std::max(last_replaced_, std::optional(entries.back().meta.index));
+  TRY(salvage_.fill(task_, entries));
+  if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
+    report(fmt::format(
+        "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
+        gap.base_offset.value, end.value - 1));
+  return true;
 }
 
 Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
@@ -243,6 +256,9 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
 Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   GivingUp giving_up(task, *this, salvage);
   const Result<> done = giving_up.run();
+  // A replica that replays the replacements loses its queues, although they have survived here.
+  if (const auto last = giving_up.last_replaced(); last && *last <= applied.index)
+    queues.restate_all();
   std::string losses = giving_up.losses();
   if (done) return losses;
   return fail(Errc::kBusy,

@@ -6,6 +6,7 @@
 #include "broker/support/transaction_world.h"
 #include "controller/controller.h"
 #include "partition/partition.h"
+#include "partition/queues.h"
 #include "storage/store.h"
 
 namespace taffrail::test {
@@ -33,9 +34,9 @@ struct LossWorld : TransactionCluster {
     EXPECT_EQ(commits ? commit() : abort(), kAccepted);
     world.run_for(100_ms);
   }
-  void commit_offset(int64_t at, const std::string& metadata = "") {
+  void commit_offset(int64_t at, const std::string& metadata = "", const char* group = "g") {
     protocol::OffsetCommitRequest request;
-    request.group_id = "g";
+    request.group_id = group;
     request.topics.emplace_back().name = "t";
     auto& partition = request.topics[0].partitions.emplace_back();
     partition.committed_offset = Offset(at);
@@ -51,10 +52,30 @@ struct LossWorld : TransactionCluster {
   }
   void move_to_segments() {
     world.run_for(1_s);
-    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (cluster.node(i) == nullptr) continue;
       world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
         EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
       });
+    }
+  }
+  /// The file and the position of the next chunk of `topic`, by broker.
+  using Chunks = std::map<uint32_t, std::pair<std::string, size_t>>;
+  Chunks next_chunks(const std::string& topic = "t") {
+    move_to_segments();
+    Chunks chunks;
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      if (const Partition* partition = replica(i, topic))
+        for (const auto& [path, file] : world.disk(cluster.broker(i)).image().files())
+          if (path.starts_with(partition->log().directory()) && path.ends_with(".log"))
+            chunks[i] = {path, file->size()};
+    return chunks;
+  }
+  /// The brokers keep running.
+  void rot_headers(const Chunks& chunks) {
+    for (const auto& [i, at] : chunks)
+      EXPECT_TRUE(world.disk(cluster.broker(i))
+                      .rot_at(at.first, at.second, 32, 20, world.stream(sim::StreamKind::kTest)));
   }
   /// Stops the broker, and flips bits `shift` bytes after `needle` in the files with `suffix`.
   void flip(uint32_t broker, std::string_view suffix, std::string_view needle, size_t shift = 0) {
@@ -81,12 +102,19 @@ struct LossWorld : TransactionCluster {
     for (uint32_t i = 0; i < cluster.broker_count(); ++i) flip(i, suffix, needle, shift);
     restart();
   }
+  bool is_assigned(std::string_view topic, uint32_t broker) {
+    const TopicRecord* record = cluster.node(broker)->controller()->image().find_topic(topic);
+    return record == nullptr ||
+           std::ranges::count(record->partitions.at(0).replicas,
+                              BrokerId(static_cast<int32_t>(broker + 1)), &ReplicaId::node) > 0;
+  }
   /// Has every running replica find its damage, and returns what they report to health.
   std::string troubles(const std::string& topic = "t") {
     std::string all;
     for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
       if (!cluster.serving(i)) continue;
       Partition* partition = replica(i, topic);
+      if (partition == nullptr && !is_assigned(topic, i)) continue;
       if (partition == nullptr) return "not open";
       world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
         EXPECT_TRUE(partition->log().scrub(task, partition->log().first_stored(), 1_GiB));
@@ -106,6 +134,35 @@ struct LossWorld : TransactionCluster {
     world.run_for(5_s);
     EXPECT_EQ(troubles(topic).empty(), expected == kAccepted);
     return result.error_message.value_or("");
+  }
+  void move(const std::string& topic, const std::vector<uint32_t>& brokers) {
+    std::vector<BrokerId> ids;
+    ids.reserve(brokers.size());
+    for (const uint32_t broker : brokers) ids.emplace_back(static_cast<int32_t>(broker + 1));
+    protocol::AlterPartitionReassignmentsRequest request;
+    request.topics.push_back({topic, {{0, ids, {}}}, {}});
+    EXPECT_EQ(ask(0, request, 1).responses.at(0).partitions.at(0).error_code, kAccepted);
+    world.run_for(10_s);
+    EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
+  }
+  /// The topic "c" gets a batch for each key, and is compacted.
+  void write_compacted(const std::vector<std::string>& keys) {
+    create_topic("c", 1, static_cast<int16_t>(cluster.broker_count()),
+                 {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+    for (const std::string& key : keys)
+      run(
+          [&](Wire& wire) {
+            BatchBuilder batch;
+            batch.add(wire.runtime().wall_now().ms, key, "v");
+            wire.produce("c", batch.finish());
+          },
+          leader_of("c"));
+    world.run_for(20_s);
+  }
+  std::string fetch_compacted() {
+    std::string records;
+    run([&](Wire& wire) { records = as_text(wire.fetch("c", 0).records.flat()); }, leader_of("c"));
+    return records;
   }
   bool has_topic(std::string_view name, uint32_t broker = 0) {
     return cluster.serving(broker) &&
@@ -278,26 +335,11 @@ TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
 TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
   for (const char* lost : {"MIDDLE", "LAST"}) {
     LossWorld w(GetParam());
-    w.create_topic("c", 1, static_cast<int16_t>(GetParam()),
-                   {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
-    for (const char* key : {"FIRST", "MIDDLE", "LAST"})
-      w.run(
-          [&](Wire& wire) {
-            BatchBuilder batch;
-            batch.add(wire.runtime().wall_now().ms, key, "v");
-            wire.produce("c", batch.finish());
-          },
-          w.leader_of("c"));
-    w.world.run_for(20_s);
+    w.write_compacted({"FIRST", "MIDDLE", "LAST"});
     w.flip_everywhere(".compacted", lost);
     EXPECT_THAT(w.elect("c"), HasSubstr(lost[0] == 'M' ? "offsets 1 to 1" : "offsets 2 to 2"));
     w.restart();
-    w.run(
-        [&](Wire& wire) {
-          const std::string records(as_text(wire.fetch("c", 0).records.flat()));
-          EXPECT_THAT(records, HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
-        },
-        w.leader_of("c"));
+    EXPECT_THAT(w.fetch_compacted(), HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
   }
 }
 
@@ -370,6 +412,162 @@ TEST(UncleanElection, GivesUpNoEntryThatADamagedChunkElsewhereHolds) {
   w.flip_everywhere(".log", "ROTS");
   EXPECT_EQ(w.elect(), "the records at offsets 3 to 3 are lost");
   EXPECT_EQ(w.read(0), "FIRSTSECONDTHIRDLAST");
+}
+
+// The replicas still know the three terms of the chunk when its header rots.
+TEST_P(GivingUp, AChunkOfSeveralTermsIsReplacedOnAllReplicas) {
+  LossWorld w(GetParam());
+  w.write("a");
+  const LossWorld::Chunks chunks = w.next_chunks();
+  for (int term = 0; term < 3; ++term) {
+    w.write("x");
+    if (term < 2) w.restart();
+  }
+  w.move_to_segments();
+  w.restart();
+  w.write("b");
+  w.move_to_segments();
+  w.rot_headers(chunks);
+  EXPECT_EQ(w.elect(), "the records at offsets 1 to 3 are lost");
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST(UncleanElection, KeepsASurvivingQueueThroughTheNextMove) {
+  LossWorld w(3);
+  w.create_topic("q");
+  const uint32_t first = w.leader_of("q");
+  const LossWorld::Chunks chunks = w.next_chunks("q");
+  w.world.run_fiber(w.cluster.broker(first), [&](Task& task, Runtime&) {
+    EXPECT_TRUE(w.replica(first, "q")->queues().order(task, {.group = "g", .serial = 7}));
+  });
+  w.move_to_segments();
+  // These records push the queue's entry out of the broker's memory.
+  for (int i = 0; i < 600; ++i) w.write(std::string(10'000, 'x'));
+  w.rot_headers(chunks);
+  EXPECT_THAT(w.elect("q"), HasSubstr("held no records"));
+  const uint32_t next = (first + 1) % 3;
+  w.move("q", {next});
+  const queue::Queue* queue = w.replica(next, "q")->queues().table().find("g");
+  ASSERT_NE(queue, nullptr);
+  EXPECT_FALSE(queue->lost);
+  EXPECT_EQ(queue->serial, 7);
+}
+
+TEST(UncleanElection, GivesUpNoStateThatAReplicaInQuarantineHolds) {
+  LossWorld w(3);
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.trim(1);
+  const std::string snapshot = w.replica(0, "t")->log().directory() + "/snapshot";
+  for (const uint32_t i : {0U, 1U}) w.flip(i, snapshot, "", 40);
+  w.world.run_fiber(w.cluster.broker(2), [&](Task&, Runtime&) {
+    w.replica(2, "t")->group()->put_in_quarantine("I-R6 match bound", "a test");
+  });
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.elect("t", protocol::ErrorCode::kEligibleLeadersNotAvailable),
+              HasSubstr("broker 3 may hold the state"));
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+}
+
+// Only the first broker has applied the damaged entry, and a restart would lose that.
+TEST(UncleanElection, IsNotNeededWhileAVoterHasAppliedTheMetadata) {
+  LossWorld w(3);
+  const std::string metadata = w.cluster.replica(0, kMetadataPartition)->log().directory();
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  w.restart();
+  w.world.kill(w.cluster.broker(2));
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
+    if (path.starts_with(metadata) && path.ends_with(".log")) w.rot_headers({{0, {path, 64}}});
+  w.flip(1, ".log", "ROTS");
+  w.cluster.set_unclean(1, true);
+  w.world.restart(w.cluster.broker(1));
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.has_topic("ROTS", 1));
+  EXPECT_THAT(w.log_lines("the changes of the metadata in entries"), testing::IsEmpty());
+}
+
+TEST(ShorterLog, ReplacesALongerOneThatReturnsFromTheTrash) {
+  LossWorld w(3);
+  for (const char* value : {"a", "ROTS", "x"}) w.write(value);
+  w.move("t", {0, 1});
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".wal", "ROTS");
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  w.write("b");
+  w.move("t", {2});
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST_P(GivingUp, ASnapshotAndACompactedBatchKeepTheOtherRecords) {
+  LossWorld w(GetParam());
+  w.write_compacted({"FIRST", "MIDDLE", "LAST"});
+  const std::string snapshot = w.replica(0, "c")->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "MIDDLE");
+  EXPECT_THAT(w.elect("c"), HasSubstr("offsets 1 to 1"));
+  w.restart();
+  EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("FIRST"), HasSubstr("LAST")));
+}
+
+// The third replica ends inside the damaged chunk, and forgets at its start what is committed.
+TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
+  LossWorld w(3);
+  w.write("a");
+  LossWorld::Chunks chunks = w.next_chunks();
+  chunks.erase(2);
+  for (const char* value : {"b", "c"}) w.write(value);
+  w.world.run_for(100_ms);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  for (const char* value : {"x", "d"}) {
+    w.write(value);
+    w.move_to_segments();
+  }
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("the records at offsets 3 to 3 are lost"));
+  EXPECT_EQ(w.read(0), "abcd");
+  EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+}
+
+TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
+  LossWorld w(3);
+  const std::vector<std::string> keys{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};
+  w.write_compacted(keys);
+  for (uint32_t i = 0; i < 3; ++i) w.flip(i, ".compacted", keys[i]);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_EQ(w.elect("c"), "the compacted records at offsets 3 to 3 are lost");
+  w.restart();
+  const std::string records = w.fetch_compacted();
+  for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
+}
+
+// The table of groups is rebuilt from the compacted file, once that has been rewritten.
+TEST_P(GivingUp, ACoordinatorsSnapshotAndCompactedBatchKeepTheOtherOffsets) {
+  const std::string topic(kOffsetsTopic);
+  LossWorld w(GetParam());
+  protocol::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = decltype(resource.resource_type){2};
+  resource.resource_name = topic;
+  auto& config = resource.configs.emplace_back();
+  config.name = "max.compaction.lag.ms";
+  config.value = "3000";
+  ASSERT_EQ(w.ask(0, request, 1).responses.at(0).error_code, kAccepted);
+  w.commit_offset(1, "ROTS", "other");
+  w.commit_offset(7);
+  w.world.run_for(20_s);
+  const std::string snapshot = w.replica(0, topic)->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_THAT(w.elect(topic), HasSubstr("offsets 0 to 0"));
+  EXPECT_EQ(w.offset(), 7);
 }
 
 TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {

@@ -65,6 +65,25 @@ TEST(Rewinds, RevisionsContinueAboveTheFloorInSnapshotsToo) {
   EXPECT_EQ(c.image.find_topic("t")->partitions.at(0).revision, 1'800'000'000'000'007);
 }
 
+TEST(Rewinds, ReplacingAllConfigsDoesNotEndThePause) {
+  using Op = AlterConfigsCommand::Op;
+  RewoundImage c;
+  ASSERT_TRUE(
+      c.image.apply(SetFeature{std::string(kFormatVersion), kOperationsFormatLevel}, LogIndex(2)));
+  c.run(RewindCommand{BrokerId(1), {}});
+  const auto replace_all = [&](std::string_view name, const std::string& value) {
+    AlterConfigsCommand command;
+    command.resources.push_back(
+        {4, "", {{"", Op::kDeleteAll, {}}, {std::string(name), Op::kSet, value}}});
+    EXPECT_EQ(c.run(command).items.at(0).error, protocol::ErrorCode::kNone);
+  };
+  replace_all("log.retention.ms", "1000");
+  EXPECT_TRUE(is_retention_paused(c.image));
+  replace_all(kRetentionPausedConfig, "false");
+  EXPECT_FALSE(is_retention_paused(c.image));
+  EXPECT_FALSE(c.image.cluster_configs().contains("log.retention.ms"));
+}
+
 TEST(Rewinds, QueuesObeyACoordinatorWhoseDisksWereAllReplaced) {
   const queue::Change old{.kind = queue::Change::Kind::kDrop,
                           .group = "g",

@@ -97,7 +97,8 @@ struct Kind {
 
 std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, const Kind& kind) {
   if (change.op == Op::kDeleteAll) {
-    configs.clear();
+    // A tool that replaces all configs knows nothing of the pause, so it must name it to end it.
+    std::erase_if(configs, [](const auto& set) { return set.first != kRetentionPausedConfig; });
     return std::nullopt;
   }
   if (change.op == Op::kDelete) {

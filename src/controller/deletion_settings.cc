@@ -17,6 +17,8 @@ namespace taffrail {
 namespace {
 
 constexpr std::string_view kPolicySetting = "log.cleanup.policy";
+// log.cleaner.enable=false in Kafka's configuration sets this to 0. Only that value is registered.
+constexpr std::string_view kCleanerSetting = "log.cleaner.threads";
 
 struct ExpirySetting {
   std::string_view name;
@@ -30,14 +32,20 @@ constexpr std::array kExpirySettings{
     ExpirySetting{"transactions.id_expiration_ms", "transactional.id.expiration.ms",
                   &Expiries::transactional_ids}};
 
+bool is_registered_config(std::string_view name) {
+  return decides_deletion(name) || name == kCleanerSetting;
+}
+
 std::vector<std::string_view> deletion_setting_names() {
   std::vector<std::string_view> names(kDeletionConfigs.begin(), kDeletionConfigs.end());
+  names.push_back(kCleanerSetting);
   for (const ExpirySetting& expiry : kExpirySettings) names.push_back(expiry.name);
   return names;
 }
 
 // Values of the same meaning get the same spelling.
 std::string canonical_setting(std::string_view name, std::string_view value) {
+  if (name == kCleanerSetting) return config_number(value) > 0 ? "1" : "0";
   if (name != kPolicySetting) return std::to_string(std::max<int64_t>(config_number(value), -1));
   const std::vector<std::string_view> listed = config_list(value);
   const std::set<std::string_view> policies(listed.begin(), listed.end());
@@ -46,6 +54,8 @@ std::string canonical_setting(std::string_view name, std::string_view value) {
 
 std::string own_setting(const ClusterImage& image, BrokerId broker, const ConfigMap& statics,
                         std::string_view name) {
+  // Each replica compacts by itself, so a dynamic config may rest the cleaner of just one broker.
+  if (name == kCleanerSetting && !statics.contains(name)) return "1";
   const std::vector<ConfigLayer> layers = config_layers(image, broker, statics, name);
   if (!layers.empty()) return canonical_setting(name, layers.front().value);
   const TopicConfigKey* key = find_topic_config_by_synonym(name);
@@ -110,7 +120,8 @@ std::optional<std::string> loss_without(const ClusterImage& image, BrokerId brok
 ConfigMap deletion_settings(const ConfigMap& statics, const Expiries& expiries) {
   ConfigMap settings;
   for (const auto& [name, value] : statics)
-    if (decides_deletion(name)) settings[name] = canonical_setting(name, value);
+    if (decides_deletion(name) || (name == kCleanerSetting && config_number(value) == 0))
+      settings[name] = canonical_setting(name, value);
   for (const ExpirySetting& expiry : kExpirySettings)
     settings.emplace(expiry.name, std::to_string((expiries.*expiry.field).ms()));
   return settings;
@@ -118,6 +129,7 @@ ConfigMap deletion_settings(const ConfigMap& statics, const Expiries& expiries) 
 
 std::string keeping_both(std::string_view name, std::string_view a, std::string_view b) {
   if (a == b) return std::string(a);
+  if (name == kCleanerSetting) return std::string(b == "0" ? b : a);
   if (name != kPolicySetting) return std::string(keeps_more(name, b, a) ? b : a);
   std::vector<std::string_view> common = config_list(a);
   const std::vector<std::string_view> others = config_list(b);
@@ -128,7 +140,7 @@ std::string keeping_both(std::string_view name, std::string_view a, std::string_
 
 std::optional<std::string> kept_by_others(const ClusterImage& image, BrokerId broker,
                                           const ConfigMap& statics, std::string_view name) {
-  if (!decides_deletion(name)) return std::nullopt;
+  if (!is_registered_config(name)) return std::nullopt;
   const ValuesOfBrokers values = registered_values(image, name);
   if (values.empty()) return std::nullopt;
   // Until this start is registered, the value of the broker's previous start counts as well.
@@ -140,7 +152,7 @@ std::optional<std::string> kept_by_others(const ClusterImage& image, BrokerId br
 
 ConfigMap keeping_configs(const ClusterImage& image, BrokerId broker, const ConfigMap& statics) {
   ConfigMap configs = acting_configs(image, broker, statics);
-  for (const std::string_view name : kDeletionConfigs)
+  for (const std::string_view name : deletion_setting_names())
     if (auto kept = kept_by_others(image, broker, statics, name))
       configs[std::string(name)] = *std::move(kept);
   return configs;
@@ -183,8 +195,8 @@ std::optional<std::string> why_it_cannot_replace(const ClusterImage& image,
           "more. "
           "Start it with the former value{}",
           id.value, name, shown_setting(before), shown_setting(after),
-          decides_deletion(name) ? ", or set one for all brokers with `taffrail cluster config`"
-                                 : "");
+          is_registered_config(name) ? ", or set one for all brokers with `taffrail cluster config`"
+                                     : "");
   }
   return std::nullopt;
 }

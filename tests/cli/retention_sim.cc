@@ -61,6 +61,20 @@ TEST(DifferingSettings, AnAddedBrokerDeletesNothingThatOthersKeep) {
   EXPECT_EQ(records_after_a_while(t, "t"), "");
 }
 
+TEST(DifferingSettings, NoBrokerCompactsWhileOneHasItsCleanerOff) {
+  Terminal t =
+      with_odd_broker([](NodeConfig& c) { c.static_configs["log.cleaner.threads"] = "0"; });
+  t.ok({"cluster", "config", "-C", "log.cleaner.backoff.ms=500"});
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "4", "--config",
+        "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000"});
+  produce_ancient(t, "t");
+  ASSERT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+  EXPECT_THAT(t.type({"cluster", "decommission", "1"}).error,
+              HasSubstr("log.cleaner.threads would then change from 0 to 1"));
+  t.ok({"cluster", "config", "-C", "log.cleaner.threads=1"});
+  EXPECT_EQ(records_after_a_while(t, "t"), "b\n");
+}
+
 TEST(DifferingSettings, CountBeforeTheFormatLevelRises) {
   Terminal t(2, [](sim::World&) {
     sim::ClusterOptions options;

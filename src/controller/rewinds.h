@@ -19,6 +19,29 @@ inline bool is_retention_paused(const ClusterImage& image) {
   return is_config_true(image.cluster_configs(), kRetentionPausedConfig);
 }
 
+/// The setting with which a node's registration tells the others of a loss that no Rewound record
+/// covers. Unlike that record, it works at every format level.
+inline constexpr std::string_view kLossSetting = "metadata.loss";
+/// The node was harmed, and silent voters leave open whether a majority was.
+inline constexpr std::string_view kLossUndecided = "undecided";
+/// The node knows of a loss, and has yet to commit the record.
+inline constexpr std::string_view kLossUnreported = "unreported";
+
+/// Empty if the node has registered no loss.
+inline std::string_view registered_loss(const BrokerRecord& node) {
+  const auto found = node.settings.find(kLossSetting);
+  return found == node.settings.end() ? std::string_view() : found->second;
+}
+/// A node that has registered the loss `state`, or any loss if that is empty. Null if none has.
+inline const BrokerRecord* find_registered_loss(const ClusterImage& image,
+                                                std::string_view state = {}) {
+  for (const auto& [id, node] : image.brokers())
+    if (const std::string_view own = registered_loss(node);
+        !own.empty() && (state.empty() || own == state))
+      return &node;
+  return nullptr;
+}
+
 /// The floor of producer ids and revisions: 1,000 for each millisecond. Whatever the clock says, it
 /// leaves space below 2^53, above which JSON's readers lose digits.
 constexpr int64_t wide_floor(WallTime now) {

@@ -5,6 +5,7 @@
 
 #include "controller/newcomers.h"
 #include "controller/rewinds.h"
+#include "controller/setting_keys.h"
 #include "node/node_state.h"
 
 namespace taffrail {
@@ -56,7 +57,7 @@ Result<> Node::State::load_lineage(Task& task) {
 
 // After an error, a duty that has ended is only carried out once more at the next start.
 Result<> Node::State::save_lineage(Task& task) {
-  if (controller_) controller_->owes_rewind = lineage_.owes_report();
+  if (controller_) share_duties();
   const Mutex::Lock lock = TRY(lineage_writes_.lock(task));
   return DataDirectory{runtime_.disk()}.save(task, lineage_);
 }
@@ -119,7 +120,7 @@ Result<> Node::State::watch_for_loss(Task& task, const Log& log, Configuration m
   else if (!log.configs().empty())
     members = TRY(decode_configuration(log.configs().back().payload));
   voters_at_start_ = members.all_voters();
-  controller_->owes_rewind = lineage_.owes_report() || lineage_.was_harmed;
+  share_duties();
   return {};
 }
 
@@ -142,6 +143,43 @@ void Node::State::count_harmed_voters(Task& task) {
   lineage_.was_harmed = harmed >= majority;
   lineage_.may_have_lost |= lineage_.was_harmed;
   (void)save_lineage(task);
+}
+
+std::string_view Node::State::known_loss() const {
+  if (lineage_.may_have_lost) return kLossUnreported;
+  return lineage_.was_harmed ? kLossUndecided : std::string_view();
+}
+
+// A registration without settings stands for an earlier release, and must stay so.
+bool Node::State::must_register_loss() const {
+  const BrokerRecord* own = controller_->image().find_broker(config_.id);
+  return registered_ && own != nullptr && own->replica == identity_.replica &&
+         !own->settings.empty() && registered_loss(*own) != known_loss();
+}
+
+// Any leader deletes on all replicas, so it is not enough that this node waits.
+void Node::State::register_loss(Task& task) {
+  const ClusterImage& image = controller_->image();
+  // This registration could overtake the one command that removes the node, and bring it back.
+  const bool is_leaving = retirement_of(image, config_.id) == Retirement::kReplicas &&
+                          !image.has_replicas_on(config_.id);
+  if (must_register_loss() && !is_leaving) {
+    RegisterBrokerCommand command;
+    command.broker = *image.find_broker(config_.id);
+    command.broker.settings.erase(std::string(kLossSetting));
+    if (!known_loss().empty()) command.broker.settings.emplace(kLossSetting, known_loss());
+    if (config_.controller_only || feature_level(image, kFormatVersion) > 0)
+      command.format_level = format_level();
+    (void)controller_->submit(task, command, runtime_.now() + 5_s);
+  }
+  share_duties();
+}
+
+// Once an undecided loss is registered, it holds up only deletions, and not all clearances.
+void Node::State::share_duties() {
+  const BrokerRecord* own = registered_ ? controller_->image().find_broker(config_.id) : nullptr;
+  const bool is_known = own != nullptr && !registered_loss(*own).empty();
+  controller_->owes_rewind = lineage_.owes_report() || (lineage_.was_harmed && !is_known);
 }
 
 // Errors: kUnsupported below the format level of the record.
@@ -167,7 +205,6 @@ Result<> Node::State::report_rewind(Task& task) {
 // Clients must not get ids from the old counters, so the start waits for the report if it can.
 Result<> Node::State::report_rewinds(Task& task) {
   count_harmed_voters(task);
-  controller_->owes_rewind = lineage_.owes_report();
   const Instant level_deadline = runtime_.now() + kReportLevelWait;
   while (lineage_.owes_report()) {
     const Result<> reported = report_rewind(task);
@@ -175,6 +212,7 @@ Result<> Node::State::report_rewinds(Task& task) {
     if (reported.error().code == Errc::kUnsupported && runtime_.now() >= level_deadline) break;
     TRY(runtime_.sleep_for(task, 50_ms));
   }
+  register_loss(task);
   keep_reporting();
   return {};
 }
@@ -182,12 +220,15 @@ Result<> Node::State::report_rewinds(Task& task) {
 void Node::State::keep_reporting() {
   if (stopped_) return;
   show_pause();
-  const auto has_work = [this] { return lineage_.owes_report() || lineage_.was_harmed; };
+  const auto has_work = [this] {
+    return lineage_.owes_report() || lineage_.was_harmed || must_register_loss();
+  };
   if (!has_work() || std::exchange(reports_rewinds_, true)) return;
   runtime_.spawn(scope_, "node/rewind", [this, has_work](Task& task) {
     while (has_work() && runtime_.sleep_for(task, 500_ms)) {
       count_harmed_voters(task);
       if (lineage_.owes_report()) (void)report_rewind(task);
+      register_loss(task);
       show_pause();
     }
     reports_rewinds_ = false;
@@ -196,7 +237,15 @@ void Node::State::keep_reporting() {
 
 void Node::State::show_pause() {
   constexpr const char* kWaitFinding = "retention waits";
-  if (awaits_settings(controller_->image(), config_.id))
+  if (const BrokerRecord* node = find_registered_loss(controller_->image(), kLossUndecided))
+    shard_.notices()[kWaitFinding] = {
+        fmt::format("nothing is deleted by config or time, because the metadata was damaged on "
+                    "node {}, and another voter does not say whether it has lost entries too. "
+                    "Start, replace or remove the nodes that are down, and upgrade those before "
+                    "version 0.5",
+                    node->replica.node.value),
+        false};
+  else if (awaits_settings(controller_->image(), config_.id))
     shard_.notices()[kWaitFinding] = {
         "this new broker deletes nothing by config or time, because brokers before version 0.5 may "
         "keep more than it would. Upgrade them, or compare their settings before you remove them",

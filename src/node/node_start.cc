@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "controller/deletion_settings.h"
 #include "controller/newcomers.h"
+#include "controller/rewinds.h"
 #include "controller/roles.h"
 #include "node/founding.h"
 #include "node/lone_founder.h"
@@ -387,6 +388,10 @@ Result<> Node::State::register_self(Task& task) {
         config_.static_configs, {config_.groups.offsets_retention, config_.producer_expiration,
                                  config_.transactions.id_expiration});
   }
+  // A restart does not end the wait that this node has asked of the others.
+  if (const BrokerRecord* own = controller_->image().find_broker(config_.id);
+      own != nullptr && !registered_loss(*own).empty() && !known_loss().empty())
+    command.broker.settings.emplace(kLossSetting, known_loss());
   TRY(bind_listeners(task));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound_->at(name));

@@ -70,6 +70,10 @@ struct Node::State {
   Result<> enter_generation(Task& task);
   Result<> watch_for_loss(Task& task, const Log& log, Configuration members);
   void count_harmed_voters(Task& task);
+  std::string_view known_loss() const;
+  bool must_register_loss() const;
+  void register_loss(Task& task);
+  void share_duties();
   Result<> report_rewind(Task& task);
   Result<> report_rewinds(Task& task);
   void keep_reporting();

@@ -133,6 +133,56 @@ TEST(Strays, AreNotOverwrittenByAReassignment) {
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "moved\n");
 }
 
+// Broker 3 stops after broker 1 has had damage, and before broker 1 can ask about it.
+void leave_loss_undecided(TrashTerminal& t) {
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2"});
+  t.ok({"topic", "create", "scratch-topic"});
+  t.ok({"topic", "create", "later"});
+  t.world.run_for(3_s);
+  t.world.kill(t.cluster.broker(0));
+  for (const auto& [path, at] : t.files_with("scratch-topic"))
+    t.world.disk(t.cluster.broker(0))
+        .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+  t.world.run_for(5_s);
+  t.cluster.on_metadata = [&t](uint32_t broker, const Entry* entry) {
+    if (broker != 0 || entry == nullptr || entry->meta.kind != EntryKind::kCommand) return;
+    const auto records = decode_records(entry->payload).value();
+    const auto* registers = std::get_if<RegisterBroker>(&records.front());
+    if (registers != nullptr && registers->broker.replica.node == BrokerId(1) &&
+        t.shard().controller().image().find_topic("later") != nullptr)
+      t.world.after(Duration{}, [&t] { t.world.power_cut(t.cluster.broker(2)); });
+  };
+  t.world.restart(t.cluster.broker(0));
+  ASSERT_TRUE(t.world.run_until([&] { return !t.world.up(t.cluster.broker(2)); }, 30_s));
+  t.cluster.on_metadata = nullptr;
+  t.world.run_for(10_s);
+}
+
+TEST(UndecidedLoss, StopsDeletionOnAllBrokersUntilTheVoterAnswers) {
+  for (const bool is_replaced : {false, true}) {
+    NodeConfig config;
+    config.housekeeping_interval = 500_ms;
+    TrashTerminal t(12, 3, config);
+    leave_loss_undecided(t);
+    const auto kept = [&] {
+      t.world.run_for(10_s);
+      return t.ok({"consume", "t", "-e"});
+    };
+    t.ok({"produce", "t", "-f", "%d %v\\n"}, "1000 ancient\n");
+    ASSERT_EQ(kept(), "ancient\n");
+    EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("retention waits"));
+    if (is_replaced) t.world.wipe(t.cluster.broker(2));
+    t.restart(2);
+    if (is_replaced) {
+      ASSERT_EQ(kept(), "ancient\n");
+      EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("retention paused"));
+      t.ok({"cluster", "config", "--default", "taffrail.retention.paused"});
+    }
+    EXPECT_EQ(kept(), "");
+    EXPECT_FALSE(t.type({"cluster", "health"}).out.contains("retention"));
+  }
+}
+
 TEST(Undelete, KeepsItsSourceFromExpiring) {
   TrashTerminal t(11);
   const std::string id = t.fill("t", {"-C", "file.delete.delay.ms=5000"});

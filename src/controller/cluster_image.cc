@@ -202,6 +202,14 @@ std::vector<MetadataRecord> ClusterImage::later_records() const {
   for (const auto& [id, topic] : topics_)
     if (topic.replication_factor > 0)
       records.push_back(SetReplicationFactor{id, topic.replication_factor});
+  for (const auto& [id, topic] : topics_) {
+    Term last;
+    for (int32_t p = 0; const PartitionRecord& partition : topic.partitions) {
+      if (std::exchange(last, partition.first_term) != partition.first_term)
+        records.emplace_back(SetFirstTerm{id, p, last});
+      ++p;
+    }
+  }
   return records;
 }
 

@@ -66,8 +66,12 @@ struct PartitionRecord {
   std::map<ReplicaId, int64_t> joined = {};
   /// The last change of the replicas, which may still be in progress, was made by the balancer.
   bool by_balancer = false;
+  /// Its replicas begin in this term (SetFirstTerm). Other records do not hold it.
+  Term first_term = {};
 
   bool moving() const { return !original.empty(); }
+  /// Whether a log whose last entry has this term belongs to a lost partition of the same number.
+  bool is_newer_than(Term last) const { return last > Term{} && last < first_term; }
   /// The membership before the log's first entry.
   const std::vector<ReplicaId>& first_members() const {
     return founders.empty() ? replicas : founders;
@@ -182,6 +186,14 @@ struct AddPartitions {
   TopicId topic;
   std::vector<PartitionRecord> partitions;
   bool operator==(const AddPartitions&) const = default;
+};
+/// Sets PartitionRecord::first_term from partition `from` on. Partitions that are added after a
+/// rewind may have had predecessors, whose logs are recognised by their lower terms.
+struct SetFirstTerm {
+  TopicId topic;
+  int32_t from = 0;
+  Term term = {};
+  bool operator==(const SetFirstTerm&) const = default;
 };
 /// Replaces the whole set of a resource. `topic` names a topic by id; zero: cluster-wide broker
 /// configs.
@@ -303,7 +315,7 @@ using MetadataRecord =
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
-                 SetReplicationFactor, DeletedTopic, Departure>;
+                 SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -354,6 +366,7 @@ class ClusterImage {
   bool apply_one(const DeletedTopic& record, LogIndex index);
   bool apply_one(const Departure& record, LogIndex index);
   bool apply_one(const AddPartitions& record, LogIndex index);
+  bool apply_one(const SetFirstTerm& record, LogIndex index);
   bool apply_one(const SetConfigs& record, LogIndex index);
   bool apply_one(const AllocateProducerIds& record, LogIndex index);
   bool apply_one(const Rewound& record, LogIndex index);

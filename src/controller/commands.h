@@ -257,6 +257,7 @@ struct DecisionContext {
   bool is_first_id_block = false;    ///< This leader has allocated no producer ids in its term.
   std::vector<BrokerId> unfit = {};  ///< Controller::unfit.
   WallTime agreed_time = {};         ///< Controller::agreed_time.
+  bool owes_rewind = false;          ///< Controller::owes_rewind.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

@@ -381,6 +381,7 @@ DecisionContext Controller::State::decision_context() {
   context.now = runtime.wall_now();
   context.is_first_id_block = speculative->next_producer_id() == inherited_producer_id;
   context.unfit = self.unfit;
+  context.owes_rewind = self.owes_rewind;
   return context;
 }
 

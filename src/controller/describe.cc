@@ -33,6 +33,10 @@ class RecordText {
   std::string operator()(const AddPartitions& r) const {
     return fmt::format("add {} partitions to {}", r.partitions.size(), topic(r.topic));
   }
+  std::string operator()(const SetFirstTerm& r) const {
+    return fmt::format("begin {} and later partitions in term {}", partition(r.topic, r.from),
+                       r.term.value);
+  }
   std::string operator()(const SetConfigs& r) const {
     return fmt::format("give {} {}", r.topic.is_zero() ? "the cluster" : "topic " + topic(r.topic),
                        configs(r.configs));

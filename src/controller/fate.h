@@ -24,6 +24,8 @@ struct LogToJudge {
   int64_t joined = 0;  ///< Log::joined().
   /// The revision of the log's newest membership if that includes `replica`, and otherwise 0.
   int64_t member_at = 0;
+  int64_t revision = 0;  ///< That of the log's newest membership, whatever its members.
+  Term last_term = {};   ///< That of the log's last entry; zero if it never had any.
 };
 
 struct LogFate {
@@ -34,6 +36,7 @@ struct LogFate {
 };
 
 /// I-M20. The absence of a log from the image proves nothing, because metadata can lose its end.
+/// An assignment does not adopt an older stray either, whose entries the group would overwrite.
 /// kMoved is reliable only if the image includes the registration of the broker's present run.
 LogFate fate_of(const ClusterImage& image, const LogToJudge& log);
 

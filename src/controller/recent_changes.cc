@@ -25,6 +25,7 @@ class AffectedBy {
   Affected operator()(const DeleteTopic& r) const { return {topic(r.topic)}; }
   Affected operator()(const DeletedTopic&) const { return {}; }
   Affected operator()(const Departure&) const { return {}; }
+  Affected operator()(const SetFirstTerm&) const { return {}; }
   Affected operator()(const AddPartitions& r) const { return part("size", topic(r.topic)); }
   Affected operator()(const SetConfigs& r) const {
     return r.topic.is_zero() ? Affected{"configs"} : part("configs", topic(r.topic));

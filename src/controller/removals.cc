@@ -14,11 +14,14 @@ bool Removals::add(DeletedTopic topic) {
 }
 
 void Removals::add(const Departure& departure) {
-  Departure& known = departures_[{departure.key, departure.broker}];
+  Departure& known =
+      departures_.try_emplace({departure.key, departure.broker}, departure).first->second;
+  const int64_t first_joined = std::min(known.first_joined, departure.first_joined);
   // One move may take the replicas of two disks from a broker.
   const int64_t joined = std::max(known.joined, departure.joined);
   known = departure;
   known.joined = joined;
+  known.first_joined = first_joined;
 }
 
 void Removals::forget_departures(const TopicId& topic) {

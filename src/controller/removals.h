@@ -34,6 +34,7 @@ struct Departure {
   int64_t joined = 0;    ///< PartitionRecord::joined_at() of the replica.
   int64_t revision = 0;  ///< The assignment that no longer had it.
   WallTime time = {};
+  int64_t first_joined = 0;  ///< The least `joined` of all departures from this broker.
   bool operator==(const Departure&) const = default;
 };
 

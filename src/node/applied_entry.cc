@@ -16,7 +16,7 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
   if constexpr (kIsAnyOf<R, CreateTopic>) {
     topics.push_back(record.topic.id);
   } else if constexpr (kIsAnyOf<R, DeleteTopic, AddPartitions, MovePartition, FinishMove,
-                                SetPlacement, SetReplicationFactor>) {
+                                SetPlacement, SetReplicationFactor, SetFirstTerm>) {
     topics.push_back(record.topic);
   } else if constexpr (kIsAnyOf<R, SetConfigs>) {
     if (record.topic.is_zero()) return false;  // The cluster's configs concern every topic.

@@ -1,6 +1,4 @@
 // How a shard starts its throttle and the balancer, and reaches the balancer of group 0's leader.
-#include "api/strays.h"
-#include "api/trash.h"
 #include "base/check.h"
 #include "controller/features.h"
 #include "node/balancer.h"
@@ -39,11 +37,6 @@ void BrokerShard::start_balancing() {
   peers.serve(std::string(kUsageService), [this](Task& t, const PeerIdentity&, Slice body) {
     return serve_usage(t, *this, body);
   });
-  peers.serve(std::string(kClosedLogsService),
-              [this](Task& t, const PeerIdentity&, Slice) -> Result<Chain> {
-                if (stopping_) return fail(Errc::kUnavailable, "this broker is stopping");
-                return Chain{serve_trash(t, *this, encode_trash_request({}))};
-              });
   peers.serve(std::string(Balancer::kService),
               [this](Task& t, const PeerIdentity&, Slice) -> Result<Chain> {
                 if (stopping_) return fail(Errc::kUnavailable, "this broker is stopping");

@@ -177,6 +177,8 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
         // applied.
         if (registered_ || store_->find_log(key) != nullptr)
           to_open.push_back({topic.id, key.partition});
+      } else if (topic.partitions[p].is_newer_than(open->second->log().last().term)) {
+        wanted.erase(key);  // A snapshot has taken the image past the loss and the new partition.
       } else {
         if (!config) config = effective_config(topic);
         open->second->set_config(*config);
@@ -275,6 +277,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   const PartitionKey key{topic.id, partition};
   Log* log = store_->find_log(key);
   const bool fresh = log == nullptr;
+  // The trash reports it, and asks for another pass once an operator has purged it.
+  if (!fresh && trash_->is_stray(*log)) return {};
   // Only a topic that is older than this start can have lost its log here.
   const bool old = !registered_ || old_topics_.contains(topic.id);
   const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
@@ -291,6 +295,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   });
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
+  if (log->hard_state().term < record.first_term)
+    (void)log->save_hard_state({record.first_term, {}});
   log->set_name(fmt::format("{}-{}", topic.name, partition));
   if (record.everywhere().size() == 1) report_cut_log(*this, store_->recovery(), *log);
   Configuration bootstrap;

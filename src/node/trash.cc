@@ -49,15 +49,20 @@ ConfigMap ShardTrash::broker_configs() const {
   return keeping_configs(shard_.controller().image(), shard_.id(), shard_.config().static_configs);
 }
 
+LogFate ShardTrash::fate_of_log(const Log& log) const {
+  const Configuration members = newest_members(log).value_or(Configuration{});
+  return fate_of(shard_.controller().image(),
+                 {log.key(), self_, log.joined(), members.is_member(self_) ? members.revision : 0,
+                  members.revision, log.last().term});
+}
+
 std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key,
                                                   const ConfigMap& broker) const {
   const Log* log = has_store() ? shard_.store()->find_log(key) : nullptr;
   if (log == nullptr || shard_.find_partition(key) != nullptr || is_removing(key))
     return std::nullopt;
   const ClusterImage& image = shard_.controller().image();
-  const Configuration members = newest_members(*log).value_or(Configuration{});
-  const LogFate found =
-      fate_of(image, {key, self_, log->joined(), members.is_member(self_) ? members.revision : 0});
+  const LogFate found = fate_of_log(*log);
   if (found.fate == Fate::kAssigned) return std::nullopt;
   // Until the registration, the image may be older than the log. Only a deletion is final, and a
   // broker with a full disk may need its space in order to register.
@@ -137,8 +142,9 @@ void ShardTrash::report_strays() {
   }
   shard_.notices()[kStraysFinding] = {
       "the metadata neither assigns these logs nor records their removal, so they are kept but not "
-      "served. `taffrail trash ls` lists them, `taffrail topic undelete NAME --id ID --partial` "
-      "copies their records into a new topic, and `taffrail trash purge ID --yes` deletes them"};
+      "served, and a new replica of the same partition on this broker waits until they are purged. "
+      "`taffrail trash ls` lists them, `taffrail topic undelete NAME --id ID --partial` copies "
+      "their records into a new topic, and `taffrail trash purge ID --yes` deletes them"};
 }
 
 ByteCount ShardTrash::size_bytes() const {

@@ -34,6 +34,8 @@ class ShardTrash final : public Trash {
   void review(const std::optional<std::set<TopicId>>& changed, bool is_registered);
   /// Such a log must not be opened.
   bool is_removing(const PartitionKey& key) const { return removing_.contains(key); }
+  /// Nor must such a log, even if its replica is assigned to this broker.
+  bool is_stray(const Log& log) const { return fate_of_log(log).fate == Fate::kStray; }
 
   ByteCount size_bytes() const override;
   std::vector<PartitionKey> strays() const override;
@@ -58,6 +60,7 @@ class ShardTrash final : public Trash {
 
   bool has_store() const;
   ConfigMap broker_configs() const;
+  LogFate fate_of_log(const Log& log) const;
   /// Nothing if the log is gone, open or assigned.
   std::optional<Item> judge(const PartitionKey& key, const ConfigMap& broker) const;
   void admit(Log& log, const Item& item);

@@ -110,11 +110,26 @@ TEST(Strays, AreNotOverwrittenByNewPartitions) {
   ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
   t.ok({"topic", "alter", "t", "--replicas", "3"});
   t.world.run_for(3_s);
-  EXPECT_THAT(widen("1:2:3,2:3:1").out, HasSubstr("Broker 1 has a stray log of partition 1"));
+  // The broker with the stray is stopped while the partition is added, moved and written.
+  t.world.kill(t.cluster.broker(0));
+  t.world.run_for(15_s);
+  ASSERT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+  t.ok({"produce", "t", "-p", "1", "-v", "new"});
+  t.type({"topic", "move", "t", "1", "3", "2", "1"});
+  for (int i = 0; i < 2; ++i) {
+    if (i > 0) t.world.kill(t.cluster.broker(0));
+    t.restart();
+    t.world.run_for(5_s);
+    ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
+  }
+  EXPECT_THAT(t.type({"cluster", "health", "-o", "json"}).out, HasSubstr("waits until they are"));
   t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "old\n");
   t.ok({"trash", "purge", id, "--yes"});
-  EXPECT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+  t.world.run_for(5_s);
+  ASSERT_NE(t.cluster.replica(0, {Uuid::parse(id), 1}), nullptr);
+  EXPECT_EQ(t.cluster.replica(0, {Uuid::parse(id), 1})->log().next_offset(), Offset(1));
+  EXPECT_EQ(t.ok({"consume", "t", "-p", "1", "-e"}), "new\n");
 }
 
 TEST(Strays, AreNotOverwrittenByAReassignment) {
@@ -127,8 +142,13 @@ TEST(Strays, AreNotOverwrittenByAReassignment) {
   t.world.run_for(2_s);
   t.ok({"produce", "t", "-v", "moved"});
   t.lose_metadata_from("scratch-topic");
-  EXPECT_THAT(t.type({"topic", "move", "t", "0", "1", "2"}).error,
-              HasSubstr("Broker 2 has a stray log of partition 0"));
+  t.world.kill(t.cluster.broker(1));
+  t.world.run_for(15_s);
+  t.type({"topic", "move", "t", "0", "1", "2"}, "", 5_s);
+  ASSERT_TRUE(t.shard().controller().image().find_partition({Uuid::parse(id), 0})->moving());
+  t.restart(1);
+  t.world.run_for(5_s);
+  ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
   t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "moved\n");
 }

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "controller/features.h"
+
 namespace taffrail {
 namespace {
 
@@ -37,6 +39,56 @@ TEST(FateOf, ALogThatIsNewerThanItsDepartureIsAStray) {
     EXPECT_EQ(fate_of(saved(), {key, first}).fate, time ? Fate::kDeleted : Fate::kStray);
     EXPECT_TRUE(saved() == image);
   }
+}
+
+struct OlderStray : testing::Test {
+  OlderStray() {
+    for (const ReplicaId& replica : {first, second})
+      apply(RegisterBroker{{replica, 0, {}, {}, {}}});
+    apply(SetFeature{std::string(kFormatVersion), kOperationsFormatLevel});
+    apply(CreateTopic{{key.topic, "t", {{{first}}}, {}}});
+  }
+  void apply(const MetadataRecord& record) {
+    ASSERT_TRUE(image.apply(record, LogIndex(++index)));
+    image = ClusterImage::decode(image.encode()).value();
+  }
+  const ReplicaId first{BrokerId(1), {1, 1}};
+  const ReplicaId second{BrokerId(2), {2, 2}};
+  const PartitionKey key{{7, 7}, 0};
+  ClusterImage image;
+  int64_t index = 10;
+};
+
+TEST_F(OlderStray, IsNeitherAdoptedByAMoveNorTrashedByItsCancellation) {
+  const auto fate_at = [&](int64_t joined) {
+    return fate_of(image, {key, second, joined, joined, joined, Term(1)}).fate;
+  };
+  apply(MovePartition{key.topic, 0, {second}});
+  const int64_t joined = index;
+  EXPECT_EQ(fate_at(joined), Fate::kAssigned);
+  for (const int64_t lost : {joined - 1, joined + 9}) EXPECT_EQ(fate_at(lost), Fate::kStray);
+  apply(MovePartition{key.topic, 0, {first}});
+  apply(FinishMove{key.topic, 0, index, WallTime{9}});
+  EXPECT_EQ(fate_at(joined), Fate::kMoved);
+  for (const int64_t lost : {joined - 1, joined + 9}) EXPECT_EQ(fate_at(lost), Fate::kStray);
+  apply(MovePartition{key.topic, 0, {second}});
+  EXPECT_EQ(fate_at(joined), Fate::kAssigned);
+  EXPECT_EQ(fate_at(joined - 1), Fate::kStray);
+}
+
+TEST_F(OlderStray, IsToldFromAnAddedPartitionByItsTerm) {
+  apply(AddPartitions{key.topic, {{{first}}}});
+  apply(SetFirstTerm{key.topic, 1, Term(500)});
+  const auto fate_in = [&](int32_t partition, int64_t term) {
+    return fate_of(image, {{key.topic, partition}, first, 0, 0, 0, Term(term)}).fate;
+  };
+  EXPECT_EQ(fate_in(0, 3), Fate::kAssigned);
+  EXPECT_EQ(fate_in(1, 3), Fate::kStray);
+  for (const int64_t term : {0, 501}) EXPECT_EQ(fate_in(1, term), Fate::kAssigned);
+  apply(MovePartition{key.topic, 1, {second}});
+  apply(FinishMove{key.topic, 1, index, WallTime{9}});
+  EXPECT_EQ(fate_in(1, 3), Fate::kStray);
+  EXPECT_EQ(fate_in(1, 501), Fate::kMoved);
 }
 
 TEST(DeletedTopics, StayListedForAnHourAfterTheyAreDisplaced) {

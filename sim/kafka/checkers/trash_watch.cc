@@ -1,5 +1,6 @@
 #include "sim/kafka/checkers/trash_watch.h"
 
+#include <algorithm>
 #include <set>
 
 #include "api/trash.h"
@@ -27,12 +28,28 @@ class TrashWatch final : public Activity {
   }
 
  private:
+  void purge_strays_in_the_way(BrokerShard& shard, BrokerContext& broker);
+
   SimCluster& cluster_;
   const bool drills_;
   /// Topics from below format level 5. A broker that misses their removals keeps strays.
   std::set<TopicId> early_;
   std::map<std::string, uint64_t> reached_;
 };
+
+// The operator follows the advice of health, if there is a reason for the stray.
+void TrashWatch::purge_strays_in_the_way(BrokerShard& shard, BrokerContext& broker) {
+  const ClusterImage& image = broker.controller().image();
+  for (const PartitionKey& key : shard.trash().strays()) {
+    const PartitionRecord* record = image.find_partition(key);
+    if (record == nullptr || !std::ranges::count(record->replicas, broker.id(), &ReplicaId::node) ||
+        (!early_.contains(key.topic) && image.rewound() == Rewound{}))
+      continue;
+    broker.run("operator/purge", [&broker, key](Task& task) {
+      (void)serve_trash(task, broker, encode_trash_request({TrashRequest::Action::kPurge, key}));
+    });
+  }
+}
 
 std::optional<Violation> TrashWatch::look() {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
@@ -41,6 +58,8 @@ std::optional<Violation> TrashWatch::look() {
     for (const auto& [number, topic] : image.unsaved_removals().topics()) early_.insert(topic.id);
     if (feature_level(image, kFormatVersion) < kOperationsFormatLevel)
       for (const auto& [id, topic] : image.topics()) early_.insert(id);
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      purge_strays_in_the_way(*shard, cluster_.node(i)->context());
   }
   return std::nullopt;
 }

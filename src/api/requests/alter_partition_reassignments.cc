@@ -2,29 +2,10 @@
 
 #include "api/common.h"
 #include "api/items.h"
-#include "api/strays.h"
 
 namespace taffrail::handlers {
 
 using protocol::ErrorCode;
-
-namespace {
-
-std::optional<std::string> find_move_onto_stray(Task& task, BrokerContext& broker,
-                                                const MovePartitionsCommand& command) {
-  const auto strays = find_strays(task, broker);
-  if (strays.empty()) return std::nullopt;
-  for (const auto& [name, partition, targets] : command.partitions) {
-    const TopicRecord* topic = broker.controller().image().find_topic(std::string_view(name));
-    if (topic == nullptr || !targets) continue;
-    const PartitionKey key{topic->id, partition};
-    for (const BrokerId id : *targets)
-      if (strays.contains({id, key})) return stray_refusal_text(id, key);
-  }
-  return std::nullopt;
-}
-
-}  // namespace
 
 Outcome<protocol::AlterPartitionReassignmentsResponse> alter_partition_reassignments(
     const Request& request, protocol::AlterPartitionReassignmentsRequest message) {
@@ -39,11 +20,6 @@ Outcome<protocol::AlterPartitionReassignmentsResponse> alter_partition_reassignm
        message = std::move(message)](Task& task) {
         protocol::AlterPartitionReassignmentsResponse response;
         response.allow_replication_factor_change = message.allow_replication_factor_change;
-        if (auto why = find_move_onto_stray(task, broker, command)) {
-          response.error_code = ErrorCode::kInvalidReplicaAssignment;
-          response.error_message = std::move(why);
-          return response;
-        }
         const Result<ControllerReply> reply = broker.controller().submit(
             task, command, deadline_in(broker.runtime(), message.timeout_ms));
         if (!reply || reply->items.size() != command.partitions.size()) {

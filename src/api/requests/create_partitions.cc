@@ -2,7 +2,6 @@
 
 #include "api/mutations.h"
 #include "api/pace.h"
-#include "api/strays.h"
 
 namespace taffrail::handlers {
 
@@ -22,12 +21,9 @@ Outcome<protocol::CreatePartitionsResponse> create_partitions(
   return Outcome<protocol::CreatePartitionsResponse>::later(
       [&broker = request.broker, &connection = request.connection, version = request.version,
        command = std::move(command), timeout_ms = message.timeout_ms](Task& task) {
-        const std::map<std::string, std::string> lost = find_lost_partitions(task, broker);
-        CreatePartitionsCommand allowed = command;
-        std::erase_if(allowed.topics, [&](const auto& topic) { return lost.contains(topic.name); });
         Mutations mutations(broker, connection, version >= 3);
         std::vector<int64_t> partitions;
-        for (const auto& wanted : allowed.topics) {
+        for (const auto& wanted : command.topics) {
           const TopicRecord* topic =
               broker.controller().image().find_topic(std::string_view(wanted.name));
           const auto present =
@@ -35,20 +31,15 @@ Outcome<protocol::CreatePartitionsResponse> create_partitions(
           partitions.push_back(std::max<int64_t>(0, int64_t{wanted.count} - present));
         }
         const auto items =
-            submit_within(task, broker, mutations, std::move(allowed),
-                          &CreatePartitionsCommand::topics, std::move(partitions),
-                          command.validate_only, deadline_in(broker.runtime(), timeout_ms));
+            submit_within(task, broker, mutations, command, &CreatePartitionsCommand::topics,
+                          std::move(partitions), command.validate_only,
+                          deadline_in(broker.runtime(), timeout_ms));
         protocol::CreatePartitionsResponse response;
         response.throttle_time_ms = mutations.throttle_ms();
         response.results.reserve(items.size());
         Pace pace(task);
         for (size_t next = 0; const auto& topic : command.topics) {
           pace.step();
-          if (const auto why = lost.find(topic.name); why != lost.end()) {
-            response.results.push_back(
-                {topic.name, protocol::ErrorCode::kPolicyViolation, why->second, {}});
-            continue;
-          }
           const ItemReply& item = items[next++];
           response.results.push_back({topic.name, item.error, message_of(item), {}});
         }

@@ -10,6 +10,7 @@
 #include "controller/features.h"
 #include "controller/new_partitions.h"
 #include "controller/required_moves.h"
+#include "controller/rewinds.h"
 
 namespace taffrail {
 
@@ -58,12 +59,19 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
   return AddPartitions{topic->id, std::move(*placed)};
 }
 
+constexpr std::string_view kMayHaveStrays =
+    "The metadata may have lost partitions, whose logs new partitions would overwrite. Let every "
+    "broker run version 0.5 or later first.";
+
 Decision decide_create_partitions(const ClusterImage& image, const CreatePartitionsCommand& command,
                                   const DecisionContext& context) {
   CHECK(context.random != nullptr);
   std::map<std::string_view, int> mentions;
   for (const auto& wanted : command.topics) ++mentions[wanted.name];
 
+  const bool has_terms = feature_level(image, kFormatVersion) >= kOperationsFormatLevel;
+  const bool may_have_lost =
+      image.rewound() != Rewound{} || context.owes_rewind || find_registered_loss(image) != nullptr;
   Decision out;
   BrokerLoads loads;
   int64_t budget = kNewPartitionsMax;
@@ -75,6 +83,8 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       continue;
     }
     OrRefusal<AddPartitions> made = widen_one(image, wanted, loads, context, budget);
+    if (made && !has_terms && find_registered_loss(image) != nullptr)
+      made = std::unexpected(Refusal{ErrorCode::kPolicyViolation, std::string(kMayHaveStrays)});
     if (!made) {
       refuse(reply, std::move(made).error());
       continue;
@@ -90,7 +100,10 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       configs.emplace(kCoordinatorPartitions, std::to_string(topic.partitions.size()));
       out.records.push_back(SetConfigs{topic.id, std::move(configs)});
     }
+    const auto from = static_cast<int32_t>(wanted.count - std::ssize(made->partitions));
     out.records.push_back(std::move(*made));
+    if (may_have_lost && has_terms)
+      out.records.emplace_back(SetFirstTerm{reply.topic, from, Term(narrow_floor(context.now))});
     if (wanted.assignments) record_manual_placement(image, reply.topic, out.records);
   }
   return out;
@@ -109,6 +122,16 @@ bool ClusterImage::apply_one(const AddPartitions& record, LogIndex index) {
   return true;
 }
 
+bool ClusterImage::apply_one(const SetFirstTerm& record, LogIndex) {
+  if (find_partition({record.topic, record.from}) == nullptr || record.term.value < 0 ||
+      record.term.value > INT32_MAX)
+    return false;
+  std::vector<PartitionRecord>& partitions = topics_.edit(record.topic)->partitions;
+  for (auto p = static_cast<size_t>(record.from); p < partitions.size(); ++p)
+    partitions[p].first_term = record.term;
+  return true;
+}
+
 void add_create_partitions(CommandTable& table) {
   const auto topic = [](auto& self, auto& walk) {
     walk("name", self.name);
@@ -123,6 +146,11 @@ void add_create_partitions(CommandTable& table) {
   table.record<AddPartitions>(4, 1, [](auto& self, auto& walk) {
     walk("topic", self.topic);
     walk("partitions", self.partitions);
+  });
+  table.record<SetFirstTerm>(39, 7, [](auto& self, auto& walk) {
+    walk("topic", self.topic);
+    walk("from", self.from);
+    walk("term", self.term.value);
   });
 }
 

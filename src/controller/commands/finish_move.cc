@@ -36,7 +36,8 @@ bool ClusterImage::apply_one(const FinishMove& record, LogIndex) {
                        gone.node,
                        partition->joined_at(gone),
                        record.revision,
-                       record.time.value_or(WallTime{})});
+                       record.time.value_or(WallTime{}),
+                       partition->joined_at(gone)});
     partition->joined.erase(gone);
   }
   partition->original.clear();
@@ -64,6 +65,7 @@ void add_finish_move(CommandTable& table) {
     walk("joined", self.joined);
     walk("revision", self.revision);
     walk("time", self.time);
+    walk("first_joined", self.first_joined);
   });
   // The first row that holds a record writes it.
   table.record<FinishMove>(

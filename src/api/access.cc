@@ -30,6 +30,7 @@ struct KnownRights {
   static constexpr size_t kTopicsMax = 64;
   static constexpr size_t kNameBytesMax = 249;
   int64_t revision = 0;
+  bool is_suspended = false;
   std::map<std::string, Operations, std::less<>> topics;
 };
 
@@ -60,7 +61,8 @@ std::string_view Access::principal() const {
 
 security::Authorizer Access::authorizer() const {
   return {broker_.controller().image().rules(), broker_.config().security, principal(),
-          connection_ != nullptr ? host_for_rules(*connection_) : host_};
+          connection_ != nullptr ? host_for_rules(*connection_) : host_,
+          broker_.is_open_access_suspended()};
 }
 
 Operations Access::allowed(ResourceType type, std::string_view name) const {
@@ -70,8 +72,9 @@ Operations Access::allowed(ResourceType type, std::string_view name) const {
     return authorizer().allowed(type, name);
   std::shared_ptr<KnownRights>& known = connection_->rights.known;
   const int64_t revision = broker_.controller().image().rules_revision();
-  if (!known || known->revision != revision)
-    known = std::make_shared<KnownRights>(KnownRights{revision, {}});
+  const bool is_suspended = broker_.is_open_access_suspended();
+  if (!known || known->revision != revision || known->is_suspended != is_suspended)
+    known = std::make_shared<KnownRights>(KnownRights{revision, is_suspended, {}});
   if (const auto it = known->topics.find(name); it != known->topics.end()) return it->second;
   const Operations operations = authorizer().allowed(type, name);
   if (known->topics.size() < KnownRights::kTopicsMax) known->topics.emplace(name, operations);
@@ -127,7 +130,10 @@ int32_t Access::cluster_operations() const {
 }
 
 std::string Access::refusal_text(const Right& right) const {
-  return fmt::format("{} needs {}.", escaped(principal()), right.text());
+  return fmt::format("{} needs {}.{}", escaped(principal()), right.text(),
+                     broker_.is_open_access_suspended()
+                         ? " allow.everyone.if.no.acl.found is suspended; see the broker's log."
+                         : "");
 }
 
 void Access::audit_change(std::string_view what) const {

@@ -62,6 +62,9 @@ class BrokerContext {
   /// The newest keys and secrets (security/credentials.h); never null. Copy the pointer to keep
   /// them across a wait.
   virtual const std::shared_ptr<const security::Credentials>& credentials() const = 0;
+  /// Whether SecurityConfig::allow_without_rules is set but has no effect, because the metadata may
+  /// have lost rules (controller/rewinds.h).
+  virtual bool is_open_access_suspended() const = 0;
   /// This shard's connections that have not logged in yet, and its counts of TLS handshakes.
   virtual const Admission& admission() const = 0;
   /// The brokers to which or from which a link without TLS is up. Only shard 0 has any.

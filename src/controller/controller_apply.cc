@@ -410,8 +410,7 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   runtime.log().warn("controller", "unclean election: {}", lost);
   runtime.log().warn("controller",
                      "check users and access rules: revoked passwords and rights may be valid "
-                     "again, and allow.everyone.if.no.acl.found opens every resource that has lost "
-                     "its rules");
+                     "again");
   return lost;
 }
 

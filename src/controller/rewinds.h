@@ -42,6 +42,14 @@ inline const BrokerRecord* find_registered_loss(const ClusterImage& image,
   return nullptr;
 }
 
+/// A hidden cluster config that the record of a loss comes with, and that ends with the pause.
+inline constexpr std::string_view kUnconfirmedLossConfig = "taffrail.unconfirmed.loss";
+/// Whether access rules may have been lost, and no operator has confirmed the remaining ones.
+inline bool has_unconfirmed_loss(const ClusterImage& image) {
+  return image.cluster_configs().contains(kUnconfirmedLossConfig) ||
+         find_registered_loss(image, kLossUnreported) != nullptr;
+}
+
 /// The floor of producer ids and revisions: 1,000 for each millisecond. Whatever the clock says, it
 /// leaves space below 2^53, above which JSON's readers lose digits.
 constexpr int64_t wide_floor(WallTime now) {

@@ -307,7 +307,6 @@ void Node::State::on_applied(const Entry* entry) {
   members_wake_.notify_all();
   retiring_->on_applied();
   formats_->on_applied();
-  if (registered_) show_pause();
   shard_.balancer()->on_applied(entry);
   const BrokerRecord* self = controller_->image().find_broker(config_.id);
   if (registered_ && self != nullptr && self->replica != identity_.replica)
@@ -317,6 +316,7 @@ void Node::State::on_applied(const Entry* entry) {
   learn_addresses();
   if (entry == nullptr) {
     shard_.on_applied();
+    if (registered_) show_pause();
     if (alone()) return;
     return post_to_secondaries(
         [image = controller_->image()](SecondaryShard& secondary) { secondary.set_image(image); });
@@ -324,6 +324,7 @@ void Node::State::on_applied(const Entry* entry) {
   if (entry->meta.kind != EntryKind::kCommand) return shard_.on_applied({});
   const auto applied = std::make_shared<AppliedEntry>(describe_applied(*entry));
   applied->topics ? shard_.on_applied(*applied->topics) : shard_.on_applied();
+  if (registered_) show_pause();
   if (alone()) return;
   const TopicTable& topics = controller_->image().topics();
   applied->results = applied->topics ? topics.select(*applied->topics) : topics;

@@ -180,6 +180,10 @@ void Node::State::share_duties() {
   const BrokerRecord* own = registered_ ? controller_->image().find_broker(config_.id) : nullptr;
   const bool is_known = own != nullptr && !registered_loss(*own).empty();
   controller_->owes_rewind = lineage_.owes_report() || (lineage_.was_harmed && !is_known);
+  const bool knows = lineage_.may_have_lost;
+  if (shard_.knows_loss() == knows) return;
+  shard_.set_knows_loss(knows);
+  post_to_secondaries([knows](SecondaryShard& other) { other.shard().set_knows_loss(knows); });
 }
 
 // Errors: kUnsupported below the format level of the record.
@@ -235,7 +239,28 @@ void Node::State::keep_reporting() {
   });
 }
 
+// Without a super user nobody may even run `cluster health`, so the log names the exit too.
+void Node::State::show_suspension() {
+  constexpr const char* kFinding = "open access suspended";
+  if (config_.security.acls == security::AclMode::kOff || !shard_.is_open_access_suspended())
+    return void(shard_.notices().erase(kFinding));
+  const std::string why = fmt::format(
+      "allow.everyone.if.no.acl.found has no effect, because the metadata may have lost access "
+      "rules: {}{}check users, rules and retention as a super user, and run `taffrail cluster "
+      "config --default {}`",
+      config_.security.super_users.empty()
+          ? "restart a broker with your principal in security.super_users (super.users), "
+          : "",
+      feature_level(controller_->image(), kFormatVersion) < kOperationsFormatLevel
+          ? "let every broker run version 0.5 or later, "
+          : "",
+      kRetentionPausedConfig);
+  if (std::exchange(shard_.notices()[kFinding].why, why) != why)
+    runtime_.log().warn("node", "{}", why);
+}
+
 void Node::State::show_pause() {
+  show_suspension();
   constexpr const char* kWaitFinding = "retention waits";
   if (const BrokerRecord* node = find_registered_loss(controller_->image(), kLossUndecided))
     shard_.notices()[kWaitFinding] = {

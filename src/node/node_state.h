@@ -77,6 +77,7 @@ struct Node::State {
   Result<> report_rewind(Task& task);
   Result<> report_rewinds(Task& task);
   void keep_reporting();
+  void show_suspension();
   void show_pause();
   void look_for_upgrade();
   std::string find_other_generations() const;

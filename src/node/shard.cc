@@ -8,6 +8,7 @@
 #include "api/dispatch.h"
 #include "api/logins.h"
 #include "controller/deletion_settings.h"
+#include "controller/rewinds.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
 #include "node/assignment.h"
@@ -120,6 +121,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   cluster_ = &cluster;
   image_topics_.set(cluster, config_);
   clearances_.set_expiries(longest_expiries(cluster.image()));
+  read_brokers();
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);
@@ -219,7 +221,13 @@ void BrokerShard::close(Task& task) {
   store_.reset();
 }
 
+void BrokerShard::read_brokers() {
+  const ClusterImage& image = cluster_->image();
+  image_has_loss_ = has_unconfirmed_loss(image);
+}
+
 void BrokerShard::on_applied() {
+  if (cluster_ != nullptr) read_brokers();
   changed_topics_.reset();
   on_applied({});
 }

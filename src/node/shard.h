@@ -56,6 +56,9 @@ class BrokerShard final : public BrokerContext {
   const std::shared_ptr<const security::Credentials>& credentials() const override {
     return credentials_;
   }
+  bool is_open_access_suspended() const override {
+    return config_.security.allow_without_rules && (knows_loss_ || image_has_loss_);
+  }
   const Admission& admission() const override { return *admission_; }
   std::vector<BrokerId> plain_links() const override;
   PeerChannel& channel() const { return peers_; }
@@ -133,6 +136,9 @@ class BrokerShard final : public BrokerContext {
   void set_credentials(std::shared_ptr<const security::Credentials> credentials) {
     credentials_ = std::move(credentials);
   }
+  /// Whether this node knows of a loss of metadata that it has not reported yet.
+  void set_knows_loss(bool knows) { knows_loss_ = knows; }
+  bool knows_loss() const { return knows_loss_; }
   /// Anything in the image may have changed.
   void on_applied();
   /// The image has changed, but no replica is affected unless it belongs to one of `topics`.
@@ -177,6 +183,8 @@ class BrokerShard final : public BrokerContext {
   /// Takes an envelope for another shard of this broker.
   void pass_to_shard(BrokerId from, auto envelope);
   void on_routes_changed();
+  /// Computes what depends on the registrations and on the configs of brokers.
+  void read_brokers();
   // Reconciling with group 0's metadata (shard_replicas.cc).
   bool is_mine(const PartitionKey& key) const;
   bool is_assigned_here(const PartitionRecord& record) const;
@@ -240,6 +248,8 @@ class BrokerShard final : public BrokerContext {
   TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
   bool owes_rewind_ = false;    ///< Controller::owes_rewind, at the last survey.
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
+  bool knows_loss_ = false;
+  bool image_has_loss_ = false;  ///< has_unconfirmed_loss().
   ScanBudget scans_{runtime_};
   const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<TxnExchange> txn_exchange_;

@@ -51,8 +51,12 @@ std::string Verdict::text() const {
 }
 
 Authorizer::Authorizer(const Rules& rules, const SecurityConfig& config, std::string_view principal,
-                       std::string_view host)
-    : rules_(rules), config_(config), principal_(principal), host_(host) {}
+                       std::string_view host, bool is_suspended)
+    : rules_(rules),
+      config_(config),
+      principal_(principal),
+      host_(host),
+      allows_without_rules_(config.allow_without_rules && !is_suspended) {}
 
 bool Authorizer::is_super_user() const {
   return std::ranges::find(config_.super_users, principal_) != config_.super_users.end();
@@ -94,7 +98,7 @@ Rules::Named Authorizer::named_for(ResourceType type, std::string_view name,
 
 Operations Authorizer::allowed(ResourceType type, std::string_view name) const {
   if (principal_ == kGatewayPrincipal) return allowed_to_gateway(type, name);
-  if (is_super_user() || (config_.allow_without_rules && !rules_.covers(type, name)))
+  if (is_super_user() || (allows_without_rules_ && !rules_.covers(type, name)))
     return kEveryOperation;
   const Rules::Named named = named_for(type, name, true);
   return with_implied(named.allowed) & ~with_all(named.denied);
@@ -121,7 +125,7 @@ Verdict Authorizer::explain(const Right& right) const {
   using enum Verdict::Reason;
   if (principal_ == kGatewayPrincipal) return {allows(right) ? kFixedRight : kNoFixedRight};
   if (is_super_user()) return {kSuperUser};
-  if (config_.allow_without_rules && !rules_.covers(right.type, right.name)) return {kNoRules};
+  if (allows_without_rules_ && !rules_.covers(right.type, right.name)) return {kNoRules};
   Verdict verdict{kNotGranted, Rule{right.type, PatternType::kLiteral, std::string(right.name),
                                     std::string(principal_), "*", right.operation}};
   for (const std::string_view principal : {principal_, kEveryUser})

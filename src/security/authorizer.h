@@ -45,8 +45,9 @@ struct Verdict {
 class Authorizer {
  public:
   /// `host` is the client's address. If it is empty, only the rules for every host apply.
+  /// `is_suspended` overrides SecurityConfig::allow_without_rules.
   Authorizer(const Rules& rules, const SecurityConfig& config, std::string_view principal,
-             std::string_view host);
+             std::string_view host, bool is_suspended = false);
 
   Operations allowed(ResourceType type, std::string_view name) const;
   bool allows(const Right& right) const {
@@ -68,6 +69,7 @@ class Authorizer {
   const SecurityConfig& config_;
   std::string_view principal_;
   std::string_view host_;
+  bool allows_without_rules_;
 };
 
 }  // namespace taffrail::security

@@ -376,6 +376,45 @@ TEST(TrashSize, PaddedConfigsDoNotStayInTheMetadata) {
                        {"segment.index.bytes", "4096"}}));
 }
 
+TEST(LostRules, SuspendOpenAccessUntilASuperUserConfirms) {
+  for (const bool is_upgraded : {true, false}) {
+    std::vector<std::string> super_users;
+    TrashTerminal t(13, [&](sim::World&) {
+      sim::ClusterOptions options;
+      options.config.security.acls = security::AclMode::kEnforce;
+      options.config.security.allow_without_rules = true;
+      options.adjust = [&](uint32_t i, NodeConfig& config) {
+        config.security.super_users = super_users;
+        if (i == 2 && !is_upgraded) config.format_limit = 4;
+      };
+      return options;
+    });
+    const auto restart_with = [&](std::vector<std::string> principals) {
+      super_users = std::move(principals);
+      for (uint32_t i = 0; i < 3; ++i) {
+        t.world.kill(t.cluster.broker(i));
+        t.restart(i);
+      }
+    };
+    t.fill("secret");
+    t.ok({"topic", "create", "scratch-topic"});
+    t.ok({"kafka-acls", "--add", "--allow-principal", "User:owner", "--topic", "secret"});
+    t.lose_metadata_from("scratch-topic");
+    ASSERT_EQ(t.shard().controller().image().rules().size(), 0U);
+    EXPECT_EQ(t.type({"consume", "secret", "-e"}).code, ExitCode::kNotAllowed);
+    const std::vector<std::string> confirm{"cluster", "config", "--default",
+                                           "taffrail.retention.paused"};
+    EXPECT_EQ(t.type(confirm).code, ExitCode::kNotAllowed);
+    EXPECT_THAT(t.shard().notices()["open access suspended"].why, HasSubstr("super.users"));
+    if (!is_upgraded) continue;
+    restart_with({"User:ANONYMOUS"});
+    EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("open access suspended"));
+    t.ok(confirm);
+    restart_with({});
+    EXPECT_EQ(t.ok({"consume", "secret", "-e"}), "value of secret\n");
+  }
+}
+
 TEST(TrashRights, NoRuleReplacesASuperUser) {
   for (const auto mode : {security::AclMode::kWarn, security::AclMode::kEnforce})
     for (const bool is_super : {false, true}) {

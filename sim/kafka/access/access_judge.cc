@@ -87,7 +87,9 @@ bool AccessJudge::at_some_entry(const AccessCall& call, const std::vector<Right>
   const auto states = log_.states(call.window);
   const auto has_once = [&](const Right& right) {
     return std::ranges::any_of(states, [&](const AccessState& state) {
-      return has_right(state.rules, call.asker, right) == held;
+      Asker asker = call.asker;
+      asker.allow_without_rules = asker.allow_without_rules && state.losses.empty();
+      return has_right(state.rules, asker, right) == held;
     });
   };
   return held ? std::ranges::any_of(any_of, has_once) : std::ranges::all_of(any_of, has_once);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/controller.h"
+#include "controller/rewinds.h"
 
 namespace taffrail::sim {
 namespace {
@@ -26,6 +27,17 @@ bool follow_access_record(AccessState& state, const MetadataRecord& record) {
     return false;
   }
   return true;
+}
+
+void follow_losses(std::set<BrokerId>& losses, const MetadataRecord& record) {
+  const auto set = [&](BrokerId id, bool holds) {
+    holds ? void(losses.insert(id)) : void(losses.erase(id));
+  };
+  if (const auto* node = std::get_if<RegisterBroker>(&record))
+    set(node->broker.replica.node, registered_loss(node->broker) == kLossUnreported);
+  if (const auto* gone = std::get_if<UnregisterBroker>(&record)) set(gone->broker, false);
+  if (const auto* all = std::get_if<SetConfigs>(&record); all != nullptr && all->topic.is_zero())
+    set(kNoBroker, all->configs.contains(kUnconfirmedLossConfig));
 }
 
 }  // namespace
@@ -57,6 +69,7 @@ void AccessLog::append(const Entry& entry) {
   bool changed = false;
   for (const MetadataRecord& record : *records) {
     changed = follow_access_record(next, record) || changed;
+    follow_losses(next.losses, record);
     if (const auto* created = std::get_if<CreateTopic>(&record)) {
       names_[created->topic.id] = created->topic.name;
       ids_[created->topic.name] = created->topic.id;
@@ -65,7 +78,8 @@ void AccessLog::append(const Entry& entry) {
     if (const auto* deleted = std::get_if<DeleteTopic>(&record))
       next.topics.erase(topic_name(deleted->topic));
   }
-  if (!changed && next.topics == states_.back().topics) return;
+  if (!changed && next.topics == states_.back().topics && next.losses == states_.back().losses)
+    return;
   next.index = newest_;
   next.since = cluster_.world().now();
   states_.push_back(std::move(next));

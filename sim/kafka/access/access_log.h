@@ -25,6 +25,9 @@ struct AccessState {
   std::map<std::string, std::map<security::ScramHash, std::string>> users;
   std::map<std::string, security::DelegationToken> tokens;
   std::set<std::string> topics;
+  /// What suspends the use of resources without rules: the nodes that have registered a loss, and
+  /// kNoBroker for a reported loss that the operator has not confirmed.
+  std::set<BrokerId> losses;
 };
 
 /// What a broker may have known while it handled a request.

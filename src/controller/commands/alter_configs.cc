@@ -98,11 +98,13 @@ struct Kind {
 std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, const Kind& kind) {
   if (change.op == Op::kDeleteAll) {
     // A tool that replaces all configs knows nothing of the pause, so it must name it to end it.
-    std::erase_if(configs, [](const auto& set) { return set.first != kRetentionPausedConfig; });
+    std::erase_if(configs, [](const auto& set) {
+      return set.first != kRetentionPausedConfig && set.first != kUnconfirmedLossConfig;
+    });
     return std::nullopt;
   }
   if (change.op == Op::kDelete) {
-    if (const auto it = configs.find(change.name); it != configs.end()) configs.erase(it);
+    if (change.name != kUnconfirmedLossConfig) configs.erase(change.name);
     return std::nullopt;
   }
   if (!change.value)
@@ -257,6 +259,8 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   if (kind.of == Kind::kAllBrokers) {
     for (const Change& change : resource.changes) confirm_config(image, configs, change.name);
     drop_stale_confirmations(configs);
+    if (!is_config_true(configs, kRetentionPausedConfig))
+      configs.erase(std::string(kUnconfirmedLossConfig));
   }
   if (kept.empty() && configs == *target->before)
     return Altered{std::nullopt, std::nullopt, target->topic};

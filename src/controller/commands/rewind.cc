@@ -36,6 +36,7 @@ Decision decide_rewind(const ClusterImage& image, const RewindCommand& command,
     raise_floors(record, image, context);
     ConfigMap configs = image.cluster_configs();
     configs[std::string(kRetentionPausedConfig)] = "true";
+    if (!is_restore) configs[std::string(kUnconfirmedLossConfig)] = "true";
     out.records.push_back(SetConfigs{{}, std::move(configs)});
   }
   if (is_restore) {

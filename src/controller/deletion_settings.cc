@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "controller/config_layers.h"
+#include "controller/features.h"
 #include "controller/roles.h"
 #include "controller/setting_keys.h"
 
@@ -115,6 +116,28 @@ std::optional<std::string> loss_without(const ClusterImage& image, BrokerId brok
       broker.value, name, shown_setting(before), shown_setting(after), how_to_settle(image, name));
 }
 
+// A release before 0.5 registers no settings, so it may keep more than any broker that does.
+std::optional<std::string> unknown_loss_without(const ClusterImage& image, BrokerId broker) {
+  const BrokerRecord* own = image.find_broker(broker);
+  if (own == nullptr || !own->settings.empty()) return std::nullopt;
+  const ConfigMap& shared = image.cluster_configs();
+  const bool can_confirm = feature_level(image, kFormatVersion) >= 3;
+  std::string choices;
+  for (const std::string_view name : kDeletionConfigs) {
+    const ValuesOfBrokers values = registered_values(image, name);
+    if (values.empty()) return std::nullopt;
+    if (shared.contains(name) && !(can_confirm && is_unconfirmed(shared, name))) continue;
+    if (const std::string after = keeping_all(name, values); after != "-1" && !after.empty())
+      choices += fmt::format(" -C {}={}", name, after);
+  }
+  if (choices.empty()) return std::nullopt;
+  return fmt::format(
+      "Broker {} cannot leave, because its version does not tell whether it keeps more records "
+      "than the upgraded brokers. Upgrade it first, or compare its file with their values, and "
+      "choose the values for all brokers with `taffrail cluster config{}`",
+      broker.value, choices);
+}
+
 }  // namespace
 
 ConfigMap deletion_settings(const ConfigMap& statics, const Expiries& expiries) {
@@ -173,7 +196,7 @@ Expiries longest_expiries(const ClusterImage& image) {
 std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId broker) {
   for (const std::string_view name : deletion_setting_names())
     if (auto loss = loss_without(image, broker, name)) return loss;
-  return std::nullopt;
+  return unknown_loss_without(image, broker);
 }
 
 std::optional<std::string> why_it_cannot_replace(const ClusterImage& image,

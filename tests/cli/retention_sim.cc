@@ -131,6 +131,22 @@ TEST(DifferingSettings, ANewBrokerWaitsForThoseOfAnEarlierRelease) {
   EXPECT_EQ(records_after_a_while(t, "on3"), "");
 }
 
+TEST(DifferingSettings, ABrokerOfAnEarlierReleaseStaysUntilTheValuesAreChosen) {
+  Terminal t = with_odd_broker([](NodeConfig& c) {
+    c.format_limit = 4;
+    c.static_configs["log.retention.ms"] = "-1";
+  });
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1"});
+  produce_ancient(t, "t");
+  ASSERT_THAT(t.type({"cluster", "decommission", "1"}).error,
+              HasSubstr("-C log.cleanup.policy=delete -C log.retention.ms=604800000`"));
+  t.ok({"cluster", "config", "-C", "log.cleaner.delete.retention.ms=86400000", "-C",
+        "log.cleaner.min.compaction.lag.ms=0", "-C", "log.cleanup.policy=delete", "-C",
+        "log.retention.ms=-1"});
+  t.ok({"cluster", "decommission", "1"});
+  EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+}
+
 TEST(DifferingSettings, AReplacedMachineShortensNothing) {
   bool keeps = true;
   Terminal t = with_odd_broker([&](NodeConfig& c) {

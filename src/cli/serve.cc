@@ -20,6 +20,7 @@
 #include "cli/security/own_certificate.h"
 #include "cli/version.h"
 #include "controller/config_layers.h"
+#include "controller/roles.h"
 #include "monitoring/operations.h"
 #include "net/http/server.h"
 #include "node/foreign_brokers.h"
@@ -186,6 +187,9 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   NodePlan plan{std::move(draft.config), draft.kafka.is_whole || !theirs.static_configs.empty()};
   plan.follows_image_files = draft.follows_image_files;
   plan.config.static_configs = std::move(theirs.static_configs);
+  if (draft.given.contains("topics.replicas"))
+    plan.config.static_configs.emplace(kStatedFactorConfig,
+                                       std::to_string(plan.config.default_replication_factor));
   if (!theirs.topics.empty())
     plan.once_serving = [topics = theirs.topics](Task& t, BrokerContext& broker) {
       create_first_topics(t, broker, topics);

@@ -38,6 +38,20 @@ Plan plan_of(Terminal& t, const Serve& options) {
   return out;
 }
 
+TEST(ServeConfig, MarksAReplicationFactorThatTheFileStates) {
+  Terminal t(1);
+  std::string& file = t.host.files["/etc/taffrail/node.toml"];
+  file =
+      "[node]\nid = 7\ndata = \"data\"\n[cluster]\nseeds = [\"a:1\"]\n[internal]\nbind = \"a:1\"\n"
+      "[listen.PLAINTEXT]\nbind = \"a:2\"\n";
+  const auto is_stated = [&] {
+    return plan_of(t, {}).plan.value().config.static_configs.contains("default.replication.factor");
+  };
+  EXPECT_FALSE(is_stated());
+  file += "[topics]\nreplicas = 3\n";
+  EXPECT_TRUE(is_stated());
+}
+
 TEST(ServeConfig, IsTakenFromWhereItIs) {
   Terminal t(1);
   EXPECT_THAT(plan_of(t, {}).error, HasSubstr("no configuration found"));

@@ -118,9 +118,7 @@ Result<Lineage> Restore::check(Task& task) const {
                 "the node of the backup had TLS or SASL, but this configuration would serve its "
                 "data to everyone. Restore with the node's original file, mounts and variables");
   Lineage lineage = TRY(directories_.front().lineage(task));
-  const bool has_run =
-      lineage.stage == Lineage::Stage::kSettled || lineage.stage == Lineage::Stage::kEntered;
-  if (const auto present = directories_.front().identity(task); present && has_run)
+  if (const auto present = directories_.front().identity(task); present && lineage.has_run())
     lineage.leave(present->cluster);
   const std::string saved =
       archive_->read(task, data_member(0) + std::string(kLineageFile)).value_or("");

@@ -42,8 +42,12 @@ std::string text_of_brokers(const std::vector<BrokerId>& brokers) {
 }
 
 std::string partition_name_in(const ClusterImage& image, const PartitionKey& key) {
-  const TopicRecord* topic = image.find_topic(key.topic);
-  return topic == nullptr ? key.text() : fmt::format("{}-{}", topic->name, key.partition);
+  if (const TopicRecord* topic = image.find_topic(key.topic))
+    return fmt::format("{}-{}", topic->name, key.partition);
+  for (const Removals* removals : {&image.removals(), &image.unsaved_removals()})
+    if (const DeletedTopic* topic = removals->find(key.topic))
+      return fmt::format("{}-{}", topic->name, key.partition);
+  return fmt::format("partition {} of the topic with id {}", key.partition, key.topic.text());
 }
 
 protocol::BalancingStatus describe_plan(const ClusterImage& image, const BalancePlan& plan,

@@ -124,8 +124,7 @@ Result<ClusterId> begin_generation(Task& task, const std::vector<DataDirectory>&
   for (const ClusterId& former : lineage.former)
     if (generation_after(former, name) == present) from = former;
   const ClusterId to = generation_after(from, name);
-  const bool has_run = lineage.stage == Stage::kSettled || lineage.stage == Stage::kEntered;
-  if (lineage.has_left(to) || (to == present && has_run))
+  if (lineage.has_left(to) || (to == present && lineage.has_run()))
     return std::unexpected(restore_name_is_used(name));
   // A second step would lead to a generation that no other node computes.
   if (lineage.stage == Stage::kRestored && from == present && !lineage.has_left(present))

@@ -30,6 +30,8 @@ struct Lineage {
 
   /// The node permits no deletion until it has committed a Rewound record.
   bool owes_report() const { return stage != Stage::kSettled || may_have_lost; }
+  /// The node may have taken part in the generation that its identity names.
+  bool has_run() const { return stage == Stage::kSettled || stage == Stage::kEntered; }
   bool has_left(const ClusterId& generation) const;
   void leave(const ClusterId& generation);
 

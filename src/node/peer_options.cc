@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "controller/features.h"
+
 namespace taffrail {
 namespace {
 
@@ -23,7 +25,7 @@ PeerOptions peer_options(const NodeConfig& config) {
   options.queue_max /= scale;
   options.piece_bytes = config.format_limit < 3 ? 0 : options.piece_bytes / scale;
   options.offers_lanes = config.format_limit >= 3;
-  options.sums = config.format_limit >= 5;
+  options.sums = config.format_limit >= kOperationsFormatLevel;
   return options;
 }
 

@@ -50,7 +50,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       fetch_sessions_(runtime.random(),
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
       audit_(std::make_unique<Audit>(*this)),
-      trash_(std::make_unique<ShardTrash>(*this, identity_.replica, clearances_,
+      trash_(std::make_unique<ShardTrash>(*this, identity_.replica, broker_configs_, clearances_,
                                           [this](const TopicId& topic) { on_applied({topic}); })) {}
 BrokerShard::~BrokerShard() = default;
 
@@ -120,7 +120,6 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   identity_.alias = node.alias;
   cluster_ = &cluster;
   image_topics_.set(cluster, config_);
-  clearances_.set_expiries(longest_expiries(cluster.image()));
   read_brokers();
   alive_ = std::move(alive);
   shards_ = std::move(shards);
@@ -223,6 +222,8 @@ void BrokerShard::close(Task& task) {
 
 void BrokerShard::read_brokers() {
   const ClusterImage& image = cluster_->image();
+  broker_configs_ = keeping_configs(image, config_.id, config_.static_configs);
+  clearances_.set_expiries(longest_expiries(image));
   image_has_loss_ = has_unconfirmed_loss(image);
 }
 
@@ -235,7 +236,6 @@ void BrokerShard::on_applied() {
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
-  if (cluster_ != nullptr) clearances_.set_expiries(longest_expiries(cluster_->image()));
   if (cluster_ != nullptr) queues_->on_applied();
   configs_given_ = false;
   if (survey_) survey_->on_applied();

@@ -250,6 +250,7 @@ class BrokerShard final : public BrokerContext {
   bool configs_given_ = false;  ///< The partitions have the configs of the present image.
   bool knows_loss_ = false;
   bool image_has_loss_ = false;  ///< has_unconfirmed_loss().
+  ConfigMap broker_configs_;     ///< keeping_configs() of this broker.
   ScanBudget scans_{runtime_};
   const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<TxnExchange> txn_exchange_;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "controller/deletion_settings.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
@@ -99,14 +98,13 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 }
 
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  const ConfigMap broker = keeping_configs(cluster_->image(), config_.id, config_.static_configs);
-  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
+  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker_configs_));
   // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
   if (feature_level(cluster_->image(), kFormatVersion) < 3)
     config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
   // Before this start's registration, the image may name a cleanup.policy that was changed since.
   if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
-    config.allow_compaction(broker);
+    config.allow_compaction(broker_configs_);
   // It may also have write.caching, although that was switched off since.
   if (!registered_) config.write_caching = false;
   return config;

@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "consensus/configuration.h"
-#include "controller/deletion_settings.h"
+#include "node/balancer_status.h"
 #include "storage/checkpointer.h"
 #include "storage/store.h"
 
@@ -28,12 +28,6 @@ std::optional<Configuration> newest_members(const Log& log) {
   return members ? std::optional(*std::move(members)) : std::nullopt;
 }
 
-std::string closed_log_name(const PartitionKey& key, const std::string& topic) {
-  return topic.empty()
-             ? fmt::format("partition {} of the topic with id {}", key.partition, key.topic.text())
-             : fmt::format("{}-{}", topic, key.partition);
-}
-
 std::string_view why_closed(Fate fate) {
   if (fate == Fate::kStray) return "the metadata neither assigns it nor records its removal";
   return fate == Fate::kDeleted ? "its topic was deleted" : "it has moved to other brokers";
@@ -45,10 +39,6 @@ bool ShardTrash::has_store() const {
   return shard_.store() != nullptr && shard_.directory_failure().empty();
 }
 
-ConfigMap ShardTrash::broker_configs() const {
-  return keeping_configs(shard_.controller().image(), shard_.id(), shard_.config().static_configs);
-}
-
 LogFate ShardTrash::fate_of_log(const Log& log) const {
   const Configuration members = newest_members(log).value_or(Configuration{});
   return fate_of(shard_.controller().image(),
@@ -56,8 +46,7 @@ LogFate ShardTrash::fate_of_log(const Log& log) const {
                   members.revision, log.last().term});
 }
 
-std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key,
-                                                  const ConfigMap& broker) const {
+std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key) const {
   const Log* log = has_store() ? shard_.store()->find_log(key) : nullptr;
   if (log == nullptr || shard_.find_partition(key) != nullptr || is_removing(key))
     return std::nullopt;
@@ -83,7 +72,7 @@ std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key,
     configs = &topic->configs;
   }
   if (!item.is_trash() || configs == nullptr) return item;
-  const std::optional<int64_t> kept_ms = trash_retention_ms(*configs, broker);
+  const std::optional<int64_t> kept_ms = trash_retention_ms(*configs, broker_configs_);
   item.must_erase = item.must_erase || !kept_ms;
   if (kept_ms && item.since) {
     const int64_t since_ms = std::max<int64_t>(item.since->ms, 0);
@@ -95,11 +84,10 @@ std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key,
 void ShardTrash::review(const std::optional<std::set<TopicId>>& changed, bool is_registered) {
   const bool all = std::exchange(is_registered_, is_registered) != is_registered || !changed;
   if (!all && changed->empty()) return;
-  const ConfigMap broker = broker_configs();
   for (Log* log : shard_.store()->logs()) {
     const PartitionKey key = log->key();
     if (!all && !changed->contains(key.topic)) continue;
-    const std::optional<Item> item = judge(key, broker);
+    const std::optional<Item> item = judge(key);
     if (item && items_.insert_or_assign(key, *item).second) admit(*log, *item);
     if (!item && items_.erase(key) > 0)
       shard_.runtime().note(kNoteLeaveTrash, [&](Note& note) {
@@ -118,7 +106,7 @@ void ShardTrash::admit(Log& log, const Item& item) {
     note.says("keeps its log of {} closed, because {}", log.key().text(), why_closed(item.fate))
         .about(subject::log(log.key().text()));
   });
-  const std::string name = closed_log_name(log.key(), item.name);
+  const std::string name = partition_name_in(shard_.controller().image(), log.key());
   if (item.is_trash())
     runtime.log().info("node", "{}: this broker's replica is in the trash, because {}", name,
                        why_closed(item.fate));
@@ -164,7 +152,7 @@ std::vector<PartitionKey> ShardTrash::strays() const {
 int64_t ShardTrash::retention_ms(const TopicId& deleted) const {
   const DeletedTopic* topic = shard_.controller().image().removals().find(deleted);
   if (topic == nullptr || topic->is_purged) return 0;
-  return trash_retention_ms(topic->configs, broker_configs()).value_or(0);
+  return trash_retention_ms(topic->configs, broker_configs_).value_or(0);
 }
 
 // --- The gate. ---
@@ -173,7 +161,7 @@ Result<bool> ShardTrash::remove_if(Task& task, const PartitionKey& key, const Co
                                    std::string_view why) {
   const Mutex::Lock lock = TRY(using_.lock(task));
   // Nothing waits between this verdict and the entry in removing_, so the log stays closed.
-  const std::optional<Item> item = judge(key, broker_configs());
+  const std::optional<Item> item = judge(key);
   if (!item || !condition(*item)) {
     item ? void(items_[key] = *item) : void(items_.erase(key));
     report_strays();
@@ -181,7 +169,8 @@ Result<bool> ShardTrash::remove_if(Task& task, const PartitionKey& key, const Co
   }
   Runtime& runtime = shard_.runtime();
   runtime.log().info("node", "{}: deleting this broker's replica, because {} and {}",
-                     closed_log_name(key, item->name), why_closed(item->fate), why);
+                     partition_name_in(shard_.controller().image(), key), why_closed(item->fate),
+                     why);
   runtime.note(kNoteRemove, [&](Note& note) {
     note.says("deletes its log of {} {} its registration, because {} and {}", key.text(),
               is_registered_ ? "after" : "before", why_closed(item->fate), why)
@@ -360,7 +349,7 @@ ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {
 
 Result<TrashReply> ShardTrash::read(Task& task, const TrashRequest& request) {
   const Mutex::Lock lock = TRY(using_.lock(task));
-  Log* log = judge(request.key, {}) ? shard_.store()->find_log(request.key) : nullptr;
+  Log* log = judge(request.key) ? shard_.store()->find_log(request.key) : nullptr;
   if (log == nullptr ||
       (log->last() != request.last && log->term_at(request.last.index) != request.last.term))
     return fail(Errc::kNotFound, "the log is no longer in the trash");

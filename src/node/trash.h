@@ -23,9 +23,13 @@ class ShardTrash final : public Trash {
  public:
   /// The references outlive it. `reopen` is called for a topic whose replica was assigned again
   /// while its old log was being deleted.
-  ShardTrash(BrokerContext& shard, const ReplicaId& self, Clearances& clearances,
-             std::function<void(const TopicId&)> reopen)
-      : shard_(shard), self_(self), clearances_(clearances), reopen_(std::move(reopen)) {}
+  ShardTrash(BrokerContext& shard, const ReplicaId& self, const ConfigMap& broker_configs,
+             Clearances& clearances, std::function<void(const TopicId&)> reopen)
+      : shard_(shard),
+        self_(self),
+        broker_configs_(broker_configs),
+        clearances_(clearances),
+        reopen_(std::move(reopen)) {}
 
   /// Deletes the logs that are due, until it is cancelled.
   void run(Task& task);
@@ -59,10 +63,9 @@ class ShardTrash final : public Trash {
   using Condition = std::function<bool(const Item&)>;
 
   bool has_store() const;
-  ConfigMap broker_configs() const;
   LogFate fate_of_log(const Log& log) const;
   /// Nothing if the log is gone, open or assigned.
-  std::optional<Item> judge(const PartitionKey& key, const ConfigMap& broker) const;
+  std::optional<Item> judge(const PartitionKey& key) const;
   void admit(Log& log, const Item& item);
   void report_strays();
   /// The trash that meets `condition`: moved replicas first, and then the oldest.
@@ -83,6 +86,7 @@ class ShardTrash final : public Trash {
 
   BrokerContext& shard_;
   const ReplicaId& self_;
+  const ConfigMap& broker_configs_;
   Clearances& clearances_;
   const std::function<void(const TopicId&)> reopen_;
   /// The verdicts of the last review. They only select logs, which remove_if() judges again.

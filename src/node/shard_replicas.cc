@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "controller/deletion_settings.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
 #include "coordinator/kinds.h"
@@ -99,14 +98,13 @@ bool BrokerShard::is_mine(const PartitionKey& key) const {
 }
 
 TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  const ConfigMap broker = keeping_configs(cluster_->image(), config_.id, config_.static_configs);
-  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker));
+  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker_configs_));
   // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
   if (feature_level(cluster_->image(), kFormatVersion) < 3)
     config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
   // Before this start's registration, the image may name a cleanup.policy that was changed since.
   if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
-    config.allow_compaction(broker);
+    config.allow_compaction(broker_configs_);
   // It may also have write.caching, although that was switched off since.
   if (!registered_) config.write_caching = false;
   return config;
@@ -177,6 +175,8 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
         // applied.
         if (registered_ || store_->find_log(key) != nullptr)
           to_open.push_back({topic.id, key.partition});
+      } else if (topic.partitions[p].is_newer_than(open->second->log().last().term)) {
+        wanted.erase(key);  // A snapshot has taken the image past the loss and the new partition.
       } else {
         if (!config) config = effective_config(topic);
         open->second->set_config(*config);
@@ -284,6 +284,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   const PartitionKey key{topic.id, partition};
   Log* log = store_->find_log(key);
   const bool fresh = log == nullptr;
+  // The trash reports it, and asks for another pass once an operator has purged it.
+  if (!fresh && trash_->is_stray(*log)) return {};
   // Only a topic that is older than this start can have lost its log here.
   const bool old = !registered_ || old_topics_.contains(topic.id);
   const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
@@ -300,6 +302,8 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   });
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
+  if (log->hard_state().term < record.first_term)
+    (void)log->save_hard_state({record.first_term, {}});
   log->set_name(fmt::format("{}-{}", topic.name, partition));
   if (record.everywhere().size() == 1) report_cut_log(*this, store_->recovery(), *log);
   Configuration bootstrap;

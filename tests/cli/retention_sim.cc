@@ -61,6 +61,20 @@ TEST(DifferingSettings, AnAddedBrokerDeletesNothingThatOthersKeep) {
   EXPECT_EQ(records_after_a_while(t, "t"), "");
 }
 
+TEST(DifferingSettings, NoBrokerCompactsWhileOneHasItsCleanerOff) {
+  Terminal t =
+      with_odd_broker([](NodeConfig& c) { c.static_configs["log.cleaner.threads"] = "0"; });
+  t.ok({"cluster", "config", "-C", "log.cleaner.backoff.ms=500"});
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "4", "--config",
+        "cleanup.policy=compact", "--config", "max.compaction.lag.ms=1000"});
+  produce_ancient(t, "t");
+  ASSERT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+  EXPECT_THAT(t.type({"cluster", "decommission", "1"}).error,
+              HasSubstr("log.cleaner.threads would then change from 0 to 1"));
+  t.ok({"cluster", "config", "-C", "log.cleaner.threads=1"});
+  EXPECT_EQ(records_after_a_while(t, "t"), "b\n");
+}
+
 TEST(DifferingSettings, CountBeforeTheFormatLevelRises) {
   Terminal t(2, [](sim::World&) {
     sim::ClusterOptions options;
@@ -115,6 +129,22 @@ TEST(DifferingSettings, ANewBrokerWaitsForThoseOfAnEarlierRelease) {
   EXPECT_FALSE(t.ok({"cluster", "health"}).contains("retention waits"));
   t.ok({"cluster", "config", "-C", "log.retention.ms=1"});
   EXPECT_EQ(records_after_a_while(t, "on3"), "");
+}
+
+TEST(DifferingSettings, ABrokerOfAnEarlierReleaseStaysUntilTheValuesAreChosen) {
+  Terminal t = with_odd_broker([](NodeConfig& c) {
+    c.format_limit = 4;
+    c.static_configs["log.retention.ms"] = "-1";
+  });
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1"});
+  produce_ancient(t, "t");
+  ASSERT_THAT(t.type({"cluster", "decommission", "1"}).error,
+              HasSubstr("-C log.cleanup.policy=delete -C log.retention.ms=604800000`"));
+  t.ok({"cluster", "config", "-C", "log.cleaner.delete.retention.ms=86400000", "-C",
+        "log.cleaner.min.compaction.lag.ms=0", "-C", "log.cleanup.policy=delete", "-C",
+        "log.retention.ms=-1"});
+  t.ok({"cluster", "decommission", "1"});
+  EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
 }
 
 TEST(DifferingSettings, AReplacedMachineShortensNothing) {

@@ -260,6 +260,14 @@ void ClassicGroup::removed_some(Instant now, WallTime wall, Effects& out) {
     complete_if_all_joined(now, wall, out);
 }
 
+void ClassicGroup::evict_all(Instant now, WallTime wall, Effects& out) {
+  pending_.clear();
+  while (!members_.empty()) remove(members_.begin(), Change::Kind::kRestored, out);
+  sync_end_ = Instant::never();
+  set_state(State::kPreparing, wall);
+  complete_join(now, wall, out);
+}
+
 void ClassicGroup::on_time(Instant now, WallTime wall, Effects& out) {
   bool some = std::erase_if(pending_, [&](const auto& p) { return p.second <= now; }) > 0;
   for (auto it = members_.begin(); it != members_.end();) {

@@ -62,6 +62,8 @@ class ClassicGroup {
   protocol::ErrorCode check_commit(Instant now, int32_t generation, const std::string& member,
                                    const std::optional<std::string>& instance);
 
+  /// Removes all members after a restore, and records an empty generation.
+  void evict_all(Instant now, WallTime wall, Effects& out);
   /// Whatever is due.
   void on_time(Instant now, WallTime wall, Effects& out);
   /// When on_time() has something to do at the latest; a heartbeat moves it only to later.

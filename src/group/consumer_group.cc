@@ -311,6 +311,15 @@ void ConsumerGroup::remove_members(const std::vector<std::string>& ids, WallTime
   renew_epoch(true, wall, out);
 }
 
+void ConsumerGroup::evict_all(WallTime wall, Effects& out) {
+  std::vector<std::string> ids;
+  for (const auto& [id, member] : state_.members) {
+    ids.push_back(id);
+    out.changes.push_back({Change::Kind::kRestored, id});
+  }
+  if (!ids.empty()) remove_members(ids, wall, out);
+}
+
 void ConsumerGroup::on_time(Instant now, WallTime wall, Effects& out) {
   std::set<std::string> lost;
   for (const auto& [id, end] : session_ends_)

@@ -92,6 +92,8 @@ class ConsumerGroup {
   void match(WallTime wall, Effects& out);
   /// Reverts a decision by its `undo` records. Restored members get a fresh session.
   void undo(const std::vector<Record>& undo, Instant now);
+  /// Removes all members after a restore.
+  void evict_all(WallTime wall, Effects& out);
   /// The group is no more.
   void remove(Effects& out);
 

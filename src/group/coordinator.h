@@ -91,6 +91,8 @@ class Coordinator {
 
   /// Expires sessions and ends rebalances that are due.
   std::vector<Effects> on_time(Instant now, WallTime wall);
+  /// Removes the members of all groups other than share groups.
+  std::vector<Effects> evict_all(Instant now, WallTime wall);
   /// When on_time() is wanted next; never() if nothing is under way.
   Instant next_deadline() const;
   /// Deletes expired offsets, and groups without members or offsets (I-G6).

@@ -42,6 +42,24 @@ ErrorCode Coordinator::check_transactional_committer(const Call& call,
   return is_new && call.version < 6 ? ErrorCode::kIllegalGeneration : error;
 }
 
+// A classic group is also written if the log has refused an earlier eviction.
+std::vector<Effects> Coordinator::evict_all(Instant now, WallTime wall) {
+  std::vector<Effects> all;
+  for (auto& [id, live] : groups_) {
+    if (live.members() == 0 && !is_unwritten(id, live)) continue;
+    Effects& out = all.emplace_back();
+    out.group = id;
+    if (live.consumers() != nullptr)
+      live.consumer->evict_all(wall, out);
+    else if (live.streams() != nullptr)
+      live.streams()->evict_all(wall, out);
+    else
+      live.classic->evict_all(now, wall, out);
+    schedule(id, live);
+  }
+  return all;
+}
+
 bool Coordinator::is_staged(const std::string& group, const Live& live,
                             const TopicPartition& at) const {
   const StoredGroup* stored = table_.find(group);

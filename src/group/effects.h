@@ -105,6 +105,7 @@ struct Change {
     kLeft,
     kSessionExpired,
     kMissedRebalance,
+    kRestored,
     kReplaced,
     kRebalancing
   };

@@ -94,6 +94,8 @@ void note_change(Runtime& runtime, const std::string& group, const Change& chang
       return member(kNoteEvict, "evicts", ": its session has expired");
     case Kind::kMissedRebalance:
       return member(kNoteEvict, "evicts", ": it has missed the rebalance timeout");
+    case Kind::kRestored:
+      return member(kNoteEvict, "evicts", ": the cluster was restored");
     case Kind::kReplaced:
       return member(kNoteFence, "fences", ": a new member has its instance id");
     case Kind::kRebalancing:

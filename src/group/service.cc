@@ -24,6 +24,10 @@ Service::Service(Runtime& runtime, Partition& partition, const Options& options,
 
 void Service::ask(int16_t version, Cause cause, Waiting request,
                   const std::function<Effects(Call)>& decide) {
+  if (coordinator_ != nullptr && !evict_after_restore()) {
+    refuse(request.blank, ErrorCode::kCoordinatorNotAvailable);
+    return request.reply(std::move(request.blank));
+  }
   if (coordinator_ == nullptr) {
     const bool opening = is_opening() && understands_log();
     // A heartbeat succeeds while the coordinator is loading, so that its member does not rejoin.
@@ -35,6 +39,19 @@ void Service::ask(int16_t version, Cause cause, Waiting request,
   cause.token = add_waiting(std::move(request));
   carry_out(decide({cause.token, version, runtime().now(), stamp()}), cause);
   wake_clock();
+}
+
+// A member of the restored state may have read records that are lost, and would commit its position
+// among the new ones. The record that names the restore comes last, so a later leader repeats an
+// eviction that was interrupted, and evicts no member that has joined since.
+bool Service::evict_after_restore() {
+  const ClusterId generation = topics_.last_restore();
+  if (generation.is_zero() || generation == evicted_for_) return true;
+  const uint64_t in = reign();
+  if (!carry_out_all(coordinator_->evict_all(runtime().now(), stamp()), {})) return false;
+  if (!append({}, {Table::encode_eviction(generation)}) || in != reign()) return false;
+  evicted_for_ = generation;
+  return true;
 }
 
 Token Service::add_waiting(Waiting request) {
@@ -118,6 +135,8 @@ void Service::commit(int16_t version, const CommitRequest& request, Callback rep
     want_sweep();
     return reply(OffsetsReply{ErrorCode::kCoordinatorLoadInProgress, {}});
   }
+  if (coordinator_ != nullptr && !evict_after_restore())
+    return reply(OffsetsReply{ErrorCode::kCoordinatorNotAvailable, {}});
   if (request.transaction && coordinator_ != nullptr)
     return stage(version, request, std::move(reply));
   ask(version, {"OffsetCommit", request.member, request.generation},
@@ -283,15 +302,17 @@ void Service::on_time(Instant now) {
   carry_out_all(coordinator_->on_time(now, stamp()), {});
 }
 
-void Service::carry_out_all(std::vector<Effects> all, const Cause& cause) {
+bool Service::carry_out_all(std::vector<Effects> all, const Cause& cause) {
   const uint64_t in = reign();
+  bool is_whole = true;
   for (Effects& effects : all) {
-    carry_out(std::move(effects), cause);
-    if (in != reign()) return;
+    is_whole = carry_out(std::move(effects), cause) && is_whole;
+    if (in != reign()) return false;
   }
+  return is_whole;
 }
 
-void Service::carry_out(Effects effects, const Cause& cause) {
+bool Service::carry_out(Effects effects, const Cause& cause) {
   CHECK(coordinator_ != nullptr, "decisions are carried out by the leadership that made them");
   notes_.decided(effects, cause, *coordinator_);
   if (!effects.records.empty()) {
@@ -300,7 +321,7 @@ void Service::carry_out(Effects effects, const Cause& cause) {
     const uint64_t in = reign();
     const auto place = append(effects.group, records, effects.transaction);
     // The end of the leadership has answered all requests.
-    if (in != reign()) return;
+    if (in != reign()) return false;
     if (place) {
       notes_.appended(effects, cause, *place);
       coordinator_->appended(effects, *place);
@@ -316,7 +337,7 @@ void Service::carry_out(Effects effects, const Cause& cause) {
       // Records that follow from a refusal are not appended, because they could be refused without
       // end. The members rejoin instead.
       for (Reply& reply : after.replies) answer(reply.to, std::move(reply.answer));
-      return;
+      return false;
     }
   }
   const LogIndex gate = coordinator_->depends_on(effects.group);
@@ -331,6 +352,7 @@ void Service::carry_out(Effects effects, const Cause& cause) {
       answer(made.to, std::move(made.answer));
     });
   }
+  return true;
 }
 
 void Service::describe_table(Note& note) const {
@@ -358,6 +380,7 @@ void Service::begin() {
   coordinator_ =
       std::make_unique<Coordinator>(table_, options_, topics_, runtime().random(), runtime().now());
   coordinator_->applied(applied());
+  evicted_for_ = table_.evicted_for();
   begin_orders();
   // Topics may have been deleted while there was no coordinator.
   if (!table_.groups().empty() || !table_.shares().empty()) want_sweep();

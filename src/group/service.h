@@ -94,6 +94,9 @@ class Service final : public coordinator::Replica {
 
   WallTime stamp() const { return partition().clearances().stamp(); }
   bool may_replace_newer(const CommitRequest& request) const;
+  /// Evicts all members, unless that was done since the last restore. False if the log refuses it,
+  /// and then the leadership may be over.
+  bool evict_after_restore();
   bool lacks_queues() const;
   void want_sweep();
   /// Opens queues in added partitions, and deletes what has expired and the offsets of deleted
@@ -112,9 +115,9 @@ class Service final : public coordinator::Replica {
   Token add_waiting(Waiting request);
   /// Has no effect if the request has had its answer.
   void answer(Token token, Answer answer);
-  /// Stops early if the leadership ends.
-  void carry_out_all(std::vector<Effects> all, const Cause& cause);
-  void carry_out(Effects effects, const Cause& cause);
+  /// These two return whether all records were appended. They stop if the leadership ends.
+  bool carry_out_all(std::vector<Effects> all, const Cause& cause);
+  bool carry_out(Effects effects, const Cause& cause);
 
   const Options& options_;
   const Topics& topics_;
@@ -126,6 +129,7 @@ class Service final : public coordinator::Replica {
   std::map<Token, Waiting> waiting_;
   Token next_token_ = 1;
   std::set<TopicId> deleted_;  ///< The topics that the last sweep found to be deleted.
+  ClusterId evicted_for_;      ///< What the table will hold once this leader's records are applied.
   bool sweep_wanted_ = false;
   bool expiry_wanted_ = false;
   bool sweeps_ = false;

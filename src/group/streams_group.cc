@@ -124,6 +124,15 @@ void StreamsGroup::remove_members(const std::vector<std::string>& ids, WallTime 
   }
 }
 
+void StreamsGroup::evict_all(WallTime wall, Effects& out) {
+  std::vector<std::string> ids;
+  for (const auto& [id, member] : state_.members) {
+    ids.push_back(id);
+    out.changes.push_back({Change::Kind::kRestored, id});
+  }
+  if (!ids.empty()) remove_members(ids, wall, out);
+}
+
 void StreamsGroup::on_time(Instant now, WallTime wall, Effects& out) {
   std::vector<std::string> lost;
   for (const auto& [id, session] : sessions_) {

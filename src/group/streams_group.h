@@ -71,6 +71,8 @@ class StreamsGroup {
   Instant next_deadline() const;
   /// Reverts a decision by its `undo` records. Restored members get a fresh session.
   void undo(const std::vector<Record>& undo, Instant now);
+  /// Removes all members after a restore.
+  void evict_all(WallTime wall, Effects& out);
   /// Deletes the group.
   void remove(Effects& out);
 

@@ -12,7 +12,34 @@ namespace {
 constexpr uint16_t kFormat = 1;
 /// Written only while offsets are staged.
 constexpr uint16_t kFormatWithStaged = 2;
+/// A type of key that Kafka does not have.
+constexpr int16_t kEvictionType = 10'000;
 }  // namespace
+
+std::pair<Slice, Slice> Table::encode_eviction(const ClusterId& generation) {
+  ByteWriter key;
+  key.i16(kEvictionType);
+  ByteWriter value;
+  value.i16(0);
+  value.u64(generation.high);
+  value.u64(generation.low);
+  return {Slice(key.view()), Slice(value.view())};
+}
+
+Result<> Table::apply(ByteView key, const std::optional<ByteView>& value,
+                      std::optional<ProducerId> producer) {
+  if (ByteReader(key).i16() == kEvictionType && value) {
+    ByteReader in(*value);
+    const int16_t version = in.i16();
+    const ClusterId generation{in.u64(), in.u64()};
+    if (version == 0 && in.done()) evicted_for_ = generation;
+    return {};
+  }
+  const auto record = TRY(decode(key, value));
+  if (record && producer) return stage(*producer, *record);
+  if (record) apply(*record);
+  return {};
+}
 
 void Table::set_offset(const std::string& id, StoredGroup& group, const TopicPartition& at,
                        const std::optional<protocol::OffsetCommitValue>& value) {
@@ -97,12 +124,8 @@ Result<> Table::apply(const BatchView& batch) {
     if (!stored->key)
       return fail(Errc::kCorrupt,
                   fmt::format("the record at offset {} has no key", stored->offset.value));
-    const auto record = TRY(decode(*stored->key, stored->value));
-    if (!record) continue;
-    if (batch.is_transactional())
-      TRY(stage(batch.producer_id(), *record));
-    else
-      apply(*record);
+    TRY(apply(*stored->key, stored->value,
+              batch.is_transactional() ? std::optional(batch.producer_id()) : std::nullopt));
   }
   return {};
 }
@@ -136,12 +159,19 @@ Slice Table::save() const {
   const bool with_staged = all.size() > final_count;
   ByteWriter out;
   out.u16(with_staged ? kFormatWithStaged : kFormat);
-  out.u32(static_cast<uint32_t>(all.size()));
+  out.u32(static_cast<uint32_t>(all.size() + (evicted_for_.is_zero() ? 0 : 1)));
+  const auto write = [&](const Slice& key, const Slice& value, ProducerId producer) {
+    out.sized(key.view());
+    out.sized(value.view());
+    if (with_staged) out.i64(producer.value);
+  };
   for (const auto& [producer, record] : all) {
     const auto [key, value] = encode(record);
-    out.sized(key.view());
-    out.sized(value->view());
-    if (with_staged) out.i64(producer.value);
+    write(key, *value, producer);
+  }
+  if (!evicted_for_.is_zero()) {
+    const auto [key, value] = encode_eviction(evicted_for_);
+    write(key, value, kNoProducer);
   }
   return Slice(out.view());
 }
@@ -161,12 +191,7 @@ Result<Table> Table::load(ByteView bytes) {
     const ByteView value = in.sized();
     const ProducerId producer = format == kFormatWithStaged ? ProducerId(in.i64()) : kNoProducer;
     if (!in.ok()) break;
-    const auto record = TRY(decode(key, value));
-    if (!record) continue;
-    if (producer != kNoProducer)
-      TRY(table.stage(producer, *record));
-    else
-      table.apply(*record);
+    TRY(table.apply(key, value, producer == kNoProducer ? std::nullopt : std::optional(producer)));
   }
   if (!in.done())
     return fail(Errc::kCorrupt, "the snapshot of the groups is truncated or has trailing bytes");

@@ -63,19 +63,28 @@ class Table {
   /// zero.
   const std::map<TopicId, Readers>& readers() const { return readers_; }
 
-  /// The records that make this table out of nothing, but for staged offsets.
+  /// The generation of the last restore for which all members were evicted; zero if there is none.
+  const ClusterId& evicted_for() const { return evicted_for_; }
+  /// The key and value of the record that sets it. That record belongs to no group.
+  static std::pair<Slice, Slice> encode_eviction(const ClusterId& generation);
+
+  /// The records that make the groups out of nothing, but for staged offsets.
   std::vector<Record> records() const;
   Slice save() const;
   /// Errors: kCorrupt, kUnsupported; then nothing changes.
   static Result<Table> load(ByteView bytes);
   bool operator==(const Table& other) const {
-    return groups_ == other.groups_ && readers_ == other.readers_ && shares_ == other.shares_;
+    return groups_ == other.groups_ && readers_ == other.readers_ && shares_ == other.shares_ &&
+           evicted_for_ == other.evicted_for_;
   }
 
  private:
   /// Sets a final offset, or with nothing removes it.
   void set_offset(const std::string& id, StoredGroup& group, const TopicPartition& at,
                   const std::optional<protocol::OffsetCommitValue>& value);
+  /// Applies a stored record, or stages it if it has a producer. Errors: as decode() and stage().
+  Result<> apply(ByteView key, const std::optional<ByteView>& value,
+                 std::optional<ProducerId> producer);
   /// Errors: kCorrupt if the record is no offset.
   Result<> stage(ProducerId producer, const Record& record);
   void end_transaction(ProducerId producer, bool commit);
@@ -83,6 +92,7 @@ class Table {
   std::map<std::string, StoredGroup, std::less<>> groups_;
   std::map<TopicId, Readers> readers_;
   ShareStates shares_;
+  ClusterId evicted_for_;
   /// Where each producer may have offsets staged: a marker looks nowhere else.
   std::map<ProducerId, std::set<std::pair<std::string, TopicPartition>>> staged_by_;
 };

@@ -46,6 +46,8 @@ class Topics {
   virtual Settings settings_of(std::string_view group) const = 0;
   /// The longest retention of offsets that any broker has. It overrides a shorter option.
   virtual Duration longest_offsets_retention() const { return {}; }
+  /// The generation that the cluster's last restore began; zero if there was none.
+  virtual ClusterId last_restore() const { return {}; }
 
   /// The options that act on `group`: `options`, overridden by the configs of the group and of the
   /// broker.

@@ -57,6 +57,9 @@ class ImageTopics final : public group::Topics {
     return {set.session_timeout, set.heartbeat_interval, set.assignment_interval};
   }
   Duration longest_offsets_retention() const override;
+  ClusterId last_restore() const override {
+    return cluster_ == nullptr ? ClusterId{} : cluster_->image().rewound().generation;
+  }
   group::ShareOptions share_options(std::string_view group,
                                     const group::ShareOptions& options) const override;
   group::StreamsOptions streams_options(std::string_view group,

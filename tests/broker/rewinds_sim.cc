@@ -1,11 +1,15 @@
 // Goal: nothing that has left a cluster is given out again after its state has gone back.
 // Method: the drills of simulated runs, and the decisions about counters that they do not reach.
+// Clients that outlive a restore send their requests one by one to a single broker.
 #include <gtest/gtest.h>
 
+#include "broker/support/transaction_world.h"
 #include "controller/commands.h"
 #include "controller/features.h"
 #include "controller/rewinds.h"
+#include "node/lineage.h"
 #include "queue/orders.h"
+#include "sim/kafka/aimed/node_strikes.h"
 #include "sim/kafka/workloads/drills.h"
 
 namespace taffrail {
@@ -77,6 +81,92 @@ TEST(Rewinds, QueuesObeyACoordinatorWhoseDisksWereAllReplaced) {
   table.apply(fresh);
   table = queue::Table::decode(table.encode().view()).value();
   EXPECT_EQ(queue::OrderBook(table).judge(old), queue::OrderBook::Verdict::kStale);
+}
+
+struct RestoredBroker : test::TransactionCluster {
+  static NodeConfig config() {
+    NodeConfig c = test::transaction_config();
+    c.snapshot_entries = 2;
+    return c;
+  }
+  explicit RestoredBroker(int txn_version = 2) : TransactionCluster(txn_version, config(), {}, 1) {}
+
+  void restart(const std::function<void()>& while_stopped = [] {}) {
+    world.run_for(500_ms);
+    world.kill(machine);
+    while_stopped();
+    world.restart(machine);
+    ASSERT_EQ(cluster.await_settled(30_s), std::nullopt);
+  }
+  void copy(sim::NodeId from, sim::NodeId to) {
+    world.disk(to).image() = sim::copy_of(world.disk(from), world.stream(sim::StreamKind::kTest));
+  }
+  void back_up() {
+    restart([this] { copy(machine, backup); });
+  }
+  void restore(const std::string& name) {
+    world.start(backup);
+    world.run_fiber(backup, [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(begin_generation(task, {{runtime.disk()}}, name).has_value());
+    });
+    world.kill(backup);
+    restart([this] { copy(backup, machine); });
+  }
+  /// Gives the group of that name a member of that protocol. Returns the member's commit.
+  protocol::OffsetCommitRequest join(const std::string& group) {
+    protocol::OffsetCommitRequest request{.group_id = group, .member_id = "m"};
+    request.topics.emplace_back().name = "t";
+    request.topics[0].partitions.emplace_back().committed_offset = Offset(5);
+    int32_t& epoch = request.generation_id_or_member_epoch;
+    if (group == "consumer") {
+      protocol::ConsumerGroupHeartbeatRequest beat{.group_id = group, .member_id = "m"};
+      beat.rebalance_timeout_ms = 60'000;
+      beat.subscribed_topic_names = {"t"};
+      beat.topic_partitions.emplace();
+      epoch = ask(0, beat, 1).member_epoch;
+    } else if (group == "streams") {
+      protocol::StreamsGroupHeartbeatRequest beat{.group_id = group, .member_id = "m"};
+      beat.rebalance_timeout_ms = 60'000;
+      beat.topology.emplace().subtopologies.push_back(
+          {.subtopology_id = "0", .source_topics = {"t"}});
+      beat.active_tasks = beat.standby_tasks = beat.warmup_tasks.emplace();
+      epoch = ask(0, beat, 0).member_epoch;
+    } else {
+      protocol::JoinGroupRequest joining{.group_id = group, .session_timeout_ms = 60'000};
+      joining.rebalance_timeout_ms = 60'000;
+      joining.protocol_type = "consumer";
+      joining.protocols.push_back({"range", Slice("subscription"), {}});
+      const auto joined = ask(0, joining, 3);
+      epoch = joined.generation_id;
+      request.member_id = joined.member_id;
+      ask(0, protocol::SyncGroupRequest{group, epoch, joined.member_id}, 2);
+    }
+    return request;
+  }
+  protocol::ErrorCode commit_offset(const protocol::OffsetCommitRequest& request) {
+    return ask(0, request, 9).topics.at(0).partitions.at(0).error_code;
+  }
+
+  const sim::NodeId machine = cluster.broker(0);
+  const sim::NodeId backup = world.add_node({});
+};
+
+TEST(Restore, EvictsTheMembersOfEveryGroupOnce) {
+  using enum protocol::ErrorCode;
+  RestoredBroker w;
+  std::vector<protocol::OffsetCommitRequest> members;
+  for (const char* group : {"classic", "consumer", "streams"}) members.push_back(w.join(group));
+  for (const char* name : {"first", "second"}) {
+    w.back_up();
+    for (const auto& member : members) EXPECT_EQ(w.commit_offset(member), kNone) << member.group_id;
+    w.restore(name);
+    for (auto& member : members) {
+      EXPECT_EQ(w.commit_offset(member), kUnknownMemberId) << member.group_id;
+      member = w.join(member.group_id);
+    }
+  }
+  w.restart();
+  for (const auto& member : members) EXPECT_EQ(w.commit_offset(member), kNone) << member.group_id;
 }
 
 }  // namespace

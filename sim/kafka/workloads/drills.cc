@@ -6,6 +6,7 @@
 #include "controller/controller.h"
 #include "controller/rewinds.h"
 #include "node/lineage.h"
+#include "protocol/consumer_group_heartbeat.h"
 #include "protocol/init_producer_id.h"
 #include "record/builder.h"
 #include "sim/kafka/aimed/node_strikes.h"
@@ -54,6 +55,10 @@ class DrillRun final : public ClientActivity {
   bool settle(const std::vector<NodeId>& who = {});
   void as_client(const std::function<Result<>(Client&)>& attempt);
   ProducerId init_producer(const std::optional<std::string>& transactional_id);
+  template <class Request>
+  typename Request::Response ask_coordinator(protocol::CoordinatorType type,
+                                             const Request& request);
+  protocol::ConsumerGroupHeartbeatResponse heartbeat(int32_t epoch);
   void write(Writer& writer);
   void copy_disks(NodeId from, NodeId to);
   void run_command(NodeId machine);
@@ -104,6 +109,32 @@ ProducerId DrillRun::init_producer(const std::optional<std::string>& transaction
          "producer id {} is given out twice with epoch {}", told.producer_id.value,
          told.producer_epoch.value);
   return told.producer_id;
+}
+
+// The group and the transactional id are both named "drill".
+template <class Request>
+typename Request::Response DrillRun::ask_coordinator(protocol::CoordinatorType type,
+                                                     const Request& request) {
+  typename Request::Response told;
+  as_client([&](Client& c) -> Result<> {
+    client::CoordinatorLink link(c.view, "drill", type);
+    const auto answer = link.ask(c.task, request, c.in(2_s));
+    const bool has_moved = answer && link.moved(answer->error_code);
+    link.close(c.task);
+    told = TRY(answer);
+    return has_moved ? fail(Errc::kUnavailable) : Result<>();
+  });
+  return told;
+}
+
+protocol::ConsumerGroupHeartbeatResponse DrillRun::heartbeat(int32_t epoch) {
+  protocol::ConsumerGroupHeartbeatRequest beat;
+  beat.group_id = beat.member_id = "drill";
+  beat.member_epoch = epoch;
+  beat.rebalance_timeout_ms = 60'000;
+  beat.subscribed_topic_names = {place_.topic};
+  beat.topic_partitions.emplace();
+  return ask_coordinator(protocol::CoordinatorType::kGroup, beat);
 }
 
 Partition& DrillRun::leader(const client::TopicPartition& of) const {
@@ -172,6 +203,7 @@ void DrillRun::restore(bool by_command) {
   if (!settle()) return;
   write(writers[0]);
   if (by_command) init_producer("drill");
+  const int32_t member_epoch = by_command ? heartbeat(0).member_epoch : 0;
   if (!settle()) return;
   const std::string id = cluster_.node(0)->context().cluster_for_clients();
   std::vector<NodeId> backups;
@@ -202,6 +234,9 @@ void DrillRun::restore(bool by_command) {
     world_.after(1_ms * draws_.draw_between(0, 1'000, "until it returns"),
                  [this, missed] { world_.restart(cluster_.broker(missed)); });
   if (!settle(restored)) return;
+  if (by_command)
+    expect(heartbeat(member_epoch).error_code == protocol::ErrorCode::kUnknownMemberId,
+           "a member of a group outlives a restore");
   for (int left = 8; left > 0; --left) write(writers[draws_.draw(3, "writer")]);
   if (by_command) judge_generation(missed, epoch);
   for (uint32_t i = 0; i < 3 && !look(); ++i)
@@ -300,6 +335,7 @@ std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
   options.config.storage.wal_segment_bytes = 256_KiB;
   options.config.storage.scale_down = 256;
   options.config.transactions.partitions = 1;
+  options.config.groups.offsets_partitions = 1;
   options.config.housekeeping_interval = 500_ms;
   SimCluster cluster(world, options);
   DrillRun run(cluster);

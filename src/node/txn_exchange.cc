@@ -66,6 +66,11 @@ uint64_t TxnExchange::write_marker(const PartitionKey& partition, const Transact
               .waiter = {.marked = std::move(done)}});
 }
 
+ProducerId TxnExchange::first_producer_after_restore() {
+  const Rewound& rewound = broker_.controller().image().rewound();
+  return ProducerId(rewound.generation.is_zero() ? 0 : rewound.first_producer_id);
+}
+
 void TxnExchange::finish_join(const Request& request, Joined joined) {
   join_bytes_ -= bytes_of_join(std::get<txn::JoinMessage>(request.message.body).transaction);
   request.waiter.joined(joined);

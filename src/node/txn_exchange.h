@@ -33,6 +33,7 @@ class TxnExchange final : public Exchange<txn::Envelope, TxnWaiter>,
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override {
     return broker_.new_producer_id(task, deadline);
   }
+  ProducerId first_producer_after_restore() override;
 
  private:
   // Asking.

@@ -30,6 +30,10 @@ bool is_repeated(const Transaction& known, const Identity& producer) {
   return known.last != Identity{} && producer == known.last;
 }
 
+bool predates_restore(const Transaction& known, const Moment& moment) {
+  return known.producer.producer < moment.first_after_restore;
+}
+
 /// The producer has its next epoch, or the next id where its epochs have run out or may repeat.
 Decision raise_epoch(Transaction next, const Identity& last, const Moment& moment,
                      ProducerId least = ProducerId(0)) {
@@ -87,8 +91,8 @@ Decision init(const Transaction* known, const InitRequest& request, const Moment
   const bool repeated = same && is_repeated(*known, request.has);
   if (same && !repeated && request.has != had) return answer(error_of_other(*known, request.has));
   if (known->is_being_ended()) return wait_for(Wait::kForMarkers);
-  if (repeated) return as_it_is();
-  const Identity last = same ? had : Identity{};
+  if (repeated && !predates_restore(*known, moment)) return as_it_is();
+  const Identity last = request.has;
   if (known->status == Status::kOngoing) {
     Decision aborts = prepare(*known, false, true, last, moment);
     if (aborts.next) aborts.wait = Wait::kForMarkers;
@@ -109,9 +113,10 @@ Decision end(const Transaction* known, const EndRequest& request, const Moment& 
     const bool ended = known->status != Status::kEmpty && known->status != Status::kOngoing;
     return answer(ended ? error_of_repeated(*known, request) : ErrorCode::kProducerFenced);
   }
-  if (known->status == Status::kOngoing && request.commit &&
-      known->start_ms < request.least_start_ms) {
-    // The producer is then answered as after a timeout.
+  if (request.commit && predates_restore(*known, moment)) {
+    // The producer is answered as after a timeout.
+    if (known->status != Status::kOngoing)
+      return answer(request.version < 2 ? ErrorCode::kProducerFenced : ErrorCode::kInvalidTxnState);
     Decision aborts = abort(*known, moment);
     if (aborts.next) aborts.wait = Wait::kForMarkers;
     return aborts;
@@ -135,6 +140,8 @@ Decision end(const Transaction* known, const EndRequest& request, const Moment& 
 Decision add(const Transaction* known, const AddRequest& request, const Moment& moment) {
   if (known == nullptr) return answer(ErrorCode::kInvalidProducerIdMapping);
   if (request.producer != known->current()) return answer(error_of_other(*known, request.producer));
+  // Clients know this error from an expired id.
+  if (predates_restore(*known, moment)) return answer(ErrorCode::kInvalidProducerIdMapping);
   if (request.partitions.empty()) return as_it_is();
   const bool ongoing = known->status == Status::kOngoing;
   const bool all = ongoing && std::ranges::all_of(request.partitions, [&](const auto& partition) {

@@ -29,6 +29,9 @@ struct Moment {
   WallTime wall;
   /// An id that no producer has; kNoProducer: none is at hand.
   ProducerId spare = kNoProducer;
+  /// Lower ids were given out before a restore. Their producers may be in a transaction that the
+  /// restore has undone, so they add no partition and commit nothing, and init() replaces the id.
+  ProducerId first_after_restore{0};
 };
 
 struct Decision {
@@ -56,8 +59,6 @@ struct EndRequest {
   Identity producer;
   bool commit = false;
   uint8_t version = 2;
-  /// A transaction that began before this time may have lost records in a restore.
-  int64_t least_start_ms = INT64_MIN;
 };
 Decision end(const Transaction* known, const EndRequest& request, const Moment& moment);
 

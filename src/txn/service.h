@@ -34,6 +34,8 @@ class Links {
   virtual void cancel(uint64_t ticket) = 0;
   /// A producer id that nobody else has. Errors: the controller did not answer.
   virtual Result<ProducerId> new_producer_id(Task& task, Instant deadline) = 0;
+  /// See Moment::first_after_restore.
+  virtual ProducerId first_producer_after_restore() = 0;
 };
 
 struct Answer {
@@ -123,7 +125,9 @@ class Service final : public coordinator::Replica {
   // Records, markers and timeouts (service_progress.cc).
   /// The state that the log will hold once all that is appended is committed; null if none.
   const Transaction* newest(const std::string& id) const;
-  Moment moment() const { return {partition().clearances().stamp(), spare_}; }
+  Moment moment() const {
+    return {partition().clearances().stamp(), spare_, links_.first_producer_after_restore()};
+  }
   /// Appends the next state of an id. After an error the leadership may be over.
   protocol::ErrorCode write(const std::string& id, std::optional<Transaction> next);
   void set_timer(const std::string& id, Instant at);

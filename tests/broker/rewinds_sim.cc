@@ -169,5 +169,29 @@ TEST(Restore, EvictsTheMembersOfEveryGroupOnce) {
   for (const auto& member : members) EXPECT_EQ(w.commit_offset(member), kNone) << member.group_id;
 }
 
+void expect_restore_to_end_transaction(int version, bool is_open_in_backup) {
+  using enum protocol::ErrorCode;
+  SCOPED_TRACE(fmt::format("version {}, open in the backup: {}", version, is_open_in_backup));
+  RestoredBroker w(version);
+  ASSERT_EQ(w.send(0, "a"), kNone);
+  if (!is_open_in_backup) w.commit();
+  w.back_up();
+  ASSERT_EQ(w.send(1, "lost"), kNone);
+  w.restore("first");
+  EXPECT_EQ(w.send(2, "rest"), kInvalidProducerIdMapping);
+  EXPECT_EQ(w.commit(), version == 1 ? kProducerFenced : kInvalidTxnState);
+  const protocol::InitProducerIdRequest again{w.id, 60'000, w.producer.producer, w.producer.epoch};
+  const auto told = w.ask(0, again, 5);
+  w.producer = {told.producer_id, told.producer_epoch};
+  EXPECT_EQ(w.send(2, "b"), kNone);
+  EXPECT_EQ(w.commit(), kNone);
+  EXPECT_EQ(w.read(0) + w.read(1) + w.read(2), is_open_in_backup ? "b" : "ab");
+}
+
+TEST(Restore, EndsEveryTransaction) {
+  for (const int version : {1, 2})
+    for (const bool is_open : {false, true}) expect_restore_to_end_transaction(version, is_open);
+}
+
 }  // namespace
 }  // namespace taffrail

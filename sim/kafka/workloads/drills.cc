@@ -6,6 +6,7 @@
 #include "controller/controller.h"
 #include "controller/rewinds.h"
 #include "node/lineage.h"
+#include "protocol/add_offsets_to_txn.h"
 #include "protocol/consumer_group_heartbeat.h"
 #include "protocol/init_producer_id.h"
 #include "record/builder.h"
@@ -63,12 +64,14 @@ class DrillRun final : public ClientActivity {
   void copy_disks(NodeId from, NodeId to);
   void run_command(NodeId machine);
   Partition& leader(const client::TopicPartition& of) const;
+  void judge_survivors(int32_t member_epoch, std::pair<ProducerId, ProducerEpoch> producer);
   void judge_generation(uint32_t missed, Term epoch_before);
 
   Stream& draws_;
   const client::TopicPartition place_{"drill", 0};
   const client::TopicPartition brief_{"brief", 0};
   std::set<std::pair<ProducerId, ProducerEpoch>> given_;
+  std::pair<ProducerId, ProducerEpoch> last_given_;
 };
 
 bool DrillRun::settle(const std::vector<NodeId>& who) {
@@ -105,9 +108,9 @@ ProducerId DrillRun::init_producer(const std::optional<std::string>& transaction
     }
     return told.error_code == protocol::ErrorCode::kNone ? Result<>() : fail(Errc::kUnavailable);
   });
-  expect(given_.insert({told.producer_id, told.producer_epoch}).second,
-         "producer id {} is given out twice with epoch {}", told.producer_id.value,
-         told.producer_epoch.value);
+  last_given_ = {told.producer_id, told.producer_epoch};
+  expect(given_.insert(last_given_).second, "producer id {} is given out twice with epoch {}",
+         told.producer_id.value, told.producer_epoch.value);
   return told.producer_id;
 }
 
@@ -203,6 +206,7 @@ void DrillRun::restore(bool by_command) {
   if (!settle()) return;
   write(writers[0]);
   if (by_command) init_producer("drill");
+  const auto producer = last_given_;
   const int32_t member_epoch = by_command ? heartbeat(0).member_epoch : 0;
   if (!settle()) return;
   const std::string id = cluster_.node(0)->context().cluster_for_clients();
@@ -234,14 +238,23 @@ void DrillRun::restore(bool by_command) {
     world_.after(1_ms * draws_.draw_between(0, 1'000, "until it returns"),
                  [this, missed] { world_.restart(cluster_.broker(missed)); });
   if (!settle(restored)) return;
-  if (by_command)
-    expect(heartbeat(member_epoch).error_code == protocol::ErrorCode::kUnknownMemberId,
-           "a member of a group outlives a restore");
+  if (by_command) judge_survivors(member_epoch, producer);
   for (int left = 8; left > 0; --left) write(writers[draws_.draw(3, "writer")]);
   if (by_command) judge_generation(missed, epoch);
   for (uint32_t i = 0; i < 3 && !look(); ++i)
     expect(cluster_.node(i)->context().cluster_for_clients() == id,
            "broker {} tells clients another cluster id after the restore", i + 1);
+}
+
+// The backup knows both clients, which may have read or written what is now lost.
+void DrillRun::judge_survivors(int32_t member_epoch,
+                               std::pair<ProducerId, ProducerEpoch> producer) {
+  using enum protocol::ErrorCode;
+  expect(heartbeat(member_epoch).error_code == kUnknownMemberId,
+         "a member of a group outlives a restore");
+  const protocol::AddOffsetsToTxnRequest add{"drill", producer.first, producer.second, "drill"};
+  expect(ask_coordinator(protocol::CoordinatorType::kTransaction, add).error_code != kNone,
+         "a transaction continues across a restore");
 }
 
 void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {

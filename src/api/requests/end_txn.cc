@@ -7,15 +7,9 @@
 namespace taffrail::handlers {
 
 Outcome<protocol::EndTxnResponse> end_txn(const Request& request, protocol::EndTxnRequest message) {
-  // The base of revisions is the time of the rewind. Newer producers do not depend on that clock.
-  const Rewound& rewound = request.broker.controller().image().rewound();
-  const bool predates_restore =
-      !rewound.generation.is_zero() && message.producer_id.value < rewound.first_producer_id;
-  const txn::EndRequest end{
-      .producer = {message.producer_id, message.producer_epoch},
-      .commit = message.committed,
-      .version = request.version >= 5 ? uint8_t{2} : uint8_t{1},
-      .least_start_ms = predates_restore ? rewound.revision_base / 1000 : INT64_MIN};
+  const txn::EndRequest end{.producer = {message.producer_id, message.producer_epoch},
+                            .commit = message.committed,
+                            .version = request.version >= 5 ? uint8_t{2} : uint8_t{1}};
   return when_decided<protocol::EndTxnResponse>(
       ask_transactions(request.broker, message.transactional_id, &txn::Service::end_transaction,
                        end),

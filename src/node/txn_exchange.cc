@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "api/transactions.h"
+#include "controller/features.h"
 #include "txn/notes.h"
 
 namespace taffrail {
@@ -57,6 +58,10 @@ void TxnExchange::join(const PartitionKey& key, const std::string& topic,
        .message = {0, txn::JoinMessage{*coordinator, key, topic, transaction}},
        .waiter = {.joined = std::move(done)},
        .give_up = broker_.runtime().now() + kJoinTimeout});
+}
+
+bool TxnExchange::may_log_starts() {
+  return feature_level(broker_.controller().image(), kFormatVersion) >= kOperationsFormatLevel;
 }
 
 uint64_t TxnExchange::write_marker(const PartitionKey& partition, const TransactionMark& mark,

@@ -27,6 +27,7 @@ class TxnExchange final : public Exchange<txn::Envelope, TxnWaiter>,
   /// Calls `done` at once if the cluster has no coordinators, or too many joins wait.
   void join(const PartitionKey& key, const std::string& topic, const TransactionRef& transaction,
             std::function<void(Joined)> done) override;
+  bool may_log_starts() override;
   uint64_t write_marker(const PartitionKey& partition, const TransactionMark& mark,
                         std::function<void()> done) override;
   void cancel(uint64_t ticket) override { take(ticket); }

@@ -172,6 +172,9 @@ bool PartitionState::apply_command(const Entry& entry) {
     case PartitionCommand::Kind::kGiveUp:
       queues.lose_all();
       break;
+    case PartitionCommand::Kind::kBeginTransaction:
+      producers.apply_begin(command->producer, {command->transaction, entry.meta.index});
+      break;
   }
   return false;
 }
@@ -203,10 +206,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
     for (const Entry& entry : *entries) {
       next = entry.meta.index + 1;
       // Applied meanwhile: then it is not speculation any more.
-      if (entry.meta.index <= owner.applied().index || entry.meta.kind != EntryKind::kBatch)
-        continue;
-      if (const Result<BatchView> batch = BatchView::parse(entry.payload); batch)
-        producers.speculate(*batch, entry.meta.id());
+      if (entry.meta.index > owner.applied().index) producers.speculate(entry);
     }
   }
   if (!current()) return;

@@ -20,6 +20,9 @@ Slice PartitionCommand::encode() const {
     out.i64(start.value);
   } else if (kind == Kind::kQueue) {
     change.encode(out);
+  } else if (kind == Kind::kBeginTransaction) {
+    out.i64(producer.value);
+    out.i64(transaction);
   } else if (kind == Kind::kExpireProducers) {
     out.u32(static_cast<uint32_t>(producers.size()));
     for (const auto& [id, entry] : producers) {
@@ -46,6 +49,9 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
     command.start = Offset(in.i64());
   } else if (command.kind == Kind::kQueue) {
     command.change = TRY(queue::Change::decode(in.bytes(in.left())));
+  } else if (command.kind == Kind::kBeginTransaction) {
+    command.producer = ProducerId(in.i64());
+    command.transaction = in.i64();
   } else if (command.kind == Kind::kExpireProducers) {
     for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       const ProducerId id(in.i64());

@@ -1,5 +1,5 @@
-// The entries of a partition's log that take no offset: they delete something on every replica, or
-// change a queue.
+// The entries of a partition's log that take no offset: they delete something on every replica,
+// change a queue, or identify a transaction.
 #pragma once
 
 #include <utility>
@@ -20,7 +20,8 @@ struct PartitionCommand {
     kExpireProducers = 2,
     kForget = 3,
     kQueue = 4,
-    kGiveUp = 5
+    kGiveUp = 5,
+    kBeginTransaction = 6
   };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
@@ -29,6 +30,10 @@ struct PartitionCommand {
   /// kExpireProducers: id and newest batch.
   std::vector<std::pair<ProducerId, EntryId>> producers;
   queue::Change change = {};  ///< kQueue.
+  /// kBeginTransaction: the producer's next batches belong to the transaction of this
+  /// Joined::start.
+  ProducerId producer = kNoProducer;
+  int64_t transaction = 0;
 
   Slice encode() const;
   static Result<PartitionCommand> decode(ByteView bytes);

@@ -36,7 +36,8 @@ class GivingUp {
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
   Result<> for_batches(LogIndex from, LogIndex end,
-                       const std::function<bool(const BatchView&, EntryId)>& visit);
+                       const std::function<bool(const BatchView&, EntryId)>& visit,
+                       const std::function<void(ProducerId)>& on_begin = {});
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
   void rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers);
 
@@ -164,15 +165,21 @@ Result<> GivingUp::fill_first_hole() {
 }
 
 Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
-                               const std::function<bool(const BatchView&, EntryId)>& visit) {
+                               const std::function<bool(const BatchView&, EntryId)>& visit,
+                               const std::function<void(ProducerId)>& on_begin) {
   while (from < end) {
     const auto most = static_cast<size_t>(std::min<int64_t>(end - from, 1024));
     const std::vector<Entry> entries = TRY(p_.log.read_entries(task_, from, 1_MiB, most));
     if (entries.empty() || p_.stopping) return fail(Errc::kBusy, "the leader has changed");
-    for (const Entry& entry : entries)
+    for (const Entry& entry : entries) {
       if (entry.meta.kind == EntryKind::kBatch &&
           !visit(TRY(BatchView::parse(entry.payload)), entry.meta.id()))
         return {};
+      if (entry.meta.kind != EntryKind::kCommand || !on_begin) continue;
+      const auto command = PartitionCommand::decode(entry.payload);
+      if (command && command->kind == PartitionCommand::Kind::kBeginTransaction)
+        on_begin(command->producer);
+    }
     from = entries.back().meta.index + 1;
   }
   return {};
@@ -214,8 +221,8 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
   return markers;
 }
 
-// A producer that goes on in a new epoch has surely lost a marker. One that goes on with a marker
-// has lost none, unless the gap is wide enough to hold a part of its next transaction too.
+// A producer that begins a transaction or an epoch has surely lost a marker. One that goes on with
+// a marker has lost none, unless the gap is wide enough to hold a part of its next transaction too.
 void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers) {
   enum class Next : uint8_t { kNewEpoch, kUnknown, kSameEpoch, kMarker };
   std::map<ProducerId, ProducerEpoch> unseen;
@@ -224,14 +231,18 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
     unseen[marker.producer] = marker.epoch;
     next[marker.producer] = Next::kUnknown;
   }
-  // Further damage only leaves the rest unknown.
-  (void)for_batches(gap.end, p_.log.committed() + 1, [&](const BatchView& batch, EntryId) {
+  const auto on_begin = [&](ProducerId producer) {
+    if (unseen.erase(producer) > 0) next[producer] = Next::kNewEpoch;
+  };
+  const auto on_batch = [&](const BatchView& batch, EntryId) {
     if (const auto found = unseen.extract(batch.producer_id()))
       next[found.key()] = batch.is_control()                        ? Next::kMarker
                           : batch.producer_epoch() > found.mapped() ? Next::kNewEpoch
                                                                     : Next::kSameEpoch;
     return !unseen.empty();
-  });
+  };
+  // Further damage only leaves the rest unknown.
+  (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_begin);
   const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
   std::ranges::stable_sort(markers, {}, rank);
   if (gap.end - gap.first == 1)

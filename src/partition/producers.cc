@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "partition/command.h"
 
 namespace taffrail {
 namespace {
@@ -12,6 +13,8 @@ namespace {
 constexpr uint16_t kProducersFormat = 1;
 /// With transactions: written only once a partition had one.
 constexpr uint16_t kProducersFormatWithTransactions = 2;
+/// Written only while the log names the start of an open transaction.
+constexpr uint16_t kProducersFormatWithBegins = 3;
 
 void write_entry(ByteWriter& out, EntryId entry) {
   out.i64(entry.index.value);
@@ -107,6 +110,14 @@ const ProducerState* ProducerTable::find(ProducerId id) const {
   return nullptr;
 }
 
+int64_t ProducerTable::start_of(ProducerId id) const {
+  const auto& begins = pending_begins_.contains(id) ? pending_begins_ : begins_;
+  const auto it = begins.find(id);
+  const ProducerState* state = find(id);
+  if (it == begins.end() || (state != nullptr && state->ended > it->second.index)) return 0;
+  return it->second.start;
+}
+
 ProducerVerdict ProducerTable::check(const BatchView& batch) const {
   using Kind = ProducerVerdict::Kind;
   CHECK(batch.has_producer(), "only a producer has sequences");
@@ -169,6 +180,22 @@ void ProducerTable::speculate(const BatchView& batch, EntryId entry) {
     add_marker(speculated(batch.producer_id()), batch, *marker, entry);
 }
 
+void ProducerTable::speculate(const Entry& entry) {
+  if (entry.meta.kind == EntryKind::kBatch) {
+    if (const auto batch = BatchView::parse(entry.payload)) speculate(*batch, entry.meta.id());
+  } else if (entry.meta.kind == EntryKind::kCommand) {
+    const auto command = PartitionCommand::decode(entry.payload);
+    if (command && command->kind == PartitionCommand::Kind::kBeginTransaction)
+      speculate_begin(command->producer, {command->transaction, entry.meta.index});
+  }
+}
+
+void ProducerTable::apply_begin(ProducerId id, TransactionBegin begin) {
+  begins_[id] = begin;
+  const auto it = pending_begins_.find(id);
+  if (it != pending_begins_.end() && it->second.index <= begin.index) pending_begins_.erase(it);
+}
+
 void ProducerTable::apply(const BatchView& batch, EntryId entry) {
   if (!batch.has_producer()) return;
   const ProducerId id = batch.producer_id();
@@ -182,6 +209,7 @@ void ProducerTable::apply(const BatchView& batch, EntryId entry) {
   else
     state.add(batch, entry);
   count_in(state);
+  if (marker) begins_.erase(id);
   if (state.open != open) change_open(id, open, state.open);
   if (marker && !marker->commit && open != kNoOffset)
     aborted_.add({id, open, batch.base_offset(),
@@ -202,6 +230,7 @@ void ProducerTable::apply_expiry(ProducerId producer, EntryId newest) {
   change_open(producer, it->second.open, kNoOffset);
   count_out(it->second);
   applied_.erase(it);
+  begins_.erase(producer);
 }
 
 void ProducerTable::cut(EntryId last, Offset end) {
@@ -222,6 +251,8 @@ void ProducerTable::cut(EntryId last, Offset end) {
     table.count_in(state);
     table.change_open(id, kNoOffset, state.open);
   }
+  for (const auto& [id, begin] : begins_)
+    if (begin.index <= last.index) table.begins_.emplace(id, begin);
   *this = std::move(table);
 }
 
@@ -237,7 +268,24 @@ void ProducerTable::count_out(const ProducerState& state) {
 
 size_t ProducerTable::encoded_bytes() const {
   const size_t plain = 6 + 11 * applied_.size() + 40 * batches_;
-  return is_plain() ? plain : plain + 40 * applied_.size() + 4 + 32 * aborted_.size();
+  const size_t begins = begins_.empty() ? 0 : 4 + 24 * begins_.size();
+  return is_plain() ? plain : plain + 40 * applied_.size() + 4 + 32 * aborted_.size() + begins;
+}
+
+void ProducerTable::encode_begins(ByteWriter& out) const {
+  out.u32(static_cast<uint32_t>(begins_.size()));
+  for (const auto& [id, begin] : begins_) {
+    out.i64(id.value);
+    out.i64(begin.start);
+    out.i64(begin.index.value);
+  }
+}
+
+void ProducerTable::decode_begins(ByteReader& in) {
+  for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const ProducerId id(in.i64());
+    begins_[id] = {in.i64(), LogIndex(in.i64())};
+  }
 }
 
 // Fresh memory costs more than the encoding does, so the bytes pass through one small buffer.
@@ -253,7 +301,10 @@ Slice ProducerTable::encode() const {
     rest = rest.subspan(out.size());
     out.clear();
   };
-  out.u16(plain ? kProducersFormat : kProducersFormatWithTransactions);
+  if (begins_.empty())
+    out.u16(plain ? kProducersFormat : kProducersFormatWithTransactions);
+  else
+    out.u16(kProducersFormatWithBegins);
   out.u32(static_cast<uint32_t>(applied_.size()));
   for (const auto& [id, state] : applied_) {
     if (out.size() >= kBufferBytes) flush();
@@ -275,6 +326,7 @@ Slice ProducerTable::encode() const {
     out.i64(state.coordinator.value);
   }
   if (!plain) aborted_.encode(out);
+  if (!begins_.empty()) encode_begins(out);
   flush();
   CHECK(rest.empty(), "the table knows its size");
   return encoded;
@@ -283,12 +335,12 @@ Slice ProducerTable::encode() const {
 Result<> ProducerTable::decode(ByteView bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
-  if (in.ok() && (format == 0 || format > kProducersFormatWithTransactions))
+  if (in.ok() && (format == 0 || format > kProducersFormatWithBegins))
     return fail(
         Errc::kUnsupported,
         fmt::format(
             "the producer snapshot has format {}, but this version reads only formats up to {}",
-            format, kProducersFormatWithTransactions));
+            format, kProducersFormatWithBegins));
   const bool plain = format == kProducersFormat;
   ProducerTable table;
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
@@ -321,6 +373,7 @@ Result<> ProducerTable::decode(ByteView bytes) {
   }
   if (!plain && !table.aborted_.decode(in))
     return fail(Errc::kCorrupt, "producer snapshot: invalid list of aborted transactions");
+  if (format == kProducersFormatWithBegins) table.decode_begins(in);
   if (!in.done()) return fail(Errc::kCorrupt, "producer snapshot: truncated or too long");
   for (const auto& [id, state] : table.applied_) table.count_in(state);
   *this = std::move(table);

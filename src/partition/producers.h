@@ -70,6 +70,12 @@ class ProducerState {
   size_t count_ = 0;
 };
 
+/// The entry that precedes a transaction's first batch, and tells it from others of the same epoch.
+struct TransactionBegin {
+  int64_t start = 0;  ///< Joined::start.
+  LogIndex index;
+};
+
 /// The result of checking a batch's epoch and sequence.
 struct ProducerVerdict {
   enum class Kind : uint8_t {
@@ -94,14 +100,24 @@ class ProducerTable {
   ProducerVerdict check(const BatchView& batch) const;
   /// The state that decisions use; null for an unknown producer.
   const ProducerState* find(ProducerId id) const;
+  /// The start of the transaction that the producer has begun since its last marker; 0 if the log
+  /// names none.
+  int64_t start_of(ProducerId id) const;
 
   /// Leader: records that `batch` was appended at `entry`, uncommitted.
   void speculate(const BatchView& batch, EntryId entry);
+  /// The same for an entry of any kind.
+  void speculate(const Entry& entry);
+  void speculate_begin(ProducerId id, TransactionBegin begin) { pending_begins_[id] = begin; }
   /// The leader's uncommitted entries are not ours to reckon with any more.
-  void drop_speculation() { pending_.clear(); }
+  void drop_speculation() {
+    pending_.clear();
+    pending_begins_.clear();
+  }
 
   /// `batch` at `entry` is committed. Batches without a producer change nothing.
   void apply(const BatchView& batch, EntryId entry);
+  void apply_begin(ProducerId id, TransactionBegin begin);
   /// Applies a committed expiry: forgets the producer if its newest batch or marker is still
   /// `newest`.
   void apply_expiry(ProducerId producer, EntryId newest);
@@ -132,13 +148,19 @@ class ProducerTable {
   /// Adds a state of `applied_` to the two sums below, or takes it out of them.
   void count_in(const ProducerState& state);
   void count_out(const ProducerState& state);
-  bool is_plain() const { return aborted_.size() == 0 && plain_ == applied_.size(); }
+  bool is_plain() const {
+    return aborted_.size() == 0 && plain_ == applied_.size() && begins_.empty();
+  }
+  void encode_begins(ByteWriter& out) const;
+  void decode_begins(ByteReader& in);
   std::map<ProducerId, ProducerState> applied_;
   size_t batches_ = 0;                 ///< Remembered batches.
   size_t plain_ = 0;                   ///< Producers that fit in the format without transactions.
   std::map<Offset, ProducerId> open_;  ///< By first offset: open transactions of `applied_`.
   AbortedRanges aborted_;
+  std::map<ProducerId, TransactionBegin> begins_;  ///< Until the producer's next marker.
   std::map<ProducerId, ProducerState> pending_;
+  std::map<ProducerId, TransactionBegin> pending_begins_;
 };
 
 }  // namespace taffrail

@@ -18,13 +18,6 @@ const NoteKind kNoteRepeatedMarker("partition.repeated_marker");
 const NoteKind kNoteRefuseMarker("partition.refuse_marker");
 const NoteKind kNoteLostMarker("partition.lost_marker");
 
-// A transaction of an earlier epoch is still open only if the log has lost its marker. Its outcome
-// is unknown, and the ordered transaction has no batch here.
-bool would_commit_earlier_transaction(const TransactionMark& order, const ProducerState* state) {
-  return order.commit && state != nullptr && state->open != kNoOffset &&
-         state->epoch.value < order.epoch.value - (order.version >= 2 ? 1 : 0);
-}
-
 }  // namespace
 
 void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
@@ -69,9 +62,15 @@ void TransactionParticipant::join(const TransactionRef& transaction,
 /// Whether this transaction may append: it already has, or its coordinator has allowed it.
 bool TransactionParticipant::takes_part(ProducerId producer, ProducerEpoch epoch) const {
   const ProducerState* state = p_.producers.find(producer);
-  if (state != nullptr && state->has_open(epoch)) return true;
+  if (state != nullptr && state->has_open(epoch) && inherited_start(producer) == 0) return true;
   const auto permission = permitted_.find(producer);
   return permission != permitted_.end() && permission->second.epoch == epoch;
+}
+
+int64_t TransactionParticipant::inherited_start(ProducerId producer) const {
+  const ProducerState* state = p_.producers.find(producer);
+  if (state == nullptr || state->open == kNoOffset || permitted_.contains(producer)) return 0;
+  return p_.producers.start_of(producer);
 }
 
 // A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
@@ -166,6 +165,35 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
   return std::nullopt;
 }
 
+// A coordinator begins a transaction only when all markers of the last one are committed.
+std::optional<Fault> TransactionParticipant::begin(const TransactionRef& transaction,
+                                                   const Joined& answer) {
+  const ProducerId producer = transaction.producer;
+  const ProducerState* state = p_.producers.find(producer);
+  const int64_t inherited = inherited_start(producer);
+  const bool lost_marker = inherited != 0 && inherited < answer.start;
+  const bool is_open = state != nullptr && state->open != kNoOffset && !lost_marker;
+  const bool logs_start = transaction.version < 2 && !is_open && coordinators_->may_log_starts();
+  if (lost_marker || logs_start)
+    if (auto refused = p_.refuse_all()) return refused;
+  if (lost_marker) {
+    const EndMarker marker{producer, state->epoch, false,
+                           static_cast<int32_t>(answer.coordinator.value)};
+    note_lost_marker(producer);
+    if (!p_.put(make_end_marker(marker, p_.options.clearances->stamp().ms))) return p_.not_leader();
+  }
+  if (logs_start) {
+    PartitionCommand command;
+    command.kind = PartitionCommand::Kind::kBeginTransaction;
+    command.producer = producer;
+    command.transaction = answer.start;
+    if (!p_.propose(command)) return p_.not_leader();
+    p_.producers.speculate_begin(producer, {answer.start, p_.log.last_index()});
+  }
+  permitted_[producer] = {transaction.epoch, transaction.version, answer.start};
+  return std::nullopt;
+}
+
 void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
                                        const Joined& answer) {
   const auto it = joining_.find(producer);
@@ -174,8 +202,14 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
   joining_.erase(it);
   CHECK(!asked.items.empty(), "a question is asked for somebody");
   const TransactionRef transaction = asked.items.front().transaction;
-  const std::optional<Fault> fault = fault_of(asked, answer);
-  if (!fault) permitted_[producer] = {transaction.epoch, transaction.version, answer.start};
+  // All items are subtracted first, because an append may end the leadership, which resets
+  // the count.
+  for (const JoiningItem& item : asked.items) {
+    CHECK(joining_bytes_ >= item.size_bytes(), "every waiting item is counted");
+    joining_bytes_ -= item.size_bytes();
+  }
+  std::optional<Fault> fault = fault_of(asked, answer);
+  if (!fault) fault = begin(transaction, answer);
   p_.runtime.note(kNoteJoined, [&](Note& note) {
     if (fault)
       note.says("refuses {} waiting writes of producer {} epoch {} to {}: {}", asked.items.size(),
@@ -186,12 +220,6 @@ void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
     note.about(subject::producer(producer.value, transaction.epoch.value, transaction.epoch.value))
         .about(subject::transactional_id(transaction.id));
   });
-  // All items are subtracted first, because one that proceeds may end the leadership, which resets
-  // the count.
-  for (const JoiningItem& item : asked.items) {
-    CHECK(joining_bytes_ >= item.size_bytes(), "every waiting item is counted");
-    joining_bytes_ -= item.size_bytes();
-  }
   for (JoiningItem& item : asked.items) {
     // An item from another epoch needs its own request.
     if (!fault || item.transaction.epoch != transaction.epoch)
@@ -211,6 +239,28 @@ void TransactionParticipant::end_leadership(const Fault& fault) {
 }
 
 // --- Markers.
+
+// An earlier transaction is still open only if the log has lost its marker. Its outcome is unknown,
+// and the ordered transaction has no batch here.
+bool TransactionParticipant::would_commit_earlier_transaction(const TransactionMark& order) const {
+  const ProducerState* state = p_.producers.find(order.producer);
+  if (!order.commit || state == nullptr || state->open == kNoOffset) return false;
+  if (order.version >= 2) return state->epoch.value < order.epoch.value - 1;
+  const int64_t inherited = inherited_start(order.producer);
+  return state->epoch < order.epoch || (inherited != 0 && inherited < order.start);
+}
+
+void TransactionParticipant::note_lost_marker(ProducerId producer) const {
+  const ProducerState& state = *p_.producers.find(producer);
+  const std::string what = fmt::format(
+      "the transaction of producer {} that began at offset {} has lost its marker, and is aborted",
+      producer.value, state.open.value);
+  p_.runtime.log().warn("partition", "{}: {}", p_.name(), what);
+  p_.runtime.note(kNoteLostMarker, [&](Note& note) {
+    note.says("finds in {} that {}", p_.key.text(), what)
+        .about(subject::producer(producer.value, state.epoch.value, state.epoch.value));
+  });
+}
 
 std::optional<EntryId> TransactionParticipant::find_marker(const TransactionMark& order) const {
   const ProducerState* state = p_.producers.find(order.producer);
@@ -244,12 +294,8 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     note_order(kNoteRefuseMarker, order, "refuses, because it knows a newer coordinator,", {});
     return done(Marked::kReplaced);
   }
-  if (would_commit_earlier_transaction(order, state)) {
-    p_.runtime.log().warn("partition",
-                          "{}: the transaction of producer {} that began at offset {} has lost its "
-                          "marker, and is aborted",
-                          p_.name(), order.producer.value, state->open.value);
-    note_order(kNoteLostMarker, order, "aborts an earlier transaction in place of", {});
+  if (would_commit_earlier_transaction(order)) {
+    note_lost_marker(order.producer);
     TransactionMark instead = order;
     instead.commit = false;
     return mark(instead, std::move(done));

@@ -1,6 +1,10 @@
 // A partition leader's side of transactions. No batch of a transaction is appended before the
 // coordinator has committed that this partition participates, so every transaction that is open
 // here will be ended (I-T4). Nothing in this class waits.
+//
+// A log that loses a marker has that transaction open again, and it must not share the outcome of
+// its producer's next one. With version 1 both have the same epoch, so an entry before the first
+// batch names the transaction's start. A later leader compares that with the coordinator's.
 #pragma once
 
 #include <deque>
@@ -79,6 +83,12 @@ class TransactionParticipant {
   void ask_coordinator(JoiningItem item);
   void on_joined(ProducerId producer, uint64_t question, const Joined& answer);
   std::optional<Fault> fault_of(const Joining& asked, const Joined& answer) const;
+  /// Prepares the log for the batches of a transaction that the coordinator has permitted.
+  std::optional<Fault> begin(const TransactionRef& transaction, const Joined& answer);
+  /// The start of an open transaction for which this leader has no permission; otherwise 0.
+  int64_t inherited_start(ProducerId producer) const;
+  bool would_commit_earlier_transaction(const TransactionMark& order) const;
+  void note_lost_marker(ProducerId producer) const;
   /// An existing log entry that shows that the order was carried out.
   std::optional<EntryId> find_marker(const TransactionMark& order) const;
   void note_order(const NoteKind& kind, const TransactionMark& order, const char* outcome,

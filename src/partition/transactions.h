@@ -49,6 +49,8 @@ class TransactionCoordinators {
   /// of Raft's driver may not.
   virtual void join(const PartitionKey& key, const std::string& topic,
                     const TransactionRef& transaction, std::function<void(Joined)> done) = 0;
+  /// Whether all brokers understand the entry that names a transaction's start.
+  virtual bool may_log_starts() = 0;
 };
 
 /// A coordinator's order to end a transaction in one partition. It leaves the coordinator once it

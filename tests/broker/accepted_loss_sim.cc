@@ -275,6 +275,24 @@ TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
   EXPECT_EQ(w.read(0), "b");
 }
 
+// Two transactions are open at a gap of one entry, and both producers go on in their epochs.
+TEST(UncleanElection, GivesTheOnlyMarkerToTheTransactionThatHasEnded) {
+  LossWorld w(1, 10'000, 1);
+  ASSERT_EQ(w.send(0, "a"), kAccepted);
+  const txn::Identity first = w.producer;
+  w.id = "other";
+  ASSERT_EQ(w.init(), kAccepted);
+  w.transact({"x"}, false);
+  w.transact({"b"}, true);
+  w.id = "tx";
+  w.producer = first;
+  w.transact({"c"}, true);
+  w.move_to_segments();
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  w.elect();
+  EXPECT_EQ(w.read(0), "abc");
+}
+
 TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
   for (const char* lost : {"MIDDLE", "LAST"}) {
     LossWorld w(GetParam());

@@ -338,6 +338,41 @@ TEST(Transactional, ALateOrderOfVersion1DoesNotEndTheNextTransaction) {
   EXPECT_EQ(w.stable(leader), Offset(4)) << "the third is still open";
 }
 
+// The first transaction gets no marker, as if the log had lost it. Returns the next leader.
+uint32_t inherit_transaction(TransactionWorld& w) {
+  const uint32_t first = *w.leader();
+  w.coordinators.at_once->start = 100;
+  EXPECT_FALSE(w.send(first, transactional_batch(1, 0, 0), nullptr, 1).has_value());
+  w.world.run_for(2_s);
+  w.world.power_cut_all();
+  for (uint32_t i = 0; i < 3; ++i) w.world.restart(w.cluster.broker(i));
+  w.settle();
+  w.set_coordinators();
+  return *w.leader();
+}
+
+TEST(Transactional, OneOfVersion1ThatLostItsMarkerIsAbortedBeforeTheNextOne) {
+  for (const int64_t start : {100, 200}) {
+    TransactionWorld w(31, {}, /*snapshot_entries=*/1);
+    const uint32_t leader = inherit_transaction(w);
+    w.coordinators.at_once->start = start;
+    ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 1), nullptr, 1).has_value());
+    EXPECT_EQ(w.mark(leader, of_version_1(mark_of(1, 0, true), start)), Marked::kWritten);
+    EXPECT_EQ(w.read(leader, Offset(0)).aborted.size(), start == 100 ? 0U : 1U);
+    EXPECT_THAT(w.read(leader, Offset(2)).aborted, IsEmpty());
+    EXPECT_EQ(w.stable(leader), Offset(start == 100 ? 3 : 4));
+  }
+}
+
+TEST(Transactional, OneOfVersion1IsNotCommittedByTheMarkerOfTheNextOne) {
+  for (const int64_t start : {100, 200}) {
+    TransactionWorld w(32);
+    const uint32_t leader = inherit_transaction(w);
+    EXPECT_EQ(w.mark(leader, of_version_1(mark_of(1, 0, true), start)), Marked::kWritten);
+    EXPECT_EQ(w.read(leader, Offset(0)).aborted.size(), start == 100 ? 0U : 1U);
+  }
+}
+
 TEST(Transactional, ANewCoordinatorOfVersion1LeavesItsTermInTheLog) {
   TransactionWorld w(22);
   const uint32_t leader = *w.leader();

@@ -6,6 +6,7 @@
 #include "client/fetched.h"
 #include "controller/controller.h"
 #include "node/shard.h"
+#include "partition/command.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/workloads/workload.h"
@@ -35,10 +36,16 @@ bool calls_stray(SimCluster& cluster, uint32_t broker, const PartitionKey& key) 
   });
 }
 
+bool may_delete(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kCommand) return false;
+  const auto command = PartitionCommand::decode(entry.payload);
+  return !command || command->kind != PartitionCommand::Kind::kBeginTransaction;
+}
+
 History::Loss loss_of_entries(const HistoryKey& at, const std::vector<Entry>& entries) {
   History::Loss loss{.at = at};
   for (const Entry& entry : entries) {
-    loss.has_command = loss.has_command || entry.meta.kind == EntryKind::kCommand;
+    loss.has_command = loss.has_command || may_delete(entry);
     if (entry.meta.kind != EntryKind::kBatch) continue;
     const auto batch = client::read_fetched(entry.payload, entry.meta.base_offset, {}).value();
     for (const client::ConsumedRecord& record : batch.records)

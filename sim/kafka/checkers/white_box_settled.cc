@@ -61,8 +61,11 @@ ProducerTable producers_of_history(const AppliedLog& history, LogIndex last) {
     if (entry.meta.kind == EntryKind::kBatch)
       table.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
     if (entry.meta.kind != EntryKind::kCommand) continue;
-    if (const auto command = PartitionCommand::decode(entry.payload))
-      for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
+    const auto command = PartitionCommand::decode(entry.payload);
+    if (!command) continue;
+    for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
+    if (command->kind == PartitionCommand::Kind::kBeginTransaction)
+      table.apply_begin(command->producer, {command->transaction, index});
   }
   return table;
 }

@@ -37,6 +37,7 @@ struct CoordinatorsByHand final : TransactionCoordinators {
     questions.push_back({transaction, at_once ? nullptr : done});
     if (at_once) done(*at_once);
   }
+  bool may_log_starts() override { return true; }
 };
 
 }  // namespace taffrail::test

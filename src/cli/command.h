@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,8 @@ struct NodePlan {
   std::function<void(Task&, BrokerContext&)> once_serving = {};
   /// Null for a node without keys, users and secrets.
   std::shared_ptr<const CredentialSources> credential_sources = nullptr;
-  bool follows_image_files = false;  ///< See cli/kafka/image_files.h.
+  bool follows_image_files = false;       ///< See cli/kafka/image_files.h.
+  std::set<std::string> safeguards = {};  ///< See cli/safeguards.h.
 };
 
 struct Invocation : Command {

@@ -15,6 +15,7 @@
 #include "cli/kafka/node.h"
 #include "cli/node_draft.h"
 #include "cli/node_file.h"
+#include "cli/safeguards.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
 #include "cli/security/own_certificate.h"
@@ -135,10 +136,12 @@ Result<> add_security(Task& task, Session& session, const std::string& directory
   return {};
 }
 
-/// The first credentials of a node; null if it has no loader.
+/// The first credentials of a node; null if it has no loader. Refuses a start that is unprotected
+/// by mistake.
 Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
                                                   const NodePlan& plan,
                                                   std::optional<CredentialLoader>& loader) {
+  TRY(check_safeguards(task, session.host, plan));
   if (!plan.credential_sources) return nullptr;
   loader.emplace(session.runtime, session.host, *plan.credential_sources);
   for (const std::string& warning : loader->find_exposed_files(task))
@@ -163,12 +166,17 @@ Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
   return credentials;
 }
 
-/// Without the mark, a new node would drop the protection of mounted files at its next start.
+/// Every directory gets the marks, because any other may be replaced. A node that has data starts
+/// on a full or failed disk too.
 Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
-  if (!plan.follows_image_files) return {};
-  const Result<> marked = mark_as_following_image_files(task, session.host, plan.config.data_dirs);
-  if (marked || !has_run(task, session.host, plan.config.data_dirs)) return marked;
-  session.runtime.log().warn("config", "{}", marked.error().text());
+  for (const std::string& directory : plan.config.data_dirs) {
+    Result<> marked = save_safeguards(task, session.host, plan, directory);
+    if (marked && plan.follows_image_files)
+      marked = mark_as_following_image_files(task, session.host, directory);
+    if (marked) continue;
+    if (!has_run(task, session.host, plan.config.data_dirs)) return marked;
+    session.runtime.log().warn("config", "{}", marked.error().text());
+  }
   return {};
 }
 
@@ -192,6 +200,8 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
     };
   TRY(add_security(task, session, draft.directory,
                    draft.kafka.is_whole ? &theirs.security : nullptr, plan));
+  plan.safeguards =
+      safeguards_of(plan, draft.kafka.is_whole && !draft.file.empty(), draft.kafka.reads_variables);
   TRY(apply_formats(task, session.host, plan.config));
   TRY(settle_objections(task, session.host, std::move(theirs.objections), plan.config));
   const Machine machine{session.host.core_count(), session.host.memory_limit(),

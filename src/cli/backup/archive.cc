@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "cli/disk_path.h"
 #include "cli/kafka/image_files.h"
+#include "cli/safeguards.h"
 #include "posix/output_path.h"
 
 namespace taffrail::cli {
@@ -103,7 +104,7 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
          name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
-         name == kFollowsFilesMark;
+         name == kFollowsFilesMark || name == kSafeguardsFile;
 }
 
 bool has_protected_listener(const NodeConfig& config) {

@@ -135,12 +135,9 @@ bool follows_image_files(Task& task, Host& host, const std::vector<std::string>&
   });
 }
 
-Result<> mark_as_following_image_files(Task& task, Host& host,
-                                       const std::vector<std::string>& directories) {
-  if (follows_image_files(task, host, directories)) return {};
-  TRY(host.make_private_directory(task, directories.front()));
-  return host.write_private_file(task, directories.front() + "/" + kFollowsFilesMark, "",
-                                 IfExists::kReplace);
+Result<> mark_as_following_image_files(Task& task, Host& host, const std::string& directory) {
+  if (follows_image_files(task, host, {directory})) return {};
+  return host.write_private_file(task, directory + "/" + kFollowsFilesMark, "", IfExists::kReplace);
 }
 
 }  // namespace taffrail::cli

@@ -37,8 +37,7 @@ ImageFiles find_image_files(Task& task, Host& host, const Volumes& volumes,
                             bool variables_name_broker);
 
 bool follows_image_files(Task& task, Host& host, const std::vector<std::string>& directories);
-/// Marks the first directory durably, and creates it if necessary. Errors: kIo, kNoSpace.
-Result<> mark_as_following_image_files(Task& task, Host& host,
-                                       const std::vector<std::string>& directories);
+/// Marks a directory that exists, durably. Errors: kIo, kNoSpace.
+Result<> mark_as_following_image_files(Task& task, Host& host, const std::string& directory);
 
 }  // namespace taffrail::cli

@@ -180,6 +180,11 @@ Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
                                         : tune_by_variables(top.properties))};
   node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());
   node.names_directories = top.names_directories || names_log_directories(top.properties);
+  node.reads_variables =
+      !script_overrides && !mounted.hides_variables &&
+      std::ranges::any_of(top.properties, [](const auto& property) {
+        return classify_broker_property(property.first) != PropertyClass::kUnknown;
+      });
   return node;
 }
 

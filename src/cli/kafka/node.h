@@ -17,6 +17,7 @@ struct KafkaNode {
   bool is_whole = false;
   KafkaSettings settings;
   bool names_directories = false;  ///< Whether log.dirs or log.dir is set.
+  bool reads_variables = false;    ///< Whether a variable KAFKA_... sets a property of a broker.
 };
 /// Reads the properties file `file` (empty: none). Over it lie `script_overrides` if they are
 /// given (see Serve), and otherwise the variables KAFKA_..., unless `mounted` hides them. Errors:

@@ -3,6 +3,7 @@
 
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
+#include "cli/safeguards.h"
 #include "cli/serve.h"
 
 namespace taffrail::cli {
@@ -47,7 +48,8 @@ Result<ServerStart> read_start_arguments(std::span<const std::string> words) {
 /// the script is run from the top of the installed tree.
 Result<ExitCode> start_daemon(Task& task, Session& session, const Serve& serve) {
   // Nobody would see these errors in the daemon's file.
-  TRY(serve_config(task, session, serve));
+  const NodePlan plan = TRY(serve_config(task, session, serve));
+  TRY(check_safeguards(task, session.host, plan));
   const std::string logs = session.host.environment("LOG_DIR").value_or("logs");
   TRY(session.host.make_directories(task, logs));
   ProcessOptions options{.arguments = {session.host.executable(), kStartScript, serve.config_file},

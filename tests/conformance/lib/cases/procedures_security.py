@@ -131,3 +131,18 @@ def protect_cluster(m: Machines) -> None:
     for n in SEEDS:
         replace_in(m.config(n), r"^\[listen.PLAINTEXT[^[]*|^(plaintext|acls) = .*", "")
     m.roll()
+
+
+@covers("security", "Removing protection")
+def remove_protection(m: Machines) -> None:
+    m.begin()
+    m.stop(3)
+    for n in SEEDS:
+        m.configure(n, "security.acls", "off")
+    m.refuses_start(3, "TAFFRAIL_DROP_SAFEGUARDS=acls")
+    for n in (3, 2, 1):
+        if n in m.running:
+            m.stop(n)
+        (m.data(n) / "node.safeguards").unlink()
+        m.start(n)
+        m.healthy()

@@ -109,18 +109,23 @@ std::string Volumes::place_data(Task& task, std::vector<std::string>& directorie
   }
   if (best.empty() || intent_for(best.front()) == Intent::kAnonymous) return {};
   const Intent offered = intent_for(best.front());
+  const auto lasting = std::ranges::find_if(
+      best, [&](const std::string& place) { return !find(place)->is_scratch; });
+  const std::string& volume = lasting == best.end() ? best.front() : *lasting;
   for (const std::string& directory : directories) {
     const Mount* mount = find(without_dots(
         directory.starts_with('/') ? directory : host_.current_directory() + "/" + directory));
+    const bool is_on_no_volume = mount == nullptr || mount->is_anonymous;
     const bool is_passed_over =
-        is_default ? intent_for(directory) < offered
-                   : offered == Intent::kKafka && (mount == nullptr || mount->is_anonymous);
+        is_default        ? intent_for(directory) < offered
+        : is_on_no_volume ? offered == Intent::kKafka
+                          : mount->is_scratch && lasting != best.end() && offered >= Intent::kOwn;
     if (is_passed_over)
       return fmt::format(
           "the data directory {} may be lost with the container, because it is not on the volume "
           "at {}. Set log.dirs or node.data to {}, and move any existing data there while the node "
           "is stopped",
-          directory, find(best.front())->path, best.front());
+          directory, find(volume)->path, volume);
   }
   return {};
 }

@@ -7,11 +7,13 @@
 #include <set>
 
 #include "admin/trash.h"
+#include "base/conditional_append.h"
 #include "base/internal_topics.h"
 #include "client/admin.h"
 #include "client/fetched.h"
 #include "client/producer.h"
 #include "consensus/configuration.h"
+#include "protocol/describe_configs.h"
 #include "record/control.h"
 
 namespace taffrail::admin {
@@ -19,7 +21,8 @@ namespace {
 
 constexpr int32_t kUndeletePartitionsMax = 1'000'000;
 
-/// With these, the new topic accepts every old record as it is.
+/// With these, the new topic accepts every old record as it is. The check of offsets keeps an
+/// old record from following another client's, which it would replace in a compacted topic.
 constexpr std::pair<const char*, const char*> kConfigsWhileCopying[] = {
     {"cleanup.policy", "delete"},
     {"confluent.key.schema.validation", "false"},
@@ -28,7 +31,7 @@ constexpr std::pair<const char*, const char*> kConfigsWhileCopying[] = {
     {"message.timestamp.after.max.ms", "9223372036854775807"},
     {"message.timestamp.before.max.ms", "9223372036854775807"},
     {"message.timestamp.type", "CreateTime"},
-    {"taffrail.check.offsets", "false"},
+    {"taffrail.check.offsets", "true"},
     {"write.caching", "false"}};
 
 /// What the first reading has found in one partition.
@@ -111,6 +114,8 @@ class Undeletion {
   bool is_prefix(Task& task, const ClosedLog& log, ClosedLog best);
   Result<> plan(Task& task, size_t partition);
   Result<> copy(Task& task, client::Producer& producer, size_t partition);
+  Result<> open_to_producers(Task& task, const ConfigMap& configs);
+  Result<bool> leader_checks_offsets(Task& task, size_t partition, Instant deadline);
   Result<> fill(Task& task, const ConfigMap& configs);
 
   client::Cluster& cluster_;
@@ -308,17 +313,49 @@ Result<> Undeletion::fill(Task& task, const ConfigMap& configs) {
                                          .buffer_bytes = 128_MiB,
                                          .request_timeout = options_.timeout,
                                          .delivery_timeout = options_.timeout * 4,
-                                         .create_topics = false});
+                                         .create_topics = false,
+                                         .conditional = true});
     const Result<> copied = copy(task, producer, p);
     producer.close(task);
-    TRY(copied);
+    if (copied) continue;
+    if (!copied.error().message.contains(kExpectedOffsetPrefix)) return copied;
+    TRY(open_to_producers(task, configs));
+    return fail(Errc::kFenced, fmt::format("another client has written to partition {}", p));
   }
+  return open_to_producers(task, configs);
+}
+
+Result<bool> Undeletion::leader_checks_offsets(Task& task, size_t partition, Instant deadline) {
+  const client::LeaderView leader =
+      TRY(cluster_.leader(task, {name_, static_cast<int32_t>(partition)}, deadline, false));
+  const auto connection = TRY(cluster_.connect(task, leader.broker, deadline));
+  protocol::DescribeConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = protocol::ConfigResourceType::kTopic;
+  resource.resource_name = name_;
+  resource.configuration_keys = {std::string(kCheckOffsetsConfig)};
+  const auto response = TRY(connection->call(task, request, deadline));
+  for (const auto& result : response.results)
+    for (const auto& config : result.configs)
+      if (config.name == kCheckOffsetsConfig) return config.value == "true";
+  return false;
+}
+
+Result<> Undeletion::open_to_producers(Task& task, const ConfigMap& configs) {
   std::map<std::string, std::optional<std::string>> changes;
   for (const auto& [name, value] : kConfigsWhileCopying) {
     const auto old = configs.find(name);
     changes[name] = old == configs.end() ? std::nullopt : std::optional(old->second);
   }
-  return client::Admin(cluster_).alter_topic(task, name_, changes, soon());
+  TRY(client::Admin(cluster_).alter_topic(task, name_, changes, soon()));
+  if (changes[std::string(kCheckOffsetsConfig)] == "true") return {};
+  // Producers do not retry what a leader refuses before it has learnt of the change.
+  const Instant deadline = soon();
+  for (size_t p = 0; p < plans_.size(); ++p)
+    while (cluster_.runtime().now() < deadline &&
+           leader_checks_offsets(task, p, deadline).value_or(false))
+      TRY(cluster_.runtime().sleep_for(task, 20_ms));
+  return {};
 }
 
 Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {

@@ -30,7 +30,8 @@ struct UndeletedPartition {
 /// Keeps partitions, order, keys, values, headers, timestamps and configs, but not offsets, and
 /// gives the new topic an unlimited retention. All logs are read once before it is created.
 /// Errors: kNotFound; kExists; kInvalid if the name is ambiguous; kCorrupt if records may be
-/// missing; and those of the client. An error says so if it leaves an incomplete topic.
+/// missing; kFenced if another client writes to the new topic first; and those of the client. An
+/// error says so if it leaves an incomplete topic.
 Result<std::vector<UndeletedPartition>> undelete(Task& task, client::Cluster& cluster,
                                                  const UndeleteOptions& options);
 

@@ -30,7 +30,8 @@ void Delivery::Batch::add(const Record& record, int64_t timestamp_ms, uint64_t i
   buffered += record_bytes;
 }
 
-void Delivery::Batch::finish(ProducerId producer, ProducerEpoch epoch, Sequence first) {
+void Delivery::Batch::finish(ProducerId producer, ProducerEpoch epoch, Sequence first,
+                             Offset expected) {
   state = kWaiting;
   if (bytes.empty()) bytes = builder.finish();
   if (producer == kNoProducer) return;
@@ -41,6 +42,9 @@ void Delivery::Batch::finish(ProducerId producer, ProducerEpoch epoch, Sequence 
   bytes = Slice::make(bytes.size(), [&](MutableBytes to_fill) {
     std::copy_n(bytes.data(), bytes.size(), to_fill.data());
     std::memcpy(to_fill.data() + BatchLayout::kProducerId, numbers.view().data(), numbers.size());
+    ByteWriter offset;
+    offset.i64(expected.value);
+    std::memcpy(to_fill.data() + BatchLayout::kBaseOffset, offset.view().data(), offset.size());
     ByteWriter crc;
     crc.u32(crc32c(to_fill.subspan(BatchLayout::kAttributes)));
     std::memcpy(to_fill.data() + BatchLayout::kCrc, crc.view().data(), crc.size());

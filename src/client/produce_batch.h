@@ -32,8 +32,9 @@ struct Delivery::Batch {
   static size_t record_bytes(const Record& record);
   void add(const Record& record, int64_t timestamp_ms, uint64_t id, size_t record_bytes);
   /// Makes `bytes`, or makes them again for other numbers: in a copy, as the old ones may still be
-  /// queued behind a connection that died.
-  void finish(ProducerId producer, ProducerEpoch epoch, Sequence first);
+  /// queued behind a connection that died. `expected` is the base offset of a conditional append.
+  void finish(ProducerId producer, ProducerEpoch epoch, Sequence first,
+              Offset expected = Offset(0));
   int32_t count() const { return static_cast<int32_t>(ids.size()); }
 
   TopicPartition to;

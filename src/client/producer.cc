@@ -34,6 +34,7 @@ struct Producer::Partition {
   /// because a broker accepts any sequence from an unknown producer. If the first of two batches
   /// were refused, the second would be written before it.
   bool established = false;
+  int64_t acked = 0;  ///< The number of records that were acknowledged.
 
   /// Kept while batches are in flight, so that later batches cannot overtake them on another
   /// connection.
@@ -327,7 +328,13 @@ Result<> Producer::identify(Task& task, Partition& p, Instant deadline) {
 void Producer::transmit(Partition& p, const std::shared_ptr<Batch>& batch) {
   if (options_.idempotent && batch->sequence == kNoSequence) {
     batch->sequence = p.next;
-    batch->finish(p.identity->first, p.identity->second, p.next);
+    Offset expected(0);
+    if (options_.conditional) {
+      expected = Offset(p.acked);
+      for (auto earlier = p.queue.begin(); *earlier != batch; ++earlier)
+        expected = expected + (*earlier)->count();
+    }
+    batch->finish(p.identity->first, p.identity->second, p.next, expected);
     p.next = increment(p.next, batch->count());
   } else if (!options_.idempotent) {
     batch->finish(kNoProducer, ProducerEpoch(-1), kNoSequence);
@@ -506,6 +513,7 @@ void Producer::settle(Partition& p, const std::shared_ptr<Batch>& batch) {
 void Producer::acknowledge(Partition& p, const std::shared_ptr<Batch>& batch, Offset base) {
   p.pause.reset();
   p.established = true;
+  p.acked += batch->count();
   batch->base = base;
   counts_.acked += batch->ids.size();
   if (observer_ != nullptr) {

@@ -57,6 +57,10 @@ struct ProducerOptions {
   /// If set, a partition that had no records for this long gives up its fiber and its state. Not
   /// for a transactional producer.
   std::optional<Duration> idle_max = {};
+  /// For the only writer of a new topic with taffrail.check.offsets: each batch is appended
+  /// directly after this producer's earlier records, or refused. It needs idempotence, and no
+  /// `idle_max`.
+  bool conditional = false;
 };
 
 struct PlacedRecord {

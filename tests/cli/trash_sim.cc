@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
+#include "client/producer.h"
 #include "node/shard.h"
 #include "node/usage_survey.h"
 #include "sim/world/sim_net.h"
@@ -150,6 +151,35 @@ TEST(Undelete, KeepsItsSourceFromExpiring) {
   EXPECT_EQ(t.ok({"consume", "t", "-e"}), "value of t\n");
   t.world.run_for(5_min);
   EXPECT_FALSE(t.keeps(id));
+}
+
+TEST(Undelete, CopiesNoRecordBehindThatOfAnotherProducer) {
+  TrashTerminal t(12);
+  const std::string id = t.fill("t", {"-C", "cleanup.policy=compact"});
+  t.ok({"topic", "rm", "t", "--yes"});
+  ASSERT_TRUE(t.keeps(id));
+  // The command's connections are held up, while a client on a broker's machine writes.
+  t.meanwhile = [&](Task& task, Runtime& runtime) {
+    while (t.shard().controller().image().find_topic("t") == nullptr)
+      if (!runtime.sleep_for(task, 10_us)) return;
+    t.world.net().block(t.cluster.client(0).value, t.cluster.broker(0).value);
+    (void)runtime.sleep_for(task, 4_s);
+    t.world.net().heal();
+  };
+  t.world.spawn(t.cluster.broker(0), "test/producer", [&](Task& task, Runtime& beside) {
+    while (t.shard().controller().image().find_topic("t") == nullptr)
+      if (!beside.sleep_for(task, 1_ms)) return;
+    client::Cluster view(beside, t.cluster.bootstrap());
+    client::Producer producer(view, {});
+    const auto sent = producer.send(task, "t", 0, {"k", "newer", {}, 1});
+    EXPECT_TRUE(sent && sent->wait(task));
+    producer.close(task);
+    view.close(task);
+  });
+  EXPECT_THAT(t.type({"topic", "undelete", "t"}).error, HasSubstr("another client has written"));
+  t.meanwhile = nullptr;
+  t.ok({"produce", "t", "-k", "k", "-v", "newest"});
+  EXPECT_EQ(t.ok({"consume", "t", "-e"}), "newer\nnewest\n");
 }
 
 void damage_only_replica(TrashTerminal& t, bool in_segment) {

@@ -34,6 +34,10 @@ constexpr std::pair<const char*, const char*> kConfigsWhileCopying[] = {
     {"taffrail.check.offsets", "true"},
     {"write.caching", "false"}};
 
+/// In ascending order of how much they compress.
+constexpr Codec kCodecsByStrength[] = {Codec::kNone, Codec::kSnappy, Codec::kLz4, Codec::kGzip,
+                                       Codec::kZstd};
+
 /// What the first reading has found in one partition.
 struct CopyPlan {
   struct Stretch {
@@ -47,12 +51,14 @@ struct CopyPlan {
   std::map<ProducerId, Offset> open;
   /// The ends of aborted and open transactions, by their producers and first offsets.
   std::map<std::pair<ProducerId, Offset>, Offset> omitted;
-  Codec codec = Codec::kNone;
+  Codec codec = Codec::kNone;  ///< The strongest of any batch, so that the copy does not grow.
   UndeletedPartition result;
 
   void note(const BatchView& batch) {
     if (!batch.is_control() && batch.record_count() > 0) {
-      codec = batch.codec().value_or(codec);
+      codec = std::ranges::max(codec, batch.codec().value_or(codec), {}, [](Codec each) {
+        return std::ranges::find(kCodecsByStrength, each);
+      });
       if (batch.is_transactional()) open.try_emplace(batch.producer_id(), batch.base_offset());
     } else if (const auto marker = read_end_marker(batch)) {
       const auto ended = open.extract(marker->producer);

@@ -182,6 +182,23 @@ TEST(Undelete, CopiesNoRecordBehindThatOfAnotherProducer) {
   EXPECT_EQ(t.ok({"consume", "t", "-e"}), "newer\nnewest\n");
 }
 
+TEST(Undelete, KeepsCompressedRecordsCompressed) {
+  TrashTerminal t(13, 3);
+  const std::string value(1000, 'a');
+  std::string lines;
+  for (int i = 0; i < 4000; ++i) lines += std::to_string(i) + value + "\n";
+  t.ok({"topic", "create", "t", "-p", "1"});
+  t.ok({"produce", "t", "--codec", "zstd"}, lines);
+  t.ok({"produce", "t", "-v", "last"});
+  t.ok({"topic", "rm", "t", "--yes"});
+  t.world.run_for(3_s);
+  t.ok({"topic", "undelete", "t"});
+  t.ok({"produce", "t", "-v", "new"});
+  EXPECT_TRUE(t.ok({"consume", "t", "-e"}) == lines + "last\nnew\n");
+  t.world.run_for(3_s);
+  EXPECT_THAT(t.files_with(value), testing::IsEmpty());
+}
+
 void damage_only_replica(TrashTerminal& t, bool in_segment) {
   t.fill("orders");
   t.ok({"produce", "orders", "-v", "later"});

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "base/printable.h"
 #include "cli/backup/archive.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -92,6 +93,25 @@ Result<ByteCount> write_backup(Task& task, Session& session, const std::string& 
   return archive.finish(task);
 }
 
+// Only an empty file and an earlier backup of the same node may be replaced.
+Result<> check_replaceable(Task& task, Disk& disk, const std::string& path, BrokerId node,
+                           const ClusterId& generation) {
+  if (!TRY(disk.exists(task, path))) return {};
+  const auto file = TRY(disk.open(task, path, OpenMode::kRead));
+  if (TRY(file->size(task)) == 0) return {};
+  const Result<NodeIdentity> saved = identity_in_backup(task, *file);
+  if (!saved && saved.error().code != Errc::kCorrupt) return std::unexpected(saved.error());
+  const bool is_related = saved && are_related(saved->cluster, generation);
+  if (is_related && saved->replica.node == node) return {};
+  return fail(
+      Errc::kExists,
+      fmt::format("/{} is {}, so it is not replaced: give another name for the archive",
+                  printable(path),
+                  !saved       ? "not an earlier backup"
+                  : is_related ? fmt::format("the backup of node {}", saved->replica.node.value)
+                               : "a backup of another cluster"));
+}
+
 Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   const NodePlan plan = TRY(serve_config(task, session, options.serve));
   std::vector<std::unique_ptr<DirectoryLock>> locks;
@@ -115,15 +135,13 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   const std::string path =
       disk_path(session.host.current_directory(), TRY(posix::resolve_output_path(options.file)));
   TRY(check_outside_data(options.file, plan.config));
-  if (TRY(disk.exists(task, path))) {
-    const auto present = TRY(disk.open(task, path, OpenMode::kRead));
-    if (!TRY(is_empty_or_tar(task, *present)))
-      return fail(Errc::kExists, fmt::format("{} is not an earlier backup, so it is not replaced: "
-                                             "give another name for the archive",
-                                             options.file));
-  }
-  const std::string unfinished = path + ".new";
-  const Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
+  TRY(check_replaceable(task, disk, path, plan.config.id, generation));
+  // Several nodes may be given the same file on a shared disk at once.
+  const std::string unfinished = fmt::format("{}.{}.new", path, plan.config.id.value);
+  Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
+  if (const Result<> still = check_replaceable(task, disk, path, plan.config.id, generation);
+      !still)
+    size = std::unexpected(still.error());
   if (!size) {
     (void)disk.remove(task, unfinished);
     return std::unexpected(size.error());

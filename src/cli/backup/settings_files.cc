@@ -54,6 +54,40 @@ Result<std::string> find_certificate(Task& task, const SettingsFiles& files, con
   return found;
 }
 
+bool names_address(std::string_view text, const std::string& name) {
+  return with_moves(text, {{name, ""}}) != text;
+}
+
+// A node that keeps an old address by mistake dials the original cluster, or sends clients there.
+// `text` has the files that are rewritten. They already name NEW if the command is repeated.
+Result<> check_moves(const Moves& moves, const std::string& text, const NodeConfig& config) {
+  if (moves.empty()) return {};
+  for (const auto& [from, to] : moves)
+    if (!names_address(text, from) && !names_address(text, to))
+      return fail(Errc::kInvalid,
+                  fmt::format("--move {0}={1}: this node's files do not name {0}. Correct it, or "
+                              "leave it out if it is another node that is no seed",
+                              from, to));
+  std::vector<Endpoint> dialled = config.seeds;
+  const auto add = [&](const ListenerConfig& at) {
+    dialled.push_back(at.advertised.host.empty() ? at.bind : at.advertised);
+  };
+  add(config.internal);
+  for (const auto& [name, listener] : config.listeners) add(listener);
+  for (const Endpoint& at : dialled) {
+    const auto concerns = [&](const auto& move) {
+      return names_address(at.text(), move.first) || names_address(at.text(), move.second);
+    };
+    if (std::ranges::none_of(moves, concerns))
+      return fail(
+          Errc::kInvalid,
+          fmt::format("no --move names the address {0}. Add --move {0}=HOST:PORT, or --move "
+                      "{0}={0} if it stays the same",
+                      at.text()));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Moves> parse_moves(const std::vector<std::string>& words) {
@@ -71,7 +105,7 @@ Result<Moves> parse_moves(const std::vector<std::string>& words) {
   }
   for (const auto& [from, to] : moves)
     if (std::ranges::count(moves, from, &Moves::value_type::first) > 1 ||
-        std::ranges::count(moves, to, &Moves::value_type::first) > 0)
+        (from != to && std::ranges::count(moves, to, &Moves::value_type::first) > 0))
       return fail(Errc::kInvalid,
                   fmt::format("--move {}={}: each old name may appear only once", from, to));
   return moves;
@@ -138,21 +172,19 @@ Result<> SettingsFiles::adapt(Task& task, const NodePlan& plan) const {
     for (Endpoint* at : {&listener.bind, &listener.advertised})
       if (const std::string to = with_moves(at->text(), moves); to != at->text())
         *at = TRY(Endpoint::parse(to));
-  const std::string certificate = TRY(find_certificate(task, *this, plan, moved));
-  const std::string changed = with_moves(text, moves);
-  for (const auto& [from, to] : moves)
-    if (!changed.contains(to))
-      TRY(session.out.note(task, fmt::format("{} does not name {}", printable(node_file), from)));
-  if (!certificate.empty())
-    TRY(write(task, certificate, TRY(issue_node_certificate(task, session, authority, moved))));
-  if (changed != text) TRY(write(task, node_file, changed));
   const std::string login = folder_of_file(node_file) + "client.properties";
   const bool has_login = TRY(host.path_exists(task, login));
-  if (!has_login && (authority.empty() || !TRY(host.path_exists(task, authority + kClientFile))))
-    return {};
-  const std::string before =
-      TRY(host.read_whole_file(task, has_login ? login : authority + kClientFile, 1_MiB));
-  return write(task, login, with_moves(before, moves));
+  std::string login_text;
+  if (has_login || (!authority.empty() && TRY(host.path_exists(task, authority + kClientFile))))
+    login_text =
+        TRY(host.read_whole_file(task, has_login ? login : authority + kClientFile, 1_MiB));
+  TRY(check_moves(moves, text + "\n" + login_text, plan.config));
+  const std::string certificate = TRY(find_certificate(task, *this, plan, moved));
+  if (!certificate.empty())
+    TRY(write(task, certificate, TRY(issue_node_certificate(task, session, authority, moved))));
+  if (const std::string changed = with_moves(text, moves); changed != text)
+    TRY(write(task, node_file, changed));
+  return login_text.empty() ? Result<>() : write(task, login, with_moves(login_text, moves));
 }
 
 }  // namespace taffrail::cli

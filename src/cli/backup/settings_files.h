@@ -27,7 +27,7 @@ struct SettingsFiles {
   /// Writes those of the backup's files that are missing, and reports those that differ.
   Result<> add_missing(Task& task, const Archive& archive) const;
   /// Applies the moves, and issues the certificate. Errors: kInvalid, before anything is written,
-  /// if clients would refuse the node.
+  /// if a move names no address, an address has no move, or clients would refuse the node.
   Result<> adapt(Task& task, const NodePlan& plan) const;
   /// Writes a file for its owner alone, and says so.
   Result<> write(Task& task, const std::string& path, std::string_view text) const;

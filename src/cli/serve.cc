@@ -154,16 +154,38 @@ Result<security::CredentialsPtr> load_credentials(Task& task, Session& session,
           "config",
           "every user of this machine can read the data directory {0}: run `chmod o-rwx {0}`",
           printable(directory));
-  const security::CredentialsPtr credentials = TRY(loader->load(task));
-  if (has_run(task, session.host, plan.config.data_dirs)) return credentials;
-  // A node that joins gets partitions within seconds. Founders have no running seeds to ask.
-  const ListenerConfig& own = plan.config.internal;
-  const bool joins =
-      std::ranges::count(plan.config.seeds,
-                         own.advertised.host.empty() ? own.bind : own.advertised) == 0;
-  std::string flaw = find_certificate_flaw(task, session.runtime, plan.config, *credentials, joins);
-  if (!flaw.empty()) return fail(Errc::kInvalid, std::move(flaw));
-  return credentials;
+  return loader->load(task);
+}
+
+std::string certificate_mark_of(const NodeConfig& config) {
+  return config.data_dirs.front() + "/" + kUncheckedCertificateMark;
+}
+
+/// Refuses a new node that clients would refuse, because it gets partitions within seconds. Returns
+/// whether the check has to be repeated once the seeds are up.
+Result<bool> check_new_certificates(Task& task, Session& session, const NodeConfig& config,
+                                    const security::CredentialsPtr& credentials) {
+  if (credentials == nullptr ||
+      (has_run(task, session.host, config.data_dirs) &&
+       !session.host.path_exists(task, certificate_mark_of(config)).value_or(false)))
+    return false;
+  CertificateVerdict verdict = judge_certificates(task, session.runtime, config, *credentials);
+  if (!verdict.flaw.empty()) return fail(Errc::kInvalid, std::move(verdict.flaw));
+  return verdict.lacks_seeds;
+}
+
+/// For a node that has begun to serve, so most seeds are about to. Those that never respond have
+/// other ports. `credentials` are the current ones, and may change during a wait.
+Result<> recheck_certificates(Task& task, Session& session, const NodeConfig& config,
+                              const security::CredentialsPtr& credentials) {
+  Runtime& runtime = session.runtime;
+  for (Duration pause = 50_ms; pause < 1_min; pause = pause * 2) {
+    const security::CredentialsPtr held = credentials;
+    if (!TRY(check_new_certificates(task, session, config, held))) break;
+    if (!runtime.sleep_for(task, pause)) return {};
+  }
+  if (!task.cancelled()) (void)session.host.remove_tree(task, certificate_mark_of(config));
+  return {};
 }
 
 /// Every directory gets the marks, because any other may be replaced. A node that has data starts
@@ -178,6 +200,19 @@ Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
     session.runtime.log().warn("config", "{}", marked.error().text());
   }
   return {};
+}
+
+/// The last checks before a node starts. Returns its credentials, as load_credentials() does.
+Result<security::CredentialsPtr> prepare_start(Task& task, Session& session, const NodePlan& plan,
+                                               std::optional<CredentialLoader>& loader) {
+  security::CredentialsPtr credentials = TRY(load_credentials(task, session, plan, loader));
+  const std::string mark = certificate_mark_of(plan.config);
+  if (!TRY(check_new_certificates(task, session, plan.config, credentials)))
+    (void)session.host.remove_tree(task, mark);
+  else if (!has_run(task, session.host, plan.config.data_dirs))
+    TRY(session.host.write_private_file(task, mark, "", IfExists::kReplace));
+  TRY(mark_directories(task, session, plan));
+  return credentials;
 }
 
 }  // namespace
@@ -234,7 +269,7 @@ void log_start_of_node(Runtime& runtime, const NodePlan& plan) {
 void log_certificate_flaw(Task& task, Session& session, const NodeConfig& config,
                           const security::Credentials& credentials) {
   if (!has_run(task, session.host, config.data_dirs)) return;
-  const std::string flaw = find_certificate_flaw(task, session.runtime, config, credentials, true);
+  const std::string flaw = judge_certificates(task, session.runtime, config, credentials).flaw;
   if (!flaw.empty()) session.runtime.log().error("config", "{}", printable(flaw));
 }
 
@@ -251,15 +286,13 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   Runtime& runtime = session.runtime;
   log_start_of_node(runtime, plan);
   std::optional<CredentialLoader> loader;
-  const Result<security::CredentialsPtr> loaded = load_credentials(task, session, plan, loader);
-  if (const Result<> ready =
-          loaded ? mark_directories(task, session, plan) : std::unexpected(loaded.error());
-      !ready) {
+  const Result<security::CredentialsPtr> loaded = prepare_start(task, session, plan, loader);
+  if (!loaded) {
     // The other shards already run, and only a node's stop releases them.
     Node(runtime, plan.config, std::move(shards)).stop(task);
-    return ready;
+    return std::unexpected(loaded.error());
   }
-  const security::CredentialsPtr& credentials = *loaded;
+  security::CredentialsPtr credentials = *loaded;
   if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
     runtime.log().warn(
         "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
@@ -281,9 +314,11 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   if (loader) {
     node.set_credentials(credentials);
     runtime.spawn(watchers, "serve/credentials", [&](Task& t) {
-      log_certificate_flaw(t, session, plan.config, *credentials);
-      loader->watch(t,
-                    [&](security::CredentialsPtr next) { node.set_credentials(std::move(next)); });
+      log_certificate_flaw(t, session, plan.config, **loaded);
+      loader->watch(t, [&](security::CredentialsPtr next) {
+        credentials = std::move(next);
+        node.set_credentials(credentials);
+      });
     });
   }
   node.on_left = [&] {
@@ -302,6 +337,12 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     changed.notify_all();
     if (!started) return;
     gateway.start();
+    if (loader)
+      runtime.spawn(watchers, "serve/certificates", [&](Task& checking) {
+        started = recheck_certificates(checking, session, plan.config, credentials);
+        if (!started) stopping = true;
+        changed.notify_all();
+      });
     finish_start_of_node(t, node.context(), plan);
   });
   runtime.spawn(watchers, "serve/stop", [&](Task& t) {
@@ -361,8 +402,12 @@ void add_security_fields(const NodePlan& plan, Fields& fields) {
 Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options) {
   const Result<NodePlan> plan = serve_config(task, session, options);
   std::optional<CredentialLoader> loader;
-  const Result<security::CredentialsPtr> credentials =
+  Result<security::CredentialsPtr> credentials =
       plan ? load_credentials(task, session, *plan, loader) : std::unexpected(plan.error());
+  if (credentials)
+    if (const auto judged = check_new_certificates(task, session, plan->config, *credentials);
+        !judged)
+      credentials = std::unexpected(judged.error());
   if (!credentials && credentials.error().code == Errc::kInvalid) {
     TRY(session.host.write(task, Stream::kError, error_text(credentials.error())));
     return ExitCode::kConfig;

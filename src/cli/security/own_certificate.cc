@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "base/ip_address.h"
 #include "cli/words.h"
@@ -17,27 +17,35 @@ const std::string& dialled_host(const ListenerConfig& at) {
   return (at.advertised.host.empty() ? at.bind : at.advertised).host;
 }
 
-enum class SeedCertificates : uint8_t { kUnknown, kFlawless, kOfOtherAuthority };
+enum class SeedCertificates : uint8_t { kUnknown, kSilent, kFlawless, kOfOtherAuthority };
 
-/// What all seeds that respond have in common, for a client that trusts `trusted_pem`.
+/// What most seeds have in common, for a client that trusts `trusted_pem`. A single seed proves
+/// nothing, because it may be the one with the wrong certificate.
 SeedCertificates look_at_seeds(Task& task, Runtime& runtime, const NodeConfig& config,
                                uint16_t port, const std::string& trusted_pem) {
   using enum SeedCertificates;
   const auto context = crypto::make_client_context(runtime.entropy(), {.trusted_pem = trusted_pem});
   if (!context) return kUnknown;
-  std::set<SeedCertificates> seen;
+  std::map<SeedCertificates, size_t> seen;
   for (const Endpoint& seed : config.seeds) {
     if (seed.host == dialled_host(config.internal)) continue;
     const Instant deadline = runtime.now() + 1_s;
     auto stream = runtime.net().connect(task, {seed.host, port}, deadline);
-    if (!stream) continue;
-    stream = connect_tls(task, runtime, *std::move(stream), *context, seed.host, deadline);
+    const bool is_up = stream.has_value();
+    if (is_up)
+      stream = connect_tls(task, runtime, *std::move(stream), *context, seed.host, deadline);
     if (stream)
-      seen.insert(kFlawless);
-    else if (stream.error().code == Errc::kRefused)
-      seen.insert(is_unknown_authority(stream.error()) ? kOfOtherAuthority : kUnknown);
+      ++seen[kFlawless];
+    else if (!is_up || stream.error().code != Errc::kRefused)
+      ++seen[kSilent];
+    else if (is_unknown_authority(stream.error()))
+      ++seen[kOfOtherAuthority];
   }
-  return seen.size() == 1 ? *seen.begin() : kUnknown;
+  const size_t most = config.seeds.size() / 2 + 1;
+  for (const SeedCertificates each : {kFlawless, kOfOtherAuthority})
+    if (seen[each] >= most) return each;
+  return std::max(seen[kFlawless], seen[kOfOtherAuthority]) + seen[kSilent] >= most ? kSilent
+                                                                                    : kUnknown;
 }
 
 /// `known` begins with the listener's certificate, and goes on with its chain and the authorities.
@@ -84,28 +92,28 @@ bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string&
   });
 }
 
-std::string find_certificate_flaw(Task& task, Runtime& runtime, const NodeConfig& config,
-                                  const security::Credentials& credentials, bool ask_seeds) {
+CertificateVerdict judge_certificates(Task& task, Runtime& runtime, const NodeConfig& config,
+                                      const security::Credentials& credentials) {
   if (!config.security.tls_self_check) return {};
   // gateway.trusted is kept with one listener, and holds for all.
   std::string trusted;
+  CertificateVerdict verdict;
   for (const auto& [name, pem] : credentials.broker_authorities) trusted += pem;
   for (const auto& [name, pem] : credentials.broker_authorities) {
     const ListenerConfig& at = config.listeners.at(name);
     const auto known = crypto::describe_certificates(runtime.entropy(), pem);
-    if (!known) return known.error().message;
-    const SeedCertificates seeds = ask_seeds
-                                       ? look_at_seeds(task, runtime, config, at.bind.port, trusted)
-                                       : SeedCertificates::kUnknown;
+    if (!known) return {known.error().message};
+    const SeedCertificates seeds = look_at_seeds(task, runtime, config, at.bind.port, trusted);
+    verdict.lacks_seeds |= seeds == SeedCertificates::kSilent;
     const std::string flaw =
         flaw_of_listener(config, dialled_host(at), *known, seeds, runtime.wall_now());
     if (!flaw.empty())
-      return fmt::format(
+      return {fmt::format(
           "clients would refuse the certificate of the listener {}: {}. Replace it{}. If clients "
           "accept it nevertheless, set tls.self_check = false",
-          name, flaw, is_made_by_secure(known->front()) ? " with `taffrail secure renew`" : "");
+          name, flaw, is_made_by_secure(known->front()) ? " with `taffrail secure renew`" : "")};
   }
-  return {};
+  return verdict;
 }
 
 }  // namespace taffrail::cli

@@ -21,10 +21,20 @@ bool is_made_by_secure(const crypto::CertificateInfo& certificate);
 /// A certificate without alternative names counts as valid, because clients then try its subject.
 bool is_valid_for(const crypto::CertificateInfo& certificate, const std::string& host);
 
-/// Why clients of the cluster would refuse this node, with the remedy. Empty if nothing shows that,
-/// or tls.self_check is off. With `ask_seeds`, it makes TLS handshakes with the seeds on other
-/// hosts, at the port of each of its own listeners, and waits a second at most for each.
-std::string find_certificate_flaw(Task& task, Runtime& runtime, const NodeConfig& config,
-                                  const security::Credentials& credentials, bool ask_seeds);
+struct CertificateVerdict {
+  /// Why clients of the cluster would refuse this node, with the remedy. Empty if nothing shows
+  /// that, or tls.self_check is off.
+  std::string flaw;
+  bool lacks_seeds = false;  ///< Too few seeds have responded, so a later call may find a flaw.
+};
+
+/// Makes TLS handshakes with the seeds on other hosts, at the port of each of its own listeners,
+/// and waits a second at most for each.
+CertificateVerdict judge_certificates(Task& task, Runtime& runtime, const NodeConfig& config,
+                                      const security::Credentials& credentials);
+
+/// A new node has this file in its first data directory until it has been compared with the seeds.
+/// For its certificates it counts as new so long, although it may have joined.
+inline constexpr const char* kUncheckedCertificateMark = "certificate_unchecked";
 
 }  // namespace taffrail::cli

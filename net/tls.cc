@@ -221,7 +221,7 @@ Result<std::unique_ptr<Connection>> connect_tls(Task& task, Runtime& runtime,
 }
 
 bool is_unknown_authority(const Error& error) {
-  return error.message.contains("local issuer") || error.message.contains("self-signed");
+  return error.message.contains(TlsSession::kUnknownAuthority);
 }
 
 }  // namespace taffrail

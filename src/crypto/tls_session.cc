@@ -150,7 +150,14 @@ std::string TlsSession::State::explain_handshake() const {
     return alert ? "the peer does not accept this node's secret (internal.secret_file)"
                  : "the peer did not prove that it has this node's secret (internal.secret_file)";
   if (alert) return "the peer refused the TLS handshake: " + *alert;
-  if (const long verdict = SSL_get_verify_result(ssl.get()); verdict != X509_V_OK)
+  const long verdict = SSL_get_verify_result(ssl.get());
+  for (const long code :
+       {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
+        X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN})
+    if (verdict == code)
+      return fmt::format("the peer's certificate is not accepted: {} ({})", kUnknownAuthority,
+                         X509_verify_cert_error_string(verdict));
+  if (verdict != X509_V_OK)
     return fmt::format("the peer's certificate is not accepted: {}",
                        X509_verify_cert_error_string(verdict));
   if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER)

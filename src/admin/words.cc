@@ -14,12 +14,6 @@ std::string partition_name(const std::string& topic, const client::PartitionView
   return fmt::format("{}-{}", printable(topic), p.index);
 }
 
-std::string list_of(const std::vector<BrokerId>& brokers) {
-  std::string out;
-  for (const BrokerId id : brokers) out += fmt::format("{}{}", out.empty() ? "" : ", ", id.value);
-  return out.empty() ? "none" : out;
-}
-
 std::string some_of(std::vector<BrokerId> brokers, size_t count) {
   std::ranges::sort(brokers);
   if (count >= brokers.size()) return "broker " + list_of(brokers);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cluster_admin.h"
+#include "controller/broker_list.h"
 
 namespace taffrail::admin {
 
@@ -13,8 +14,6 @@ namespace taffrail::admin {
 std::string broker_name(BrokerId id);
 /// "orders-1".
 std::string partition_name(const std::string& topic, const client::PartitionView& p);
-/// "1, 3", or "none".
-std::string list_of(const std::vector<BrokerId>& brokers);
 /// `count` of the brokers: "broker 2 or 3", "2 of the brokers 3, 4, 5", or all: "broker 2, 3".
 std::string some_of(std::vector<BrokerId> brokers, size_t count);
 /// "orders 0 1, payments 2".

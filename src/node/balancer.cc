@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/broker_list.h"
 #include "controller/features.h"
 #include "controller/roles.h"
 #include "node/balancer_status.h"
@@ -61,10 +62,9 @@ bool has_overfull_disk(const Usage& usage, uint32_t percent) {
 std::string why_space_lacks(const std::set<BrokerId>& brokers, const Usage& usage, uint32_t limit) {
   const BrokerId id = *brokers.begin();
   const std::string others =
-      brokers.size() == 1
-          ? std::string()
-          : fmt::format("; broker {} cannot take replicas either",
-                        text_of_brokers({std::next(brokers.begin()), brokers.end()}));
+      brokers.size() == 1 ? std::string()
+                          : fmt::format("; broker {} cannot take replicas either",
+                                        list_of({std::next(brokers.begin()), brokers.end()}));
   if (std::ranges::any_of(usage.strays, [&](const auto& stray) { return stray.first == id; }))
     return fmt::format("broker {} has stray logs, which `taffrail trash ls` lists{}", id.value,
                        others);
@@ -410,7 +410,7 @@ void Balancer::submit(Task& task, int64_t planned_at, const BalanceStep& step) {
     command.moves.push_back({move.key.topic, move.key.partition, move.to});
     runtime_.note(kNoteBalanceStart, [&](Note& note) {
       note.says("asks to move {} of {} bytes from {} to {}, for the goal {}", move.key.text(),
-                move.size, text_of_brokers(move.from), text_of_brokers(move.to), name_of(move.goal))
+                move.size, list_of(move.from), list_of(move.to), name_of(move.goal))
           .about(subject::log(move.key.text()));
     });
   }

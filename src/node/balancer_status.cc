@@ -35,12 +35,6 @@ MoveStatus describe_running(const ClusterImage& image, const RunningMove& move,
 
 }  // namespace
 
-std::string text_of_brokers(const std::vector<BrokerId>& brokers) {
-  std::string text;
-  for (const BrokerId id : brokers) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value);
-  return text;
-}
-
 std::string partition_name_in(const ClusterImage& image, const PartitionKey& key) {
   const TopicRecord* topic = image.find_topic(key.topic);
   return topic == nullptr ? key.text() : fmt::format("{}-{}", topic->name, key.partition);

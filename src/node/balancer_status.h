@@ -9,8 +9,6 @@
 
 namespace taffrail {
 
-/// "1,2,3".
-std::string text_of_brokers(const std::vector<BrokerId>& brokers);
 /// "orders-1".
 std::string partition_name_in(const ClusterImage& image, const PartitionKey& key);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/broker_list.h"
 #include "controller/features.h"
 #include "controller/required_moves.h"
 #include "controller/setting_keys.h"
@@ -158,7 +159,7 @@ void RequiredMover::start(Task& task, int64_t planned_at, const std::vector<Plan
     command.moves.push_back({move.key.topic, move.key.partition, move.to});
     runtime_.note(kNoteRequiredMove, [&](Note& note) {
       note.says("asks to move {} of {} bytes from {} to {}, for the goal {}", move.key.text(),
-                move.size, text_of_brokers(move.from), text_of_brokers(move.to), name_of(move.goal))
+                move.size, list_of(move.from), list_of(move.to), name_of(move.goal))
           .about(subject::log(move.key.text()));
     });
   }
@@ -189,7 +190,7 @@ std::string RequiredMover::describe_obstacle(const BalancePlan& plan,
           ? "too few other brokers are running and accept replicas"
           : fmt::format("broker {} has too little free space, a failed data directory or a stray "
                         "log of the partition",
-                        text_of_brokers({plan.without_space.begin(), plan.without_space.end()})));
+                        list_of({plan.without_space.begin(), plan.without_space.end()})));
 }
 
 // Health reports absent brokers and missing leaders by itself.

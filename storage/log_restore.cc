@@ -65,6 +65,8 @@ void Log::restore_gap(LogIndex next, Offset next_offset) {
 void Log::restore_promise(const Promise& promise, bool possibly_longer,
                           std::optional<WalSequence> journaled) {
   prune_below_prefix();
+  // Damage may have cut the log below its start, and new records must not count as deleted (I-D5).
+  start_offset_ = std::min(start_offset_, next_offset_);
   hard_ = promise.hard;
   joined_ = promise.joined;
   hard_state_doubtful_ = promise.doubtful;

@@ -684,6 +684,21 @@ TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
   EXPECT_TRUE(found.possibly_longer());
 }
 
+TEST(Damage, ALogThatIsCutBelowItsStartDoesNotHideNewRecords) {
+  TestWorld world;
+  write_ten_groups(world);
+  Log& log = *world.store->find_log(test_key(0));
+  const Log::Place third = *log.place_of(LogIndex(3));
+  log.set_committed(LogIndex(5));
+  ASSERT_TRUE(log.set_log_start(Offset(4), LogIndex(1), {}));
+  world.close();
+  world.disk.spoil(third.file, third.offset + kWalFrameHeaderSize);
+  ASSERT_TRUE(world.open(ample()));
+  const Log& found = *world.store->find_log(test_key(0));
+  ASSERT_EQ(found.next_offset(), Offset(2));
+  EXPECT_EQ(found.start_offset(), Offset(2));
+}
+
 // A mark whose floor would void every frame.
 std::string forged_mark(uint64_t position) {
   const WalSequence far(1000);

@@ -89,10 +89,6 @@ std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& p
                     partition.key().text(), log.start_offset().value, broker + 1,
                     log.prefix_offset().value);
   const ReadView view = partition.view();
-  // Damage may cut the log below its start. The leader refills it.
-  if (view.log_end < view.log_start && !partition.is_leader() &&
-      !unharmed(disk_of(broker, partition.key())))
-    return std::nullopt;
   if (view.log_start > view.last_stable || view.last_stable > view.high_watermark ||
       view.high_watermark > view.log_end)
     return violated("I-D5 order",
@@ -363,13 +359,22 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
 }
 
-// A new leader may lack committed entries only if the ledger has missed them. The checks of Raft
-// then begin anew from the logs that are left.
+// A new leader may lack committed entries only if the ledger has missed them, and only the
+// replacement of such an entry may have another term. The checks of Raft then begin anew from the
+// logs that are left.
 void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
+  const auto begin_anew = [&] {
+    group.checker = GroupChecker();
+    group.payloads.clear();
+  };
   for (const ReplicaView& view : views_) {
     const Raft& raft = *view.raft;
-    if (raft.role() != Role::kLeader) continue;
     const LogView& log = raft.log();
+    if (ledger_.has_gaps(key))
+      if (const auto apart = first_difference(log, group.checker.committed_log());
+          apart && *apart <= raft.commit() && ledger_.has_missed(key, *apart))
+        begin_anew();
+    if (raft.role() != Role::kLeader) continue;
     if (raft.commit() > group.checker.committed())
       group.members = log.configuration_at(raft.commit());
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
@@ -377,9 +382,7 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
-    if (!ledger_.give_up(key, from, group.checker.committed())) continue;
-    group.checker = GroupChecker();
-    group.payloads.clear();
+    if (ledger_.give_up(key, from, group.checker.committed())) begin_anew();
   }
 }
 

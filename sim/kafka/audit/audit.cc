@@ -144,6 +144,7 @@ Audit::Audit(SimCluster& cluster, const AppliedLogs& applied, AuditOptions optio
   evidence_.round_trip = (knobs.net.latency.base + knobs.net.latency.jitter) * 2;
   evidence_.sync = knobs.disk.sync.base + knobs.disk.sync.jitter;
   evidence_.read = knobs.disk.read.base + knobs.disk.read.jitter;
+  evidence_.removal = knobs.disk.removal.base + knobs.disk.removal.jitter;
   evidence_.window_bytes = knobs.net.window_bytes;
   evidence_.bytes_per_second = std::min(knobs.net.bytes_per_second, knobs.disk.bytes_per_second);
   Stream& draws = world.stream(StreamKind::kWorkload, kVersionStream);

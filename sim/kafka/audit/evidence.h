@@ -119,6 +119,7 @@ struct Evidence {
   Duration round_trip;            ///< The longest in this world, without faults.
   Duration sync;                  ///< Likewise.
   Duration read;                  ///< Likewise, for a read from a disk.
+  Duration removal;               ///< Likewise, for the removal of a file.
   uint32_t window_bytes = 1;      ///< What a connection carries in one round trip.
   uint64_t bytes_per_second = 1;  ///< The rate of a link or of a disk, whichever is slower.
 

@@ -105,8 +105,8 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
   return std::nullopt;
 }
 
-// A tombstone's time begins when the pass that first keeps it ends. A few syncs lie between that
-// moment and the new clean point, and faults can make them long.
+// A tombstone's time begins when the pass that first keeps it ends. A few syncs and removals of
+// files lie between that moment and the new clean point, and faults can make them long.
 Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
                          const LedgerCommand& command) {
   const LedgerRecord* newest = log.find(command.below - 1);
@@ -115,7 +115,7 @@ Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
   const auto pass =
       std::ranges::lower_bound(log.clean_points, command.below, {}, &Ledger::CleanPoint::offset);
   if (pass != log.clean_points.end() && evidence.is_calm(since, pass->by))
-    since = std::max(since, pass->after - evidence.sync * 10 - 50_ms);
+    since = std::max(since, pass->after - (evidence.sync + evidence.removal) * 10 - 50_ms);
   const Duration kept = command.by - since + evidence.clock_spread(command.by);
   if (kept.ms() >= log.config.delete_retention_ms) return std::nullopt;
   return refuted(Rule::kTooEarly, log, command,

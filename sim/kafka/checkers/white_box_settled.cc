@@ -88,6 +88,21 @@ Violation other_producers(uint32_t broker, const ProducerTable& live,
       .seen(broker_name(broker), fmt::format("has {} aborted transactions", live.aborted().size()));
 }
 
+// After a lost end, the state was cut back to the log's prefix, and has forgotten some of what
+// precedes that. The newest batch of each producer that has written since is still exact.
+std::optional<Violation> check_later_producers(uint32_t broker, const Partition& partition,
+                                               const ProducerTable& replayed) {
+  const ProducerTable& live = partition.producer_table();
+  for (const auto& [id, wanted] : replayed.applied()) {
+    if (wanted.last_entry.index <= partition.log().prefix().index) continue;
+    const auto found = live.applied().find(id);
+    if (found == live.applied().end() || found->second.epoch != wanted.epoch ||
+        found->second.last_entry != wanted.last_entry)
+      return other_producers(broker, live, replayed);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 // I-S9: a log is where its owner looks for it, however often the number of shards has changed.
@@ -261,6 +276,8 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   if (partition.awaits_producer_table() || may_be_replaying(partition, history))
     return std::nullopt;
   ProducerTable replayed = producers_of_history(history, partition.applied().index);
+  if (ledger_.ends_lost(partition.key()) > 0)
+    return check_later_producers(broker, partition, replayed);
   ProducerTable live = partition.producer_table();
   for (ProducerTable* table : {&replayed, &live})
     table->apply_start(std::max(start, partition.log().prefix_offset()));
@@ -374,8 +391,12 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               partition->config().compacted ? Offset(INT64_MAX) : partition->view().log_start;
           const AppliedLog& history = (*applied_)[partition->key()];
           if (may_be_replaying(*partition, history)) continue;
-          // After a lost end, the state of deleted entries may differ from that of a replay.
-          if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) continue;
+          if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) {
+            if (auto wrong =
+                    check_later_producers(i, *partition, producers_of_history(history, at)))
+              report(*wrong);
+            continue;
+          }
           const Slice state = comparable_producers(live, from);
           compare_state(states, partition->key(), at, i, state, out);
           if (comparable) continue;

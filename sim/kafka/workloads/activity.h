@@ -30,8 +30,6 @@ class Activity {
   virtual bool stopped() const = 0;
   /// What its oracles find. finish() may not have been called.
   virtual std::vector<Violation> judge() = 0;
-  /// Whether its oracles leave out exactly the entries that the run has lost.
-  virtual bool reads_ledger() const { return false; }
   /// Adds what it reached, by name: a campaign demands each in some of its runs.
   virtual void count(std::map<std::string, uint64_t>& reached) const = 0;
 };

@@ -12,9 +12,6 @@ namespace taffrail::sim {
 class LossLedger;
 
 class LedgerClient : public ClientActivity {
- public:
-  bool reads_ledger() const final { return true; }
-
  protected:
   using Step = std::function<Result<>(Client&)>;
 

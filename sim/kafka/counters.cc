@@ -60,6 +60,7 @@ constexpr LeastRate kLeastRates[] = {
     {"old records handed over", 200, Among::kFragile},
     {"ruin", 50, Among::kFragile},
     {"excused: a disk lied", 0},
+    {"excused: other clients after a loss", 0},
     {"excused: too few brokers", 0},
     {"excused: the cluster is lost", 0},
     {"lanes used", 8},

@@ -48,7 +48,7 @@ std::optional<Violation> Run::look() {
   if (retirements_)
     if (auto found = retirements_->check_now()) return found;
   for (const auto& activity : activities_)
-    if (auto found = activity->look(); found && !is_expected_stray(*found)) return found;
+    if (auto found = activity->look(); found && !is_excused(*found)) return found;
   return std::nullopt;
 }
 
@@ -79,10 +79,15 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
   blame(std::move(stuck));
 }
 
-// Lost metadata leaves strays, which the ledger judges.
-bool Run::is_expected_stray(const Violation& violation) {
-  return violation.invariant == "I-M20" && violation.text.ends_with("for a stray") &&
-         ledger().ends_lost(kMetadataPartition) > 0;
+bool Run::is_excused(const Violation& violation) {
+  // Lost metadata leaves strays, which the ledger judges.
+  if (violation.invariant == "I-M20" && violation.text.ends_with("for a stray"))
+    return ledger().ends_lost(kMetadataPartition) > 0;
+  // All clients that run beside the bookkeeper read the ledger.
+  if (ledger().lost_count() == 0 || settings_.on("clients.books") || is_inexcusable(violation))
+    return false;
+  ++excused_;
+  return true;
 }
 
 void Run::conclude(std::vector<Violation> found) {
@@ -101,17 +106,19 @@ void Run::judge() {
                     .check(/*complete=*/!unavailable_));
   add_to(found, ledger().check_strays());
   if (!unavailable_) add_to(found, check_trims());
+  std::vector<Violation> of_others;
   // A broker that is cut off for good may answer with old settings.
   const auto isolates = [](const Fault& f) {
     return f.kind == FaultKind::kHealCore && f.amount == 2;
   };
-  if (std::ranges::none_of(scenario_.faults, isolates)) add_to(found, workload_.lost_setting());
+  if (std::ranges::none_of(scenario_.faults, isolates)) add_to(of_others, workload_.lost_setting());
   group_.expect_expiry(clock_spread());
   for (Violation& wrong : group_.history().check())
-    found.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
-  for (const auto& activity : activities_) add_to(found, activity->judge());
-  add_to(found, group_.false_count());
-  std::erase_if(found, [this](const Violation& violation) { return is_expected_stray(violation); });
+    of_others.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
+  for (const auto& activity : activities_) add_to(of_others, activity->judge());
+  add_to(of_others, group_.false_count());
+  std::erase_if(of_others, [this](const Violation& violation) { return is_excused(violation); });
+  add_to(found, of_others);
   if (settings_.on("clients.books") || scenario_.members > 0 || scenario_.transactions > 0 ||
       has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
@@ -180,6 +187,7 @@ void Run::sum_up(const RunOptions& options) {
                     {"entries lost", ledger().lost_count()},
                     {"excused: the cluster is lost", ledger().is_cluster_lost() ? 1 : 0},
                     {"excused: a disk lied", report_.lies},
+                    {"excused: other clients after a loss", excused_},
                     {"excused: too few brokers", no_topic_ ? 1 : 0},
                     {"runs under rules", rights_granted_ ? 1 : 0},
                     {"records deleted", workload_.deletions()},

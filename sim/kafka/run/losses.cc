@@ -92,6 +92,7 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
         replace_disk(i, directory);
     }
     if (!std::ranges::all_of(brokers, serves)) start_uncleanly(brokers);
+    ledger().survey();
     workload_.go_without(as_operator());
     why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }

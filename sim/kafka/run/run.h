@@ -114,7 +114,8 @@ class Run {
   /// `why` says what did not end; nothing if it did.
   void blame_liveness(const std::optional<std::string>& why, std::string_view when = {});
   void conclude(std::vector<Violation> found);
-  bool is_expected_stray(const Violation& violation);
+  /// Whether to drop the verdict of an oracle that does not read the ledger. Counts the excuse.
+  bool is_excused(const Violation& violation);
   void excuse_verdict();
   std::optional<Violation> look();
   std::optional<Violation> check_trims() const;
@@ -147,6 +148,7 @@ class Run {
   bool no_topic_ = false;         ///< Too few brokers were left to create it.
   bool unavailable_ = false;      ///< Too few brokers were left to found the cluster.
   size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
+  uint64_t excused_ = 0;
   bool group_finished_ = false;
   bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.
   uint64_t unclean_starts_ = 0;

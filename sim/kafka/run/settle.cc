@@ -46,7 +46,7 @@ void Run::settle() {
   finish_group();
   for (const auto& activity : activities_)
     if (!failed() && !no_topic_ && !unavailable_)
-      if (auto found = activity->finish(); check() && found && !is_expected_stray(*found))
+      if (auto found = activity->finish(); check() && found && !is_excused(*found))
         blame(std::move(found));
   await_scrub();
   lose_majority();

@@ -501,6 +501,10 @@ TEST(UncleanElection, IsNotNeededWhileAVoterHasAppliedTheMetadata) {
   for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
     if (path.starts_with(metadata) && path.ends_with(".log")) w.rot_headers({{0, {path, 64}}});
   w.flip(1, ".log", "ROTS");
+  w.world.run_fiber(w.cluster.broker(0), [&](Task& task, Runtime&) {
+    Log& log = *w.cluster.node(0)->context().store()->find_log(kMetadataPartition);
+    EXPECT_EQ(log.scrub(task, log.first_index(), 1_GiB).value().bad, 1U);
+  });
   w.cluster.set_unclean(1, true);
   w.world.restart(w.cluster.broker(1));
   w.world.run_for(30_s);

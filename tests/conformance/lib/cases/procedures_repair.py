@@ -243,6 +243,30 @@ def damaged_records(m: Machines) -> None:
         m.run("produce orders", value)
     damage_everywhere(m, "order-1-")
     m.start(*SEEDS)
+    give_up_damage(m, values)
+
+
+@covers("operate", "Damage to the only replica")
+def damaged_only_replica(m: Machines) -> None:
+    """One bit flips in a record that the write-ahead log still holds."""
+    m.begin(seeds=(1,))
+    m.run("topic create orders --partitions 1")
+    values = [f"order-{i}-" for i in range(10)]
+    for value in values:
+        m.run("produce orders", value)
+    m.stop(1)
+    files = [file for file in m.data(1).glob("shard-*/**/*") if file.is_file()]
+    holders = [file for file in files if b"order-1-" in file.read_bytes()]
+    require(holders, "no file holds the record")
+    for file in holders:
+        file.write_bytes(file.read_bytes().replace(b"order-1-", b"order-0-"))
+    m.start(1)
+    give_up_damage(m, values)
+    require(len(values) == 9, f"intact records are lost: only {values} remain")
+
+
+def give_up_damage(m: Machines, values: list[str]) -> None:
+    """Removes from `values` the records of the topic orders that the election announces as lost."""
     m.traffic.flows()
     # A consumer waits at the damage, which the leader so discovers.
     with contextlib.suppress(subprocess.TimeoutExpired):

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "consensus/driver_intact.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_transfer.h"
@@ -84,6 +85,9 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   CHECK(!d.groups.contains(key), "a replica joins its group once");
 
   LogView view = TRY(view_of(log, bootstrap));
+  // Recovery runs before the metadata is known, and treats the log of a sole voter differently.
+  if (key != kMetadataPartition && bootstrap.voters == std::vector{d.self})
+    log.promise_first_config(encode_configuration(bootstrap));
   std::optional<StoredMembers> stored;
   if (const std::optional<Entry>& promised = log.promised_config();
       promised && log.possibly_longer())
@@ -120,6 +124,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   RaftGroup* group =
       d.groups.emplace(key, std::unique_ptr<RaftGroup>(new RaftGroup(std::move(state))))
           .first->second.get();
+  d.histories.restore_quarantine(g);
   d.heartbeats.on_group_added(g);
   Effects effects;
   if (log.possibly_longer() || log.hard_state_doubtful())
@@ -195,6 +200,7 @@ Result<Chain> RaftDriver::serve(Task& task, std::string_view service, Slice body
   if (state_->stopping) return fail(Errc::kUnavailable, "this broker is stopping");
   if (service == "entries") return state_->repairs.serve_entries(task, std::move(body));
   if (service == "compacted") return state_->snapshots.serve_compacted(task, std::move(body));
+  if (service == "intact") return serve_intact_run(task, *state_, body);
   if (service == "sums") return state_->histories.serve(task, body);
   if (service == "transfer") return serve_transfer(task, *state_, std::move(body));
   if (service == "give-up") return serve_give_up(task, *state_, std::move(body));

@@ -21,6 +21,12 @@ auto may_repair(const ReplicaId& other) {
                           other.node.value));
 }
 
+// A replica that is in quarantine, or not open yet, refuses with the same code.
+bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
+  return !answer && answer.error().code == Errc::kNotLeader &&
+         answer.error().message.contains("snapshot is damaged");
+}
+
 bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
   const auto theirs =
       g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout, LogIndex(0));
@@ -52,6 +58,26 @@ Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const Replica
   question.u8(1);
   return g.driver.peers.call(task, other.node, "entries", {Slice(question.view())},
                              g.driver.runtime.now() + kSalvageTimeout);
+}
+
+// How many of `entries` can follow `before` at the beginning of the gap. The log knows all of its
+// memberships, so a membership in the gap belongs to another history.
+size_t count_fitting(const RaftGroupState& g, const LogGap& gap, EntryMeta before,
+                     std::span<const Entry> entries) {
+  size_t count = 0;
+  for (const Entry& entry : entries) {
+    const EntryMeta& meta = entry.meta;
+    if (meta.index != before.index + 1 || meta.index >= gap.end ||
+        meta.base_offset != before.next_offset() || meta.offset_count < 0 ||
+        meta.offset_count > gap.next_offset - meta.base_offset ||
+        (meta.index + 1 == gap.end && meta.next_offset() != gap.next_offset) ||
+        meta.term < before.term || meta.term > gap.term || meta.kind == EntryKind::kConfig ||
+        g.raft.log().term_at(meta.index).value_or(meta.term) != meta.term)
+      break;
+    before = meta;
+    ++count;
+  }
+  return count;
 }
 
 }  // namespace
@@ -105,8 +131,10 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     }
     if (answer) {
       std::vector<Entry> entries = TRY(decode_entries(*answer));
-      if (!entries.empty() && check_same_history(g_, entries.back().meta.id(), stored))
-        return entries;
+      // A later leader may have replaced only the last of its uncommitted entries.
+      while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
+        entries.pop_back();
+      if (!entries.empty()) return entries;
       continue;
     }
     const Errc code = answer.error().code;
@@ -150,6 +178,41 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
   return LogGap{first, next.index, base, next.base_offset, next.term, next.max_timestamp};
 }
 
+// The result is empty if that replica lacks the first entry, or cannot read it.
+Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& other, LogIndex first,
+                                              LogIndex end) {
+  const Result<Slice> answer = call_for_held_entries(task, g_, other, first, end);
+  TRY(check_leads());
+  if (answer) return decode_entries(*answer);
+  if (answer.error().code == Errc::kTimedOut) return may_repair(other);
+  return std::vector<Entry>{};
+}
+
+// Nothing proves that these entries were committed: a later leader may have replaced the last few.
+// They are taken as a survivor's are when a majority is lost, unless that log differs before them.
+Result<std::vector<Entry>> Salvage::read_unconfirmed(Task& task, const LogGap& gap) {
+  Log& log = g_.log;
+  const bool has_header = log.read_meta(task, gap.first).has_value();
+  EntryMeta before{log.prefix().index, log.prefix().term, EntryKind::kNoop, gap.base_offset};
+  if (gap.first > log.first_index()) {
+    const Result<EntryMeta> meta = log.read_meta(task, gap.first - 1);
+    // That is an earlier hole, which is filled first.
+    if (!meta && meta.error().code == Errc::kCorrupt) return std::vector<Entry>{};
+    before = TRY(meta);
+  }
+  std::vector<Entry> best;
+  for (const ReplicaId& other : others_) {
+    const std::vector<Entry> previous = TRY(read_held(task, other, before.index, gap.first));
+    if (!previous.empty() && previous.front().meta.id() != before.id()) continue;
+    std::vector<Entry> entries = TRY(read_held(task, other, gap.first, gap.end));
+    entries.resize(count_fitting(g_, gap, before, entries));
+    if (entries.empty() || (has_header && entries.front().meta.term != gap.term)) continue;
+    if (best.empty() || !reaches(best.back().meta.id(), entries.back().meta.id()))
+      best = std::move(entries);
+  }
+  return best;
+}
+
 Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
   while (!entries.empty()) {
     TRY(check_leads());
@@ -172,9 +235,18 @@ Result<> Salvage::check_no_snapshot(Task& task) {
                                                               kSalvageTimeout, LogIndex(0));
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
+    if (has_damaged_snapshot(theirs)) continue;
     if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
+    if (theirs) continue;
+    const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
+    TRY(check_leads());
+    if (!end || (*end && (*end)->last.index >= prefix))
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} may hold the state, but its replica has stopped; restart "
+                              "it, or replace it by a node with an empty disk",
+                              other.node.value));
   }
   return check_leads();
 }
@@ -184,12 +256,21 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
                                                               kSalvageTimeout, LogIndex(0));
     TRY(check_leads());
-    if (!theirs) return may_repair(other);
     const LogIndex prefix = g_.log.prefix().index;
+    // A replica without a snapshot gives no file, unless it can first take the snapshot of this
+    // one.
+    if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
+      continue;
+    if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
-    if (has_damaged_compacted_file(task, g_, other)) continue;
-    if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1))
+    if (has_damaged_compacted_file(task, g_, other)) {
+      // Only the files are merged, so the replica with the shortest file has the most to give.
+      if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
+          !has_stored(other, g_.raft.commit()))
+        continue;
+    } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
       return may_repair(other);
+    }
     // Each replica waits for the other. That one has the entries, and so gives up less.
     TRY(check_leads());
     if (!g_.raft.configuration().is_voter(other)) continue;
@@ -201,6 +282,29 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
             other.node.value));
   }
   return check_leads();
+}
+
+// A file that is compacted less far may hold values whose tombstones this one has forgotten.
+Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
+  IntactRun best = TRY(read_intact_run(task, file, from));
+  const Offset damage_ends = best.first;
+  for (const ReplicaId& other : others_) {
+    if (best.first <= from) break;
+    Result<IntactRun> theirs = call_for_intact_run(task, g_.driver, other.node, g_.key, from);
+    TRY(check_leads());
+    // Versions before 0.5 have no such service.
+    if (!theirs && theirs.error().code == Errc::kNotFound) continue;
+    if (!theirs) return may_repair(other);
+    if (theirs->first == theirs->end || theirs->first >= best.first ||
+        theirs->clean_point < file.state().forgotten_below)
+      continue;
+    best = *std::move(theirs);
+    best.end = std::min(best.end, damage_ends);
+    std::erase_if(best.entries, [&](const Entry& entry) {
+      return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
+    });
+  }
+  return best;
 }
 
 // A voter that needs the damaged part can store nothing after it, so a majority may never hold

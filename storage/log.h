@@ -91,12 +91,16 @@ struct EntrySums {
   std::vector<uint32_t> sums = {};
 };
 
+/// The name of the file that Log::save_quarantine() writes, without the entry's index at its end.
+inline constexpr std::string_view kQuarantineFilePrefix = "quarantine-";
+
 /// The files of a log that recovery has opened.
 struct RecoveredFiles {
   std::vector<std::shared_ptr<Segment>> segments;   ///< Ascending.
   std::vector<std::pair<LogIndex, LogIndex>> lost;  ///< Entries that no segment covers.
   std::vector<std::shared_ptr<Segment>> patches;
   std::shared_ptr<CompactedFile> compacted;
+  std::optional<LogIndex> quarantined_at;
 };
 
 class Log {
@@ -129,6 +133,9 @@ class Log {
   /// Ends the doubt: clears possibly_longer() and hard_state_doubtful(), and makes the log's newest
   /// membership the promised one.
   WalSequence settle();
+  /// Gives the promised membership, as entry 0, to a log that has none. It reaches the journal with
+  /// the next term or vote.
+  void promise_first_config(Slice payload);
   /// Sets or clears the flag of write.caching, which says that this replica may be counted for
   /// entries that are not synced. A start that finds it puts the log in doubt (I-S19).
   /// Store::close() clears it.
@@ -338,6 +345,11 @@ class Log {
   /// or terms that do not fit between what is known on both sides; kIo, kNoSpace, kCancelled.
   Result<> fill_hole(Task& task, std::span<const Entry> entries);
 
+  /// Stores that the committed entry `index` differs from that of a majority. The mark lasts as
+  /// long as the log. Errors: kIo, kNoSpace, kCancelled.
+  Result<> save_quarantine(Task& task, LogIndex index);
+  std::optional<LogIndex> quarantined_at() const { return quarantined_at_; }
+
   // --- Snapshots: one at a time; a new one replaces the old one atomically. ---
 
   /// Returns when `snapshot` is durable. Does not touch the log. An older one than the present is
@@ -424,6 +436,11 @@ class Log {
   /// Appends an entry that was first written at `original`. An entry with a `place` in a data file
   /// has no payload.
   void restore_entry(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
+  /// Commits all entries and moves them to segments, durably. If they are `damaged`, their chunks
+  /// become holes. Errors: kNoSpace, kIo.
+  Result<> restore_to_segments(Task& task, bool damaged);
+  /// Appends a hole for lost entries of the last term. Call restore_to_segments() first.
+  void restore_gap(LogIndex next, Offset next_offset);
   /// `journaled` is the last sequence that the journal covers, if the journal lists this log.
   void restore_promise(const Promise& promise, bool possibly_longer,
                        std::optional<WalSequence> journaled);
@@ -573,6 +590,7 @@ class Log {
 
   std::optional<EntryId> snapshot_id_;
   bool snapshot_damaged_ = false;
+  std::optional<LogIndex> quarantined_at_;
   int64_t joined_ = 0;
   std::optional<Entry> promised_;
   WalSequence born_;      ///< The frame that made it; 0 if that was before this start.

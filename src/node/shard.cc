@@ -8,6 +8,7 @@
 #include "api/dispatch.h"
 #include "api/logins.h"
 #include "controller/deletion_settings.h"
+#include "controller/rewinds.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
 #include "node/assignment.h"
@@ -49,7 +50,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       fetch_sessions_(runtime.random(),
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
       audit_(std::make_unique<Audit>(*this)),
-      trash_(std::make_unique<ShardTrash>(*this, identity_.replica, clearances_,
+      trash_(std::make_unique<ShardTrash>(*this, identity_.replica, broker_configs_, clearances_,
                                           [this](const TopicId& topic) { on_applied({topic}); })) {}
 BrokerShard::~BrokerShard() = default;
 
@@ -83,6 +84,8 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook ob
   driver_ = std::make_unique<RaftDriver>(runtime_, *store_, peers_, identity_.replica, raft);
   driver_->on_quarantine = [this](const PartitionKey& key, const std::string& invariant) {
     quarantines_.push_back({key, invariant});
+    reconcile_wanted_ = true;
+    reconcile_wake_.notify_all();
   };
   driver_->assignment_of = [this](const PartitionKey& key) {
     return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders_, key);
@@ -119,7 +122,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   identity_.alias = node.alias;
   cluster_ = &cluster;
   image_topics_.set(cluster, config_);
-  clearances_.set_expiries(longest_expiries(cluster.image()));
+  read_brokers();
   alive_ = std::move(alive);
   shards_ = std::move(shards);
   for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);
@@ -219,7 +222,15 @@ void BrokerShard::close(Task& task) {
   store_.reset();
 }
 
+void BrokerShard::read_brokers() {
+  const ClusterImage& image = cluster_->image();
+  broker_configs_ = keeping_configs(image, config_.id, config_.static_configs);
+  clearances_.set_expiries(longest_expiries(image));
+  image_has_loss_ = has_unconfirmed_loss(image);
+}
+
 void BrokerShard::on_applied() {
+  if (cluster_ != nullptr) read_brokers();
   changed_topics_.reset();
   on_applied({});
 }
@@ -227,7 +238,6 @@ void BrokerShard::on_applied() {
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
-  if (cluster_ != nullptr) clearances_.set_expiries(longest_expiries(cluster_->image()));
   if (cluster_ != nullptr) queues_->on_applied();
   configs_given_ = false;
   if (survey_) survey_->on_applied();

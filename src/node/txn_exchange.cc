@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "api/transactions.h"
+#include "controller/features.h"
 #include "txn/notes.h"
 
 namespace taffrail {
@@ -59,11 +60,20 @@ void TxnExchange::join(const PartitionKey& key, const std::string& topic,
        .give_up = broker_.runtime().now() + kJoinTimeout});
 }
 
+bool TxnExchange::may_log_starts() {
+  return feature_level(broker_.controller().image(), kFormatVersion) >= kOperationsFormatLevel;
+}
+
 uint64_t TxnExchange::write_marker(const PartitionKey& partition, const TransactionMark& mark,
                                    std::function<void()> done) {
   return add({.to = partition,
               .message = {0, txn::MarkMessage{partition, mark}},
               .waiter = {.marked = std::move(done)}});
+}
+
+ProducerId TxnExchange::first_producer_after_restore() {
+  const Rewound& rewound = broker_.controller().image().rewound();
+  return ProducerId(rewound.generation.is_zero() ? 0 : rewound.first_producer_id);
 }
 
 void TxnExchange::finish_join(const Request& request, Joined joined) {

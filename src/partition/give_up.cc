@@ -30,13 +30,17 @@ class GivingUp {
 
   Result<> run();
   std::string losses() const;
+  /// The last entry that was replaced, if there is one.
+  std::optional<LogIndex> last_replaced() const { return last_replaced_; }
 
  private:
   void report(std::string loss);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
+  Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
-                       const std::function<bool(const BatchView&, EntryId)>& visit);
+                       const std::function<bool(const BatchView&, EntryId)>& visit,
+                       const std::function<void(ProducerId)>& on_begin = {});
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
   void rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers);
 
@@ -44,6 +48,7 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
+  std::optional<LogIndex> last_replaced_;
 };
 
 Result<> GivingUp::run() {
@@ -88,38 +93,31 @@ void GivingUp::report(std::string loss) {
   losses_.push_back(std::move(loss));
 }
 
-// Offsets have gaps in this file anyway, so unreadable batches are simply left out.
+// Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
 Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const std::shared_ptr<CompactedFile> old = p_.log.compacted();
   if (!old || !old->damaged()) return {};
   const EntryId prefix = p_.log.prefix();
   TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
-  Offset reached = p_.log.start_offset();
-  bool skipped = false;
-  const auto skips = [&](const auto& read) {
-    const bool damaged = !read && read.error().code == Errc::kCorrupt;
-    skipped = skipped || damaged;
-    return damaged;
-  };
-  for (size_t i = 0; i < old->chunks().size(); ++i) {
-    skips(old->check_nothing_lost_before(i));
-    auto directory = old->segment()->read_directory(task_, old->chunks()[i].first_index);
-    if (skips(directory)) continue;
-    const auto chunk = TRY(std::move(directory));
-    for (size_t at = 0; at < chunk->envelopes.size(); ++at) {
-      auto read = old->segment()->read_payloads(task_, *chunk, at, at + 1);
-      if (skips(read)) continue;
-      const Entry entry = TRY(std::move(read)).front();
-      // A no-op at the end could take the index that a lost last batch needs.
-      if (skipped && entry.meta.base_offset == old->state().next_offset) continue;
-      if (std::exchange(skipped, false)) lost.emplace_back(reached, entry.meta.base_offset);
-      reached = entry.meta.next_offset();
+  const Offset end = old->state().next_offset;
+  EntryMeta before;
+  for (Offset at = p_.log.start_offset(); at < end;) {
+    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, at));
+    if (at < run.first) lost.emplace_back(at, run.first);
+    for (const Entry& entry : run.entries) {
+      const EntryMeta& meta = entry.meta;
+      // Two runs may share a no-op. One at the end could take the index of an empty last batch.
+      if (meta.index <= before.index || meta.index > prefix.index || meta.term < before.term ||
+          meta.base_offset < before.next_offset() ||
+          (meta.base_offset == end && before.next_offset() < end))
+        continue;
+      before = meta;
       TRY(writer.add(task_, entry));
     }
+    at = run.end;
   }
-  if (const Offset end = old->state().next_offset; reached < end) {
-    lost.emplace_back(reached, end);
+  if (before.next_offset() < end) {
     const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
     const StandIns empty = TRY(make_stand_ins(last, {}));
     TRY(writer.add(task_, empty.entries.front()));
@@ -127,10 +125,9 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, old->state()));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
-  for (const auto& [first, end] : lost)
-    if (first < end)
-      report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
-                         end.value - 1));
+  for (const auto& [first, after] : lost)
+    report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
+                       after.value - 1));
   return p_.log.store().wal().wait_durable(task_, installed);
 }
 
@@ -139,6 +136,7 @@ Result<> GivingUp::fill_first_hole() {
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
+  if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
@@ -146,6 +144,7 @@ Result<> GivingUp::fill_first_hole() {
   const StandIns stand_ins = TRY(make_stand_ins(*gap, *markers));
   const bool loses_queues = p_.applied.index < first && !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
+  last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
   TRY(salvage_.fill(task_, stand_ins.entries));
   report(gap->base_offset == gap->next_offset
              ? fmt::format("entries {} to {} are lost, which held no records", first.value,
@@ -163,16 +162,37 @@ Result<> GivingUp::fill_first_hole() {
   return {};
 }
 
+// Returns false if no replica has entries for the beginning of the gap.
+Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
+  const std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
+  if (entries.empty()) return false;
+  // Those reads may have found an earlier hole.
+  if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;
+  last_replaced_ = std::max(last_replaced_, std::optional(entries.back().meta.index));
+  TRY(salvage_.fill(task_, entries));
+  if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
+    report(fmt::format(
+        "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
+        gap.base_offset.value, end.value - 1));
+  return true;
+}
+
 Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
-                               const std::function<bool(const BatchView&, EntryId)>& visit) {
+                               const std::function<bool(const BatchView&, EntryId)>& visit,
+                               const std::function<void(ProducerId)>& on_begin) {
   while (from < end) {
     const auto most = static_cast<size_t>(std::min<int64_t>(end - from, 1024));
     const std::vector<Entry> entries = TRY(p_.log.read_entries(task_, from, 1_MiB, most));
     if (entries.empty() || p_.stopping) return fail(Errc::kBusy, "the leader has changed");
-    for (const Entry& entry : entries)
+    for (const Entry& entry : entries) {
       if (entry.meta.kind == EntryKind::kBatch &&
           !visit(TRY(BatchView::parse(entry.payload)), entry.meta.id()))
         return {};
+      if (entry.meta.kind != EntryKind::kCommand || !on_begin) continue;
+      const auto command = PartitionCommand::decode(entry.payload);
+      if (command && command->kind == PartitionCommand::Kind::kBeginTransaction)
+        on_begin(command->producer);
+    }
     from = entries.back().meta.index + 1;
   }
   return {};
@@ -214,8 +234,8 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
   return markers;
 }
 
-// A producer that goes on in a new epoch has surely lost a marker. One that goes on with a marker
-// has lost none, unless the gap is wide enough to hold a part of its next transaction too.
+// A producer that begins a transaction or an epoch has surely lost a marker. One that goes on with
+// a marker has lost none, unless the gap is wide enough to hold a part of its next transaction too.
 void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers) {
   enum class Next : uint8_t { kNewEpoch, kUnknown, kSameEpoch, kMarker };
   std::map<ProducerId, ProducerEpoch> unseen;
@@ -224,14 +244,18 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
     unseen[marker.producer] = marker.epoch;
     next[marker.producer] = Next::kUnknown;
   }
-  // Further damage only leaves the rest unknown.
-  (void)for_batches(gap.end, p_.log.committed() + 1, [&](const BatchView& batch, EntryId) {
+  const auto on_begin = [&](ProducerId producer) {
+    if (unseen.erase(producer) > 0) next[producer] = Next::kNewEpoch;
+  };
+  const auto on_batch = [&](const BatchView& batch, EntryId) {
     if (const auto found = unseen.extract(batch.producer_id()))
       next[found.key()] = batch.is_control()                        ? Next::kMarker
                           : batch.producer_epoch() > found.mapped() ? Next::kNewEpoch
                                                                     : Next::kSameEpoch;
     return !unseen.empty();
-  });
+  };
+  // Further damage only leaves the rest unknown.
+  (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_begin);
   const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
   std::ranges::stable_sort(markers, {}, rank);
   if (gap.end - gap.first == 1)
@@ -243,6 +267,9 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
 Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   GivingUp giving_up(task, *this, salvage);
   const Result<> done = giving_up.run();
+  // A replica that replays the replacements loses its queues, although they have survived here.
+  if (const auto last = giving_up.last_replaced(); last && *last <= applied.index)
+    queues.restate_all();
   std::string losses = giving_up.losses();
   if (done) return losses;
   return fail(Errc::kBusy,

@@ -111,11 +111,26 @@ TEST(Strays, AreNotOverwrittenByNewPartitions) {
   ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
   t.ok({"topic", "alter", "t", "--replicas", "3"});
   t.world.run_for(3_s);
-  EXPECT_THAT(widen("1:2:3,2:3:1").out, HasSubstr("Broker 1 has a stray log of partition 1"));
+  // The broker with the stray is stopped while the partition is added, moved and written.
+  t.world.kill(t.cluster.broker(0));
+  t.world.run_for(15_s);
+  ASSERT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+  t.ok({"produce", "t", "-p", "1", "-v", "new"});
+  t.type({"topic", "move", "t", "1", "3", "2", "1"});
+  for (int i = 0; i < 2; ++i) {
+    if (i > 0) t.world.kill(t.cluster.broker(0));
+    t.restart();
+    t.world.run_for(5_s);
+    ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
+  }
+  EXPECT_THAT(t.type({"cluster", "health", "-o", "json"}).out, HasSubstr("waits until they are"));
   t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "old\n");
   t.ok({"trash", "purge", id, "--yes"});
-  EXPECT_EQ(widen("1:2:3,2:3:1").code, ExitCode::kOk);
+  t.world.run_for(5_s);
+  ASSERT_NE(t.cluster.replica(0, {Uuid::parse(id), 1}), nullptr);
+  EXPECT_EQ(t.cluster.replica(0, {Uuid::parse(id), 1})->log().next_offset(), Offset(1));
+  EXPECT_EQ(t.ok({"consume", "t", "-p", "1", "-e"}), "new\n");
 }
 
 TEST(Strays, AreNotOverwrittenByAReassignment) {
@@ -128,10 +143,65 @@ TEST(Strays, AreNotOverwrittenByAReassignment) {
   t.world.run_for(2_s);
   t.ok({"produce", "t", "-v", "moved"});
   t.lose_metadata_from("scratch-topic");
-  EXPECT_THAT(t.type({"topic", "move", "t", "0", "1", "2"}).error,
-              HasSubstr("Broker 2 has a stray log of partition 0"));
+  t.world.kill(t.cluster.broker(1));
+  t.world.run_for(15_s);
+  t.type({"topic", "move", "t", "0", "1", "2"}, "", 5_s);
+  ASSERT_TRUE(t.shard().controller().image().find_partition({Uuid::parse(id), 0})->moving());
+  t.restart(1);
+  t.world.run_for(5_s);
+  ASSERT_THAT(t.ok({"trash", "ls"}), HasSubstr(id + "  stray"));
   t.ok({"topic", "undelete", "u", "--id", id, "--partial"});
   EXPECT_EQ(t.ok({"consume", "u", "-e"}), "moved\n");
+}
+
+// Broker 3 stops after broker 1 has had damage, and before broker 1 can ask about it.
+void leave_loss_undecided(TrashTerminal& t) {
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2"});
+  t.ok({"topic", "create", "scratch-topic"});
+  t.ok({"topic", "create", "later"});
+  t.world.run_for(3_s);
+  t.world.kill(t.cluster.broker(0));
+  for (const auto& [path, at] : t.files_with("scratch-topic"))
+    t.world.disk(t.cluster.broker(0))
+        .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+  t.world.run_for(5_s);
+  t.cluster.on_metadata = [&t](uint32_t broker, const Entry* entry) {
+    if (broker != 0 || entry == nullptr || entry->meta.kind != EntryKind::kCommand) return;
+    const auto records = decode_records(entry->payload).value();
+    const auto* registers = std::get_if<RegisterBroker>(&records.front());
+    if (registers != nullptr && registers->broker.replica.node == BrokerId(1) &&
+        t.shard().controller().image().find_topic("later") != nullptr)
+      t.world.after(Duration{}, [&t] { t.world.power_cut(t.cluster.broker(2)); });
+  };
+  t.world.restart(t.cluster.broker(0));
+  ASSERT_TRUE(t.world.run_until([&] { return !t.world.up(t.cluster.broker(2)); }, 30_s));
+  t.cluster.on_metadata = nullptr;
+  t.world.run_for(10_s);
+}
+
+TEST(UndecidedLoss, StopsDeletionOnAllBrokersUntilTheVoterAnswers) {
+  for (const bool is_replaced : {false, true}) {
+    NodeConfig config;
+    config.housekeeping_interval = 500_ms;
+    TrashTerminal t(12, 3, config);
+    leave_loss_undecided(t);
+    const auto kept = [&] {
+      t.world.run_for(10_s);
+      return t.ok({"consume", "t", "-e"});
+    };
+    t.ok({"produce", "t", "-f", "%d %v\\n"}, "1000 ancient\n");
+    ASSERT_EQ(kept(), "ancient\n");
+    EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("retention waits"));
+    if (is_replaced) t.world.wipe(t.cluster.broker(2));
+    t.restart(2);
+    if (is_replaced) {
+      ASSERT_EQ(kept(), "ancient\n");
+      EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("retention paused"));
+      t.ok({"cluster", "config", "--default", "taffrail.retention.paused"});
+    }
+    EXPECT_EQ(kept(), "");
+    EXPECT_FALSE(t.type({"cluster", "health"}).out.contains("retention"));
+  }
 }
 
 TEST(Undelete, KeepsItsSourceFromExpiring) {
@@ -199,25 +269,41 @@ TEST(Undelete, KeepsCompressedRecordsCompressed) {
   EXPECT_THAT(t.files_with(value), testing::IsEmpty());
 }
 
-void damage_only_replica(TrashTerminal& t, bool in_segment) {
+// The damage begins `before` bytes ahead of the text.
+void damage_only_replica(TrashTerminal& t, bool in_segment,
+                         const std::string& text = "value of orders", uint32_t before = 0) {
   t.fill("orders");
-  t.ok({"produce", "orders", "-v", "later"});
+  t.ok({"produce", "orders", "-v", "the later record"});
   if (in_segment)
     t.world.run_fiber(t.cluster.broker(0), [&](Task& task, Runtime&) {
       EXPECT_TRUE(t.shard().store()->checkpoint(task));
     });
   t.world.run_for(3_s);
   t.world.kill(t.cluster.broker(0));
-  for (const auto& [path, at] : t.files_with("value of orders"))
+  for (const auto& [path, at] : t.files_with(text))
     if (path.ends_with(".wal") != in_segment)
       t.world.disk(t.cluster.broker(0))
-          .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
+          .rot_at(path, at - before, 1, 1, t.world.stream(sim::StreamKind::kWorkload));
   t.restart();
+}
+
+TEST(OnlyReplica, KeepsTheRecordsAfterADamagedOneInTheWriteAheadLog) {
+  TrashTerminal t(1);
+  damage_only_replica(t, false);
+  const std::string health = t.type({"cluster", "health"}).out;
+  EXPECT_THAT(health, HasSubstr("replica damaged"));
+  EXPECT_THAT(health, testing::Not(HasSubstr("log cut")));
+  t.ok({"topic", "elect", "orders", "0", "--unclean"});
+  t.ok({"produce", "orders", "-v", "new"});
+  t.world.kill(t.cluster.broker(0));
+  t.restart();
+  EXPECT_EQ(t.ok({"consume", "orders", "-e"}), "the later record\nnew\n");
+  t.ok({"cluster", "health"});
 }
 
 TEST(OnlyReplica, HealthNotesALogThatDamageHasCut) {
   TrashTerminal t(1);
-  damage_only_replica(t, false);
+  damage_only_replica(t, false, "the later record", 100);  // That is the header of the last frame.
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("log cut"));
   t.world.kill(t.cluster.broker(0));
   t.restart();
@@ -351,6 +437,45 @@ TEST(TrashSize, PaddedConfigsDoNotStayInTheMetadata) {
             (ConfigMap{{"cleanup.policy", "compact"},
                        {"min.cleanable.dirty.ratio", "0.25"},
                        {"segment.index.bytes", "4096"}}));
+}
+
+TEST(LostRules, SuspendOpenAccessUntilASuperUserConfirms) {
+  for (const bool is_upgraded : {true, false}) {
+    std::vector<std::string> super_users;
+    TrashTerminal t(13, [&](sim::World&) {
+      sim::ClusterOptions options;
+      options.config.security.acls = security::AclMode::kEnforce;
+      options.config.security.allow_without_rules = true;
+      options.adjust = [&](uint32_t i, NodeConfig& config) {
+        config.security.super_users = super_users;
+        if (i == 2 && !is_upgraded) config.format_limit = 4;
+      };
+      return options;
+    });
+    const auto restart_with = [&](std::vector<std::string> principals) {
+      super_users = std::move(principals);
+      for (uint32_t i = 0; i < 3; ++i) {
+        t.world.kill(t.cluster.broker(i));
+        t.restart(i);
+      }
+    };
+    t.fill("secret");
+    t.ok({"topic", "create", "scratch-topic"});
+    t.ok({"kafka-acls", "--add", "--allow-principal", "User:owner", "--topic", "secret"});
+    t.lose_metadata_from("scratch-topic");
+    ASSERT_EQ(t.shard().controller().image().rules().size(), 0U);
+    EXPECT_EQ(t.type({"consume", "secret", "-e"}).code, ExitCode::kNotAllowed);
+    const std::vector<std::string> confirm{"cluster", "config", "--default",
+                                           "taffrail.retention.paused"};
+    EXPECT_EQ(t.type(confirm).code, ExitCode::kNotAllowed);
+    EXPECT_THAT(t.shard().notices()["open access suspended"].why, HasSubstr("super.users"));
+    if (!is_upgraded) continue;
+    restart_with({"User:ANONYMOUS"});
+    EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("open access suspended"));
+    t.ok(confirm);
+    restart_with({});
+    EXPECT_EQ(t.ok({"consume", "secret", "-e"}), "value of secret\n");
+  }
 }
 
 TEST(TrashRights, NoRuleReplacesASuperUser) {

@@ -684,5 +684,95 @@ TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
   EXPECT_TRUE(found.possibly_longer());
 }
 
+TEST(Damage, ALogThatIsCutBelowItsStartDoesNotHideNewRecords) {
+  TestWorld world;
+  write_ten_groups(world);
+  Log& log = *world.store->find_log(test_key(0));
+  const Log::Place third = *log.place_of(LogIndex(3));
+  log.set_committed(LogIndex(5));
+  ASSERT_TRUE(log.set_log_start(Offset(4), LogIndex(1), {}));
+  world.close();
+  world.disk.spoil(third.file, third.offset + kWalFrameHeaderSize);
+  ASSERT_TRUE(world.open(ample()));
+  const Log& found = *world.store->find_log(test_key(0));
+  ASSERT_EQ(found.next_offset(), Offset(2));
+  EXPECT_EQ(found.start_offset(), Offset(2));
+}
+
+// A mark whose floor would void every frame.
+std::string forged_mark(uint64_t position) {
+  const WalSequence far(1000);
+  return encode_wal_group_header(ample().owner, {.segment = 1,
+                                                 .position = position,
+                                                 .first = far,
+                                                 .next = far,
+                                                 .durable = {},
+                                                 .floor = far,
+                                                 .stamped = true});
+}
+
+TEST(Damage, ARecordThatImitatesAGroupIsNotTakenForOne) {
+  TestWorld world;
+  write_ten_groups(world);
+  const uint64_t group = world.store->wal().written().end.offset;
+  Entry entry = batch_entry(LogIndex(6), Term(1), Offset(5), 1, 1000);
+  std::ranges::copy(forged_mark(group + kWalBlock), entry.payload.mutable_view().begin() +
+                                                        kWalContent - kWalGroupHeaderSize -
+                                                        kWalLogSize - kWalFrameHeaderSize);
+  world.store->find_log(test_key(0))->append({&entry, 1});
+  world.close();
+  const std::string file = wal_segment_path("shard-0", 1);
+  ASSERT_EQ(world.disk.contents(file).substr(group + kWalBlock, 4), "TFWG");
+  world.disk.spoil(file, group + 20);
+  ASSERT_TRUE(world.open(ample()));
+  for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
+}
+
+TEST(Damage, ARecordOfAnEarlierUseOfTheFileIsNotTakenForAGroup) {
+  TestWorld world;
+  write_ten_groups(world);
+  world.close();
+  const std::string file = wal_segment_path("shard-0", 1);
+  const uint64_t at = 32_KiB;
+  const std::string mark = forged_mark(at);
+  const ByteView content[] = {as_bytes(mark)};
+  const Slice stale = stamp_wal({ample().owner, 7, at}, content, kWalBlock);
+  world.disk.overwrite(file,
+                       world.disk.contents(file).replace(at, kWalBlock, as_text(stale.view())));
+  ASSERT_TRUE(world.open(ample()));
+  EXPECT_TRUE(world.store->recovery().damage.empty());
+  for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
+}
+
+// The second start leaves one state frame and the entries in one group, and a mark after it.
+TEST(Damage, NoSingleFlippedBitInAHeaderOrStateLosesAnything) {
+  const auto write = [](TestWorld& world) {
+    ASSERT_TRUE(world.open(ample()));
+    Log& log = **world.store->create_log(test_key(0));
+    append_batches(log, Term(1), 2, 100);
+    log.set_committed(LogIndex(2));
+    world.run([&](Task& task) { EXPECT_TRUE(world.store->checkpoint(task)); });
+    append_batches(log, Term(1), 1, 100);
+    world.close();
+    ASSERT_TRUE(world.open(ample()));
+    world.close();
+  };
+  TestWorld sample;
+  write(sample);
+  const Found entry = frames(sample, "entry", 0).at(0);
+  const uint64_t group = frames(sample, "group", std::nullopt).at(0).row.position;
+  for (uint64_t at = group; at < entry.row.position + kWalFrameHeaderSize; ++at) {
+    TestWorld world;
+    write(world);
+    world.disk.spoil(entry.file, at, static_cast<uint8_t>(1U << (at % 8)));
+    ASSERT_TRUE(world.open(ample()));
+    const Log& log = *world.store->find_log(test_key(0));
+    ASSERT_EQ(log.last_index(), LogIndex(3)) << at;
+    ASSERT_FALSE(log.possibly_longer()) << at;
+    const bool in_list = at - group - kWalGroupHeaderSize < kWalLogSize;  // Nothing needs the list.
+    ASSERT_EQ(world.store->recovery().damage.size(), in_list ? 0u : 1u) << at;
+  }
+}
+
 }  // namespace
 }  // namespace taffrail

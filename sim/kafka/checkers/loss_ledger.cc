@@ -6,6 +6,7 @@
 #include "client/fetched.h"
 #include "controller/controller.h"
 #include "node/shard.h"
+#include "partition/command.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/workloads/workload.h"
@@ -35,10 +36,16 @@ bool calls_stray(SimCluster& cluster, uint32_t broker, const PartitionKey& key) 
   });
 }
 
+bool may_delete(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kCommand) return false;
+  const auto command = PartitionCommand::decode(entry.payload);
+  return !command || command->kind != PartitionCommand::Kind::kBeginTransaction;
+}
+
 History::Loss loss_of_entries(const HistoryKey& at, const std::vector<Entry>& entries) {
   History::Loss loss{.at = at};
   for (const Entry& entry : entries) {
-    loss.has_command = loss.has_command || entry.meta.kind == EntryKind::kCommand;
+    loss.has_command = loss.has_command || may_delete(entry);
     if (entry.meta.kind != EntryKind::kBatch) continue;
     const auto batch = client::read_fetched(entry.payload, entry.meta.base_offset, {}).value();
     for (const client::ConsumedRecord& record : batch.records)
@@ -177,9 +184,14 @@ std::optional<Violation> LossLedger::check_strays() const {
 }
 
 bool LossLedger::has_missed_any() const {
-  return std::ranges::any_of(groups_, [](const auto& one) {
-    return !one.second.missed.empty() || one.second.front_lost || !one.second.ends.empty();
-  });
+  return std::ranges::any_of(groups_, [](const auto& one) { return one.second.has_missed_any(); });
+}
+
+bool LossLedger::has_missed_any(std::string_view topic) const {
+  return is_forgotten(topic) ||
+         std::ranges::any_of(partitions_of(topic), [this](const PartitionKey& key) {
+           return groups_.contains(key) && groups_.at(key).has_missed_any();
+         });
 }
 
 bool LossLedger::has_missed(const PartitionKey& key, LogIndex index) const {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/crc32c.h"
+#include "storage/read_damaged.h"
 #include "storage/recovery.h"
 #include "storage/segment.h"
 
@@ -27,6 +28,26 @@ std::string_view last_component(std::string_view path) { return path.substr(path
 
 std::string shard_of_file(const std::string& path) { return path.substr(0, path.find('/')); }
 
+// A damaged header is salvaged only where the previous chunk says that one begins.
+std::vector<ChunkDirectory> chunks_in(const PartitionKey& key, ByteView bytes) {
+  std::vector<ChunkDirectory> chunks;
+  uint64_t expected = kSegmentHeaderSize;
+  for (size_t at = expected; at < bytes.size();) {
+    const ByteView rest = bytes.subspan(at);
+    std::optional<ChunkDirectory> chunk;
+    if (const auto size = chunk_header_bytes(key, at, rest); size && *size <= rest.size())
+      if (auto parsed = parse_chunk(key, at, Slice(rest.first(*size)))) chunk = *std::move(parsed);
+    if (!chunk && at == expected) chunk = salvage_chunk(key, at, rest);
+    if (chunk) {
+      at = expected = chunk->end;
+      chunks.push_back(*std::move(chunk));
+    } else {
+      at = as_text(bytes).find("TFCK", at + 1);
+    }
+  }
+  return chunks;
+}
+
 class StoredLogReader {
  public:
   explicit StoredLogReader(const DiskImage& disk) : disk_(disk) {}
@@ -37,6 +58,7 @@ class StoredLogReader {
     for (const auto& [path, file] : files)
       if (const auto number = parse_wal_file_name(last_component(path)))
         read_wal(path, *number, readable_bytes(*file, 0, file->size()));
+    for (const Frame& frame : frames_) take_frame(frame.frame, frame.payload, frame.place);
     for (const auto& [path, file] : files)
       if (const auto key = parse_log_directory(last_component(path.substr(0, path.rfind('/')))))
         read_file_of(*key, path, readable_bytes(*file, 0, file->size()));
@@ -45,6 +67,12 @@ class StoredLogReader {
   }
 
  private:
+  struct Frame {
+    WalFrame frame;
+    Slice payload;
+    StoredLog::Place place;
+  };
+
   // `named_in` is a file of the same shard.
   bool is_in_data_file(const std::string& named_in, const DataPlace& place, uint32_t crc) const {
     const Result<InodeRef> file =
@@ -56,11 +84,21 @@ class StoredLogReader {
     if (bytes.size() < kWalBlock) return;
     const auto file = parse_wal_segment_header(bytes.first(kWalBlock), path);
     for (uint64_t at = kWalBlock; file && at < bytes.size(); at += kWalBlock) {
-      const auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
+      auto group = parse_wal_group_header(file->owner, number, at, bytes.subspan(at));
+      const WalSectors sectors{file->owner, number, at};
+      if (!group && bytes.size() - at >= kWalBlock)
+        group = correct_wal_group_header(sectors, bytes.subspan(at, kWalBlock));
       if (!group || group->extent() > bytes.size() - at) continue;
+      WalSequence& floor = floors_[shard_of_file(path)];
+      floor = std::max(floor, group->floor);
       const Slice body = unstamp_wal(bytes.subspan(at, group->extent()), at);
+      const bool is_torn = has_unwritten_sector(sectors, bytes.subspan(at, group->extent()));
+      bool is_expected = true;
       for (uint64_t in = group->frames_at(); in < group->size();) {
+        if (is_expected && !is_torn)
+          correct_wal_frame(file->owner, number, body.mutable_view().subspan(in));
         const auto header = parse_wal_frame_header(file->owner, number, body.view().subspan(in));
+        is_expected = header.has_value();
         if (!header) {
           ++in;
           continue;
@@ -68,13 +106,15 @@ class StoredLogReader {
         const ByteView payload =
             body.view().subspan(in + kWalFrameHeaderSize, header->payload_size);
         if (crc32c(payload) == header->frame.payload_crc)
-          take_frame(header->frame, payload, {path, group->position_of(in)});
+          frames_.push_back({header->frame, Slice(payload), {path, group->position_of(in)}});
         in += kWalFrameHeaderSize + header->payload_size;
       }
     }
   }
 
   void take_frame(const WalFrame& frame, ByteView payload, const StoredLog::Place& place) {
+    // The write-ahead log has released such a frame, although its file may still exist.
+    if (frame.sequence < floors_.at(shard_of_file(place.path))) return;
     StoredLog& log = logs_[frame.key];
     sequences_[shard_of_file(place.path)].insert(frame.sequence);
     if (frame.kind == FrameKind::kDelete) log = {};
@@ -124,9 +164,11 @@ class StoredLogReader {
   // Returns the number of the file's bytes that are intact.
   uint64_t read_chunks(const PartitionKey& key, const std::string& path, ByteView bytes,
                        StoredLog::Entries& into) const {
-    if (bytes.size() < kSegmentHeaderSize ||
-        !parse_segment_header(bytes.first(kSegmentHeaderSize), path))
-      return 0;
+    if (bytes.size() < kSegmentHeaderSize) return 0;
+    const Slice head(bytes.first(kSegmentHeaderSize));
+    // A start removes a patch that has any damage.
+    if (!path.ends_with(".patch")) correct_header(head.mutable_view());
+    if (!parse_segment_header(head.view(), path)) return 0;
     const auto is_intact = [&](const Envelope& e) {
       if (e.data_file != 0)
         return is_in_data_file(path, {e.data_file, static_cast<uint32_t>(e.position), e.size},
@@ -135,16 +177,16 @@ class StoredLogReader {
              crc32c(bytes.subspan(e.position, e.size)) == e.crc;
     };
     uint64_t intact = kSegmentHeaderSize;
-    const std::string_view text = as_text(bytes);
-    for (size_t at = text.find("TFCK"); at < text.size() && at + kChunkHeaderSize <= text.size();
-         at = text.find("TFCK", at + 1)) {
-      const auto size = chunk_header_bytes(key, at, bytes.subspan(at, kChunkHeaderSize));
-      if (!size || *size > bytes.size() - at) continue;
-      const auto chunk = parse_chunk(key, at, Slice(bytes.subspan(at, *size)));
-      if (!chunk) continue;
-      if (std::ranges::all_of(chunk->envelopes, is_intact)) intact += chunk->end - at;
-      for (const Envelope& e : chunk->envelopes)
-        if (is_intact(e))
+    for (const ChunkDirectory& chunk : chunks_in(key, bytes)) {
+      const uint64_t at = chunk.position;
+      const auto is_readable = [&](const Envelope& e) {
+        if (e.meta.kind == EntryKind::kBatch) return is_intact(e);
+        return crc32c(chunk.header.sub(e.position - at, e.size)) == e.crc;
+      };
+      if (!chunk.salvaged && std::ranges::all_of(chunk.envelopes, is_intact))
+        intact += chunk.end - at;
+      for (const Envelope& e : chunk.envelopes)
+        if (is_readable(e))
           into.insert({e.meta.index,
                        {e.meta.term, {path, e.data_file == 0 && e.size > 0 ? e.position : at}}});
     }
@@ -153,6 +195,8 @@ class StoredLogReader {
 
   const DiskImage& disk_;
   StoredLogs logs_;
+  std::vector<Frame> frames_;
+  std::map<std::string, WalSequence> floors_;               ///< By shard.
   std::map<std::string, std::set<WalSequence>> sequences_;  ///< The intact frames of each shard.
 };
 

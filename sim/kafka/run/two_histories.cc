@@ -5,6 +5,8 @@
 #include "consensus/driver_histories.h"
 #include "consensus/wire.h"
 #include "node/shard.h"
+#include "sim/kafka/checkers/on_medium.h"
+#include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/run/run.h"
 
 namespace taffrail::sim {
@@ -43,6 +45,14 @@ struct SplitLog {
   std::vector<uint32_t> others;  ///< The voters that hold the leader's entry.
   uint32_t victim = 0;
 
+  // Earlier damage may end the victim's log at its next start, and it then copies the true entry.
+  bool loses_entry(LogIndex index) const {
+    const StoredLog log = read_stored_logs(disk_of_log(cluster, victim, key).image())[key];
+    for (; index > LogIndex{} && log.ends_without(index); index = index - 1)
+      if (!log.has(index, std::nullopt)) return true;
+    return false;
+  }
+
   std::optional<Violation> await_report(LogIndex index) const {
     const auto has_deleted = [&](uint32_t i) {
       const RaftGroup* group = cluster.replica(i, key);
@@ -69,6 +79,24 @@ struct SplitLog {
         return violated(kOneHistory,
                         "broker {} stops its replica of {}, although no majority differs from it",
                         i + 1, key.text());
+    return std::nullopt;
+  }
+
+  // A replica that has stopped must not take part for a moment after the restart.
+  std::optional<Violation> restart_victim() const {
+    World& world = cluster.world();
+    const auto group = [&] { return cluster.replica(victim, key); };
+    const bool has_stopped = group() != nullptr && group()->quarantine() == kOneHistory;
+    const auto is_stored = [&] { return group() == nullptr || group()->log().quarantined_at(); };
+    if (has_stopped && !world.run_until(is_stored, 60_s))
+      return violated(kOneHistory, "broker {} does not store the quarantine of {}", victim + 1,
+                      key.text());
+    world.kill(cluster.broker(victim));
+    world.restart(cluster.broker(victim));
+    if (has_stopped && world.run_until([&] { return group() != nullptr; }, 60_s) &&
+        group()->quarantine().empty())
+      return violated(kOneHistory, "broker {} has forgotten the quarantine of {} at its start",
+                      victim + 1, key.text());
     return std::nullopt;
   }
 };
@@ -110,9 +138,9 @@ void Run::split_history() {
   if (!world_.run_until(is_committed, 2_s)) return blame(world_.failure());
   blame(split.await_report(**altered));
   if (failed()) return;
-  world_.kill(cluster_.broker(split.victim));
-  world_.restart(cluster_.broker(split.victim));
-  const std::optional<Violation> wrong = split.await_report(**altered);
+  if (split.others.size() < 2 && split.loses_entry(**altered)) return;
+  std::optional<Violation> wrong = split.restart_victim();
+  if (!wrong) wrong = split.await_report(**altered);
   // Earlier damage to both copies of the identity shows only at this start.
   blame(needs_new_disk(split.victim) ? world_.failure() : wrong);
 }

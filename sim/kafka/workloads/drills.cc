@@ -6,6 +6,8 @@
 #include "controller/controller.h"
 #include "controller/rewinds.h"
 #include "node/lineage.h"
+#include "protocol/add_offsets_to_txn.h"
+#include "protocol/consumer_group_heartbeat.h"
 #include "protocol/init_producer_id.h"
 #include "record/builder.h"
 #include "sim/kafka/aimed/node_strikes.h"
@@ -54,16 +56,22 @@ class DrillRun final : public ClientActivity {
   bool settle(const std::vector<NodeId>& who = {});
   void as_client(const std::function<Result<>(Client&)>& attempt);
   ProducerId init_producer(const std::optional<std::string>& transactional_id);
+  template <class Request>
+  typename Request::Response ask_coordinator(protocol::CoordinatorType type,
+                                             const Request& request);
+  protocol::ConsumerGroupHeartbeatResponse heartbeat(int32_t epoch);
   void write(Writer& writer);
   void copy_disks(NodeId from, NodeId to);
   void run_command(NodeId machine);
   Partition& leader(const client::TopicPartition& of) const;
+  void judge_survivors(int32_t member_epoch, std::pair<ProducerId, ProducerEpoch> producer);
   void judge_generation(uint32_t missed, Term epoch_before);
 
   Stream& draws_;
   const client::TopicPartition place_{"drill", 0};
   const client::TopicPartition brief_{"brief", 0};
   std::set<std::pair<ProducerId, ProducerEpoch>> given_;
+  std::pair<ProducerId, ProducerEpoch> last_given_;
 };
 
 bool DrillRun::settle(const std::vector<NodeId>& who) {
@@ -100,10 +108,36 @@ ProducerId DrillRun::init_producer(const std::optional<std::string>& transaction
     }
     return told.error_code == protocol::ErrorCode::kNone ? Result<>() : fail(Errc::kUnavailable);
   });
-  expect(given_.insert({told.producer_id, told.producer_epoch}).second,
-         "producer id {} is given out twice with epoch {}", told.producer_id.value,
-         told.producer_epoch.value);
+  last_given_ = {told.producer_id, told.producer_epoch};
+  expect(given_.insert(last_given_).second, "producer id {} is given out twice with epoch {}",
+         told.producer_id.value, told.producer_epoch.value);
   return told.producer_id;
+}
+
+// The group and the transactional id are both named "drill".
+template <class Request>
+typename Request::Response DrillRun::ask_coordinator(protocol::CoordinatorType type,
+                                                     const Request& request) {
+  typename Request::Response told;
+  as_client([&](Client& c) -> Result<> {
+    client::CoordinatorLink link(c.view, "drill", type);
+    const auto answer = link.ask(c.task, request, c.in(2_s));
+    const bool has_moved = answer && link.moved(answer->error_code);
+    link.close(c.task);
+    told = TRY(answer);
+    return has_moved ? fail(Errc::kUnavailable) : Result<>();
+  });
+  return told;
+}
+
+protocol::ConsumerGroupHeartbeatResponse DrillRun::heartbeat(int32_t epoch) {
+  protocol::ConsumerGroupHeartbeatRequest beat;
+  beat.group_id = beat.member_id = "drill";
+  beat.member_epoch = epoch;
+  beat.rebalance_timeout_ms = 60'000;
+  beat.subscribed_topic_names = {place_.topic};
+  beat.topic_partitions.emplace();
+  return ask_coordinator(protocol::CoordinatorType::kGroup, beat);
 }
 
 Partition& DrillRun::leader(const client::TopicPartition& of) const {
@@ -172,6 +206,8 @@ void DrillRun::restore(bool by_command) {
   if (!settle()) return;
   write(writers[0]);
   if (by_command) init_producer("drill");
+  const auto producer = last_given_;
+  const int32_t member_epoch = by_command ? heartbeat(0).member_epoch : 0;
   if (!settle()) return;
   const std::string id = cluster_.node(0)->context().cluster_for_clients();
   std::vector<NodeId> backups;
@@ -202,11 +238,23 @@ void DrillRun::restore(bool by_command) {
     world_.after(1_ms * draws_.draw_between(0, 1'000, "until it returns"),
                  [this, missed] { world_.restart(cluster_.broker(missed)); });
   if (!settle(restored)) return;
+  if (by_command) judge_survivors(member_epoch, producer);
   for (int left = 8; left > 0; --left) write(writers[draws_.draw(3, "writer")]);
   if (by_command) judge_generation(missed, epoch);
   for (uint32_t i = 0; i < 3 && !look(); ++i)
     expect(cluster_.node(i)->context().cluster_for_clients() == id,
            "broker {} tells clients another cluster id after the restore", i + 1);
+}
+
+// The backup knows both clients, which may have read or written what is now lost.
+void DrillRun::judge_survivors(int32_t member_epoch,
+                               std::pair<ProducerId, ProducerEpoch> producer) {
+  using enum protocol::ErrorCode;
+  expect(heartbeat(member_epoch).error_code == kUnknownMemberId,
+         "a member of a group outlives a restore");
+  const protocol::AddOffsetsToTxnRequest add{"drill", producer.first, producer.second, "drill"};
+  expect(ask_coordinator(protocol::CoordinatorType::kTransaction, add).error_code != kNone,
+         "a transaction continues across a restore");
 }
 
 void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
@@ -300,6 +348,7 @@ std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
   options.config.storage.wal_segment_bytes = 256_KiB;
   options.config.storage.scale_down = 256;
   options.config.transactions.partitions = 1;
+  options.config.groups.offsets_partitions = 1;
   options.config.housekeeping_interval = 500_ms;
   SimCluster cluster(world, options);
   DrillRun run(cluster);

@@ -203,9 +203,20 @@ Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
   return {};
 }
 
-/// The last checks before a node starts. Returns its credentials, as load_credentials() does.
+void log_start_of_node(Runtime& runtime, const NodePlan& plan) {
+  runtime.log().info("node", "taffrail {}, commit {}, node {}, data in {}", program_version(),
+                     source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
+  runtime.log().info("node", "node.shards={}, storage.memory_bytes={} for each shard",
+                     plan.config.shards, plan.config.storage.memory);
+  for (const std::string& error : plan.config.config_errors)
+    runtime.log().error("config", "{}", error);
+}
+
+/// Logs the start, and checks and marks the directories. Returns the credentials, as
+/// load_credentials() does.
 Result<security::CredentialsPtr> prepare_start(Task& task, Session& session, const NodePlan& plan,
                                                std::optional<CredentialLoader>& loader) {
+  log_start_of_node(session.runtime, plan);
   security::CredentialsPtr credentials = TRY(load_credentials(task, session, plan, loader));
   const std::string mark = certificate_mark_of(plan.config);
   if (!TRY(check_new_certificates(task, session, plan.config, credentials)))
@@ -213,6 +224,10 @@ Result<security::CredentialsPtr> prepare_start(Task& task, Session& session, con
   else if (!has_run(task, session.host, plan.config.data_dirs))
     TRY(session.host.write_private_file(task, mark, "", IfExists::kReplace));
   TRY(mark_directories(task, session, plan));
+  if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
+    session.runtime.log().warn(
+        "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
+        taken.error().text());
   return credentials;
 }
 
@@ -260,15 +275,6 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   return plan;
 }
 
-void log_start_of_node(Runtime& runtime, const NodePlan& plan) {
-  runtime.log().info("node", "taffrail {}, commit {}, node {}, data in {}", program_version(),
-                     source_commit(), plan.config.id.value, fmt::join(plan.config.data_dirs, ", "));
-  runtime.log().info("node", "node.shards={}, storage.memory_bytes={} for each shard",
-                     plan.config.shards, plan.config.storage.memory);
-  for (const std::string& error : plan.config.config_errors)
-    runtime.log().error("config", "{}", error);
-}
-
 // A new node with such a flaw has been refused already.
 void log_certificate_flaw(Task& task, Session& session, const NodeConfig& config,
                           const security::Credentials& credentials) {
@@ -288,7 +294,6 @@ void finish_start_of_node(Task& task, BrokerContext& broker, const NodePlan& pla
 Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
                     std::shared_ptr<NodeShards> shards, bool stop_with_input) {
   Runtime& runtime = session.runtime;
-  log_start_of_node(runtime, plan);
   std::optional<CredentialLoader> loader;
   const Result<security::CredentialsPtr> loaded = prepare_start(task, session, plan, loader);
   if (!loaded) {
@@ -297,10 +302,6 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     return std::unexpected(loaded.error());
   }
   security::CredentialsPtr credentials = *loaded;
-  if (const Result<> taken = take_over_formats(task, session.host, plan.config.data_dirs); !taken)
-    runtime.log().warn(
-        "config", "cannot protect the data directories against being opened by Apache Kafka: {}",
-        taken.error().text());
   http::Operations operations(program());
   http::HttpServer site(runtime, [&](Task& t, const http::Request& request) {
     return operations.answer(t, request);

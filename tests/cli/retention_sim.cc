@@ -132,10 +132,21 @@ TEST(DifferingSettings, ANewBrokerWaitsForThoseOfAnEarlierRelease) {
 }
 
 TEST(DifferingSettings, ABrokerOfAnEarlierReleaseStaysUntilTheValuesAreChosen) {
-  Terminal t = with_odd_broker([](NodeConfig& c) {
-    c.format_limit = 4;
-    c.static_configs["log.retention.ms"] = "-1";
+  Terminal t(5, [](sim::World&) {
+    sim::ClusterOptions options{.brokers = 4, .seeds = 3, .config = {}};
+    options.config.housekeeping_interval = 500_ms;
+    options.config.format_limit = 4;
+    options.adjust = [](uint32_t i, NodeConfig& config) {
+      if (i == 0) config.static_configs["log.retention.ms"] = "-1";
+    };
+    return options;
   });
+  for (const uint32_t i : {1U, 2U, 3U}) {
+    t.cluster.set_format_limit(i, INT16_MAX);
+    t.world.kill(t.cluster.broker(i));
+    t.world.restart(t.cluster.broker(i));
+    ASSERT_TRUE(t.cluster.await_serving(60_s));
+  }
   t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1"});
   produce_ancient(t, "t");
   ASSERT_THAT(t.type({"cluster", "decommission", "1"}).error,

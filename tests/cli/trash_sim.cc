@@ -446,9 +446,9 @@ TEST(LostRules, SuspendOpenAccessUntilASuperUserConfirms) {
       sim::ClusterOptions options;
       options.config.security.acls = security::AclMode::kEnforce;
       options.config.security.allow_without_rules = true;
-      options.adjust = [&](uint32_t i, NodeConfig& config) {
+      if (!is_upgraded) options.config.format_limit = 4;
+      options.adjust = [&](uint32_t, NodeConfig& config) {
         config.security.super_users = super_users;
-        if (i == 2 && !is_upgraded) config.format_limit = 4;
       };
       return options;
     });
@@ -459,6 +459,8 @@ TEST(LostRules, SuspendOpenAccessUntilASuperUserConfirms) {
         t.restart(i);
       }
     };
+    for (const uint32_t i : {0U, 1U}) t.cluster.set_format_limit(i, INT16_MAX);
+    restart_with({});
     t.fill("secret");
     t.ok({"topic", "create", "scratch-topic"});
     t.ok({"kafka-acls", "--add", "--allow-principal", "User:owner", "--topic", "secret"});
@@ -469,8 +471,14 @@ TEST(LostRules, SuspendOpenAccessUntilASuperUserConfirms) {
                                            "taffrail.retention.paused"};
     EXPECT_EQ(t.type(confirm).code, ExitCode::kNotAllowed);
     EXPECT_THAT(t.shard().notices()["open access suspended"].why, HasSubstr("super.users"));
-    if (!is_upgraded) continue;
     restart_with({"User:ANONYMOUS"});
+    if (!is_upgraded) {
+      EXPECT_THAT(t.type({"kafka-topics", "--alter", "--topic", "secret", "--partitions", "2"}).out,
+                  HasSubstr("may have lost partitions"));
+      t.cluster.set_format_limit(2, INT16_MAX);
+      restart_with({"User:ANONYMOUS"});
+      t.world.run_for(5_s);
+    }
     EXPECT_THAT(t.type({"cluster", "health"}).out, HasSubstr("open access suspended"));
     t.ok(confirm);
     restart_with({});

@@ -368,6 +368,21 @@ void Node::State::look_for_upgrade() {
     was_upgraded_ = true;
 }
 
+ConfigMap Node::State::settings_to_register() const {
+  ConfigMap settings;
+  if (config_.controller_only)
+    settings = controller_only_settings();
+  else if (format_level() >= kOperationsFormatLevel)
+    settings = deletion_settings(config_.static_configs,
+                                 {config_.groups.offsets_retention, config_.producer_expiration,
+                                  config_.transactions.id_expiration});
+  // A restart does not end the wait that this node has asked of the others.
+  if (const BrokerRecord* own = controller_->image().find_broker(config_.id);
+      own != nullptr && !registered_loss(*own).empty() && !known_loss().empty())
+    settings.emplace(kLossSetting, known_loss());
+  return settings;
+}
+
 Result<> Node::State::register_self(Task& task) {
   if (known_cluster_ && TRY(retiring_->has_left(task))) {
     remember_leaving(task);
@@ -380,18 +395,8 @@ Result<> Node::State::register_self(Task& task) {
   command.broker.internal = advertised(config_.internal, peers_.local());
   command.broker.rack = config_.rack;
   command.broker.more_disks = identity_.more_disks;
-  if (config_.controller_only) {
-    command.broker.settings = controller_only_settings();
-    command.format_level = format_level();
-  } else if (format_level() >= kOperationsFormatLevel) {
-    command.broker.settings = deletion_settings(
-        config_.static_configs, {config_.groups.offsets_retention, config_.producer_expiration,
-                                 config_.transactions.id_expiration});
-  }
-  // A restart does not end the wait that this node has asked of the others.
-  if (const BrokerRecord* own = controller_->image().find_broker(config_.id);
-      own != nullptr && !registered_loss(*own).empty() && !known_loss().empty())
-    command.broker.settings.emplace(kLossSetting, known_loss());
+  command.broker.settings = settings_to_register();
+  if (config_.controller_only) command.format_level = format_level();
   TRY(bind_listeners(task));
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound_->at(name));

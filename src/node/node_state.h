@@ -55,6 +55,7 @@ struct Node::State {
   Result<> start_group_zero(Task& task);
   Result<> await_twin_check(Task& task);
   Result<> bind_listeners(Task& task);
+  ConfigMap settings_to_register() const;
   Result<> register_self(Task& task);
   void remember_leaving(Task& task);
   void leave(Task& task);

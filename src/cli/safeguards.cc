@@ -29,6 +29,11 @@ constexpr Safeguard kVariablesSafeguard{"kafka-variables", "KAFKA_ variables", f
 constexpr std::array kSafeguards{kTlsSafeguard, kLoginsSafeguard, kRulesSafeguard, kFileSafeguard,
                                  kVariablesSafeguard};
 
+/// A controller serves no clients, and keeps their safeguards for a later start as a broker.
+bool applies(const Safeguard& safeguard, const NodePlan& plan) {
+  return !safeguard.concerns_clients || !plan.config.controller_only;
+}
+
 /// Empty if the file cannot be read, because a node runs with a failed directory.
 std::string stored_safeguards(Task& task, Host& host, const std::string& directory) {
   return host.read_whole_file(task, directory + "/" + kSafeguardsFile, 1_MiB).value_or("");
@@ -65,7 +70,7 @@ Result<> check_safeguards(Task& task, Host& host, const NodePlan& plan) {
   bool has_consent = true;
   for (const Safeguard& each : kSafeguards) {
     if (!stored.contains(each.name) || plan.safeguards.contains(each.name)) continue;
-    if (each.concerns_clients && plan.config.controller_only) continue;
+    if (!applies(each, plan)) continue;
     names.emplace_back(each.name);
     meanings.emplace_back(each.meaning);
     has_consent = has_consent && std::ranges::count(consent, names.back()) > 0;
@@ -81,9 +86,14 @@ Result<> check_safeguards(Task& task, Host& host, const NodePlan& plan) {
 
 Result<> save_safeguards(Task& task, Host& host, const NodePlan& plan,
                          const std::string& directory) {
+  const std::string stored = stored_safeguards(task, host, directory);
+  std::set<std::string> names = plan.safeguards;
+  for (const Safeguard& each : kSafeguards)
+    if (!applies(each, plan) && std::ranges::count(pieces_of(stored, "\n"), each.name) > 0)
+      names.insert(each.name);
   std::string text;
-  for (const std::string& name : plan.safeguards) text += name + "\n";
-  if (text == stored_safeguards(task, host, directory)) return {};
+  for (const std::string& name : names) text += name + "\n";
+  if (text == stored) return {};
   return host.write_private_file(task, directory + "/" + kSafeguardsFile, text, IfExists::kReplace);
 }
 

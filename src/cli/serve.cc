@@ -192,6 +192,8 @@ Result<> recheck_certificates(Task& task, Session& session, const NodeConfig& co
 /// Every directory gets the marks, because any other may be replaced. A node that has data starts
 /// on a full or failed disk too.
 Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
+  // The start will be refused, and must not leave its marks to the directory's owner.
+  if (!find_other_owner(task, session.host, plan.config).empty()) return {};
   for (const std::string& directory : plan.config.data_dirs) {
     Result<> marked = save_safeguards(task, session.host, plan, directory);
     if (marked && plan.follows_image_files)

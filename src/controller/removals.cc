@@ -13,10 +13,12 @@ bool Removals::add(DeletedTopic topic) {
   return true;
 }
 
-void Removals::add(const Departure& departure) {
+void Removals::add(const Departure& departure, int64_t rewound_at) {
   Departure& known =
       departures_.try_emplace({departure.key, departure.broker}, departure).first->second;
-  const int64_t first_joined = std::min(known.first_joined, departure.first_joined);
+  const bool spans_rewind = known.first_joined < rewound_at && rewound_at <= departure.first_joined;
+  const int64_t first_joined =
+      spans_rewind ? departure.first_joined : std::min(known.first_joined, departure.first_joined);
   // One move may take the replicas of two disks from a broker.
   const int64_t joined = std::max(known.joined, departure.joined);
   known = departure;

@@ -34,7 +34,7 @@ struct Departure {
   int64_t joined = 0;    ///< PartitionRecord::joined_at() of the replica.
   int64_t revision = 0;  ///< The assignment that no longer had it.
   WallTime time = {};
-  int64_t first_joined = 0;  ///< The least `joined` of all departures from this broker.
+  int64_t first_joined = 0;  ///< The least `joined` of its departures since a rewind.
   bool operator==(const Departure&) const = default;
 };
 
@@ -48,7 +48,9 @@ class Removals {
 
   /// Returns false if the topic is listed, or if its number does not continue the list.
   [[nodiscard]] bool add(DeletedTopic topic);
-  void add(const Departure& departure);
+  /// The metadata may have lost assignments below `rewound_at`, so no departure spans that
+  /// revision.
+  void add(const Departure& departure, int64_t rewound_at = 0);
   void forget_departures(const TopicId& topic);
   void forget_old_topics(WallTime now);
 

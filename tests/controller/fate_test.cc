@@ -76,6 +76,19 @@ TEST_F(OlderStray, IsNeitherAdoptedByAMoveNorTrashedByItsCancellation) {
   EXPECT_EQ(fate_at(joined - 1), Fate::kStray);
 }
 
+TEST_F(OlderStray, IsNotTrashedByDeparturesBeforeAndAfterItsLostAssignment) {
+  const auto come_and_go = [&] {
+    apply(MovePartition{key.topic, 0, {second}});
+    apply(MovePartition{key.topic, 0, {first}});
+    apply(FinishMove{key.topic, 0, image.find_partition(key)->revision, WallTime{9}});
+  };
+  come_and_go();
+  const int64_t lost = index + 1;
+  apply(Rewound{.revision_base = 1'000});
+  come_and_go();
+  EXPECT_EQ(fate_of(image, {key, second, lost, lost, lost, Term(1)}).fate, Fate::kStray);
+}
+
 TEST_F(OlderStray, IsToldFromAnAddedPartitionByItsTerm) {
   apply(AddPartitions{key.topic, {{{first}}}});
   apply(SetFirstTerm{key.topic, 1, Term(500)});

@@ -37,7 +37,8 @@ bool ClusterImage::apply_one(const FinishMove& record, LogIndex) {
                        partition->joined_at(gone),
                        record.revision,
                        record.time.value_or(WallTime{}),
-                       partition->joined_at(gone)});
+                       partition->joined_at(gone)},
+             rewound_.revision_base);
     partition->joined.erase(gone);
   }
   partition->original.clear();

@@ -216,6 +216,7 @@ struct Rewound {
   int32_t first_schema_id = 0;    ///< Lower ones may have been given out.
   ClusterId generation = {};      ///< That of the last restore, if any.
   std::vector<BrokerId> restored = {};  ///< The brokers that have entered it from a backup.
+  int64_t first_restored_id = 0;        ///< Lower producer ids were given out before that restore.
   bool operator==(const Rewound&) const = default;
 };
 /// Changes or reorders a partition's replicas. The old ones stay until the move is done.

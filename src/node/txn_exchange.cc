@@ -72,8 +72,7 @@ uint64_t TxnExchange::write_marker(const PartitionKey& partition, const Transact
 }
 
 ProducerId TxnExchange::first_producer_after_restore() {
-  const Rewound& rewound = broker_.controller().image().rewound();
-  return ProducerId(rewound.generation.is_zero() ? 0 : rewound.first_producer_id);
+  return ProducerId(broker_.controller().image().rewound().first_restored_id);
 }
 
 void TxnExchange::finish_join(const Request& request, Joined joined) {

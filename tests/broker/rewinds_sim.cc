@@ -88,6 +88,19 @@ TEST(Rewinds, ReplacingAllConfigsDoesNotEndThePause) {
   EXPECT_FALSE(c.image.cluster_configs().contains("log.retention.ms"));
 }
 
+TEST(Rewinds, ALaterLossDoesNotEndTheProducersOfARestoredCluster) {
+  RewoundImage c;
+  ASSERT_TRUE(
+      c.image.apply(SetFeature{std::string(kFormatVersion), kOperationsFormatLevel}, LogIndex(2)));
+  const AllocateProducerIdsCommand allocate{BrokerId(1)};
+  const int64_t before = c.run(allocate).first_producer_id;
+  c.run(RewindCommand{BrokerId(1), {1, 2}});
+  const int64_t after = c.run(allocate).first_producer_id;
+  c.run(RewindCommand{BrokerId(1), {}});
+  EXPECT_GT(c.image.rewound().first_restored_id, before);
+  EXPECT_LE(c.image.rewound().first_restored_id, after);
+}
+
 TEST(Rewinds, QueuesObeyACoordinatorWhoseDisksWereAllReplaced) {
   const queue::Change old{.kind = queue::Change::Kind::kDrop,
                           .group = "g",

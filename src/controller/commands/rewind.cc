@@ -40,7 +40,10 @@ Decision decide_rewind(const ClusterImage& image, const RewindCommand& command,
     out.records.push_back(SetConfigs{{}, std::move(configs)});
   }
   if (is_restore) {
-    if (command.generation != record.generation) record.restored.clear();
+    if (command.generation != record.generation) {
+      record.restored.clear();
+      record.first_restored_id = record.first_producer_id;
+    }
     record.generation = command.generation;
     if (std::ranges::count(record.restored, command.broker) == 0)
       record.restored.push_back(command.broker);
@@ -69,6 +72,7 @@ void add_rewind(CommandTable& table) {
     walk("first_schema_id", self.first_schema_id);
     walk("generation", self.generation);
     walk("restored", self.restored);
+    walk("first_restored_id", self.first_restored_id);
   });
 }
 

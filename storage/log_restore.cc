@@ -46,7 +46,12 @@ Result<> Log::restore_to_segments(Task& task, bool damaged) {
   const auto lock = TRY(store_.checkpointer().lock_files(task));
   set_committed(last_.index);
   while (flushed_index() < last_.index) {
-    TRY(flush_chunk(task, last_.index));
+    const Result<> flushed = flush_chunk(task, last_.index);
+    // The reserve is kept for rewriting these entries, which a chunk makes needless.
+    if (!flushed && flushed.error().code == Errc::kNoSpace &&
+        TRY(store_.wal().give_up_reserve(task, 64_KiB)))
+      continue;
+    TRY(flushed);
     if (damaged) segments_.back()->add_hole_at(flushed_.last.index);
   }
   while (!tail_.empty()) pop_front_tail();

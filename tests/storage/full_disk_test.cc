@@ -174,6 +174,32 @@ TEST(FullDisk, AnIdleStoreStopsWriting) {
   });
 }
 
+TEST(FullDisk, ASoleVoterWithADamagedEntryStarts) {
+  Machine machine(1, 1_GiB);
+  StoreOptions options = Machine::options();
+  options.is_sole_voter = [](ByteView) { return true; };
+  machine.world.run_fiber(machine.node, [&](Task& task, Runtime& runtime) {
+    auto store = Store::open(task, runtime, options);
+    ASSERT_TRUE(store.has_value()) << store.error().text();
+    Log& log = **(*store)->create_log(test_key(0));
+    log.promise_first_config(Slice("alone"));
+    log.save_hard_state({Term(1), {}});
+    ASSERT_TRUE((*store)->wal().wait_durable(task, append_batches(log, Term(1), 60, 1000)));
+    const Log::Place place = *log.place_of(LogIndex(59));
+    (void)runtime.sleep_for(task, 5_s);
+    (*store)->close(task);
+    store->reset();
+    ASSERT_TRUE(machine.disk().rot_at(place.file, wal_advance(place.offset, 300), 1, 1,
+                                      machine.world.stream(sim::StreamKind::kTest)));
+    machine.disk().limit_space(0);
+    store = Store::open(task, runtime, options);
+    ASSERT_TRUE(store.has_value()) << store.error().text();
+    EXPECT_EQ((*store)->find_log(test_key(0))->last_index(), LogIndex(60));
+    EXPECT_EQ((*store)->find_log(test_key(0))->holes().size(), 1U);
+    (*store)->close(task);
+  });
+}
+
 // Where reading takes longer than a sync, each entry that is copied has a group of its own: a
 // segment that goes is a segment that comes.
 TEST(Store, SmallEntriesThatNobodyCommitsAreNotCopiedWithoutEnd) {

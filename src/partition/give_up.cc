@@ -155,16 +155,26 @@ Result<> GivingUp::fill_first_hole() {
   const bool may_hold_marker = gap->next_offset - gap->base_offset == 1 || gap->end - first > 1;
   for (size_t i = 0; may_hold_marker && i < markers->possible.size(); ++i)
     if (!markers->possible[i].commit)
-      report(fmt::format(
-          "the transaction that producer {} had open at offset {} {}",
-          markers->possible[i].producer.value, gap->base_offset.value,
-          i < stand_ins.markers_placed ? "is aborted" : "ends with the producer's next marker"));
+      report(fmt::format("the transaction that producer {} had open at offset {} {}",
+                         markers->possible[i].producer.value, gap->base_offset.value,
+                         i < stand_ins.markers_placed
+                             ? "is aborted, with all its records in this partition"
+                             : "ends with the producer's next marker"));
   return {};
+}
+
+// A later leader may have replaced such an entry. A plain batch is then only a record too many, but
+// a command would act, and a transactional batch could take a marker that was not meant for it.
+bool is_harmless_if_replaced(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kBatch) return entry.meta.kind == EntryKind::kNoop;
+  const Result<BatchView> batch = BatchView::parse(entry.payload);
+  return batch && !batch->is_transactional() && !batch->is_control();
 }
 
 // Returns false if no replica has entries for the beginning of the gap.
 Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
-  const std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
+  std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
+  entries.erase(std::ranges::find_if_not(entries, is_harmless_if_replaced), entries.end());
   if (entries.empty()) return false;
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;

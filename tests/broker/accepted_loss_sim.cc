@@ -558,6 +558,28 @@ TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
   EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
 }
 
+TEST(UncleanElection, TakesNoTransactionFromACopyThatMayHaveBeenReplaced) {
+  LossWorld w(3);
+  w.write("a");
+  LossWorld::Chunks chunks = w.next_chunks();
+  chunks.erase(2);
+  w.write("b");
+  ASSERT_EQ(w.send(0, "y"), kAccepted);
+  w.world.run_for(100_ms);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  w.transact({}, false);
+  for (const char* value : {"x", "d"}) {
+    w.write(value);
+    w.move_to_segments();
+  }
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("the records at offsets 2 to 4 are lost"));
+  EXPECT_EQ(w.read(0), "abd");
+}
+
 TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
   LossWorld w(3);
   const std::vector<std::string> keys{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};

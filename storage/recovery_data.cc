@@ -20,7 +20,7 @@ Result<> Recovery::verify_placed(Task& task, const Log& log, ScannedFrame& entry
   if (read.error().code != Errc::kCorrupt) return std::unexpected(read.error());
   entry.damaged = true;
   cut_off_data_.insert(batch->place.file);
-  // Of consecutive reports about one file and log, the first is enough.
+  // The first report about a file and log stands for those that follow it.
   const std::string file = store_.data_files().path_of(batch->place.file);
   const std::vector<Damage>& known = report_.damage;
   if (known.empty() || known.back().file != file || known.back().log != log.key())

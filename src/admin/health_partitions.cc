@@ -105,6 +105,12 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
         "closed");
   } else if (!has_leader && !damaged && caching) {
     bad("no leader", why_caching_waits(topic, p, presence, readiness), "caching");
+  } else if (!has_leader && damaged && p.replicas.size() == 1) {
+    bad("no leader",
+        fmt::format("the only replica is damaged or on an empty disk: mount the disk or restore a "
+                    "backup. Otherwise `topic elect {} {} --unclean` gives up the missing records",
+                    printable(topic), p.index),
+        "only");
   } else if (!has_leader) {
     bad("no leader",
         damaged

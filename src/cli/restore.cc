@@ -185,6 +185,8 @@ Result<> Restore::finish(Task& task) const {
             : files_.write(task, files_.node_file,
                            text.replace(at, set.text().size(), generation.text())));
   }
+  if (!archive_)
+    TRY(session_.out.note(task, "no archive was given, so the directories keep the data they had"));
   TRY(session_.out.fields(task,
                           {{"node", int64_t{plan_.config.id.value}},
                            {"generation", generation.text()},

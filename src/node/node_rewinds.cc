@@ -305,8 +305,8 @@ std::string Node::State::find_other_generations() const {
     if (!lineage_.has_left(other.cluster))
       return fmt::format(
           "{} is in another generation of this cluster, so the nodes refuse each other. One of "
-          "them has missed a restore, or was restored under another name: stop that node, and "
-          "restore it like the others or empty its data directories",
+          "them has missed a restore, or was restored under another name or from another backup: "
+          "stop that node, and restore it like the others or empty its data directories",
           who);
     text += text.empty() ? who : ", " + who;
   }

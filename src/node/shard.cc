@@ -71,8 +71,8 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook ob
   store_ = TRY(std::move(opened));
   for (const Damage& damage : store_->recovery().damage)
     runtime_.log().error("storage",
-                         "damage found at start: {}. The damaged records are kept but not served, "
-                         "and are repaired from the other replicas if those have them",
+                         "damage found at start: {}. Any records that it has made unreadable are "
+                         "repaired from the other replicas if those have them",
                          damage.text());
 
   DriverOptions raft;

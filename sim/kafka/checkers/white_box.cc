@@ -383,6 +383,11 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
     if (ledger_.give_up(key, from, group.checker.committed())) begin_anew();
+    // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.
+    const RaftGroup* leader = cluster_.replica(static_cast<uint32_t>(view.id.node.value) - 1, key);
+    if (ledger_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&
+        leader != nullptr && !leader->log().holes().empty())
+      ledger_.survey();
   }
 }
 

@@ -3,10 +3,13 @@
 // files of stopped brokers, and a transactional producer and a group go on afterwards.
 #include <gmock/gmock.h>
 
+#include <ranges>
+
 #include "broker/support/transaction_world.h"
 #include "controller/controller.h"
 #include "partition/partition.h"
 #include "partition/queues.h"
+#include "sim/kafka/aimed/damage.h"
 #include "storage/store.h"
 
 namespace taffrail::test {
@@ -102,6 +105,23 @@ struct LossWorld : TransactionCluster {
     for (uint32_t i = 0; i < cluster.broker_count(); ++i) flip(i, suffix, needle, shift);
     restart();
   }
+  /// Cuts the only log of `topic` before the record with `needle`, by damage to all later headers.
+  void lose_end(std::string_view topic, std::string_view needle) {
+    world.run_for(2_s);
+    const TopicId meant = cluster.node(0)->controller()->image().find_topic(topic)->id;
+    sim::SimDisk& disk = world.disk(cluster.broker(0));
+    const auto sites = sim::find_frames(
+        disk, cluster.node(0)->context().store()->options(), [&](const WalFrame& frame) {
+          return frame.key.topic == meant && frame.kind == FrameKind::kEntry;
+        });
+    world.kill(cluster.broker(0));
+    for (const sim::DamageSite& site : sites | std::views::reverse) {
+      disk.rot_at(site.path, site.position, 1, 1, world.stream(sim::StreamKind::kTest));
+      const sim::InodeRef file = disk.image().find(site.path).value();
+      if (file->read_durable(site.position, file->size() - site.position).contains(needle)) break;
+    }
+    restart();
+  }
   bool is_assigned(std::string_view topic, uint32_t broker) {
     const TopicRecord* record = cluster.node(broker)->controller()->image().find_topic(topic);
     return record == nullptr ||
@@ -175,7 +195,7 @@ TEST(ShorterLog, HidesNoCommittedRecord) {
   for (const char* value : {"a", "b", "c"}) w.write(value);
   w.transact({"ROTS", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x"}, false);
   w.trim(1);
-  w.flip_everywhere(".wal", "ROTS");
+  w.lose_end("t", "ROTS");
   ASSERT_EQ(w.init(), kAccepted);
   w.transact({"d"}, true);
   EXPECT_EQ(w.read(0), "bcd");
@@ -188,7 +208,7 @@ TEST(ShorterLog, OpensAgainAfterFurtherAborts) {
   w.run([](Wire& wire) { wire.produce("t", batch_of(std::vector<std::string>(100, "x"))); });
   w.transact({}, false);
   w.trim(1);
-  w.flip_everywhere(".wal", "ROTS");
+  w.lose_end("t", "ROTS");
   ASSERT_EQ(w.init(), kAccepted);
   for (int i = 0; i < 4; ++i) w.transact({"y"}, false);
   w.trim(2);
@@ -200,7 +220,7 @@ TEST(ShorterLog, OpensAgainAfterFurtherAborts) {
 TEST(ShorterLog, DropsNoOffsetCommit) {
   LossWorld w(1, 4);
   for (int i = 0; i < 20; ++i) w.commit_offset(i, i == 5 ? "ROTS" : "");
-  w.flip_everywhere(".wal", "ROTS");
+  w.lose_end("__consumer_offsets", "ROTS");
   EXPECT_EQ(w.offset(), 4);
   w.commit_offset(777);
   EXPECT_EQ(w.offset(), 777);

@@ -335,19 +335,21 @@ TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
 // Two transactions are open at a gap of one entry, and both producers go on in their epochs.
 TEST(UncleanElection, GivesTheOnlyMarkerToTheTransactionThatHasEnded) {
   LossWorld w(1, 10'000, 1);
-  ASSERT_EQ(w.send(0, "a"), kAccepted);
+  ASSERT_EQ(w.stage(1), kAccepted);
   const txn::Identity first = w.producer;
   w.id = "other";
   ASSERT_EQ(w.init(), kAccepted);
-  w.transact({"x"}, false);
-  w.transact({"b"}, true);
+  for (const bool commits : {false, true}) {
+    ASSERT_EQ(w.stage(2), kAccepted);
+    w.transact({}, commits);
+  }
   w.id = "tx";
-  w.producer = first;
-  w.transact({"c"}, true);
+  const ProducerId ended = std::exchange(w.producer, first).producer;
+  ASSERT_EQ(w.stage(3), kAccepted);
   w.move_to_segments();
   w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
-  w.elect();
-  EXPECT_EQ(w.read(0), "abc");
+  EXPECT_THAT(w.elect("__consumer_offsets"),
+              HasSubstr(fmt::format("producer {} had open at offset 2 is aborted", ended.value)));
 }
 
 TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {

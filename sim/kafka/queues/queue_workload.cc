@@ -271,11 +271,17 @@ void QueueWorkload::change_configs(Client& c) {
 
 void QueueWorkload::redrive_often(Client& c) {
   if (!await_delivery(c)) return;
-  while (rest(c, options_.length / 16)) redrive_roughly(c.task, c.view, c.draws, reached_);
+  // The topic is unknown while all brokers are down, so an earlier sight of it counts.
+  bool has_seen = false;
+  const auto may_be_open = [&] { return has_seen |= !id_of_topic(kTransactionsTopic).is_zero(); };
+  while (rest(c, options_.length / 16)) {
+    may_be_open();
+    redrive_roughly(c.task, c.view, c.draws, reached_);
+  }
   // Other oracles do not wait as long as the transaction of a killed redrive may stay open.
   const Instant limit = world_.now() + kTimeout;
-  while (phase_ == Phase::kTrouble && world_.now() < limit &&
-         !id_of_topic(kTransactionsTopic).is_zero() && !end_redrives(c.task, c.view))
+  while (phase_ == Phase::kTrouble && world_.now() < limit && may_be_open() &&
+         !end_redrives(c.task, c.view))
     if (!c.runtime.sleep_for(c.task, 200_ms)) return;
 }
 

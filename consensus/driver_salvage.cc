@@ -175,7 +175,9 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
     if ((end - first) % 1024 == 0) task.scheduler().yield(task);
   }
   const EntryMeta next = TRY(std::move(meta));
-  return LogGap{first, next.index, base, next.base_offset, next.term, next.max_timestamp};
+  // A replica whose log ends with the gap recognises it by that term.
+  const Term term = g_.raft.log().term_at(next.index - 1).value_or(next.term);
+  return LogGap{first, next.index, base, next.base_offset, term, next.max_timestamp};
 }
 
 // The result is empty if that replica lacks the first entry, or cannot read it.

@@ -157,8 +157,11 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
     if ((!held && !raft.in_doubt()) || !kept) lied_to_.insert(key.text());
     return std::nullopt;
   }
-  // A sole voter may have ended its doubt already. I-R4 compares its log with the ledger.
-  const bool is_alone = ledger_.is_beyond_promise(key) && group.members.voters.size() == 1;
+  // A voter with nobody to ask may have ended its doubt already. I-R4 compares its log with the
+  // ledger.
+  const bool is_alone = ledger_.is_beyond_promise(key) &&
+                        (group.members.voters.size() == 1 ||
+                         voters_to_poll(group.members, raft.assignment()).size() == 1);
   if (!held && !raft.in_doubt() && !is_alone)
     return violated("I-R9 durability watermark",
                     "broker {} lost entry {} in a restart, and does not know that it may have lost "
@@ -342,6 +345,21 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     blame(*violation, key);
     return;
   }
+  // Only the replacement of a lost entry may have another term. The checks of Raft begin anew
+  // until the replicas agree on it.
+  const auto differs_from = [&](const LogView& log) {
+    return std::ranges::any_of(views_, [&](const ReplicaView& view) {
+      const auto apart = first_difference(view.raft->log(), log);
+      return apart && *apart <= view.raft->commit() && ledger_.has_missed(key, *apart);
+    });
+  };
+  if (ledger_.has_gaps(key) && (differs_from(group.checker.committed_log()) ||
+                                std::ranges::any_of(views_, [&](const ReplicaView& view) {
+                                  return differs_from(view.raft->log());
+                                }))) {
+    group.checker = GroupChecker();
+    return;
+  }
   if (auto violation = group.checker.check(views_)) {
     blame(*violation, key);
     return;
@@ -359,21 +377,12 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
 }
 
-// A new leader may lack committed entries only if the ledger has missed them, and only the
-// replacement of such an entry may have another term. The checks of Raft then begin anew from the
-// logs that are left.
+// A new leader may lack committed entries only if the ledger has missed them. The checks of Raft
+// then begin anew from the logs that are left.
 void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
-  const auto begin_anew = [&] {
-    group.checker = GroupChecker();
-    group.payloads.clear();
-  };
   for (const ReplicaView& view : views_) {
     const Raft& raft = *view.raft;
     const LogView& log = raft.log();
-    if (ledger_.has_gaps(key))
-      if (const auto apart = first_difference(log, group.checker.committed_log());
-          apart && *apart <= raft.commit() && ledger_.has_missed(key, *apart))
-        begin_anew();
     if (raft.role() != Role::kLeader) continue;
     if (raft.commit() > group.checker.committed())
       group.members = log.configuration_at(raft.commit());
@@ -382,7 +391,10 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
-    if (ledger_.give_up(key, from, group.checker.committed())) begin_anew();
+    if (ledger_.give_up(key, from, group.checker.committed())) {
+      group.checker = GroupChecker();
+      group.payloads.clear();
+    }
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.
     const RaftGroup* leader = cluster_.replica(static_cast<uint32_t>(view.id.node.value) - 1, key);
     if (ledger_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&

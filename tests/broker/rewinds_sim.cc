@@ -159,8 +159,8 @@ struct RestoredBroker : test::TransactionCluster {
     } else if (group == "streams") {
       protocol::StreamsGroupHeartbeatRequest beat{.group_id = group, .member_id = "m"};
       beat.rebalance_timeout_ms = 60'000;
-      beat.topology.emplace().subtopologies.push_back(
-          {.subtopology_id = "0", .source_topics = {"t"}});
+      beat.topology = protocol::StreamsGroupHeartbeatRequest::Topology{};
+      beat.topology->subtopologies.push_back({.subtopology_id = "0", .source_topics = {"t"}});
       beat.active_tasks = beat.standby_tasks = beat.warmup_tasks.emplace();
       epoch = ask(0, beat, 0).member_epoch;
     } else {

@@ -189,8 +189,15 @@ std::optional<Violation> GroupChecker::check_replica(const ReplicaView& replica,
   }
   // A snapshot from before an unclean election names the survivors too (Raft::snapshot_offer).
   const Configuration& first = raft.log().memberships().front().value;
+  // A repair may move the prefix past a damaged entry that changed only the learners. That has no
+  // effect once a later membership is committed.
+  const auto misses_only_learners = [&](const Configuration& real) {
+    const auto known = raft.log().memberships();
+    return known.size() > 1 && known[1].index <= raft.commit() && first.voters == real.voters &&
+           first.old_voters == real.old_voters;
+  };
   if (const auto* there = membership_at(raft.log().prefix().index);
-      there && first != there->value &&
+      there && first != there->value && !misses_only_learners(there->value) &&
       !(replica.overruled && first.old_voters == there->value.voters)) {
     return with_commit(violated("I-R12 snapshots",
                                 "the log of {} begins after entry {} with the members \"{}\", but "

@@ -91,7 +91,8 @@ void BalanceWatch::judge_start(const ClusterImage& image, const PartitionKey& ke
     if (absence.noticed_after && index > *absence.noticed_after &&
         !cluster_.world().up(cluster_.broker(i)) &&
         cluster_.world().incarnation(cluster_.broker(i)) == absence.life &&
-        image.find_broker(BrokerId(static_cast<int32_t>(i) + 1)) != nullptr)
+        image.find_broker(BrokerId(static_cast<int32_t>(i) + 1)) != nullptr &&
+        !is_controller_only(image, BrokerId(static_cast<int32_t>(i) + 1)))
       blame(violated("balance-while-away", "the balancer moves {} while broker {} is down",
                      key.text(), i + 1),
             key);

@@ -248,6 +248,10 @@ std::optional<std::string> HeldWatch::why_not_lost(Group& group, const Partition
   const BrokerRecord* record = cluster_.newest_controller()->image().find_broker(id.node);
   if (record == nullptr || record->replica_in(directory_of(key, record->directories())) != id)
     return std::nullopt;
+  // An unclean election gives up the disks of the brokers that are down.
+  if (World& world = cluster_.world(); !world.up(cluster_.broker(broker_number(id))) &&
+                                       world.noted(*NoteKind::find("raft.unclean")) > 0)
+    return std::nullopt;
   if (group.replicas[id].synced[entry.term] >= entry.index) return "had synced it";
   const bool runs =
       incarnation_of(id) == incarnation && cluster_.replica(broker_number(id), key) != nullptr;

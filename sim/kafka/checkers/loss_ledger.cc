@@ -102,6 +102,15 @@ void LossLedger::survey_group(const PartitionKey& key, const LogView& log,
     if (key == kMetadataPartition) going_on.clear();
     group.front_lost = true;
   }
+  // A log that ends before another one begins cannot give that one the state of its deleted
+  // entries.
+  const auto lacks_front = [&](const StoredLog* copy) {
+    return !copy->has_front() && std::ranges::none_of(going_on, [&](const StoredLog* other) {
+      return other->has_front() && other->has(copy->state->prefix.index, std::nullopt);
+    });
+  };
+  if (key != kMetadataPartition && std::ranges::any_of(going_on, lacks_front))
+    group.front_lost = true;
   for (LogIndex index(1); index <= log.last().index; ++index) {
     const auto has = [&](const StoredLog* copy) { return copy->has(index, log.term_at(index)); };
     std::erase_if(going_on,

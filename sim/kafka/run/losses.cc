@@ -91,11 +91,18 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
       if (const auto directory = cluster_.failed_directory(i); directory && times > 2)
         replace_disk(i, directory);
     }
+    // The orders also give up a broker that refuses to start.
+    std::set<uint32_t> given_up = absent;
+    std::ranges::copy_if(brokers, std::inserter(given_up, given_up.end()),
+                         [this](uint32_t i) { return needs_new_disk(i); });
+    ledger().write_off(std::move(given_up));
+    ledger().survey();
     if (!std::ranges::all_of(brokers, serves)) start_uncleanly(brokers);
     ledger().survey();
     workload_.go_without(as_operator());
     why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }
+  ledger().write_off(absent);
   if (!why && check()) restore_metadata();
   return why;
 }

@@ -75,7 +75,7 @@ Result<Fixed> parse_fixed(const PartitionKey& key, uint64_t position, ByteView b
 
 EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
                           std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                          ByteView note, std::span<const DataPlace> places) {
+                          ByteView note, std::span<const DataPlace> places, uint16_t seal) {
   CHECK(!entries.empty() && entries.size() == crcs.size() && entries.size() <= kChunkEntriesMax);
   CHECK(note.size() <= kNoteBytesMax);
   EncodedChunk chunk;
@@ -97,7 +97,7 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
     envelopes.u32(crcs[i]);
     envelopes.u8(static_cast<uint8_t>(meta.kind));
     envelopes.u8(placed);
-    envelopes.u16(0);
+    envelopes.u16(seal);
     if (meta.kind == EntryKind::kBatch) {
       if (placed)
         write_place(side, places[i]);
@@ -190,7 +190,7 @@ Result<ChunkDirectory> parse_envelopes(const Fixed& fixed, Slice header) {
     e.crc = in.u32();
     const uint8_t kind = in.u8();
     const bool placed = in.u8() != 0;
-    in.u16();
+    chunk.seal = in.u16();
     if (kind < 1 || kind > static_cast<uint8_t>(EntryKind::kCommand))
       return fail(Errc::kCorrupt, "an entry has an unknown kind");
     e.meta.kind = static_cast<EntryKind>(kind);
@@ -303,11 +303,11 @@ bool SegmentHeader::is_old() const { return version < kVersionWithoutPlaces; }
 bool SegmentHeader::takes_places() const { return version > kVersionWithoutPlaces; }
 
 std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base,
-                                  bool with_places) {
+                                  bool with_places, uint16_t seal) {
   ByteWriter out;
   out.u32(kChunksMagic);
   out.u16(with_places ? kVersion : kVersionWithoutPlaces);
-  out.u16(0);
+  out.u16(seal);
   write_key(out, key);
   out.u32(0);
   out.i64(first.value);
@@ -325,7 +325,7 @@ Result<SegmentHeader> parse_segment_header(ByteView bytes, std::string_view file
     return fail(Errc::kCorrupt, fmt::format("{} is not a segment", file));
   SegmentHeader header;
   header.version = in.u16();
-  in.u16();
+  header.seal = in.u16();
   header.key = read_key(in);
   in.u32();
   header.first = LogIndex(in.i64());

@@ -117,7 +117,7 @@ Result<> inspect_segment(Task& task, Disk& disk, const std::string& path, Inspec
                               header.first.value, header.base.value);
   if (path.ends_with(".compacted"))
     report.format = fmt::format("compacted file {} of {}", header.first.value, header.key.text());
-  SegmentScan scan = TRY(scan_segment(task, *file, header.key));
+  SegmentScan scan = TRY(scan_segment(task, *file, header.key, header.seal));
   for (const ChunkDirectory& chunk : scan.chunks) {
     report.rows.push_back({.position = chunk.position,
                            .kind = "chunk",

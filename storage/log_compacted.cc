@@ -34,7 +34,8 @@ void Log::set_compacted(std::shared_ptr<CompactedFile> file) {
 Result<std::unique_ptr<Segment>> Log::create_compacted_file(Task& task) {
   TRY(make_own_directory(task));
   return Segment::create(task, store_.runtime().disk(), key_, directory_,
-                         LogIndex(++compacted_number_), Offset(0), Segment::Kind::kCompacted);
+                         LogIndex(++compacted_number_), Offset(0), Segment::Kind::kCompacted,
+                         nullptr, store_.wal().seal());
 }
 
 WalSequence Log::install_compacted(EntryId last, std::shared_ptr<CompactedFile> file,

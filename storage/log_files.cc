@@ -73,9 +73,9 @@ Result<> Log::roll_segment(Task& task, const EntryMeta& first, bool with_places)
   });
   if (!segments_.empty()) TRY(segments_.back()->write_index(task));
   DataFiles& data = store_.data_files();
-  segments_.push_back(TRY(Segment::create(task, store_.runtime().disk(), key_, directory_,
-                                          first.index, first.base_offset, Segment::Kind::kLog,
-                                          with_places || data.allowed() ? &data : nullptr)));
+  segments_.push_back(TRY(Segment::create(
+      task, store_.runtime().disk(), key_, directory_, first.index, first.base_offset,
+      Segment::Kind::kLog, with_places || data.allowed() ? &data : nullptr, store_.wal().seal())));
   return {};
 }
 

@@ -58,18 +58,20 @@ std::optional<LogIndex> Segment::parse_file_name(std::string_view name, Kind kin
 
 Result<std::unique_ptr<Segment>> Segment::create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
-                                                 Offset base, Kind kind, DataFiles* data) {
+                                                 Offset base, Kind kind, DataFiles* data,
+                                                 uint16_t seal) {
   auto segment =
       std::unique_ptr<Segment>(new Segment(disk, key, std::string(directory), first, kind));
   segment->base_ = segment->next_offset_ = base;
   segment->data_ = data;
+  segment->seal_ = seal;
   // A file of that name is what a crash, or a full disk, left of an earlier attempt: nothing refers
   // to it. Its index could pass for this one's. A new segment is not relied on before its directory
   // is synced.
   TRY(remove_index(task, disk, segment->index_path()));
   segment->file_ = TRY(disk.open(task, segment->path_, OpenMode::kOpenOrCreate));
   TRY(segment->file_->truncate(task, 0));
-  const std::string header = encode_segment_header(key, first, base, data != nullptr);
+  const std::string header = encode_segment_header(key, first, base, data != nullptr, seal);
   if (const Result<> written = segment->file_->write_at(task, 0, as_bytes(header)); !written) {
     // Remove the failed file. If the log start moves, the log continues in a segment of another
     // name, and a restart would rely on this one too.
@@ -101,6 +103,7 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
   // An earlier start may have removed an index or a later segment, and been killed before it synced
   // the directory. A power cut would bring that file back beside the chunks that are written now.
   segment->name_synced_ = end == 0;
+  segment->seal_ = header.seal;
   segment->old_ = header.is_old();
   if (header.takes_places()) segment->data_ = data;
 
@@ -125,7 +128,7 @@ Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<c
                          ByteView note, std::span<const DataPlace> places) {
   CHECK(!entries.empty() && entries.front().meta.index >= next_,
         "chunks are found by their first entry");
-  EncodedChunk chunk = encode_chunk(key_, end_, entries, crcs, note, places);
+  EncodedChunk chunk = encode_chunk(key_, end_, entries, crcs, note, places, seal_);
   CHECK(takes_places() || chunk.ref.placed_bytes == 0,
         "no chunk is of a later format than its file");
   std::vector<ByteView> parts;
@@ -214,9 +217,10 @@ uint64_t apparent_batch_size(ByteView bytes) {
 }
 
 // A bad chunk's length cannot be trusted, so search for the next chunk. A client's record may
-// imitate one, and therefore the search skips every intact batch.
-Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, LogIndex least,
-                            uint64_t from, uint64_t end) {
+// imitate one, and therefore the search skips every intact batch. An imitation elsewhere has only
+// one guess at the seal, because a wrong one ends the search.
+Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, uint16_t seal,
+                            LogIndex least, uint64_t from, uint64_t end) {
   ByteCount wasted = 0;
   Slice window;
   for (uint64_t at = from; at + kChunkHeaderSize <= end && wasted < 1_GiB;) {
@@ -225,7 +229,10 @@ Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, Log
     if (window.size() < kChunkHeaderSize) break;
     if (ByteReader(window.view()).u32() == kChunkMagicBytes) {
       const Result<ChunkDirectory> chunk = read_chunk_at(task, file, key, at, end);
-      if (chunk && chunk->end <= end && chunk->first_index >= least) return at;
+      if (chunk && chunk->end <= end && chunk->first_index >= least) {
+        if (seal == 0 || chunk->seal == seal) return at;
+        if (chunk->seal != 0) break;
+      }
       if (!chunk && chunk.error().code != Errc::kCorrupt) return std::unexpected(chunk.error());
     }
     uint64_t step = 1;
@@ -245,8 +252,8 @@ Result<uint64_t> find_chunk(Task& task, File& file, const PartitionKey& key, Log
 
 }  // namespace
 
-Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key, uint64_t end,
-                                 uint64_t from) {
+Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key, uint16_t seal,
+                                 uint64_t end, uint64_t from) {
   SegmentScan scan;
   LogIndex least;
   end = std::min(end, TRY(file.size(task)));
@@ -272,7 +279,7 @@ Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key
       scan.chunks.push_back(*std::move(chunk));
       continue;
     }
-    const uint64_t next = TRY(find_chunk(task, file, key, least, at + 1, end));
+    const uint64_t next = TRY(find_chunk(task, file, key, seal, least, at + 1, end));
     scan.damage.push_back({.file = {},
                            .position = at,
                            .size_bytes = next - at,
@@ -284,7 +291,7 @@ Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key
 }
 
 Result<> Segment::scan(Task& task, uint64_t end, std::vector<Damage>& damage) {
-  Result<SegmentScan> scanned = scan_segment(task, *file_, key_, end, end_);
+  Result<SegmentScan> scanned = scan_segment(task, *file_, key_, seal_, end, end_);
   if (!scanned) return fail(scanned.error(), path_);
   for (const ChunkDirectory& chunk : scanned->chunks) {
     if (chunk.first_index < next_) continue;

@@ -53,6 +53,7 @@ struct ChunkDirectory {
   Slice header;                     ///< With the payloads that clients never see.
   Slice note;                       ///< Its bytes; empty if there is none.
   bool salvaged = false;            ///< Its bytes in the file are damaged (salvage_chunk).
+  uint16_t seal = 0;  ///< That of its file, unless an earlier version wrote the chunk.
 };
 
 /// What the sparse index keeps of a chunk.
@@ -82,7 +83,8 @@ struct EncodedChunk {
 /// `key`. `places` is empty, or has one for each entry. An entry in a data file needs no payload.
 EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
                           std::span<const Entry> entries, std::span<const uint32_t> crcs,
-                          ByteView note = {}, std::span<const DataPlace> places = {});
+                          ByteView note = {}, std::span<const DataPlace> places = {},
+                          uint16_t seal = 0);
 /// Size of a chunk's header with its envelopes and side data, from its first kChunkHeaderSize
 /// bytes, which must be those of a chunk of `key` at `position`. Errors: kCorrupt, kUnsupported.
 Result<uint32_t> chunk_header_bytes(const PartitionKey& key, uint64_t position, ByteView fixed);
@@ -95,12 +97,13 @@ std::optional<ChunkDirectory> salvage_chunk(const PartitionKey& key, uint64_t po
                                             ByteView bytes);
 
 std::string encode_segment_header(const PartitionKey& key, LogIndex first, Offset base,
-                                  bool with_places = false);
+                                  bool with_places = false, uint16_t seal = 0);
 struct SegmentHeader {
   uint16_t version = 0;
   PartitionKey key;
   LogIndex first;
   Offset base;
+  uint16_t seal = 0;  ///< Wal::seal() of the file's creator, or 0.
   /// Chunks as they are written now have no place behind it.
   bool is_old() const;
   /// Its chunks may name places in data files.
@@ -114,9 +117,9 @@ struct SegmentScan {
   std::vector<ChunkDirectory> chunks;
   std::vector<Damage> damage;  ///< `file` is left to the caller.
 };
-/// Scans from a chunk at byte `from` up to byte `end` (at most the file's end). Errors: kIo,
-/// kUnsupported.
-Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key,
+/// Scans from a chunk at byte `from` up to byte `end` (at most the file's end). Behind damage it
+/// accepts only a chunk with `seal`, unless that is 0. Errors: kIo, kUnsupported.
+Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key, uint16_t seal = 0,
                                  uint64_t end = UINT64_MAX, uint64_t from = kSegmentHeaderSize);
 
 /// One segment of a log, open as long as it lives. Written by one fiber at a time, read by any.
@@ -141,7 +144,7 @@ class Segment {
   static Result<std::unique_ptr<Segment>> create(Task& task, Disk& disk, const PartitionKey& key,
                                                  std::string_view directory, LogIndex first,
                                                  Offset base, Kind kind = Kind::kLog,
-                                                 DataFiles* data = nullptr);
+                                                 DataFiles* data = nullptr, uint16_t seal = 0);
   /// An old file, known to hold chunks up to byte `end` (0: as far as the file reaches). Reads the
   /// index beside it if that fits, and scans the headers of chunks behind it. Damage found goes to
   /// `damage`, and leaves a hole. Errors: kUnsupported, kIo; kCorrupt if the file's own header is
@@ -237,6 +240,7 @@ class Segment {
   std::string directory_;
   std::string path_;
   Kind kind_;
+  uint16_t seal_ = 0;
   std::shared_ptr<File> file_;
   DataFiles* data_ = nullptr;
   LogIndex first_;

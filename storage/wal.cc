@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "runtime/entropy.h"
 #include "storage/notes.h"
 #include "storage/read_damaged.h"
 #include "storage/wal_format.h"
@@ -46,6 +47,7 @@ Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalS
       listener_(listener),
       data_(data),
       directory_(options.directory),
+      seal_(std::max<uint16_t>(ByteReader(as_bytes(runtime.entropy().bytes(2))).u16(), 1)),
       next_(next),
       written_(next),
       durable_(next - 1),
@@ -232,6 +234,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
 
   WalGroupHeader header;
   header.stamped = true;
+  header.seal = seal_;
   header.first = written_;
   header.next = written_ + frames.size();
   header.frame_count = static_cast<uint32_t>(frames.size());
@@ -260,7 +263,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   for (const WalFrame& frame : frames) {
     places.push_back({file->number, header.position_of(at)});
     at += kWalFrameHeaderSize + frame.payload.size();
-    encode_wal_frame_header(own, options_.owner, file->number, frame);
+    encode_wal_frame_header(own, options_.owner, file->number, frame, seal_);
     content.push_back(own.view().last(kWalFrameHeaderSize));
     content.push_back(frame.payload.view());
   }

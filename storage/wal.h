@@ -226,6 +226,9 @@ class Wal {
   void close(Task& task);
 
   const WalStats& stats() const { return stats_; }
+  /// A secret of this start, and never 0. The headers of frames and chunks carry it, so that a
+  /// search behind damage can tell them from a client's record that imitates one.
+  uint16_t seal() const { return seal_; }
 
  private:
   void run_writer(Task& task);
@@ -269,6 +272,7 @@ class Wal {
   Listener& listener_;
   DataFiles* data_;
   std::string directory_;
+  uint16_t seal_;
 
   std::deque<WalFrame> queue_;
   size_t ready_ = 0;     ///< So many frames at its front can be written.

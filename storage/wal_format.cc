@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <bit>
+#include <cstring>
 
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -116,7 +117,7 @@ std::string encode_wal_group_header(const WalOwner& owner, const WalGroupHeader&
   ByteWriter out;
   out.u32(kGroupMagic);
   out.u16(header.stamped ? kWalVersionStamped : kWalVersion);
-  out.u16(0);
+  out.u16(header.seal);
   out.u64(header.segment);
   out.u64(header.position);
   out.u64(header.first.value);
@@ -142,8 +143,8 @@ std::optional<WalGroupHeader> parse_group(const WalOwner& owner, ByteView bytes)
   if (in.u32() != kGroupMagic) return std::nullopt;
   const uint16_t version = in.u16();
   if (version != kWalVersion && version != kWalVersionStamped) return std::nullopt;
-  in.u16();
   WalGroupHeader header;
+  header.seal = in.u16();
   header.stamped = version == kWalVersionStamped;
   header.segment = in.u64();
   header.position = in.u64();
@@ -197,13 +198,13 @@ std::optional<std::vector<PartitionKey>> parse_wal_logs(const WalGroupHeader& he
 }
 
 void encode_wal_frame_header(ByteWriter& out, const WalOwner& owner, uint64_t segment,
-                             const WalFrame& frame) {
+                             const WalFrame& frame, uint16_t seal) {
   const size_t begin = out.size();
   out.u32(static_cast<uint32_t>(frame.payload.size()));
   out.u32(frame.payload_crc);
   out.u8(static_cast<uint8_t>(frame.kind));
   out.u8(static_cast<uint8_t>(frame.meta.kind));
-  out.u16(0);
+  out.u16(seal);
   out.i32(frame.key.partition);
   out.u64(frame.key.topic.high);
   out.u64(frame.key.topic.low);
@@ -231,7 +232,7 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
   frame.payload_crc = in.u32();
   const uint8_t kind = in.u8();
   const uint8_t entry_kind = in.u8();
-  in.u16();
+  header.seal = in.u16();
   frame.key.partition = in.i32();
   frame.key.topic.high = in.u64();
   frame.key.topic.low = in.u64();
@@ -259,8 +260,16 @@ std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint
   return header;
 }
 
+// No ByteReader: this runs for every sector that is written.
+bool begins_like_wal_group(ByteView sector) {
+  uint32_t first = 0;
+  std::memcpy(&first, sector.data(), sizeof first);
+  const uint32_t difference = std::byteswap(first) ^ kGroupMagic;
+  return (difference & (difference - 1)) == 0;
+}
+
 std::optional<WalGroupHeader> correct_wal_group_header(const WalSectors& at, ByteView sector) {
-  if (sector.size() < kWalBlock || std::popcount(ByteReader(sector).u32() ^ kGroupMagic) > 1 ||
+  if (sector.size() < kWalBlock || !begins_like_wal_group(sector) ||
       has_unwritten_sector(at, sector))
     return std::nullopt;
   const Slice bytes(sector.first(kWalGroupHeaderSize));

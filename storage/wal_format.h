@@ -59,6 +59,7 @@ struct WalGroupHeader {
   /// any other group.
   uint64_t followed_by = 0;
   bool stamped = false;
+  uint16_t seal = 0;  ///< Wal::seal() of its writer. Each of its frames repeats it.
 
   bool is_mark() const { return frame_count == 0; }
   /// Size of header and list; where the frames begin, from the header's start.
@@ -85,17 +86,20 @@ std::optional<std::vector<PartitionKey>> parse_wal_logs(const WalGroupHeader& he
                                                         ByteView bytes);
 
 void encode_wal_frame_header(ByteWriter& out, const WalOwner& owner, uint64_t segment,
-                             const WalFrame& frame);
+                             const WalFrame& frame, uint16_t seal = 0);
 /// A frame header, and the payload's size. `frame.payload` is left empty; `frame.payload_crc` is as
 /// stored.
 struct WalFrameHeader {
   WalFrame frame;
   uint32_t payload_size = 0;
+  uint16_t seal = 0;
 };
 /// Nothing unless `bytes` begins with a good header of segment `segment`.
 std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint64_t segment,
                                                      ByteView bytes);
 
+/// Whether a whole sector begins with the magic of a group, but for at most one bit.
+bool begins_like_wal_group(ByteView sector);
 /// The header of a written sector that would be valid here but for one flipped bit.
 std::optional<WalGroupHeader> correct_wal_group_header(const WalSectors& at, ByteView sector);
 /// Corrects one flipped bit in the header of the frame that `bytes` begins with, and one in its

@@ -126,36 +126,13 @@ class FileWalk {
                               .what = "a flipped bit was corrected, and nothing is lost"});
   }
 
-  // A bad group's length cannot be trusted, so search for the next one block by block. A client's
-  // record may imitate a header, and therefore the search skips every intact frame.
+  // A bad group's length cannot be trusted, so search for the next one block by block.
   Result<uint64_t> find_group(uint64_t bad) {
-    uint64_t searched = bad;
     for (uint64_t at = bad + kWalBlock; at + kWalGroupHeaderSize <= file_.size(); at += kWalBlock) {
-      if (at < searched || !group_in(at, TRY(file_.at(at, kWalBlock)))) continue;
-      searched = TRY(end_of_frame_around(at, searched));
-      if (searched == at) return at;
+      const ByteView block = TRY(file_.at(at, kWalBlock));
+      if (group_in(at, block) && !is_imitating_sector({owner_, out_.number, at}, block)) return at;
     }
     return file_.size();
-  }
-
-  // The end of the intact frame that begins at or after `from` and spans `at`, or else `at`.
-  Result<uint64_t> end_of_frame_around(uint64_t at, uint64_t from) {
-    if (!stamped_) return at;
-    const Slice before = unstamp_wal(TRY(file_.at(from, at - from)), from);
-    for (uint64_t in = 0; in < before.size();) {
-      const auto header = parse_wal_frame_header(owner_, out_.number, before.view().subspan(in));
-      const uint64_t size = header ? kWalFrameHeaderSize + header->payload_size : 1;
-      if (in + size > before.size()) {
-        const ScannedFrame frame{.frame = {},
-                                 .at = {out_.number, wal_advance(from, in)},
-                                 .payload_size = header->payload_size,
-                                 .stamped = true};
-        const Slice payload = frame.payload_in(TRY(file_.at(frame.at.offset, frame.span())));
-        return crc32c(payload) == header->frame.payload_crc ? frame.at.offset + frame.span() : at;
-      }
-      in += size;
-    }
-    return at;
   }
 
   void read_group(const WalGroupHeader& header, ByteView bytes) {
@@ -180,8 +157,8 @@ class FileWalk {
   }
 
   // Finds the first intact header behind a damaged one, so that one log's damage does not cost the
-  // other logs their frames. A payload could imitate a header, but would then repeat a sequence or
-  // break their order. In that case nothing is trusted, and the result is the group's end.
+  // other logs their frames. A payload could imitate a header, but has only one guess at the seal:
+  // after a wrong seal or sequence nothing is trusted, and the result is the group's end.
   std::pair<uint64_t, WalSequence> next_frame(const WalGroupHeader& header, ByteView body,
                                               uint64_t damaged_at, WalSequence damaged) const {
     const std::pair end(header.size(), header.next);
@@ -191,7 +168,9 @@ class FileWalk {
          ++at) {
       const auto frame = parse_wal_frame_header(owner_, out_.number, body.subspan(at));
       if (!frame) continue;
-      if (frame->frame.sequence <= last || frame->frame.sequence >= header.next) return end;
+      if (frame->seal != header.seal || frame->frame.sequence <= last ||
+          frame->frame.sequence >= header.next)
+        return end;
       last = frame->frame.sequence;
       if (found == end) found = {at, last};
     }

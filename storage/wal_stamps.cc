@@ -22,6 +22,15 @@ uint64_t stamp_of(uint32_t identity, uint64_t position, uint32_t use) {
   return __builtin_bswap64(uint64_t{use} << 32 | crc | 1);
 }
 
+// An imitation has these bits of its stamp inverted.
+constexpr uint64_t kImitationBits = __builtin_bswap64(0xffff'fffe);
+
+uint64_t stored_stamp(ByteView sector) {
+  uint64_t stamp = 0;
+  std::memcpy(&stamp, sector.data() + kWalContent, sizeof stamp);
+  return stamp;
+}
+
 }  // namespace
 
 Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_t size) {
@@ -40,8 +49,9 @@ Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_
     }
     std::memset(out.data() + end, 0, size - end);
     for (uint64_t sector = 0; sector < size; sector += kWalBlock) {
-      const uint64_t stamp =
+      uint64_t stamp =
           stamp_of(identity, at.position + sector, sector < end ? use_of(at.segment) : 0);
+      if (sector > 0 && begins_like_wal_group(out.subspan(sector))) stamp ^= kImitationBits;
       std::memcpy(out.data() + sector + kWalContent, &stamp, sizeof stamp);
     }
   });
@@ -65,13 +75,18 @@ Slice unstamp_wal(ByteView bytes, uint64_t position) {
 bool has_unwritten_sector(const WalSectors& at, ByteView bytes) {
   const uint32_t identity = identity_crc(at.owner);
   for (uint64_t sector = 0; sector + kWalBlock <= bytes.size(); sector += kWalBlock) {
-    uint64_t stamp = 0;
-    std::memcpy(&stamp, bytes.data() + sector + kWalContent, sizeof stamp);
+    const uint64_t stamp = stored_stamp(bytes.subspan(sector));
     const auto use = static_cast<uint32_t>(__builtin_bswap64(stamp) >> 32);
-    if (use != use_of(at.segment) && stamp == stamp_of(identity, at.position + sector, use))
-      return true;
+    if (use == use_of(at.segment)) continue;
+    const uint64_t difference = stamp ^ stamp_of(identity, at.position + sector, use);
+    if (difference == 0 || difference == kImitationBits) return true;
   }
   return false;
+}
+
+bool is_imitating_sector(const WalSectors& at, ByteView bytes) {
+  const uint64_t usual = stamp_of(identity_crc(at.owner), at.position, use_of(at.segment));
+  return bytes.size() >= kWalBlock && stored_stamp(bytes) == (usual ^ kImitationBits);
 }
 
 }  // namespace taffrail

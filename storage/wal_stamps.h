@@ -4,6 +4,9 @@
 //
 //     | 504 bytes of a group | use | CRC of owner, position and use | 504 more bytes | use | CRC |
 //     ...
+//
+// Clients choose most of a sector's content, but never its stamp. A sector inside a group that
+// begins like a group's header therefore gets another stamp, which marks it as an imitation.
 #pragma once
 
 #include <cstdint>
@@ -43,11 +46,13 @@ struct WalSectors {
   uint64_t position = 0;  ///< Where the first begins; a multiple of kWalBlock.
 };
 
-/// `size` bytes of whole sectors: `content`, and behind it blank ones, which belong to no use.
+/// `size` bytes of whole sectors: the group `content`, and then blank ones, which belong to no use.
 Slice stamp_wal(const WalSectors& at, std::span<const ByteView> content, uint64_t size);
 /// The content of `bytes`, which were read at `position`.
 Slice unstamp_wal(ByteView bytes, uint64_t position);
 /// Whether any of these sectors is blank, or is as an earlier use of the file left it.
 bool has_unwritten_sector(const WalSectors& at, ByteView bytes);
+/// Whether the sector that `bytes` begins with is stamped as an imitation of a group's header.
+bool is_imitating_sector(const WalSectors& at, ByteView bytes);
 
 }  // namespace taffrail

@@ -723,9 +723,30 @@ TEST(Damage, ARecordThatImitatesAGroupIsNotTakenForOne) {
   world.close();
   const std::string file = wal_segment_path("shard-0", 1);
   ASSERT_EQ(world.disk.contents(file).substr(group + kWalBlock, 4), "TFWG");
-  world.disk.spoil(file, group + 20);
+  for (uint64_t i = 0; i < kWalBlock; ++i) world.disk.spoil(file, group + i);
   ASSERT_TRUE(world.open(ample()));
   for (const Log* log : world.store->logs()) EXPECT_EQ(log->last_index(), LogIndex(5));
+}
+
+// The damage takes the headers of a small frame and of the one that holds the imitation.
+TEST(Damage, ARecordThatImitatesAFrameIsNotTakenForOne) {
+  TestWorld world;
+  write_ten_groups(world);
+  const uint64_t group = world.store->wal().written().end.offset;
+  WalFrame deletion = WalFrame::deletion(test_key(1));
+  deletion.sequence = deletion.original = world.store->wal().last() + 2;
+  ByteWriter forged;
+  encode_wal_frame_header(forged, ample().owner, 1, deletion);
+  Entry entries[] = {batch_entry(LogIndex(6), Term(1), Offset(5), 1, 100),
+                     batch_entry(LogIndex(7), Term(1), Offset(6), 1, 1000)};
+  std::ranges::copy(forged.view(), entries[1].payload.mutable_view().begin() + 500);
+  world.store->find_log(test_key(0))->append(entries);
+  world.close();
+  for (uint64_t i = kWalGroupHeaderSize + kWalLogSize; i < kWalContent; ++i)
+    world.disk.spoil(wal_segment_path("shard-0", 1), group + i);
+  ASSERT_TRUE(world.open(ample()));
+  ASSERT_NE(world.store->find_log(test_key(1)), nullptr);
+  EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(5));
 }
 
 TEST(Damage, ARecordOfAnEarlierUseOfTheFileIsNotTakenForAGroup) {
@@ -735,8 +756,10 @@ TEST(Damage, ARecordOfAnEarlierUseOfTheFileIsNotTakenForAGroup) {
   const std::string file = wal_segment_path("shard-0", 1);
   const uint64_t at = 32_KiB;
   const std::string mark = forged_mark(at);
-  const ByteView content[] = {as_bytes(mark)};
-  const Slice stale = stamp_wal({ample().owner, 7, at}, content, kWalBlock);
+  const std::string front(kWalContent, 'x');
+  const ByteView content[] = {as_bytes(front), as_bytes(mark)};
+  const Slice stale = stamp_wal({ample().owner, 7, at - kWalBlock}, content, 2 * kWalBlock)
+                          .sub(kWalBlock, kWalBlock);
   world.disk.overwrite(file,
                        world.disk.contents(file).replace(at, kWalBlock, as_text(stale.view())));
   ASSERT_TRUE(world.open(ample()));

@@ -446,7 +446,8 @@ TEST(Segments, ARecordThatImitatesAChunkIsNotTakenForOne) {
   TestWorld world;
   world.run([&](Task& task) {
     ASSERT_TRUE(world.disk.make_directory(task, "log"));
-    const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {});
+    const auto segment = *Segment::create(task, world.disk, test_key(0), "log", LogIndex(1), {},
+                                          Segment::Kind::kLog, nullptr, /*seal=*/77);
     ASSERT_TRUE(segment->append(task, {&entry, 1}, {&crc, 1}));
     append_test_chunk(task, *segment, 1, 100);
     for (uint64_t i = 0; i < kChunkHeaderSize; ++i)
@@ -454,6 +455,13 @@ TEST(Segments, ARecordThatImitatesAChunkIsNotTakenForOne) {
     const SegmentScan scan = *scan_segment(task, *segment->file(), test_key(0));
     ASSERT_EQ(scan.chunks.size(), 1u);
     EXPECT_EQ(scan.chunks.front().first_index, LogIndex(2));
+    // Only the seal helps once the batch around the imitation is damaged too.
+    world.disk.spoil(segment->path(), position - 1);
+    std::vector<Damage> damage;
+    const auto opened =
+        *Segment::open(task, world.disk, test_key(0), "log", LogIndex(1), 0, damage);
+    ASSERT_EQ(opened->chunks().size(), 1u);
+    EXPECT_EQ(opened->chunks().front().first_index, LogIndex(2));
   });
 }
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "runtime/entropy.h"
+
 namespace taffrail {
 
 namespace {
@@ -339,7 +341,7 @@ class TestWorld::World final : public Runtime, private Logger {
   WallTime wall_now() const override { return {loop_.clock.ns / 1'000'000}; }
   Random& random() override { return world_.random; }
   Disk& disk() override { return world_.disk; }
-  Entropy& entropy() override { std::abort(); }
+  Entropy& entropy() override { return entropy_; }
   void compute(Task&, const std::function<void()>&) override { std::abort(); }
   Net& net() override { std::abort(); }
   Logger& log() override { return *this; }
@@ -354,6 +356,7 @@ class TestWorld::World final : public Runtime, private Logger {
   void write(LogLevel, std::string_view, std::string_view) override {}
   TestWorld& world_;
   Loop& loop_;
+  SeededEntropy entropy_{1};
 };
 
 TestWorld::TestWorld(uint64_t seed)

@@ -42,7 +42,7 @@ class GivingUp {
                        const std::function<bool(const BatchView&, EntryId)>& visit,
                        const std::function<void(ProducerId)>& on_begin = {});
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
-  void rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers);
+  void rank_by_later_batches(const LogGap& gap, LostMarkers& lost);
 
   Task& task_;
   PartitionState& p_;
@@ -240,13 +240,14 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
                          now->second.open < gap.base_offset;
     if (!is_applied || !is_open) markers.possible.push_back(marker_of(id, is_applied));
   }
-  rank_by_later_batches(gap, markers.possible);
+  rank_by_later_batches(gap, markers);
   return markers;
 }
 
 // A producer that begins a transaction or an epoch has surely lost a marker. One that goes on with
 // a marker has lost none, unless the gap is wide enough to hold a part of its next transaction too.
-void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& markers) {
+void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
+  std::vector<EndMarker>& markers = lost.possible;
   enum class Next : uint8_t { kNewEpoch, kUnknown, kSameEpoch, kMarker };
   std::map<ProducerId, ProducerEpoch> unseen;
   std::map<ProducerId, Next> next;
@@ -258,16 +259,21 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, std::vector<EndMarker>& 
     if (unseen.erase(producer) > 0) next[producer] = Next::kNewEpoch;
   };
   const auto on_batch = [&](const BatchView& batch, EntryId) {
-    if (const auto found = unseen.extract(batch.producer_id()))
-      next[found.key()] = batch.is_control()                        ? Next::kMarker
-                          : batch.producer_epoch() > found.mapped() ? Next::kNewEpoch
-                                                                    : Next::kSameEpoch;
+    const auto found = unseen.extract(batch.producer_id());
+    if (!found) return !unseen.empty();
+    const int epochs_later = batch.producer_epoch().value - found.mapped().value;
+    // The commit of the open transaction itself raises the epoch by at most one.
+    if (const std::optional<EndMarker> marker = read_end_marker(batch))
+      next[found.key()] = marker->commit && epochs_later > 1 ? Next::kNewEpoch : Next::kMarker;
+    else
+      next[found.key()] = epochs_later > 0 ? Next::kNewEpoch : Next::kSameEpoch;
     return !unseen.empty();
   };
   // Further damage only leaves the rest unknown.
   (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_begin);
   const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
   std::ranges::stable_sort(markers, {}, rank);
+  lost.certain = static_cast<size_t>(std::ranges::count(markers, Next::kNewEpoch, rank));
   if (gap.end - gap.first == 1)
     std::erase_if(markers, [&](const EndMarker& marker) { return rank(marker) == Next::kMarker; });
 }

@@ -43,7 +43,7 @@ Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
        at < gap.next_offset && out.markers_placed < markers.possible.size(); ++at) {
     if (!placed.emplace(at, markers.possible[out.markers_placed]).second) continue;
     std::vector<Entry> batches = batches_of_gap(gap, placed);
-    if (batches.size() > batches_max) break;
+    if (batches.size() > (out.markers_placed < markers.certain ? indexes : batches_max)) break;
     out.entries = std::move(batches);
     ++out.markers_placed;
   }

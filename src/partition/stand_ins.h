@@ -15,6 +15,7 @@ namespace taffrail {
 struct LostMarkers {
   std::map<Offset, EndMarker> known;  ///< By their offsets, which lie in the gap.
   std::vector<EndMarker> possible;    ///< The likeliest first.
+  size_t certain = 0;                 ///< So many of those are proven by later entries.
   bool may_have_queues = true;        ///< If not, a kGiveUp has no effect, and needs no index.
 };
 

@@ -9,6 +9,7 @@
 #include "controller/controller.h"
 #include "partition/partition.h"
 #include "partition/queues.h"
+#include "partition/stand_ins.h"
 #include "sim/kafka/aimed/damage.h"
 #include "storage/store.h"
 
@@ -350,6 +351,32 @@ TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
   w.restart();
   EXPECT_THAT(w.elect(), HasSubstr("is aborted"));
   EXPECT_EQ(w.read(0), "b");
+}
+
+// With queues, a marker that is only possible leaves the last index to a kGiveUp.
+TEST(UncleanElection, PlacesACertainMarkerInAPartitionWithQueues) {
+  const LogGap gap{LogIndex(5), LogIndex(7), Offset(3), Offset(5), Term(1)};
+  LostMarkers markers;
+  markers.possible.push_back({ProducerId(1), ProducerEpoch(0), false, 0});
+  EXPECT_EQ(make_stand_ins(gap, markers).value().markers_placed, 0u);
+  markers.certain = 1;
+  EXPECT_EQ(make_stand_ins(gap, markers).value().markers_placed, 1u);
+}
+
+// The gap is an abort marker. The next transaction adds the partition, and commits without a batch.
+TEST(UncleanElection, TakesTheCommitOfALaterEpochAsProofOfALostMarker) {
+  LossWorld w(1, 10'000, 1);
+  w.commit_offset(1);
+  ASSERT_EQ(w.stage(2), kAccepted);
+  w.transact({}, false);
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(w.init(), kAccepted);
+  const protocol::AddOffsetsToTxnRequest add{w.id, w.producer.producer, w.producer.epoch, "g"};
+  ASSERT_EQ(w.ask(0, add, 3).error_code, kAccepted);
+  w.transact({}, true);
+  w.move_to_segments();
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  EXPECT_THAT(w.elect("__consumer_offsets"), HasSubstr("is aborted"));
+  EXPECT_EQ(w.offset(), 1);
 }
 
 // Two transactions are open at a gap of one entry, and both producers go on in their epochs.

@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "client/config_admin.h"
 #include "controller/deletion_settings.h"
+#include "controller/rewinds.h"
 
 namespace taffrail::admin {
 namespace {
@@ -58,7 +59,9 @@ class RecordTally {
 
 class RetentionPreview {
  public:
-  explicit RetentionPreview(Survey& survey) : survey_(survey) {}
+  /// With `resumes`, nothing is deleted before the change.
+  explicit RetentionPreview(Survey& survey, bool resumes = false)
+      : survey_(survey), resumes_(resumes) {}
 
   /// With `are_inherited`, the topic's own configs override `changes`.
   Result<> add(Task& task, const client::TopicView& topic, const RetentionChanges& changes,
@@ -78,7 +81,9 @@ class RetentionPreview {
       else if (is_own)
         after.erase(config.name);
     }
-    count(task, topic, TopicConfig::from(before), TopicConfig::from(after));
+    TopicConfig present = TopicConfig::from(before);
+    if (resumes_ && !topic.internal) present.deleted = present.compacted = false;
+    count(task, topic, present, TopicConfig::from(after));
     return {};
   }
 
@@ -150,6 +155,7 @@ class RetentionPreview {
   static constexpr int64_t kReadingTimeMs = 10'000;
 
   Survey& survey_;
+  bool resumes_;
   RecordTally deleted_;
   RecordTally compacted_;
   size_t uncounted_ = 0;
@@ -199,6 +205,19 @@ Result<RetentionChanges> inherited_after(Task& task, Survey& survey, std::option
   return inherited;
 }
 
+Result<bool> resumes_retention(Task& task, client::Cluster& cluster,
+                               const RetentionChanges& changes) {
+  const auto change = changes.find(std::string(kRetentionPausedConfig));
+  if (change == changes.end()) return false;
+  const auto pauses = [](const std::string& name, const std::optional<std::string>& value) {
+    return is_config_true({{name, value.value_or("")}}, kRetentionPausedConfig);
+  };
+  if (pauses(change->first, change->second)) return false;
+  const auto configs = TRY(client::ConfigAdmin(cluster).describe(
+      task, {protocol::ConfigResourceType::kBroker, ""}, cluster.runtime().now() + 5_s));
+  return std::ranges::any_of(configs, [&](const auto& set) { return pauses(set.name, set.value); });
+}
+
 }  // namespace
 
 Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
@@ -217,10 +236,12 @@ Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
                                           std::optional<BrokerId> broker,
                                           const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "log.");
-  if (relevant.empty()) return std::string();
+  const bool resumes = !broker && TRY(resumes_retention(task, cluster, changes));
+  if (relevant.empty() && !resumes) return std::string();
   Survey survey(cluster);
-  RetentionPreview preview(survey);
-  const RetentionChanges inherited = TRY(inherited_after(task, survey, broker, relevant));
+  RetentionPreview preview(survey, resumes);
+  RetentionChanges inherited;
+  if (!relevant.empty()) inherited = TRY(inherited_after(task, survey, broker, relevant));
   for (const client::TopicView& topic : TRY(survey.topics(task))) {
     const Result<> added = preview.add(task, topic, inherited, /*are_inherited=*/true);
     if (added || added.error().code == Errc::kNotFound) continue;

@@ -21,6 +21,7 @@ using RetentionChanges = std::map<std::string, std::optional<std::string>>;
 Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
                                          const std::string& topic, const RetentionChanges& changes);
 /// For a change of the configs of one broker, or of all. It covers the topics that inherit them.
+/// The end of a pause of retention covers all topics.
 Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
                                           std::optional<BrokerId> broker,
                                           const RetentionChanges& changes);

@@ -120,16 +120,9 @@ std::optional<std::string> loss_without(const ClusterImage& image, BrokerId brok
 std::optional<std::string> unknown_loss_without(const ClusterImage& image, BrokerId broker) {
   const BrokerRecord* own = image.find_broker(broker);
   if (own == nullptr || !own->settings.empty()) return std::nullopt;
-  const ConfigMap& shared = image.cluster_configs();
-  const bool can_confirm = feature_level(image, kFormatVersion) >= 3;
   std::string choices;
-  for (const std::string_view name : kDeletionConfigs) {
-    const ValuesOfBrokers values = registered_values(image, name);
-    if (values.empty()) return std::nullopt;
-    if (shared.contains(name) && !(can_confirm && is_unconfirmed(shared, name))) continue;
-    if (const std::string after = keeping_all(name, values); after != "-1" && !after.empty())
-      choices += fmt::format(" -C {}={}", name, after);
-  }
+  for (const auto& [name, value] : unchosen_deletion_configs(image))
+    choices += fmt::format(" -C {}={}", name, value);
   if (choices.empty()) return std::nullopt;
   return fmt::format(
       "Broker {} cannot leave, because its version does not tell whether it keeps more records "
@@ -191,6 +184,20 @@ Expiries longest_expiries(const ClusterImage& image) {
         longest.*expiry.field = std::max(longest.*expiry.field, Duration::from_ms(ms));
       }
   return longest;
+}
+
+ConfigMap unchosen_deletion_configs(const ClusterImage& image) {
+  const ConfigMap& shared = image.cluster_configs();
+  const bool can_confirm = feature_level(image, kFormatVersion) >= 3;
+  ConfigMap unchosen;
+  for (const std::string_view name : kDeletionConfigs) {
+    const ValuesOfBrokers values = registered_values(image, name);
+    if (values.empty()) break;
+    if (shared.contains(name) && !(can_confirm && is_unconfirmed(shared, name))) continue;
+    if (std::string value = keeping_all(name, values); value != "-1" && !value.empty())
+      unchosen.emplace(name, std::move(value));
+  }
+  return unchosen;
 }
 
 std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId broker) {

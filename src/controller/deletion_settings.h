@@ -37,6 +37,8 @@ ConfigMap keeping_configs(const ClusterImage& image, BrokerId broker, const Conf
 /// The longest of each that a broker has registered.
 Expiries longest_expiries(const ClusterImage& image);
 
+/// The values that delete although the operator has not set them for all brokers.
+ConfigMap unchosen_deletion_configs(const ClusterImage& image);
 /// Why more would be deleted without `broker`, and what to do; nothing if it may leave. Other
 /// brokers that are being decommissioned count as gone.
 std::optional<std::string> why_it_must_stay(const ClusterImage& image, BrokerId broker);

@@ -273,7 +273,7 @@ void Node::State::show_pause() {
   else if (awaits_settings(controller_->image(), config_.id))
     shard_.notices()[kWaitFinding] = {
         "this new broker deletes nothing by config or time, because brokers before version 0.5 may "
-        "keep more than it would. Upgrade them, or compare their settings before you remove them",
+        "keep more than it would. Finish the upgrade",
         false};
   else
     shard_.notices().erase(kWaitFinding);
@@ -281,9 +281,12 @@ void Node::State::show_pause() {
   if (!is_paused && !(registered_ && lineage_.owes_report()))
     return void(shard_.notices().erase(kPausedFinding));
   const std::string why = fmt::format(
-      "retention, compaction and expiry delete nothing, because a restore or a recovery may have "
-      "undone changes of configs: {}check the retention of all topics, and run `taffrail cluster "
-      "config --default {}`",
+      "retention, compaction and expiry delete nothing, because {}: {}check the retention of all "
+      "topics, and run `taffrail cluster config --default {}`",
+      is_paused && controller_->image().rewound() == Rewound{}
+          ? "an operator has paused them, or an upgrade has replaced all brokers, whose files may "
+            "have kept more"
+          : "a restore or a recovery may have undone changes of configs",
       is_paused ? "" : "let every broker run version 0.5 or later, ", kRetentionPausedConfig);
   if (std::exchange(shard_.notices()[kPausedFinding].why, why) != why && is_paused)
     runtime_.log().warn("node", "{}", why);

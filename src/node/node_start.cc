@@ -401,9 +401,9 @@ Result<> Node::State::register_self(Task& task) {
   for (const auto& [name, listener] : config_.listeners)
     command.broker.listeners[name] = advertised(listener, bound_->at(name));
   const auto add_upgrade_mark = [&] {
-    return was_upgraded_ && lacks_settings(controller_->image()) &&
-           !command.broker.settings.empty() &&
-           command.broker.settings.emplace(kUpgradedSetting, "true").second;
+    if (command.broker.settings.empty() || !is_upgrading(controller_->image())) return false;
+    const std::string mark = was_upgraded_ ? "true" : "false";
+    return std::exchange(command.broker.settings[kUpgradedSetting], mark) != mark;
   };
   look_for_upgrade();
   add_upgrade_mark();

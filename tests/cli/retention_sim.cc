@@ -158,6 +158,35 @@ TEST(DifferingSettings, ABrokerOfAnEarlierReleaseStaysUntilTheValuesAreChosen) {
   EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
 }
 
+TEST(DifferingSettings, AnUpgradeThatReplacesAllBrokersPausesRetention) {
+  bool keeps = true;
+  Terminal t(6, [&](sim::World&) {
+    sim::ClusterOptions options;
+    options.config.housekeeping_interval = 500_ms;
+    options.config.format_limit = 4;
+    options.adjust = [&](uint32_t, NodeConfig& config) {
+      if (keeps) config.static_configs["log.retention.ms"] = "-1";
+    };
+    return options;
+  });
+  t.ok({"topic", "create", "t", "-p", "1", "-r", "3"});
+  produce_ancient(t, "t");
+  keeps = false;
+  for (const uint32_t i : {0U, 1U, 2U}) {
+    t.cluster.set_format_limit(i, INT16_MAX);
+    t.world.kill(t.cluster.broker(i));
+    t.world.wipe(t.cluster.broker(i));
+    t.world.restart(t.cluster.broker(i));
+    ASSERT_TRUE(t.cluster.await_serving(60_s));
+    t.world.run_for(20_s);
+  }
+  ASSERT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+  EXPECT_THAT(t.type({"cluster", "health", "-o", "json"}).out, HasSubstr("replaced all brokers"));
+  EXPECT_THAT(t.type({"cluster", "config", "--default", "taffrail.retention.paused"}).error,
+              HasSubstr("deletes up to 2 records of topic t\n"));
+  EXPECT_EQ(records_after_a_while(t, "t"), "");
+}
+
 TEST(DifferingSettings, AReplacedMachineShortensNothing) {
   bool keeps = true;
   Terminal t = with_odd_broker([&](NodeConfig& c) {

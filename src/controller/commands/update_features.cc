@@ -4,6 +4,8 @@
 
 #include "controller/command_table.h"
 #include "controller/features.h"
+#include "controller/newcomers.h"
+#include "controller/rewinds.h"
 
 namespace taffrail {
 
@@ -76,6 +78,11 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     } else if (update.level > now && update.type != Type::kUpgrade) {
       invalid("Can't downgrade to a newer version.");
     } else if (update.level != now) {
+      if (is_format && update.level >= kOperationsFormatLevel && has_lost_settings(image)) {
+        ConfigMap configs = image.cluster_configs();
+        configs[std::string(kRetentionPausedConfig)] = "true";
+        out.records.push_back(SetConfigs{{}, std::move(configs)});
+      }
       out.records.push_back(SetFeature{update.name, update.level});
     }
     if (item.error != ErrorCode::kNone) {

@@ -51,6 +51,10 @@ struct Snapshot {
   Offset next_offset;  ///< The Kafka offset after that entry.
   Slice state;
 };
+/// Reads the snapshot in the directory of `log`, which must reach the entry `wanted`. Errors:
+/// kCorrupt, kUnsupported, kIo.
+Result<Snapshot> read_snapshot_file(Task& task, Disk& disk, const std::string& directory,
+                                    PartitionKey log, EntryId wanted);
 
 /// One file of a log. Ascending; the last one is still written to.
 struct SegmentInfo {

@@ -316,9 +316,13 @@ Result<> Log::save_snapshot(Task& task, Snapshot snapshot) {
 
 Result<Snapshot> Log::read_snapshot(Task& task) {
   if (!snapshot_id_) return fail(Errc::kNotFound, fmt::format("{} has no snapshot", key_.text()));
-  const EntryId wanted = *snapshot_id_;
-  const std::string path = directory_ + "/snapshot";
-  auto opened = store_.runtime().disk().open(task, path, OpenMode::kRead);
+  return read_snapshot_file(task, store_.runtime().disk(), directory_, key_, *snapshot_id_);
+}
+
+Result<Snapshot> read_snapshot_file(Task& task, Disk& disk, const std::string& directory,
+                                    PartitionKey log, EntryId wanted) {
+  const std::string path = directory + "/snapshot";
+  auto opened = disk.open(task, path, OpenMode::kRead);
   // The log says that there is one.
   if (!opened && opened.error().code == Errc::kNotFound)
     return fail(Errc::kCorrupt, fmt::format("{} is missing", path));
@@ -347,7 +351,7 @@ Result<Snapshot> Log::read_snapshot(Task& task) {
                             "the version that wrote it, or a newer one",
                             path, version, kSnapshotVersion));
   // A newer one than the state frame names is fine: the crash came between the two.
-  if (key != key_ || snapshot.last.index < wanted.index)
+  if (key != log || snapshot.last.index < wanted.index)
     return fail(Errc::kCorrupt,
                 fmt::format("{} is a snapshot of {} at entry {}, but entry {} was expected", path,
                             key.text(), snapshot.last.index.value, wanted.index.value));

@@ -1,4 +1,5 @@
 // taffrail backup FILE: everything that a stopped node needs to run again, in one archive.
+// Exit status kUnhealthy: the archive is complete, but the node's data is damaged.
 #include <fmt/core.h>
 
 #include <set>
@@ -13,6 +14,8 @@
 #include "cli/serve.h"
 #include "posix/output_path.h"
 #include "posix/owners.h"
+#include "storage/reshard.h"
+#include "storage/verify.h"
 
 namespace taffrail::cli {
 namespace {
@@ -112,6 +115,46 @@ Result<> check_replaceable(Task& task, Disk& disk, const std::string& path, Brok
                                : "a backup of another cluster"));
 }
 
+// Prints the damage in one data directory, and returns whether there is any.
+Result<bool> report_damage(Task& task, Session& session, const std::string& path) {
+  const DataDirectory directory = directory_at(session, path);
+  const NodeIdentity identity = TRY(directory.identity(task));
+  std::vector<std::string> found;
+  if (identity.moving != 0)
+    found.push_back(path + " cannot be verified until a start has finished its change of shards");
+  for (uint32_t shard = identity.directory; identity.moving == 0 && shard < identity.shards;
+       shard += identity.directories) {
+    StoreOptions store;
+    store.directory = directory.path(shard_directory(shard));
+    store.owner = {identity.replica.disk, shard};
+    const auto verified = verify_store(task, session.runtime, store);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+    if (verified)
+      found.insert(found.end(), verified->begin(), verified->end());
+    else
+      found.push_back(verified.error().text());
+  }
+  for (const std::string& damage : found)
+    TRY(session.host.write(task, Stream::kError, fmt::format("warning: {}\n", printable(damage))));
+  return !found.empty();
+}
+
+// An earlier archive may hold the only intact copy of what is damaged now.
+Result<> keep_earlier_backup(Task& task, Session& session, const std::string& path) {
+  Disk& disk = session.runtime.disk();
+  std::string warning =
+      "warning: the backup holds damaged data, which a restored cluster can only repair "
+      "from other replicas";
+  if (TRY(disk.exists(task, path))) {
+    std::string kept;
+    for (int number = 1; kept.empty() || TRY(disk.exists(task, kept)); ++number)
+      kept = fmt::format("{}.earlier-{}", path, number);
+    TRY(disk.rename(task, path, kept));
+    warning += fmt::format(". The previous backup is kept as /{}", printable(kept));
+  }
+  return session.host.write(task, Stream::kError, warning + "\n");
+}
+
 Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   const NodePlan plan = TRY(serve_config(task, session, options.serve));
   std::vector<std::unique_ptr<DirectoryLock>> locks;
@@ -136,6 +179,9 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
       disk_path(session.host.current_directory(), TRY(posix::resolve_output_path(options.file)));
   TRY(check_outside_data(options.file, plan.config));
   TRY(check_replaceable(task, disk, path, plan.config.id, generation));
+  bool is_damaged = false;
+  for (const std::string& directory : plan.config.data_dirs)
+    is_damaged |= TRY(report_damage(task, session, directory));
   // Several nodes may be given the same file on a shared disk at once.
   const std::string unfinished = fmt::format("{}.{}.new", path, plan.config.id.value);
   Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
@@ -146,6 +192,7 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
     (void)disk.remove(task, unfinished);
     return std::unexpected(size.error());
   }
+  if (is_damaged) TRY(keep_earlier_backup(task, session, path));
   TRY(disk.rename(task, unfinished, path));
   TRY(disk.sync_directory(task, parent_of_disk_path(path)));
   TRY(session.out.fields(task, {{"node", int64_t{plan.config.id.value}},
@@ -153,7 +200,7 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
                                 {"file", options.file},
                                 {"bytes", static_cast<int64_t>(*size)}}));
   TRY(session.out.say(task, "next   start no node until every node has its backup"));
-  return ExitCode::kOk;
+  return is_damaged ? ExitCode::kUnhealthy : ExitCode::kOk;
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 
 #include "base/plant.h"
 #include "storage/support/test_world.h"
+#include "storage/verify.h"
 
 namespace taffrail {
 namespace {
@@ -298,6 +299,10 @@ class Story {
       world.crash(random_.chance(2, 3));
     }
     // Undisturbed at last, and complete.
+    std::vector<std::string> found;
+    if (!history_.empty())
+      world.run([&](Task& task) { found = verify_store(task, world.runtime(), options_).value(); });
+    if (!found.empty()) return "a verification finds damage where there was none: " + found.front();
     return open_and_compare();
   }
 

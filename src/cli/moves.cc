@@ -6,6 +6,7 @@
 
 #include "admin/placement.h"
 #include "admin/retiring.h"
+#include "admin/unclean_report.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -61,12 +62,20 @@ Result<> elect_and_report_loss(Task& task, Session& session, client::Admin& elec
   return session.out.note(task, fmt::format("{}: {}", at.text(), printable(lost)));
 }
 
+Result<> report_continuation(Task& task, Session& session, client::Cluster& cluster,
+                             const std::vector<client::TopicPartition>& elected) {
+  const Instant deadline = session.runtime.now() + 1_s * session.global.timeout_s;
+  for (const std::string& line : admin::report_unclean_elections(task, cluster, elected, deadline))
+    TRY(session.out.note(task, line));
+  return {};
+}
+
 /// Each election has the whole timeout, and one that fails does not keep the others from being
 /// tried.
 Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
                            Instant deadline) {
   client::Admin elections(cluster);
-  int64_t elected = 0;
+  std::vector<client::TopicPartition> elected;
   ExitCode status = ExitCode::kOk;
   for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
@@ -75,12 +84,15 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
     const Result<> done = unclean ? elect_and_report_loss(task, session, elections, p.at, until)
                                   : elections.elect_preferred(task, p.at, until);
     if (task.cancelled()) return fail(Errc::kCancelled);
-    elected += done ? 1 : 0;
-    if (done) continue;
+    if (done) {
+      elected.push_back(p.at);
+      continue;
+    }
     status = ExitCode::kUnhealthy;
     TRY(session.out.note(task, done.error().message));
   }
-  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected)));
+  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected.size())));
+  if (unclean) TRY(report_continuation(task, session, cluster, elected));
   return status;
 }
 
@@ -137,6 +149,13 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
       });
 }
 
+// The election itself reports a missing topic or cluster.
+bool lacks_leader(Task& task, client::Cluster& cluster, const client::TopicPartition& at) {
+  const auto topic = cluster.topic(task, at.topic, cluster.runtime().now() + 1_s);
+  const client::PartitionView* partition = topic ? topic->find(at.partition) : nullptr;
+  return partition == nullptr || partition->leader == kNoBroker;
+}
+
 Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& options) {
   return with_cluster(
       task, session, needs_on_cluster(security::Operation::kAlter),
@@ -144,6 +163,7 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
         if (options.all) return elect_all(task, session, cluster, options.unclean, deadline);
         const client::TopicPartition at{options.name, options.partition};
         client::Admin elections(cluster);
+        const bool may_lose_end = options.unclean && lacks_leader(task, cluster, at);
         TRY(options.unclean ? elect_and_report_loss(task, session, elections, at, deadline)
                             : elections.elect_preferred(task, at, deadline));
         // The broker that is asked may hear of the new leader a moment later.
@@ -161,7 +181,9 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
             task, *leader == kNoBroker
                       ? fmt::format("{} has no leader yet", at.text())
                       : fmt::format("{} is led by broker {}", at.text(), leader->value)));
-        return *leader == kNoBroker ? ExitCode::kUnhealthy : ExitCode::kOk;
+        if (*leader == kNoBroker) return ExitCode::kUnhealthy;
+        if (may_lose_end) TRY(report_continuation(task, session, cluster, {at}));
+        return ExitCode::kOk;
       });
 }
 

@@ -193,7 +193,9 @@ Result<> Restore::finish(Task& task) const {
                            {"data", fmt::format("{}", fmt::join(plan_.config.data_dirs, ", "))}}));
   return session_.out.say(
       task,
-      "next   restore the other nodes under the same name, start all, and restart the clients\n"
+      "next   restore the other nodes under the same name, and stop the consumers that use "
+      "assign()\n"
+      "then   start all nodes, and restart the clients\n"
       "then   check the retention of all topics, and run `taffrail cluster config --default "
       "taffrail.retention.paused`");
 }

@@ -326,6 +326,24 @@ TEST(Elect, AllBringsBackEveryPartitionOfALostDisk) {
   EXPECT_EQ(t.cluster.await_settled(60_s), std::nullopt);
 }
 
+TEST(Elect, NamesTheGroupsThatWouldSkipNewRecords) {
+  Terminal t(22, 3);
+  t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "3"});
+  t.ok({"produce", "t"}, "a\nb\n");
+  t.ok({"consume", "t", "--group", "readers", "-e"});
+  t.world.wipe(t.cluster.broker(2));
+  t.world.restart(t.cluster.broker(2));
+  ASSERT_TRUE(t.cluster.await_serving(60_s));
+  t.world.run_for(10_s);
+  EXPECT_THAT(t.type({"topic", "elect", "t", "0", "--unclean"}).error,
+              AllOf(HasSubstr("t-0 continues at offset 0"),
+                    HasSubstr("`taffrail group seek readers -t t -p 0 --to 0`")));
+  t.ok({"produce", "t"}, "c\nd\ne\n");
+  t.ok({"group", "seek", "readers", "-t", "t", "-p", "0", "--to", "0"});
+  EXPECT_EQ(t.ok({"consume", "t", "--group", "readers", "-e"}), "c\nd\ne\n");
+  EXPECT_THAT(t.type({"topic", "elect", "t", "0", "--unclean"}).error, Not(HasSubstr("seek")));
+}
+
 // The in-sync set keeps such a replica for 30 s.
 TEST(Health, AReplicaThatLagsDoesNotCount) {
   Terminal t(10, 3);

@@ -1,0 +1,81 @@
+#include "admin/unclean_report.h"
+
+#include <fmt/core.h>
+
+#include "admin/access/grants.h"
+#include "admin/group_lag.h"
+#include "admin/placement.h"
+#include "base/printable.h"
+#include "protocol/offset_for_leader_epoch.h"
+
+namespace taffrail::admin {
+namespace {
+
+// Producers continue at once, so the present end of the log does not tell.
+Result<Offset> end_at_election(Task& task, client::Cluster& cluster,
+                               const client::TopicPartition& at, Instant deadline) {
+  for (;;) {
+    const client::LeaderView leader = TRY(cluster.leader(task, at, deadline));
+    protocol::OffsetForLeaderEpochRequest request;
+    request.replica_id = kNoBroker;
+    request.topics.push_back({at.topic, {{at.partition, leader.epoch, leader.epoch - 1}}});
+    const auto connection = TRY(cluster.connect(task, leader.broker, deadline));
+    const auto response = TRY(connection->call(task, request, deadline));
+    if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
+      return client::mismatched_response("OffsetForLeaderEpoch");
+    const auto& answer = response.topics[0].partitions[0];
+    if (answer.error_code == protocol::ErrorCode::kNone) return answer.end_offset;
+    // The next request fails if the deadline has passed.
+    cluster.forget_leader(at, leader.epoch);
+    TRY(cluster.runtime().sleep_for(task, kProgressPause));
+  }
+}
+
+void add_groups_ahead(Task& task, Inquiry& inquiry,
+                      const std::map<client::TopicPartition, Offset>& ends,
+                      std::vector<std::string>& lines) {
+  std::set<std::string> topics;
+  for (const auto& [at, end] : ends) topics.insert(at.topic);
+  auto groups = list_groups(task, inquiry);
+  if (!groups) return void(inquiry.missing.insert(groups.error().text()));
+  auto readers = readers_of(task, inquiry, *std::move(groups), topics);
+  for (const GroupLag& group : read_groups(task, inquiry, std::move(readers), topics)) {
+    if (!group.offsets) inquiry.missing.insert(group.offsets.error().text());
+    for (const PartitionLag& read : group.partitions) {
+      const auto end = ends.find(read.at);
+      if (end == ends.end() || !read.committed || *read.committed <= end->second) continue;
+      lines.push_back(fmt::format(
+          "group {0} has committed offset {1} of {2}, and may skip the new records before it. Stop "
+          "its consumers, and run `taffrail group seek {0} -t {3} -p {4} --to {5}`",
+          printable(shell_word(group.listing.group)), read.committed->value, read.at.text(),
+          read.at.topic, read.at.partition, end->second.value));
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> report_unclean_elections(
+    Task& task, client::Cluster& cluster, const std::vector<client::TopicPartition>& elected,
+    Instant deadline) {
+  std::vector<std::string> lines;
+  std::map<client::TopicPartition, Offset> ends;
+  for (const client::TopicPartition& at : elected) {
+    const Result<Offset> end = end_at_election(task, cluster, at, deadline);
+    if (end) ends[at] = *end;
+    lines.push_back(
+        end ? fmt::format("{} continues at offset {}", at.text(), end->value)
+            : fmt::format("{} could not be checked: {}", at.text(), printable(end.error().text())));
+  }
+  if (ends.empty()) return lines;
+  lines.emplace_back(
+      "if a missing replica had records from there on, they are lost, even if their transaction "
+      "commits in other partitions");
+  Inquiry inquiry(cluster, deadline, 2_s);
+  add_groups_ahead(task, inquiry, ends, lines);
+  for (const std::string& why : inquiry.missing)
+    lines.push_back("some groups could not be checked: " + printable(why));
+  return lines;
+}
+
+}  // namespace taffrail::admin

@@ -20,6 +20,14 @@ bool is_same_cluster(const ClusterAnswer& a, const ClusterAnswer& b) {
          std::ranges::find_first_of(a.brokers, b.brokers, {}, kId, kId) != a.brokers.end();
 }
 
+// A restored copy has the ids of its original, but other addresses.
+bool share_an_address(const ClusterAnswer& a, const ClusterAnswer& b) {
+  const auto address = [](const ClusterAnswer::Broker& one) {
+    return std::pair(one.host, one.port);
+  };
+  return std::ranges::find_first_of(a.brokers, b.brokers, {}, address, address) != a.brokers.end();
+}
+
 }  // namespace
 
 void check_bootstrap(Task& task, client::Cluster& cluster, Findings& findings) {
@@ -45,7 +53,14 @@ void check_bootstrap(Task& task, client::Cluster& cluster, Findings& findings) {
   std::vector<std::string> named;
   for (size_t i = 0; i < addresses.size(); ++i) {
     const auto is_same = [&](const auto& other) { return is_same_cluster(*answers[i], other); };
-    if (!answers[i] || std::ranges::any_of(clusters, is_same)) continue;
+    if (!answers[i]) continue;
+    if (const auto known = std::ranges::find_if(clusters, is_same); known != clusters.end()) {
+      if (!share_an_address(*known, *answers[i]))
+        findings.note("different clusters", printable(addresses[i].text()),
+                      "it advertises other addresses for all brokers than an earlier bootstrap "
+                      "address. Unless it is another listener, one of them is a restored copy");
+      continue;
+    }
     clusters.push_back(*answers[i]);
     named.push_back(printable(addresses[i].text()));
   }

@@ -3,6 +3,7 @@ project(taffrail VERSION 0.5.0 LANGUAGES CXX)
 
 option(TAFFRAIL_PLANTS "Compile the planted bugs in (tests/plants/README.md); never in a release" OFF)
 option(TAFFRAIL_QUICK "The first build of ./dev run: no simulator, and at most -O1; it cannot be installed" OFF)
+option(TAFFRAIL_COVERAGE "Count the branches that run (./dev sim-coverage; g++ only)" OFF)
 option(TAFFRAIL_FUZZ "Build the fuzz targets (clang only)" OFF)
 set(TAFFRAIL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: address,undefined or thread")
 
@@ -64,6 +65,7 @@ if(TAFFRAIL_QUICK)
 else()
   target_link_libraries(taffrail PRIVATE sim_world api with_simulator)
 endif()
+include(coverage)
 include(install)
 include(install_simulator)
 

@@ -33,13 +33,19 @@ std::string without_times(const std::string& text) {
 
 TEST(SimRun, TheReportIsTheSameWhateverTheNumberOfProcesses) {
   for (const char* how : {"--hashes", "--hashes --keep-going -o json", "--groups"}) {
-    const std::string arguments = std::string("run --seeds 3..12 ") + how;
+    const std::string arguments = std::string("run --seeds 3..12 --verbose ") + how;
     const Ran one = run_sim(arguments + " --jobs 1");
     const Ran four = run_sim(arguments + " --jobs 4");
     EXPECT_EQ(one.status, 0) << one.text;
     EXPECT_EQ(without_times(one.text), without_times(four.text));
     EXPECT_THAT(one.text, HasSubstr("elections"));
   }
+}
+
+TEST(SimRun, EndsWithAShortSummary) {
+  const std::string report = without_times(run_sim("run --seeds 3..5").text);
+  EXPECT_LE(std::ranges::count(report, '\n'), 10) << report;
+  EXPECT_THAT(report, testing::ContainsRegex("failed +0\n"));
 }
 
 TEST(SimRun, ASeedThatTakesTooLongHasFailed) {

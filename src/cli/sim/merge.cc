@@ -16,6 +16,7 @@ struct MergeArguments {
   std::vector<std::string> files;
   std::string out;
   std::string junit;
+  bool verbose = false;
 };
 
 /// The shards that were read so far, each with its file.
@@ -109,7 +110,8 @@ Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& m
   if (!session.out.json())
     for (const sim::KeptFailure& failure : failures)
       TRY(session.out.raw(task, failure_lines(failure)));
-  TRY(print_report(task, session, model, sum, failures, std::nullopt, !gaps.empty()));
+  TRY(print_report(task, session, model, sum, failures, std::nullopt, !gaps.empty(),
+                   arguments.verbose));
   for (const std::string& gap : gaps) TRY(session.out.note(task, gap));
   const ExitCode code = TRY(judge_campaign(task, session, model, sum));
   return gaps.empty() || code == ExitCode::kViolated ? code : ExitCode::kNotFound;
@@ -126,6 +128,7 @@ void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_output_file_option(*command, "--out", arguments->out, "Write the sum to this result file");
   add_output_file_option(*command, "--junit", arguments->junit,
                          "Write a report in JUnit's XML to this file");
+  command->add_flag("--verbose", arguments->verbose, kVerboseReportHelp);
   command->callback([&chosen, &model, arguments] {
     chosen.body = [&model, arguments](Task& task, Session& session) {
       return merge_results(task, session, model, *arguments);

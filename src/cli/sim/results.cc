@@ -118,7 +118,7 @@ std::vector<sim::KeptFailure> kept_failures(const sim::Campaign& campaign) {
 
 Result<> print_report(Task& task, Session& session, const sim::Model& model,
                       const sim::Campaign& campaign, const std::vector<sim::KeptFailure>& failures,
-                      const std::optional<RunFacts>& facts, bool cut_short) {
+                      const std::optional<RunFacts>& facts, bool cut_short, bool verbose) {
   std::map<std::string, uint64_t> signatures;
   uint64_t others = campaign.failed;
   for (const auto& [signature, group] : campaign.signatures)
@@ -136,6 +136,13 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
     fields.push_back({"seconds taken", facts->took.ms() / 1000});
     fields.push_back(
         {"ms per seed", facts->took.ms() / number(std::max<uint64_t>(facts->seeds, 1))});
+  }
+  if (!verbose && !session.out.json()) {
+    if (!campaign.setup.plant.empty()) fields.push_back({"planted", campaign.setup.plant});
+    fields.push_back(
+        {"steps never taken", fmt::format("{}; --verbose lists them, and what was reached",
+                                          campaign.never_noted().size())});
+    return session.out.fields(task, fields);
   }
   const std::vector<sim::DeclaredCounter> counters = model.counters(campaign.setup.choices);
   fields.push_back(

@@ -28,6 +28,8 @@ std::string failure_lines(const sim::KeptFailure& failure);
 /// The failures that the campaign has kept, by signature.
 std::vector<sim::KeptFailure> kept_failures(const sim::Campaign& campaign);
 
+inline constexpr const char* kVerboseReportHelp = "Also list the counters of what the runs reached";
+
 /// What only the command that ran the seeds knows.
 struct RunFacts {
   uint64_t seeds = 0;  ///< Without those of the run that it resumed.
@@ -35,9 +37,10 @@ struct RunFacts {
 };
 
 /// Prints the sums, and with JSON also `failures`. `cut_short` is only a field of the JSON.
+/// Without `verbose` or JSON, ten lines at most are printed, and the counters are left out.
 Result<> print_report(Task& task, Session& session, const sim::Model& model,
                       const sim::Campaign& campaign, const std::vector<sim::KeptFailure>& failures,
-                      const std::optional<RunFacts>& facts, bool cut_short);
+                      const std::optional<RunFacts>& facts, bool cut_short, bool verbose);
 /// Names the rates that were missed, and returns the exit code for failures and rates.
 Result<ExitCode> judge_campaign(Task& task, Session& session, const sim::Model& model,
                                 const sim::Campaign& campaign);

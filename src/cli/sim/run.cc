@@ -29,6 +29,7 @@ struct SimRunArguments {
   sim::Choices choices;
   bool keep_going = false;
   bool hashes = false;
+  bool verbose = false;
   bool each = false;
   uint32_t jobs = 0;  ///< 0: as many as there are cores.
   uint32_t seed_limit_s = 300;
@@ -98,7 +99,7 @@ class CampaignRun {
     const bool interrupted = session_.stop.is_set() && !shard().complete();
     TRY(print_report(task, session_, model_, campaign_, listed_,
                      RunFacts{campaign_.seeds - resumed, session_.runtime.now() - began},
-                     interrupted));
+                     interrupted, arguments_.verbose));
     // A model may give each kind of scenario to the seeds of one remainder, and a shard may lack
     // those seeds. So only `sim merge` judges what shards have reached.
     if (!interrupted && shard().count > 1)
@@ -281,12 +282,13 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   command->add_flag("--keep-going", arguments->keep_going, "Continue after a failure");
   for (const sim::ModelFlag& flag : model.flags())
     add_model_flag(*command, flag, arguments->choices);
+  command->add_flag("--verbose", arguments->verbose, kVerboseReportHelp);
   command->add_flag("--hashes", arguments->hashes,
                     "Print the hash of each run's trace, to compare runs or builds");
   command
       ->add_flag("--each", arguments->each,
                  "Run the seeds in this process, and print only a line of JSON for each")
-      ->excludes("--jobs", "--seed-limit", "--for", "--out");
+      ->excludes("--jobs", "--seed-limit", "--for", "--out", "--verbose");
   command->callback([&chosen, &model, arguments, seeds] {
     if (arguments->for_s > 0 && seeds->count() == 0) arguments->seeds = "0..";
     chosen.winds_down = true;

@@ -113,6 +113,13 @@ TEST(SimRun, ItsProcessesEndWithIt) {
   EXPECT_TRUE(state == "gone" || state == "Z") << state;
 }
 
+TEST(SimExplain, TakesAScenarioThatNoArgumentCouldHold) {
+  const Ran ran = run_shell("{ " + sim() + "replay --print 3; " +
+                            "seq -f 'fault %.0f heal at=1000ms' 10000 17000; } | " + sim() +
+                            "explain /dev/stdin");
+  EXPECT_THAT(ran.text, HasSubstr("does not fail"));
+}
+
 TEST(SimReplay, TakesAFileAsPeopleSaveIt) {
   const std::string plain = run_sim("replay 3 --print").text;
   const std::string path = testing::TempDir() + "taffrail-saved.scenario";

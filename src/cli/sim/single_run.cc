@@ -13,6 +13,8 @@ constexpr uint64_t kEventsOfASecond = 300'000;
 constexpr uint64_t kEventsOfAShrink = 25 * kEventsOfASecond;
 constexpr uint64_t kEventsOfAStart = 4'000;  ///< What it costs to start a process.
 constexpr uint32_t kOtherSchedules = 3;
+/// Linux refuses an argument of 128 KiB, so a larger scenario is passed as a file.
+constexpr ByteCount kScenarioArgumentMax = 64_KiB;
 
 }  // namespace
 
@@ -39,10 +41,20 @@ Result<std::optional<SimFailure>> Reruns::run(
     last_events_ = summary.events;
     if (!summary.violation.empty()) reported = SimFailure{summary.signature, summary.violation};
   };
-  const std::optional<SimFailure> died = TRY(run_sim_process(
-      task_, session_, model_, words, Duration::from_ms(arguments_.seed_limit_s * 1000LL),
-      take_summary, take_line));
-  return reported ? reported : died;
+  std::string directory;
+  const auto died = [&]() -> Result<std::optional<SimFailure>> {
+    if (words[1].size() > kScenarioArgumentMax) {
+      directory = TRY(session_.host.make_temporary_directory(task_, "taffrail-scenario"));
+      const std::string text = std::exchange(words[1], directory + "/scenario");
+      TRY(session_.host.write_file_atomically(task_, words[1], text));
+    }
+    return run_sim_process(task_, session_, model_, words,
+                           Duration::from_ms(arguments_.seed_limit_s * 1000LL), take_summary,
+                           take_line);
+  }();
+  if (!directory.empty()) (void)session_.host.remove_tree(task_, directory);
+  if (died && reported) return reported;
+  return died;
 }
 
 Result<std::optional<SimFailure>> Reruns::failure_of(const sim::Trial& scenario) {

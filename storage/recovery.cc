@@ -308,7 +308,7 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
 }
 
 Result<> Recovery::restore_all(Task& task, std::map<PartitionKey, Replay>& replays) {
-  constexpr size_t kAtOnce = 8;
+  constexpr size_t kAtOnce = 64;
   std::vector<std::pair<Log*, Replay*>> logs;
   for (auto& [key, replay] : replays) logs.emplace_back(&store_.add_log(key), &replay);
   TRY(for_each_at_once(

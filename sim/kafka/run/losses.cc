@@ -97,8 +97,10 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
                          [this](uint32_t i) { return needs_new_disk(i); });
     ledger().write_off(std::move(given_up));
     ledger().survey();
-    if (!std::ranges::all_of(brokers, serves)) start_uncleanly(brokers);
-    ledger().survey();
+    if (!std::ranges::all_of(brokers, serves)) {
+      start_uncleanly(brokers);
+      ledger().survey();
+    }
     workload_.go_without(as_operator());
     why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }

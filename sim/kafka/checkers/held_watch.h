@@ -18,10 +18,12 @@
 
 namespace taffrail::sim {
 
+class LossLedger;
+
 class HeldWatch {
  public:
   /// Looks after every step of Raft from now on, after the checker that was there before.
-  explicit HeldWatch(SimCluster& cluster);
+  HeldWatch(SimCluster& cluster, const LossLedger& ledger);
   ~HeldWatch();
   HeldWatch(const HeldWatch&) = delete;
   HeldWatch& operator=(const HeldWatch&) = delete;
@@ -89,6 +91,7 @@ class HeldWatch {
   void blame(Violation violation, const Partition& partition);
 
   SimCluster& cluster_;
+  const LossLedger& ledger_;
   RaftLook earlier_;
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> found_;

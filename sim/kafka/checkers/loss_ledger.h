@@ -43,6 +43,7 @@ class LossLedger {
     written_off_ = std::move(brokers);
     is_ordered_ = true;
   }
+  bool is_written_off(uint32_t broker) const { return written_off_.contains(broker); }
   /// Whether the operator has accepted a loss at some time.
   bool is_ordered() const { return is_ordered_; }
   /// Whether the run has left the promise, so that surveys read the disks.

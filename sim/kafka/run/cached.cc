@@ -20,7 +20,8 @@ void Run::add_caching(Audit* audit) {
   if (settings_.on("clients.writes")) options.others.emplace_back(kDrawnTopic);
   if (has_queues(scenario_)) options.others.emplace_back(kJobsTopic);
   if (settings_.on("queues.dead_letters")) options.others.emplace_back(kDeadJobsTopic);
-  activities_.push_back(make_caching(cluster_, workload_.history(), audit, std::move(options)));
+  activities_.push_back(
+      make_caching(cluster_, ledger(), workload_.history(), audit, std::move(options)));
 }
 
 }  // namespace taffrail::sim

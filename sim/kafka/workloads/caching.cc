@@ -13,7 +13,8 @@ namespace {
 
 class CachingClients final : public ClientActivity {
  public:
-  CachingClients(SimCluster& cluster, History& history, Audit* audit, CachingOptions options);
+  CachingClients(SimCluster& cluster, const LossLedger& ledger, History& history, Audit* audit,
+                 CachingOptions options);
 
   void start() override;
   std::optional<Violation> look() override {
@@ -39,12 +40,12 @@ class CachingClients final : public ClientActivity {
   uint64_t next_value_ = 0;
 };
 
-CachingClients::CachingClients(SimCluster& cluster, History& history, Audit* audit,
-                               CachingOptions options)
+CachingClients::CachingClients(SimCluster& cluster, const LossLedger& ledger, History& history,
+                               Audit* audit, CachingOptions options)
     : ClientActivity(cluster, kFirstCachingStream, options.length),
       history_(history),
       options_(std::move(options)),
-      watch_(cluster) {
+      watch_(cluster, ledger) {
   watch_.on_excused_loss = [this, audit](const Partition& partition, const Slice& batch) {
     if (audit != nullptr) audit->excuse_loss(partition.key(), batch);
     for (const History::Seen& record : in_history(partition, batch)) {
@@ -146,9 +147,9 @@ Result<> CachingClients::write_and_ask(Client& c) {
 
 }  // namespace
 
-std::unique_ptr<Activity> make_caching(SimCluster& cluster, History& history, Audit* audit,
-                                       CachingOptions options) {
-  return std::make_unique<CachingClients>(cluster, history, audit, std::move(options));
+std::unique_ptr<Activity> make_caching(SimCluster& cluster, const LossLedger& ledger,
+                                       History& history, Audit* audit, CachingOptions options) {
+  return std::make_unique<CachingClients>(cluster, ledger, history, audit, std::move(options));
 }
 
 }  // namespace taffrail::sim

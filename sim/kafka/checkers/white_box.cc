@@ -305,6 +305,11 @@ void WhiteBox::keep_applied(Partition* partition) {
   };
 }
 
+void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
+  checker = GroupChecker();
+  if (cut) std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
+}
+
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   if (seen_) return;
   if (sent != nullptr && std::holds_alternative<AppendRequest>(sent->message))
@@ -357,7 +362,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
                                 std::ranges::any_of(views_, [&](const ReplicaView& view) {
                                   return differs_from(view.raft->log());
                                 }))) {
-    group.checker = GroupChecker();
+    group.restart_checks(/*cut=*/std::nullopt);
     return;
   }
   if (auto violation = group.checker.check(views_)) {
@@ -391,10 +396,7 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
-    if (ledger_.give_up(key, from, group.checker.committed())) {
-      group.checker = GroupChecker();
-      group.payloads.clear();
-    }
+    if (ledger_.give_up(key, from, group.checker.committed())) group.restart_checks(from);
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.
     const RaftGroup* leader = cluster_.replica(static_cast<uint32_t>(view.id.node.value) - 1, key);
     if (ledger_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&

@@ -91,6 +91,10 @@ class WhiteBox {
     bool contested = false;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
+
+    /// Begins the checks of Raft anew. If the log has lost its end, other entries may take the ids
+    /// from `cut` on. The checksums of all other entries still hold.
+    void restart_checks(std::optional<LogIndex> cut);
   };
   void look(const PartitionKey& key, const RaftSent* sent);
   void keep_applied(Partition* partition);

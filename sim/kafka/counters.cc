@@ -41,6 +41,7 @@ constexpr LeastRate kLeastRates[] = {
     {"campaigns retried early", 30},
     {"restores", 100},
     {"emptied seeds", 200},
+    {"loss drills", 50},
     {"heartbeat differences", 10},
     {"recoveries", 3},
     {"truncations", 20},

@@ -21,6 +21,7 @@
 #include "sim/kafka/workloads/inheritor.h"
 #include "sim/kafka/workloads/inspector.h"
 #include "sim/kafka/workloads/keyed_workload.h"
+#include "sim/kafka/workloads/loss_drills.h"
 #include "sim/kafka/workloads/odd_batches.h"
 #include "sim/kafka/workloads/orphan.h"
 #include "sim/kafka/workloads/outsize.h"
@@ -236,6 +237,8 @@ void Run::add_activities() {
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
   activities_.push_back(make_trash_watch(cluster_, settings_.on("end.trash_drill")));
+  if (const auto drill = settings_.get<LossDrill>("end.loss_drill"); drill != LossDrill::kNone)
+    activities_.push_back(make_loss_drill(drill, world_.seed()));
   activities_.push_back(make_dispute_watch(cluster_));
   activities_.push_back(make_lane_watch(cluster_, scenario_));
 }

@@ -317,6 +317,8 @@ constexpr RunSetting kRunSettings[] = {
     // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
     number_setting("end.drill", 0, 0, 3, nullptr, now_and_then<10, 1, 3>),
     switch_setting("end.trash_drill", nullptr, now_and_then<12, 1, 1>),
+    // Likewise, through this LossDrill (sim/kafka/workloads/loss_drills.h).
+    number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<8, 1, 6>),
     switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

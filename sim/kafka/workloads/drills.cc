@@ -16,23 +16,6 @@
 namespace taffrail::sim {
 namespace {
 
-// Asks through the broker itself, so that it needs no rights and no client's connection.
-void resume_retention(SimCluster& cluster) {
-  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
-    const Controller* controller = cluster.serving(i) ? cluster.node(i)->controller() : nullptr;
-    if (controller == nullptr || !controller->is_leader() ||
-        !is_retention_paused(controller->image()))
-      continue;
-    BrokerContext& broker = cluster.node(i)->context();
-    broker.run("operator/resume", [&broker](Task& task) {
-      AlterConfigsCommand command;
-      command.resources.push_back(
-          {4, "", {{std::string(kRetentionPausedConfig), AlterConfigsCommand::Op::kDelete, {}}}});
-      (void)broker.controller().submit(task, command, broker.runtime().now() + 1_s);
-    });
-  }
-}
-
 class DrillRun final : public ClientActivity {
  public:
   explicit DrillRun(SimCluster& cluster)
@@ -337,6 +320,23 @@ class RewindOperator final : public Activity {
 };
 
 }  // namespace
+
+// Asks through the broker itself, so that it needs no rights and no client's connection.
+void resume_retention(SimCluster& cluster) {
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    const Controller* controller = cluster.serving(i) ? cluster.node(i)->controller() : nullptr;
+    if (controller == nullptr || !controller->is_leader() ||
+        !is_retention_paused(controller->image()))
+      continue;
+    BrokerContext& broker = cluster.node(i)->context();
+    broker.run("operator/resume", [&broker](Task& task) {
+      AlterConfigsCommand command;
+      command.resources.push_back(
+          {4, "", {{std::string(kRetentionPausedConfig), AlterConfigsCommand::Op::kDelete, {}}}});
+      (void)broker.controller().submit(task, command, broker.runtime().now() + 1_s);
+    });
+  }
+}
 
 std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
   if (drill == Drill::kNone) return std::nullopt;

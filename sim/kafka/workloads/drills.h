@@ -22,6 +22,9 @@ enum class Drill : uint8_t {
 /// Runs in a world of its own.
 std::optional<Violation> run_drill(Drill drill, uint64_t seed);
 
+/// Asks the controller once to end the pause of retention, if there is one.
+void resume_retention(SimCluster& cluster);
+
 /// The operator of every run: resumes retention whenever a recovery has paused it, and runs `drill`
 /// when the run is judged.
 std::unique_ptr<Activity> make_rewind_operator(SimCluster& cluster, Drill drill);

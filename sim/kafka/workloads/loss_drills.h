@@ -1,0 +1,32 @@
+// Losses that need more coincidences than random faults bring together. Each drill has a small
+// cluster of its own, and knows which entries it has damaged. It therefore allows a smaller loss
+// than the ledger, for which damage to the write-ahead log may cost the rest of a log.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "sim/kafka/workloads/activity.h"
+
+namespace taffrail::sim {
+
+enum class LossDrill : uint8_t {
+  kNone,
+  /// An only replica loses just a damaged record, and nothing to one flipped bit in a header.
+  kOnlyReplica,
+  /// All replicas lose the end of a log, with an abort marker or with records below its start.
+  kLostEnd,
+  /// Only a former leader has copies of some damaged entries, and its last one was never committed.
+  kLaggingCopy,
+  /// A queue outlives the entry that opened it, and its partition then moves.
+  kSurvivingQueue,
+  /// The metadata loses an assignment, and the operator repeats it.
+  kLostAssignment,
+  /// One voter's metadata is damaged, and it cannot ask another voter about the same.
+  kUndecidedLoss,
+};
+
+/// Runs `drill` in a world of its own when the run is judged.
+std::unique_ptr<Activity> make_loss_drill(LossDrill drill, uint64_t seed);
+
+}  // namespace taffrail::sim

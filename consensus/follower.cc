@@ -24,6 +24,19 @@ bool well_formed(const AppendRequest& request) {
   return configurations == request.configurations.size();
 }
 
+// Textbook Raft takes an entry below its snapshot for granted, and acknowledges it. A disk of
+// another history would thus confirm entries that it does not store. Terms never fall within one
+// log, so a committed index with a later term than this whole log proves another history.
+// Quarantine is safe, because the other replicas cannot distinguish it from a crash.
+bool stops_for_other_history(ReplicaId from, EntryId sent, LogIndex commit, EntryId last,
+                             Effects& out) {
+  if (sent.index > commit || sent.term <= last.term) return false;
+  out.quarantine("I-R4 committed stays", from,
+                 fmt::format("entry {} is committed with a term before {}", sent.index.value,
+                             sent.term.value));
+  return true;
+}
+
 }  // namespace
 
 // A sign of life of `from` as the leader of the current term. False if that cannot be.
@@ -46,6 +59,8 @@ void Raft::on_append(ReplicaId from, const AppendRequest& request, Instant now, 
   if (!well_formed(request)) {
     return out.quarantine("I-R3 log matching", from, "the entries are not consecutive");
   }
+  const EntryId newest = request.entries.empty() ? request.prev : request.entries.back().id();
+  if (stops_for_other_history(from, newest, commit_, log_.last(), out)) return;
   reported_commit_ = request.commit;
   // Rule 2. What lies below the prefix, or where a hole hides it, is committed, hence shared,
   // whatever its term was.
@@ -126,6 +141,7 @@ void Raft::on_commit_notice(ReplicaId from, const CommitNotice& notice, Instant 
 void Raft::on_snapshot_offer(ReplicaId from, const SnapshotOffer& offer, Instant now,
                              Effects& out) {
   if (!follow(from, now, now, out)) return;
+  if (stops_for_other_history(from, offer.last, commit_, log_.last(), out)) return;
   // The leader offers only applied state, so a log that contains it needs only the commit index.
   if (log_.contains(offer.last)) advance_commit(offer.last.index, out);
   if (offer.last.index > commit_) return out.fetch_snapshot(from, offer);

@@ -23,6 +23,7 @@ void expect_drill_to_pass(sim::Drill drill) {
 
 TEST(Rewinds, ARestoreBeginsAGeneration) { expect_drill_to_pass(sim::Drill::kRestore); }
 TEST(Rewinds, UnpackedDirectoriesDropNoRecord) { expect_drill_to_pass(sim::Drill::kUnpack); }
+TEST(Rewinds, AReusedNameLosesNothing) { expect_drill_to_pass(sim::Drill::kReusedName); }
 TEST(Rewinds, EmptySeedsJoinTheSurvivors) { expect_drill_to_pass(sim::Drill::kEmptySeeds); }
 
 struct RewoundImage {

@@ -315,7 +315,7 @@ constexpr RunSetting kRunSettings[] = {
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
     number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
     // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
-    number_setting("end.drill", 0, 0, 3, nullptr, now_and_then<10, 1, 3>),
+    number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<10, 1, 4>),
     switch_setting("end.trash_drill", nullptr, now_and_then<12, 1, 1>),
     // Likewise, through this LossDrill (sim/kafka/workloads/loss_drills.h).
     number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<8, 1, 6>),

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "client/cluster_admin.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"
 #include "controller/rewinds.h"
@@ -23,6 +24,7 @@ class DrillRun final : public ClientActivity {
   void start() override {}
   void restore(bool by_command);
   void empty_seeds();
+  void reuse_name();
 
  private:
   struct Writer {
@@ -45,6 +47,7 @@ class DrillRun final : public ClientActivity {
   protocol::ConsumerGroupHeartbeatResponse heartbeat(int32_t epoch);
   void write(Writer& writer);
   void copy_disks(NodeId from, NodeId to);
+  std::vector<NodeId> stop_and_back_up();
   void run_command(NodeId machine);
   Partition& leader(const client::TopicPartition& of) const;
   void judge_survivors(int32_t member_epoch, std::pair<ProducerId, ProducerEpoch> producer);
@@ -162,6 +165,17 @@ void DrillRun::copy_disks(NodeId from, NodeId to) {
     world_.disk(to, d).image() = copy_of(world_.disk(from, d), draws_);
 }
 
+std::vector<NodeId> DrillRun::stop_and_back_up() {
+  std::vector<NodeId> backups;
+  for (uint32_t i = 0; i < 3; ++i) {
+    const uint32_t disks = world_.disk_count(cluster_.broker(i));
+    backups.push_back(world_.add_node({.shards = disks, .disks = disks}));
+    world_.kill(cluster_.broker(i));
+    copy_disks(cluster_.broker(i), backups[i]);
+  }
+  return backups;
+}
+
 // The power fails during the first attempt, or after it.
 void DrillRun::run_command(NodeId machine) {
   std::vector<DataDirectory> directories;
@@ -193,13 +207,7 @@ void DrillRun::restore(bool by_command) {
   const int32_t member_epoch = by_command ? heartbeat(0).member_epoch : 0;
   if (!settle()) return;
   const std::string id = cluster_.node(0)->context().cluster_for_clients();
-  std::vector<NodeId> backups;
-  for (uint32_t i = 0; i < 3; ++i) {
-    const uint32_t disks = world_.disk_count(cluster_.broker(i));
-    backups.push_back(world_.add_node({.shards = disks, .disks = disks}));
-    world_.kill(cluster_.broker(i));
-    copy_disks(cluster_.broker(i), backups[i]);
-  }
+  const std::vector<NodeId> backups = stop_and_back_up();
   for (uint32_t i = 0; i < 3; ++i) world_.restart(cluster_.broker(i));
   if (!settle()) return;
   write(writers[0]);
@@ -265,6 +273,43 @@ void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
   world_.restart(cluster_.broker(missed));
   world_.run_for(3_s);
   if (settle()) expect(leader(brief_).view().log_start > Offset(0), "retention does not resume");
+}
+
+// A trim leaves the returning replica without the entries that could be compared.
+void DrillRun::reuse_name() {
+  as_client([&](Client& c) {
+    return create(c, {place_.topic, 1, 3}) ? Result<>() : fail(Errc::kUnavailable);
+  });
+  if (!settle()) return;
+  const PartitionKey key{id_of_topic(place_.topic), 0};
+  const std::vector<NodeId> backups = stop_and_back_up();
+  for (const NodeId backup : backups) run_command(backup);
+  const auto restore_and_write = [&](uint32_t left_out, int64_t records) {
+    std::vector<NodeId> restored;
+    for (uint32_t i = 0; i < 3; ++i)
+      if (i != left_out) copy_disks(backups[i], restored.emplace_back(cluster_.broker(i)));
+    for (const NodeId machine : restored) world_.restart(machine);
+    settle(restored);
+    for (Writer writer; records > 0 && !look(); --records) write(writer);
+    return !look();
+  };
+  if (!restore_and_write(3, 12)) return;
+  const Offset start(draws_.draw_between(0, 12, "start"));
+  as_client([&](Client& c) -> Result<> {
+    TRY(client::ClusterAdmin(c.view).trim(c.task, place_, start, c.in(2_s)));
+    return c.runtime.sleep_for(c.task, 1_s);
+  });
+  for (uint32_t i = 0; i < 3; ++i) world_.kill(cluster_.broker(i));
+  world_.run_for(30_s);
+  const auto stale = static_cast<uint32_t>(draws_.draw(3, "who returns"));
+  if (!restore_and_write(stale, draws_.draw_between(1, 6, "records"))) return;
+  const EntryId acknowledged = leader(place_).log().last();
+  world_.restart(cluster_.broker(stale));
+  world_.run_for(8_s);
+  const RaftGroup* replica = cluster_.replica(stale, key);
+  expect(replica == nullptr || !replica->quarantine().empty() ||
+             replica->log().term_at(acknowledged.index) == acknowledged.term,
+         "broker {} takes part with the log of an earlier restore", stale + 1);
 }
 
 void DrillRun::empty_seeds() {
@@ -352,7 +397,12 @@ std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
   options.config.housekeeping_interval = 500_ms;
   SimCluster cluster(world, options);
   DrillRun run(cluster);
-  drill == Drill::kEmptySeeds ? run.empty_seeds() : run.restore(drill == Drill::kRestore);
+  if (drill == Drill::kEmptySeeds)
+    run.empty_seeds();
+  else if (drill == Drill::kReusedName)
+    run.reuse_name();
+  else
+    run.restore(drill == Drill::kRestore);
   return world.failure() ? world.failure() : run.look();
 }
 

@@ -17,6 +17,8 @@ enum class Drill : uint8_t {
   kUnpack,
   /// All seeds lose their disks, while a majority keeps running.
   kEmptySeeds,
+  /// Two empty machines repeat a restore under the same name, and the third node returns.
+  kReusedName,
 };
 
 /// Runs in a world of its own.

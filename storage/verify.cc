@@ -73,7 +73,9 @@ class LogVerifier {
     uint64_t end = kSegmentHeaderSize;
     for (const ChunkRef& chunk : file->chunks()) {
       if (chunk.position != end) break;
-      TRY(file->check_chunk(task_, chunk.first_index));
+      const auto directory = TRY(file->read_directory(task_, chunk.first_index));
+      for (size_t at = 0; at < directory->envelopes.size();)
+        at += TRY(file->read_payloads(task_, *directory, at, directory->envelopes.size())).size();
       end = chunk.end();
     }
     if (end >= state.file_bytes) return {};

@@ -96,23 +96,15 @@ Result<ByteCount> write_backup(Task& task, Session& session, const std::string& 
   return archive.finish(task);
 }
 
-// Only an empty file and an earlier backup of the same node may be replaced.
-Result<> check_replaceable(Task& task, Disk& disk, const std::string& path, BrokerId node,
-                           const ClusterId& generation) {
+// An earlier archive may hold the only copy of what any node has lost since, and it can be restored
+// only with those of the other nodes. No node can therefore tell that its archive is needless.
+Result<> check_unused(Task& task, Disk& disk, const std::string& path) {
   if (!TRY(disk.exists(task, path))) return {};
   const auto file = TRY(disk.open(task, path, OpenMode::kRead));
   if (TRY(file->size(task)) == 0) return {};
-  const Result<NodeIdentity> saved = identity_in_backup(task, *file);
-  if (!saved && saved.error().code != Errc::kCorrupt) return std::unexpected(saved.error());
-  const bool is_related = saved && are_related(saved->cluster, generation);
-  if (is_related && saved->replica.node == node) return {};
-  return fail(
-      Errc::kExists,
-      fmt::format("/{} is {}, so it is not replaced: give another name for the archive",
-                  printable(path),
-                  !saved       ? "not an earlier backup"
-                  : is_related ? fmt::format("the backup of node {}", saved->replica.node.value)
-                               : "a backup of another cluster"));
+  return fail(Errc::kExists, fmt::format("/{} exists, and a backup replaces no file: give another "
+                                         "name, such as one with the date",
+                                         printable(path)));
 }
 
 // Prints the damage in one data directory, and returns whether there is any.
@@ -134,25 +126,13 @@ Result<bool> report_damage(Task& task, Session& session, const std::string& path
     else
       found.push_back(verified.error().text());
   }
-  for (const std::string& damage : found)
+  for (std::string& damage : found) {
+    // The paths of a Disk lack their first slash.
+    if (const size_t at = damage.find(directory.prefix); at != std::string::npos)
+      damage.insert(at, "/");
     TRY(session.host.write(task, Stream::kError, fmt::format("warning: {}\n", printable(damage))));
-  return !found.empty();
-}
-
-// An earlier archive may hold the only intact copy of what is damaged now.
-Result<> keep_earlier_backup(Task& task, Session& session, const std::string& path) {
-  Disk& disk = session.runtime.disk();
-  std::string warning =
-      "warning: the backup holds damaged data, which a restored cluster can only repair "
-      "from other replicas";
-  if (TRY(disk.exists(task, path))) {
-    std::string kept;
-    for (int number = 1; kept.empty() || TRY(disk.exists(task, kept)); ++number)
-      kept = fmt::format("{}.earlier-{}", path, number);
-    TRY(disk.rename(task, path, kept));
-    warning += fmt::format(". The previous backup is kept as /{}", printable(kept));
   }
-  return session.host.write(task, Stream::kError, warning + "\n");
+  return !found.empty();
 }
 
 Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
@@ -173,26 +153,23 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
                                               path, locks.size() + 1, plan.config.id.value));
     locks.push_back(TRY(lock_stopped_node(task, directory)));
   }
-  // An earlier backup is replaced only by a complete one.
   Disk& disk = session.runtime.disk();
   const std::string path =
       disk_path(session.host.current_directory(), TRY(posix::resolve_output_path(options.file)));
   TRY(check_outside_data(options.file, plan.config));
-  TRY(check_replaceable(task, disk, path, plan.config.id, generation));
+  TRY(check_unused(task, disk, path));
   bool is_damaged = false;
   for (const std::string& directory : plan.config.data_dirs)
     is_damaged |= TRY(report_damage(task, session, directory));
   // Several nodes may be given the same file on a shared disk at once.
   const std::string unfinished = fmt::format("{}.{}.new", path, plan.config.id.value);
   Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
-  if (const Result<> still = check_replaceable(task, disk, path, plan.config.id, generation);
-      !still)
+  if (const Result<> still = check_unused(task, disk, path); !still)
     size = std::unexpected(still.error());
   if (!size) {
     (void)disk.remove(task, unfinished);
     return std::unexpected(size.error());
   }
-  if (is_damaged) TRY(keep_earlier_backup(task, session, path));
   TRY(disk.rename(task, unfinished, path));
   TRY(disk.sync_directory(task, parent_of_disk_path(path)));
   TRY(session.out.fields(task, {{"node", int64_t{plan.config.id.value}},
@@ -200,7 +177,11 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
                                 {"file", options.file},
                                 {"bytes", static_cast<int64_t>(*size)}}));
   TRY(session.out.say(task, "next   start no node until every node has its backup"));
-  return is_damaged ? ExitCode::kUnhealthy : ExitCode::kOk;
+  if (!is_damaged) return ExitCode::kOk;
+  TRY(session.host.write(task, Stream::kError,
+                         "warning: the backup holds damaged data, which only other replicas can "
+                         "repair. Keep the earlier archives of all nodes\n"));
+  return ExitCode::kUnhealthy;
 }
 
 }  // namespace
@@ -209,7 +190,9 @@ void add_backup(Subcommand root) {
   const Subcommand c =
       root.add("backup", "Write the data, settings and secrets of a stopped node to a file");
   Backup& o = c.runs(&back_up);
-  c.option("FILE", o.file, "The archive to write or replace").required().completes(kFileNames);
+  c.option("FILE", o.file, "The archive to write, which must not exist")
+      .required()
+      .completes(kFileNames);
   add_node_flags(c, o.serve);
 }
 

@@ -113,23 +113,6 @@ bool has_protected_listener(const NodeConfig& config) {
   });
 }
 
-Result<NodeIdentity> identity_in_backup(Task& task, File& file) {
-  const std::string wanted = data_member(0) + std::string(kIdentityFile);
-  const uint64_t end = TRY(file.size(task));
-  for (uint64_t at = 0;;) {
-    const std::string header = TRY(read_range(task, file, at, kTarBlock));
-    const Archive::Member member = tar_member(header, at + kTarBlock);
-    if (header != tar_header(member.name, member.size) || member.size > end)
-      return fail(Errc::kCorrupt, "it is no backup");
-    // The name of the identity's copy begins with that of the original.
-    if (member.name.starts_with(wanted))
-      if (Result<NodeIdentity> identity =
-              NodeIdentity::decode(TRY(read_range(task, file, member.position, member.size))))
-        return identity;
-    at += (member.size + 2 * kTarBlock - 1) / kTarBlock * kTarBlock;
-  }
-}
-
 Result<> check_outside_data(const std::string& file, const NodeConfig& config) {
   const std::string real = TRY(posix::resolve_output_path(file));
   for (const std::string& directory : config.data_dirs) {

@@ -28,9 +28,6 @@ inline std::string data_member(size_t directory) {
 bool is_node_data(std::string_view name);
 /// Whether a listener has TLS or SASL.
 bool has_protected_listener(const NodeConfig& config);
-/// The node whose backup the file is. It reads only the archive's beginning, and does not verify
-/// the rest. Errors: kCorrupt if the file is no backup; kIo.
-Result<NodeIdentity> identity_in_backup(Task& task, File& file);
 /// Errors: kInvalid if a restore would delete the archive `file` along with the node's data.
 Result<> check_outside_data(const std::string& file, const NodeConfig& config);
 /// The data directory at a path of the operating system.

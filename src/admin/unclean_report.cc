@@ -45,8 +45,8 @@ void add_groups_ahead(Task& task, Inquiry& inquiry,
       const auto end = ends.find(read.at);
       if (end == ends.end() || !read.committed || *read.committed <= end->second) continue;
       lines.push_back(fmt::format(
-          "group {0} has committed offset {1} of {2}, and may skip the new records before it. Stop "
-          "its consumers, and run `taffrail group seek {0} -t {3} -p {4} --to {5}`",
+          "group {0} has committed offset {1} of {2}, and may skip the new records before it. "
+          "Stop its consumers, and run `taffrail group seek --topic={3} -p {4} --to {5} -- {0}`",
           printable(shell_word(group.listing.group)), read.committed->value, read.at.text(),
           read.at.topic, read.at.partition, end->second.value));
     }
@@ -55,27 +55,25 @@ void add_groups_ahead(Task& task, Inquiry& inquiry,
 
 }  // namespace
 
-std::vector<std::string> report_unclean_elections(
-    Task& task, client::Cluster& cluster, const std::vector<client::TopicPartition>& elected,
-    Instant deadline) {
-  std::vector<std::string> lines;
-  std::map<client::TopicPartition, Offset> ends;
-  for (const client::TopicPartition& at : elected) {
-    const Result<Offset> end = end_at_election(task, cluster, at, deadline);
-    if (end) ends[at] = *end;
-    lines.push_back(
-        end ? fmt::format("{} continues at offset {}", at.text(), end->value)
-            : fmt::format("{} could not be checked: {}", at.text(), printable(end.error().text())));
-  }
-  if (ends.empty()) return lines;
-  lines.emplace_back(
+void UncleanReport::add(Task& task, const client::TopicPartition& elected) {
+  const Result<Offset> end =
+      end_at_election(task, cluster_, elected, cluster_.runtime().now() + 5_s);
+  if (end) ends_[elected] = *end;
+  lines_.push_back(end ? fmt::format("{} continues at offset {}", elected.text(), end->value)
+                       : fmt::format("{} could not be checked: {}", elected.text(),
+                                     printable(end.error().text())));
+}
+
+std::vector<std::string> UncleanReport::finish(Task& task, Instant deadline) {
+  if (ends_.empty()) return lines_;
+  lines_.emplace_back(
       "if a missing replica had records from there on, they are lost, even if their transaction "
       "commits in other partitions");
-  Inquiry inquiry(cluster, deadline, 2_s);
-  add_groups_ahead(task, inquiry, ends, lines);
+  Inquiry inquiry(cluster_, deadline, 2_s);
+  add_groups_ahead(task, inquiry, ends_, lines_);
   for (const std::string& why : inquiry.missing)
-    lines.push_back("some groups could not be checked: " + printable(why));
-  return lines;
+    lines_.push_back("some groups could not be checked: " + printable(why));
+  return lines_;
 }
 
 }  // namespace taffrail::admin

@@ -62,11 +62,9 @@ Result<> elect_and_report_loss(Task& task, Session& session, client::Admin& elec
   return session.out.note(task, fmt::format("{}: {}", at.text(), printable(lost)));
 }
 
-Result<> report_continuation(Task& task, Session& session, client::Cluster& cluster,
-                             const std::vector<client::TopicPartition>& elected) {
+Result<> print_unclean_report(Task& task, Session& session, admin::UncleanReport& report) {
   const Instant deadline = session.runtime.now() + 1_s * session.global.timeout_s;
-  for (const std::string& line : admin::report_unclean_elections(task, cluster, elected, deadline))
-    TRY(session.out.note(task, line));
+  for (const std::string& line : report.finish(task, deadline)) TRY(session.out.note(task, line));
   return {};
 }
 
@@ -75,7 +73,8 @@ Result<> report_continuation(Task& task, Session& session, client::Cluster& clus
 Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
                            Instant deadline) {
   client::Admin elections(cluster);
-  std::vector<client::TopicPartition> elected;
+  admin::UncleanReport report(cluster);
+  int64_t elected = 0;
   ExitCode status = ExitCode::kOk;
   for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
@@ -85,14 +84,15 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
                                   : elections.elect_preferred(task, p.at, until);
     if (task.cancelled()) return fail(Errc::kCancelled);
     if (done) {
-      elected.push_back(p.at);
+      ++elected;
+      if (unclean) report.add(task, p.at);
       continue;
     }
     status = ExitCode::kUnhealthy;
     TRY(session.out.note(task, done.error().message));
   }
-  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected.size())));
-  if (unclean) TRY(report_continuation(task, session, cluster, elected));
+  TRY(session.out.note(task, fmt::format("partitions with a new leader: {}", elected)));
+  TRY(print_unclean_report(task, session, report));
   return status;
 }
 
@@ -182,7 +182,9 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
                       ? fmt::format("{} has no leader yet", at.text())
                       : fmt::format("{} is led by broker {}", at.text(), leader->value)));
         if (*leader == kNoBroker) return ExitCode::kUnhealthy;
-        if (may_lose_end) TRY(report_continuation(task, session, cluster, {at}));
+        admin::UncleanReport report(cluster);
+        if (may_lose_end) report.add(task, at);
+        TRY(print_unclean_report(task, session, report));
         return ExitCode::kOk;
       });
 }

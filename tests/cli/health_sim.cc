@@ -337,9 +337,9 @@ TEST(Elect, NamesTheGroupsThatWouldSkipNewRecords) {
   t.world.run_for(10_s);
   EXPECT_THAT(t.type({"topic", "elect", "t", "0", "--unclean"}).error,
               AllOf(HasSubstr("t-0 continues at offset 0"),
-                    HasSubstr("`taffrail group seek readers -t t -p 0 --to 0`")));
+                    HasSubstr("`taffrail group seek --topic=t -p 0 --to 0 -- readers`")));
   t.ok({"produce", "t"}, "c\nd\ne\n");
-  t.ok({"group", "seek", "readers", "-t", "t", "-p", "0", "--to", "0"});
+  t.ok({"group", "seek", "--topic=t", "-p", "0", "--to", "0", "--", "readers"});
   EXPECT_EQ(t.ok({"consume", "t", "--group", "readers", "-e"}), "c\nd\ne\n");
   EXPECT_THAT(t.type({"topic", "elect", "t", "0", "--unclean"}).error, Not(HasSubstr("seek")));
 }

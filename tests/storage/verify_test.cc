@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "record/builder.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {
@@ -17,24 +18,30 @@ class VerifyTest : public testing::TestWithParam<bool> {
     if (GetParam()) world.store->allow_data_files();
     Log& log = **world.store->create_log(test_key(0));
     world.pass(2_s);
-    append_batches(log, Term(1), 4, kSize);
+    std::vector entries{entry(1), entry(2), entry(3), entry(4)};
+    log.append(entries);
     world.pass(1_s);
     log.set_committed(LogIndex(4));
     world.run([&](Task& task) {
       EXPECT_TRUE(world.store->checkpoint(task));
       EXPECT_TRUE(log.save_snapshot(task, {log.last(), log.next_offset(), Slice("the state")}));
     });
-    append_batches(log, Term(1), 1, kSize);
+    entries = {entry(5)};
+    log.append(entries);
     world.close();
     ASSERT_EQ(findings(), 0U);
   }
   static Entry entry(int64_t index) {
-    return batch_entry(LogIndex(index), Term(1), Offset(index - 1), 1, kSize);
+    BatchBuilder builder;
+    builder.add(1, "key " + std::to_string(index), std::string(kSize, 'v'));
+    const Slice batch = builder.finish();
+    set_base_offset(batch.mutable_view(), Offset(index - 1));
+    return {{LogIndex(index), Term(1), EntryKind::kBatch, Offset(index - 1), 1}, batch};
   }
-  void spoil(std::string_view bytes) {
+  void spoil(std::string_view bytes, bool spares_wal = false) {
     for (const std::string& path : world.disk.paths())
-      if (const size_t at = world.disk.contents(path).find(bytes.substr(0, 64));
-          at != std::string::npos)
+      if (const size_t at = world.disk.contents(path).find(bytes);
+          at != std::string::npos && !(spares_wal && path.ends_with(".wal")))
         world.disk.spoil(path, at);
   }
   size_t findings() {
@@ -57,12 +64,12 @@ TEST_P(VerifyTest, FindsADamagedSnapshot) {
 }
 
 TEST_P(VerifyTest, FindsADamagedEntryAtTheEnd) {
-  spoil(as_text(entry(5).payload.view()));
+  spoil("key 5");
   EXPECT_EQ(findings(), 1U);
 }
 
 TEST_P(VerifyTest, FindsADamagedEntryUntilItIsRepaired) {
-  spoil(as_text(entry(2).payload.view()));
+  spoil("key 2", /*spares_wal=*/true);
   EXPECT_EQ(findings(), 1U);
   ASSERT_TRUE(world.open(options));
   Log& log = *world.store->find_log(test_key(0));

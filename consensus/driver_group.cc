@@ -84,9 +84,9 @@ std::string RaftGroup::trouble() const {
   if (g.history.dispute) return g.history.dispute->text;
   if (!g.quarantine.empty())
     return fmt::format(
-        "it has stopped, because it received data that breaks an invariant ({}). If its disk is "
-        "from before a restore or an unclean election, replace the disk. Otherwise restart its "
-        "broker, and report this as a bug",
+        "it has stopped, because it received data that breaks an invariant ({}). Stop any node "
+        "that has missed a restore or an unclean election. If there is none, restart this "
+        "replica's broker, and report this as a bug",
         g.quarantine);
   if (std::string doubt = g.driver.doubts.trouble(*state_); !doubt.empty()) return doubt;
   if (!g.awaits_repair()) return {};

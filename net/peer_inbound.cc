@@ -36,6 +36,8 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   const Result<Greeting> hello = decode_greeting(frame, context_.options.damaged);
   // Answer a peer with an unsupported version, but not one that speaks another protocol.
   if (!hello && hello.error().code != Errc::kUnsupported) return std::unexpected(hello.error());
+  const PeerOffer offer = hello ? decode_offer(hello->reason) : PeerOffer{};
+  stream_.restore_id = offer.restore_id;
   Greeting back;
   back.from = context_.self;
   back.summed = context_.options.sums && (!hello || hello->summed);
@@ -47,10 +49,14 @@ Result<> PeerInbound::greet(Task& task, const LaneJudge& admit_lane) {
   const bool is_link = welcome && hello->meant != kNoBroker && !lane_;
   const bool offers_lanes = is_link && context_.options.offers_lanes && hello->from.shards > 1;
   if (welcome) back.reason = context_.offer(offers_lanes ? id_ : 0);
-  const PeerOffer offer = hello ? decode_offer(hello->reason) : PeerOffer{};
   if (hello && !lane_ &&
-      (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome)))
-    context_.meet(hello->from, offer.at);
+      (hello->meant == context_.self.replica.node || (hello->meant == kNoBroker && !welcome))) {
+    PeerIdentity met = hello->from;
+    // The owner treats another restore as the other generation that it should have been.
+    if (met.cluster == context_.self.cluster && context_.is_other_restore(offer.restore_id))
+      met.cluster.low ^= offer.restore_id;
+    context_.meet(met, offer.at);
+  }
   // Record the peer before waiting: our identity, and so the peers we accept, may change meanwhile.
   if (welcome) peer_ = hello->from;
   TRY(stream_.write(task, encode_greeting(back), deadline));
@@ -77,7 +83,8 @@ std::string PeerInbound::refusal(const Greeting& hello) const {
   if (hello.meant != kNoBroker && hello.meant != here)
     return fmt::format("the connection is meant for node {}, but this is node {}",
                        hello.meant.value, here.value);
-  return cluster_mismatch(context_.self, hello.from);
+  const std::string why = cluster_mismatch(context_.self, hello.from);
+  return why.empty() ? context_.forbids(stream_) : why;
 }
 
 void PeerInbound::run(Task& task) {

@@ -71,6 +71,9 @@ std::string read_until_broken(Task& task, Runtime& runtime, const PeerOptions& o
 }
 
 std::string PeerContext::forbids(const PeerStream& stream) const {
+  if (is_other_restore(stream.restore_id))
+    return "the two nodes come from different restores that had the same name. Stop the nodes of "
+           "the earlier restore, and empty their data directories";
   if (stream.secret_id().empty()) {
     if (secret == nullptr || allow_plain) return {};
     return "links must prove the cluster's secret (internal.secret_file), and this one does not";
@@ -80,7 +83,7 @@ std::string PeerContext::forbids(const PeerStream& stream) const {
 }
 
 std::string PeerContext::offer(uint64_t link) const {
-  return encode_offer({options.piece_bytes > 0, advertised, link});
+  return encode_offer({options.piece_bytes > 0, advertised, link, restore_id});
 }
 
 void PeerContext::meet(const PeerIdentity& who, const Endpoint& at) const {
@@ -114,6 +117,9 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   if (std::string why = cluster_mismatch(context.self, back.from); !why.empty())
     return fail(Errc::kRefused, std::move(why));
   const PeerOffer offer = decode_offer(back.reason);
+  stream->restore_id = offer.restore_id;
+  if (std::string why = context.forbids(*stream); !why.empty())
+    return fail(Errc::kRefused, std::move(why));
   welcome = {back.from, offer.link};
   stream->trust(offer.takes_pieces, back.summed);
   return stream;

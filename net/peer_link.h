@@ -22,7 +22,11 @@ struct PeerContext {
   std::shared_ptr<const crypto::TlsContext> secret = nullptr;
   bool allow_plain = false;
   LaneAcceptor* lanes = nullptr;  ///< Null while lanes are refused.
+  uint64_t restore_id = 0;
 
+  bool is_other_restore(uint64_t id) const {
+    return restore_id != 0 && id != 0 && id != restore_id;
+  }
   /// Why the present settings do not allow `stream`; empty if they do.
   std::string forbids(const PeerStream& stream) const;
   /// The text of this node's hello or welcome. `link`: see PeerOffer.

@@ -72,6 +72,8 @@ class PeerStream {
   const std::string& secret_id() const { return secret_id_; }
   /// Why TLS failed, if this stream was dialled in its place.
   std::string plain_because;
+  /// What the greeting of the other side has stated.
+  uint64_t restore_id = 0;
 
   /// The next frame without its length. After kTimedOut it may be called again; any other error
   /// ends the stream. Errors: kTimedOut, kClosed, kCancelled, kCorrupt (a length past the limit,

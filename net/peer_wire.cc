@@ -181,6 +181,7 @@ bool has_intact_body(ByteView frame) {
 std::string encode_offer(const PeerOffer& offer) {
   std::string text = offer.takes_pieces ? "pieces" : "";
   if (offer.link != 0) text += fmt::format(" link={}", offer.link);
+  if (offer.restore_id != 0) text += fmt::format(" restore={}", offer.restore_id);
   if (!offer.at.host.empty()) text += " at=" + offer.at.text();
   return text;
 }
@@ -193,6 +194,8 @@ PeerOffer decode_offer(std::string_view text) {
     if (word == "pieces") offer.takes_pieces = true;
     if (word.starts_with("link="))
       std::from_chars(word.data() + 5, word.data() + word.size(), offer.link);
+    if (word.starts_with("restore="))
+      std::from_chars(word.data() + 8, word.data() + word.size(), offer.restore_id);
     if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
   }
   return offer;

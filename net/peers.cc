@@ -221,6 +221,12 @@ const PeerIdentity& Peers::identity() const { return state_->context.self; }
 
 void Peers::advertise(const Endpoint& at) { state_->context.advertised = at; }
 
+void Peers::set_restore_id(uint64_t id) {
+  state_->context.restore_id = id;
+  for (auto& [node, link] : state_->links) link->drop_if_forbidden();
+  for (auto& [number, connection] : state_->inbound) connection->close_if_forbidden();
+}
+
 void Peers::set_secret(crypto::TlsContextPtr secret, bool allow_plain) {
   PeerContext& context = state_->context;
   const bool is_new =

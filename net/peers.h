@@ -72,6 +72,9 @@ class Peers final : public PeerChannel {
   const PeerIdentity& identity() const;
   /// The address of this node that later handshakes tell.
   void advertise(const Endpoint& at);
+  /// Sets the number that tells two restores into one generation apart; 0 if it is unknown. Links
+  /// to a node that has another number are refused, and those that exist are closed.
+  void set_restore_id(uint64_t id);
 
   /// Sets the shared secret (crypto::make_secret_context; null: none), before start() or later.
   /// With `allow_plain`, connections without TLS are accepted too, and are dialled if TLS fails.

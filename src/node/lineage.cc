@@ -52,6 +52,7 @@ Slice Lineage::encode() const {
     out.u64(generation.high);
     out.u64(generation.low);
   }
+  if (restore_id != 0) out.i64(restore_id);
   out.u32(crc32c(out.view()));
   return Slice(out.view());
 }
@@ -67,7 +68,8 @@ Result<Lineage> Lineage::decode(ByteView bytes) {
   lineage.stage = static_cast<Stage>(in.u8());
   lineage.may_have_lost = in.u8() != 0;
   lineage.was_harmed = in.u8() != 0;
-  while (in.ok() && in.left() > 0) lineage.former.push_back(Uuid{in.u64(), in.u64()});
+  while (in.ok() && in.left() > 8) lineage.former.push_back(Uuid{in.u64(), in.u64()});
+  if (in.left() > 0) lineage.restore_id = in.i64();
   if (!in.done() || lineage.stage > Stage::kEntered)
     return fail(Errc::kCorrupt, fmt::format("{} is malformed", kLineageFile));
   return lineage;
@@ -135,6 +137,7 @@ Result<ClusterId> begin_generation(Task& task, const std::vector<DataDirectory>&
   // A node does not start in a generation that it has left, so the first identity comes last.
   lineage.leave(from);
   lineage.stage = Stage::kRestored;
+  lineage.restore_id = 0;
   TRY(first.save(task, lineage));
   identities.front().alias = identities.front().id_for_clients();
   for (size_t i = directories.size(); i-- > 0;) {

@@ -27,6 +27,11 @@ struct Lineage {
   bool was_harmed = false;
   /// The generations that this directory, or its backup, has left.
   std::vector<ClusterId> former;
+  /// Rewound::first_restored_id of the present generation, or 0 until the node has applied it. A
+  /// name that is used again gives the same generation, so links compare this number too.
+  int64_t restore_id = 0;
+  /// The metadata has lost its record of the restore, and a second record has another number.
+  static constexpr int64_t kAmbiguousRestore = -1;
 
   /// The node permits no deletion until it has committed a Rewound record.
   bool owes_report() const { return stage != Stage::kSettled || may_have_lost; }

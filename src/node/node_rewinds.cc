@@ -50,6 +50,7 @@ Result<> Node::State::load_lineage(Task& task) {
                  return lineage_.was_harmed ? Chain{}
                                             : Chain{Slice(as_bytes(identity_.replica.disk.text()))};
                });
+  announce_restore_id();
   // A process that was killed may not have synced the file's name.
   if (lineage_ != Lineage{}) TRY(runtime_.disk().sync_directory(task, ""));
   return {};
@@ -60,6 +61,22 @@ Result<> Node::State::save_lineage(Task& task) {
   if (controller_) share_duties();
   const Mutex::Lock lock = TRY(lineage_writes_.lock(task));
   return DataDirectory{runtime_.disk()}.save(task, lineage_);
+}
+
+void Node::State::announce_restore_id() {
+  peers_.set_restore_id(static_cast<uint64_t>(std::max<int64_t>(lineage_.restore_id, 0)));
+}
+
+// A start does not know how much of the metadata is committed, so the lineage keeps the number.
+void Node::State::learn_restore_id() {
+  const Rewound& rewound = controller_->image().rewound();
+  int64_t& known = lineage_.restore_id;
+  if (stopped_ || rewound.generation != identity_.cluster || known == rewound.first_restored_id ||
+      known == Lineage::kAmbiguousRestore)
+    return;
+  known = known == 0 ? rewound.first_restored_id : Lineage::kAmbiguousRestore;
+  announce_restore_id();
+  runtime_.spawn(scope_, "node/lineage", [this](Task& task) { (void)save_lineage(task); });
 }
 
 // A node that is restored twice into one generation has forgotten its votes and acknowledgements.
@@ -311,6 +328,7 @@ std::string Node::State::find_other_generations() const {
           "them has missed a restore, or was restored under another name or from another backup: "
           "stop that node, and restore it like the others or empty its data directories",
           who);
+    if (peers_.connected(other.node)) continue;  // It has been restored since.
     text += text.empty() ? who : ", " + who;
   }
   if (text.empty()) return text;

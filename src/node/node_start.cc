@@ -288,12 +288,14 @@ Result<> Node::State::start_group_zero(Task& task) {
   controller_->formats = [this] { return formats_->answers(); };
   controller_->on_applied = [this](const Entry* entry) {
     look_for_upgrade();
+    learn_restore_id();
     on_applied(entry);
     if (node_.on_metadata) node_.on_metadata(entry);
   };
   controller_->find_trouble = [this] { return foreign_.trouble(identity_.cluster, config_.seeds); };
   TRY(watch_for_loss(task, *log, voters));
   TRY(controller_->start(task, voters));
+  learn_restore_id();
   learn_addresses();
   metadata_loaded_ = true;
   addresses_.start();

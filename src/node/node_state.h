@@ -69,6 +69,8 @@ struct Node::State {
   Result<> load_lineage(Task& task);
   Result<> save_lineage(Task& task);
   Result<> enter_generation(Task& task);
+  void announce_restore_id();
+  void learn_restore_id();
   Result<> watch_for_loss(Task& task, const Log& log, Configuration members);
   void count_harmed_voters(Task& task);
   std::string_view known_loss() const;

@@ -304,10 +304,20 @@ void DrillRun::reuse_name() {
   const auto stale = static_cast<uint32_t>(draws_.draw(3, "who returns"));
   if (!restore_and_write(stale, draws_.draw_between(1, 6, "records"))) return;
   const EntryId acknowledged = leader(place_).log().last();
+  // Without its lineage the node is not refused, and Raft alone has to notice.
+  const bool remembers = draws_.hits(1, 2, "the lineage");
+  if (!remembers)
+    (void)world_.disk(cluster_.broker(stale))
+        .image()
+        .remove(std::string(kLineageFile), /*directory=*/false);
   world_.restart(cluster_.broker(stale));
   world_.run_for(8_s);
   const RaftGroup* replica = cluster_.replica(stale, key);
-  expect(replica == nullptr || !replica->quarantine().empty() ||
+  expect(!remembers || (replica == nullptr && !cluster_.serving(stale)),
+         "broker {} comes from an earlier restore, and is not refused", stale + 1);
+  // A node that finds the number in its metadata is refused again, and follows nobody.
+  if (replica == nullptr || replica->raft().term() < acknowledged.term) return;
+  expect(!replica->quarantine().empty() ||
              replica->log().term_at(acknowledged.index) == acknowledged.term,
          "broker {} takes part with the log of an earlier restore", stale + 1);
 }

@@ -43,6 +43,12 @@ Decision decide_rewind(const ClusterImage& image, const RewindCommand& command,
     if (command.generation != record.generation) {
       record.restored.clear();
       record.first_restored_id = record.first_producer_id;
+      // A random skip makes this id unique to the restore, even if its name was used before.
+      if (image.find_broker(command.broker) != nullptr) {
+        const auto skip = static_cast<int64_t>(1 + context.random->below(kRandomSkipMax));
+        out.records.push_back(AllocateProducerIds{command.broker, skip});
+        record.first_restored_id += skip;
+      }
     }
     record.generation = command.generation;
     if (std::ranges::count(record.restored, command.broker) == 0)

@@ -276,7 +276,7 @@ Result<SegmentScan> scan_segment(Task& task, File& file, const PartitionKey& key
                                .what = std::string(kSalvagedChunk)});
       at = chunk->end;
       least = chunk->next_index;
-      if (chunk->seal == 0) seal = 0;  // An earlier version has continued this file.
+      seal = chunk->seal;  // An earlier version may have continued this file without one.
       scan.chunks.push_back(*std::move(chunk));
       continue;
     }

@@ -76,7 +76,7 @@ Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, 
 }
 
 Result<ByteCount> write_backup(Task& task, Session& session, const std::string& path,
-                               const Serve& serve, const NodePlan& plan) {
+                               const Serve& serve, const NodePlan& plan, bool is_damaged) {
   TRY(session.host.write_private_file(task, "/" + path, "", IfExists::kReplace));
   const auto file = TRY(session.runtime.disk().open(task, path, OpenMode::kWrite));
   ArchiveWriter archive(*file);
@@ -85,6 +85,7 @@ Result<ByteCount> write_backup(Task& task, Session& session, const std::string& 
                   posix::owner_of(fmt::format("{}/{}", paths.front(), kIdentityFile))));
   if (has_protected_listener(plan.config))
     TRY(archive.add(task, std::string(kProtectedMember), ""));
+  if (is_damaged) TRY(archive.add(task, std::string(kDamagedMember), ""));
   TRY(archive_settings(task, session, archive, serve, plan));
   for (size_t i = 0; i < paths.size(); ++i) {
     const DataDirectory directory = directory_at(session, paths[i]);
@@ -163,7 +164,7 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
     is_damaged |= TRY(report_damage(task, session, directory));
   // Several nodes may be given the same file on a shared disk at once.
   const std::string unfinished = fmt::format("{}.{}.new", path, plan.config.id.value);
-  Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan);
+  Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan, is_damaged);
   if (const Result<> still = check_unused(task, disk, path); !still)
     size = std::unexpected(still.error());
   if (!size) {

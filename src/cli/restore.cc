@@ -59,6 +59,10 @@ Result<> Restore::open_archive(Task& task) {
   Result<Archive> opened = Archive::open(task, TRY(disk_.open(task, path, OpenMode::kRead)));
   if (!opened) return fail(opened.error(), fmt::format("{} cannot be restored", options_.file));
   archive_ = *std::move(opened);
+  if (archive_->read(task, kDamagedMember))
+    TRY(session_.host.write(task, Stream::kError,
+                            "warning: the node's data was damaged when this backup was taken. Only "
+                            "other replicas can repair that\n"));
   files_.owner = TRY(archive_->read(task, kOwnerMember));
   for (const Archive::Member& member : archive_->members())
     if (member.name.starts_with(kNodeFileMember) && !files_.node_file.empty() &&

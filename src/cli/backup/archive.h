@@ -16,6 +16,7 @@ namespace taffrail::cli {
 // The names of members, or how they begin.
 inline constexpr std::string_view kOwnerMember = "owner";
 inline constexpr std::string_view kProtectedMember = "protected";
+inline constexpr std::string_view kDamagedMember = "damaged";
 inline constexpr std::string_view kNodeFileMember = "node/";
 inline constexpr std::string_view kBesideMember = "beside/";
 inline constexpr std::string_view kElsewhereMember = "elsewhere/";

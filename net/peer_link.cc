@@ -104,7 +104,9 @@ Result<std::unique_ptr<PeerStream>> dial_peer(Task& task, PeerContext& context, 
   if (std::string why = context.forbids(*stream); !why.empty())
     return fail(Errc::kRefused, std::move(why));
   Greeting back = TRY(decode_greeting(frame, context.options.damaged));
-  if (meant != kNoBroker || !cluster_mismatch(context.self, back.from).empty())
+  // A refusal does not state its restore, so it does not show that the generation is the same.
+  const bool may_differ = back.kind == GreetingKind::kRefusal && context.restore_id != 0;
+  if ((meant != kNoBroker && !may_differ) || !cluster_mismatch(context.self, back.from).empty())
     context.meet(back.from, to);
   if (back.kind == GreetingKind::kRefusal)
     return fail(Errc::kRefused, fmt::format("refused: {}", escaped(back.reason)));

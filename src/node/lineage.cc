@@ -11,6 +11,7 @@ namespace taffrail {
 namespace {
 
 constexpr uint8_t kLineageFormat = 1;
+constexpr std::string_view kLineageCopyFile = "node.lineage.copy";
 
 // Reads the identity of each directory, which is in the generation `from` or already in `to`.
 Result<std::vector<NodeIdentity>> identities_of_one_node(
@@ -102,10 +103,15 @@ Result<Lineage> DataDirectory::lineage(Task& task) const {
   } else if (!TRY(disk.exists(task, path(kLineageFile)))) {
     return Lineage{};
   }
-  return Lineage{.may_have_lost = true, .former = {}};
+  // The copy may be one step ahead, so it does not tell which duties have ended.
+  const std::string copied = read_file(task, disk, path(kLineageCopyFile), 1_MiB).value_or("");
+  const Lineage copy = Lineage::decode(as_bytes(copied)).value_or(Lineage());
+  return Lineage{.may_have_lost = true, .former = copy.former, .restore_id = copy.restore_id};
 }
 
 Result<> DataDirectory::save(Task& task, const Lineage& lineage) const {
+  if (lineage.restore_id != 0 || !lineage.former.empty())
+    TRY(replace_file(task, disk, path(kLineageCopyFile), lineage.encode().view()));
   return replace_file(task, disk, path(kLineageFile), lineage.encode().view());
 }
 

@@ -105,6 +105,7 @@ Result<> Node::State::enter_generation(Task& task) {
                                 seed.text()));
     }
     lineage_.stage = Lineage::Stage::kEntered;
+    is_first_restored_run_ = true;
     TRY(save_lineage(task));
     runtime_.log().info("node", "this node was restored, and is in generation {} of its cluster",
                         identity_.cluster.text());
@@ -224,13 +225,31 @@ Result<> Node::State::report_rewind(Task& task) {
 }
 
 // Clients must not get ids from the old counters, so the start waits for the report if it can.
+// After a restore it waits in any case, because only the report keeps earlier histories out.
 Result<> Node::State::report_rewinds(Task& task) {
+  // The seeds had not objected, but a node of the earlier restore has won the election.
+  if (const Rewound& rewound = controller_->image().rewound();
+      is_first_restored_run_ && rewound.generation == identity_.cluster &&
+      std::ranges::count(rewound.restored, config_.id) > 0) {
+    lineage_.stage = Lineage::Stage::kRestored;
+    TRY(save_lineage(task));
+    return fail(Errc::kFenced,
+                "this node has joined the history of an earlier restore of the "
+                "same name. Restore every node under a new name");
+  }
   count_harmed_voters(task);
-  const Instant level_deadline = runtime_.now() + kReportLevelWait;
+  Instant level_deadline = runtime_.now() + kReportLevelWait;
   while (lineage_.owes_report()) {
     const Result<> reported = report_rewind(task);
     if (reported) continue;
-    if (reported.error().code == Errc::kUnsupported && runtime_.now() >= level_deadline) break;
+    if (reported.error().code == Errc::kUnsupported && runtime_.now() >= level_deadline) {
+      if (lineage_.stage == Lineage::Stage::kSettled) break;
+      runtime_.log().warn(
+          "node",
+          "the backup is from a version before 0.5, so clients wait until all "
+          "its nodes run this version. Start them, restored or with empty data directories");
+      level_deadline = runtime_.now() + 60_s;
+    }
     TRY(runtime_.sleep_for(task, 50_ms));
   }
   register_loss(task);
@@ -320,15 +339,15 @@ std::string Node::State::find_other_generations() const {
     if (std::ranges::count(config_.seeds, other.at) == 0 &&
         (known == nullptr || known->internal != other.at))
       continue;
+    if (peers_.connected(other.node)) continue;  // It has been restored or emptied since.
     const std::string who =
         fmt::format("node {} at {}", other.node.value, escaped(other.at.text()));
     if (!lineage_.has_left(other.cluster))
       return fmt::format(
           "{} is in another generation of this cluster, so the nodes refuse each other. One of "
           "them has missed a restore, or was restored under another name or from another backup: "
-          "stop that node, and restore it like the others or empty its data directories",
+          "stop that node, empty its data directories, and restore it like the others or start it",
           who);
-    if (peers_.connected(other.node)) continue;  // It has been restored since.
     text += text.empty() ? who : ", " + who;
   }
   if (text.empty()) return text;

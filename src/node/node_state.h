@@ -118,6 +118,7 @@ struct Node::State {
   Lineage lineage_;
   std::vector<ReplicaId> voters_at_start_;
   bool reports_rewinds_ = false;
+  bool is_first_restored_run_ = false;
   Mutex lineage_writes_;
   bool watches_generations_ = false;
   uint64_t incarnation_ = 0;

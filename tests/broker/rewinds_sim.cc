@@ -202,6 +202,45 @@ TEST(Restore, EvictsTheMembersOfEveryGroupOnce) {
   for (const auto& member : members) EXPECT_EQ(w.commit_offset(member), kNone) << member.group_id;
 }
 
+TEST(Restore, ADamagedLineageKeepsItsNumber) {
+  RestoredBroker w;
+  w.back_up();
+  w.restore("first");
+  w.world.run_for(1_s);
+  w.world.run_fiber(w.machine, [&](Task& task, Runtime& runtime) {
+    ASSERT_TRUE(replace_file(task, runtime.disk(), kLineageFile, as_bytes("damaged")));
+    EXPECT_GT(DataDirectory{runtime.disk()}.lineage(task).value().restore_id, 0);
+  });
+}
+
+TEST(Restore, OfAnOlderFormatWaitsForAllNodes) {
+  sim::World world(1);
+  sim::ClusterOptions options;
+  options.config.format_limit = 4;
+  sim::SimCluster cluster(world, options);
+  ASSERT_EQ(cluster.await_settled(60_s), std::nullopt);
+  for (const uint32_t i : {0U, 1U, 2U}) {
+    world.kill(cluster.broker(i));
+    cluster.set_format_limit(i, INT16_MAX);
+  }
+  sim::Stream& draws = world.stream(sim::StreamKind::kTest);
+  for (const uint32_t i : {0U, 1U}) {
+    const sim::NodeId backup = world.add_node({});
+    world.disk(backup).image() = sim::copy_of(world.disk(cluster.broker(i)), draws);
+    world.start(backup);
+    world.run_fiber(backup, [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(begin_generation(task, {{runtime.disk()}}, "first").has_value());
+    });
+    world.disk(cluster.broker(i)).image() = sim::copy_of(world.disk(backup), draws);
+    world.restart(cluster.broker(i));
+  }
+  world.run_for(20_s);
+  EXPECT_FALSE(cluster.serving(0));
+  world.wipe(cluster.broker(2));
+  world.restart(cluster.broker(2));
+  EXPECT_TRUE(cluster.await_serving(60_s));
+}
+
 void expect_restore_to_end_transaction(int version, bool is_open_in_backup) {
   using enum protocol::ErrorCode;
   SCOPED_TRACE(fmt::format("version {}, open in the backup: {}", version, is_open_in_backup));

@@ -124,7 +124,8 @@ TEST_F(PeersTest, AThousandMessagesGoInFewWrites) {
   EXPECT_GT(a->peers.queued(BrokerId{2}), 20'000u);
   runtime.settle();
   EXPECT_EQ(a->peers.queued(BrokerId{2}), 0u);
-  EXPECT_LE(runtime.net().writes - before, 2u);
+  // The writes of a new link start at 16 KiB, and double.
+  EXPECT_LE(runtime.net().writes - before, 4u);
   ASSERT_EQ(b->got.size(), 1000u);
   for (size_t i = 0; i < 1000; ++i)
     EXPECT_TRUE(b->got[i].ends_with("m" + std::to_string(i))) << b->got[i];

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "base/printable.h"
+#include "sim/explore/explain_causes.h"
 #include "sim/explore/explain_rank.h"
 
 namespace taffrail::sim {
@@ -15,7 +16,7 @@ namespace {
 
 using LineRole = ExplanationLine::Role;
 
-constexpr size_t kFaultLinesMax = 4;
+constexpr int kFaultLinesMax = 4;
 constexpr size_t kWaitLinesMax = 3;
 constexpr size_t kFactLinesMax = 3;
 constexpr size_t kCandidatesMax = 2000;
@@ -33,28 +34,22 @@ std::string_view ending_of(std::string_view kind) {
   return kind == "world.pause" ? "world.resume" : "";
 }
 
-bool is_never_shown(std::string_view kind) {
-  return kind == "world.start" || kind == "world.resume" || kind == "world.fault_end" ||
-         kind == "world.check";
-}
-
-/// Chooses notes one at a time. Each choice lowers the points of similar notes.
+/// Turns notes into lines, of which there are at most `space`.
 class NoteChooser {
  public:
-  NoteChooser(const Recording& recording, const Violation& violation, NoteRanking& ranking)
-      : recording_(recording), violation_(violation), ranking_(ranking) {}
+  NoteChooser(const Recording& recording, const Violation& violation, const NoteRanking& ranking,
+              size_t space)
+      : recording_(recording), violation_(violation), ranking_(ranking), space_(space) {}
 
-  /// With `only_of_seeds`, the steps are those of the violation's own record or entry.
-  void choose_steps(size_t count, bool only_of_seeds = false);
-  void choose_faults(size_t count);
-  /// Makes the subjects of the chosen notes count for later choices.
-  void follow_chosen();
+  /// Gives the note a line unless it has one. Returns whether more lines fit.
+  bool show(size_t index);
+  /// Adds up to `count` notes by their rank. Each choice lowers the points of similar notes.
+  void choose_ranked(size_t count, bool only_in_window);
   const std::vector<ExplanationLine>& lines() const { return lines_; }
 
  private:
   using Candidates = std::vector<std::pair<int, size_t>>;
   bool repeats_fact(const RecordedNote& note) const;
-  bool touches_chosen(const RecordedNote& note) const;
   int similarity(const RecordedNote& note) const;
   void choose_among(Candidates candidates, size_t count);
   void add_line(size_t index);
@@ -62,7 +57,8 @@ class NoteChooser {
 
   const Recording& recording_;
   const Violation& violation_;
-  NoteRanking& ranking_;
+  const NoteRanking& ranking_;
+  const size_t space_;
   std::vector<ExplanationLine> lines_;
   std::set<size_t> shown_;  ///< Also the notes that were folded into a line.
 };
@@ -74,56 +70,25 @@ bool NoteChooser::repeats_fact(const RecordedNote& note) const {
          });
 }
 
-bool NoteChooser::touches_chosen(const RecordedNote& note) const {
-  return std::ranges::any_of(shown_, [&](size_t index) {
-    const RecordedNote& chosen = recording_.notes[index];
-    if (chosen.node < 0 || is_fault_note(chosen)) return false;
-    const Subject machine = machine_subject(recording_.machines[static_cast<size_t>(chosen.node)]);
-    return chosen.node == note.node || std::ranges::count(note.note.subjects, machine) > 0;
-  });
+bool NoteChooser::show(size_t index) {
+  const bool is_excess_fault =
+      is_fault_note(recording_.notes[index]) &&
+      std::ranges::count(lines_, LineRole::kFault, &ExplanationLine::role) >= kFaultLinesMax;
+  if (lines_.size() < space_ && !shown_.contains(index) && !is_excess_fault) add_line(index);
+  return lines_.size() < space_;
 }
 
-void NoteChooser::choose_steps(size_t count, bool only_of_seeds) {
+void NoteChooser::choose_ranked(size_t count, bool only_in_window) {
+  count = std::min(count, space_ - lines_.size());
+  if (count == 0) return;
   Candidates candidates;
   for (size_t i = 0; i < ranking_.end(); ++i) {
     const RecordedNote& note = recording_.notes[i];
-    if (is_fault_note(note) || repeats_fact(note) || (only_of_seeds && !ranking_.is_of_seed(note)))
-      continue;
-    // A step of a witness that has no log of its own, such as a recovery, may concern every log.
-    const bool general =
-        ranking_.touches_witness(note) &&
-        std::ranges::all_of(note.note.subjects, [](const Subject& s) { return s.kind == "file"; });
-    const int shared = ranking_.relevance(note);
-    constexpr int kGeneralPoints = 35;
-    if (shared > 0 || general || !ranking_.has_subjects())
-      candidates.emplace_back(
-          ranking_.points(i) +
-              (general && shared == 0 && ranking_.has_subjects() ? kGeneralPoints : 0),
-          i);
+    if (repeats_fact(note) || (only_in_window && !ranking_.is_in_window(note.at))) continue;
+    if (!is_fault_note(note) && (ranking_.relevance(note) > 0 || !ranking_.has_subjects()))
+      candidates.emplace_back(ranking_.points(i), i);
   }
   choose_among(std::move(candidates), count);
-}
-
-void NoteChooser::choose_faults(size_t count) {
-  Candidates candidates;
-  for (size_t i = 0; i < ranking_.end(); ++i) {
-    const RecordedNote& note = recording_.notes[i];
-    if (!is_fault_note(note) || is_never_shown(note.kind)) continue;
-    const bool touches =
-        ranking_.touches_witness(note) || touches_chosen(note) || ranking_.is_in_window(note.at);
-    if (!touches && note.node >= 0 && !lines_.empty()) continue;
-    // A power cut changes many files, and a run always ends with a heal.
-    if (note.kind == "world.loss" && ranking_.relevance(note) == 0) continue;
-    if (note.kind == "world.heal" && note.note.subjects.empty() &&
-        violation_.invariant != "liveness")
-      continue;
-    candidates.emplace_back(ranking_.points(i) + (ending_of(note.kind).empty() ? 0 : 30), i);
-  }
-  choose_among(std::move(candidates), count);
-}
-
-void NoteChooser::follow_chosen() {
-  for (const ExplanationLine& line : lines_) ranking_.follow(recording_.notes[*line.note]);
 }
 
 int NoteChooser::similarity(const RecordedNote& note) const {
@@ -218,8 +183,19 @@ std::vector<ExplanationLine> wait_lines(const NoteRanking& ranking, std::vector<
   std::ranges::stable_sort(waits, std::greater(),
                            [&](const std::string& wait) { return ranking.mentions(wait); });
   std::vector<ExplanationLine> lines;
-  for (size_t i = 0; i < std::min(waits.size(), kWaitLinesMax); ++i)
-    lines.push_back({LineRole::kWait, at, {}, waits[i]});
+  // Machines that wait for the same thing share a line: "n1 n3: is down".
+  for (const std::string& wait : waits) {
+    const size_t colon = wait.find(':');
+    const auto same = std::ranges::find_if(lines, [&](const ExplanationLine& line) {
+      const size_t its_colon = line.text.find(':');
+      return colon != std::string::npos && its_colon != std::string::npos &&
+             line.text.substr(its_colon) == wait.substr(colon);
+    });
+    if (same != lines.end())
+      same->text.insert(same->text.find(':'), " " + wait.substr(0, colon));
+    else if (lines.size() < kWaitLinesMax)
+      lines.push_back({LineRole::kWait, at, {}, wait});
+  }
   return lines;
 }
 
@@ -251,24 +227,35 @@ std::vector<ExplanationLine> explain(const Recording& recording, const Violation
                                      const ExplainOptions& options) {
   const Instant found =
       violation.at.value_or(recording.notes.empty() ? Instant{} : recording.notes.back().at);
-  NoteRanking ranking(recording, violation, options);
-  const std::vector<ExplanationLine> waits = wait_lines(ranking, options.waits, found);
+  const NoteRanking ranking(recording, violation, options);
+  const NoteLinks links(recording, ranking.end());
+  std::vector<std::string> unmet = options.waits;
+  const bool is_stuck = !unmet.empty() || contains_word("liveness slow-start", violation.invariant);
+  if (is_stuck)
+    for (std::string& start : unfinished_starts(links, violation)) {
+      std::erase(unmet, start.substr(0, start.find(':')) + ": does not serve");
+      unmet.insert(unmet.begin(), std::move(start));
+    }
+  const std::vector<ExplanationLine> waits = wait_lines(ranking, std::move(unmet), found);
   const size_t facts = std::min(violation.facts.size(), kFactLinesMax);
   const size_t space = options.lines - std::min(options.lines, 1 + facts + waits.size());
 
-  // The first steps decide which machines and files the faults have to touch.
-  NoteChooser chooser(recording, violation, ranking);
-  const size_t first_steps = space - std::min(space / 2, kFaultLinesMax);
-  if (ranking.has_narrow_subject()) {
-    chooser.choose_steps((first_steps + 1) / 2, /*only_of_seeds=*/true);
-  } else {
-    chooser.choose_steps(std::min<size_t>(2, first_steps));
-    chooser.follow_chosen();
+  NoteChooser chooser(recording, violation, ranking, space);
+  if (options.window) {
+    for (const LinkedNote& note : links.notes())
+      if (ranking.is_in_window(note.recorded.at) && links.strikes(note, -1))
+        chooser.show(note.index);
+    chooser.choose_ranked(space / 2, /*only_in_window=*/true);
   }
-  chooser.choose_steps(first_steps - chooser.lines().size());
-  chooser.follow_chosen();
-  chooser.choose_faults(space - first_steps);
-  chooser.choose_steps(space - chooser.lines().size());
+  Violation asked("about", {});
+  for (const Subject& subject : options.about)
+    if (subject.kind.empty())
+      asked.text += subject.name + " ";
+    else
+      asked.subjects.push_back(subject);
+  walk_causes(links, options.about.empty() ? violation : asked, is_stuck,
+              [&](size_t index) { return chooser.show(index); });
+  chooser.choose_ranked(space, /*only_in_window=*/false);
 
   std::vector<ExplanationLine> lines = chooser.lines();
   std::ranges::sort(lines, {}, &ExplanationLine::note);

@@ -1,6 +1,6 @@
 // Chooses the few notes of a failed run that tell why it failed (the manual's "Notes"). It knows no
-// invariant and no system under test: it follows the subjects of the violation, and prefers notes
-// that are rare and close to the facts.
+// invariant: it begins at the last steps that changed the subjects of the violation, and follows
+// their causes.
 #pragma once
 
 #include <cstddef>

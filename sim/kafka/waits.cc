@@ -23,6 +23,23 @@ std::string last_words(const Trace& trace, uint32_t machine) {
                      last->at_ns / 1'000'000 % 1000, last->text);
 }
 
+std::string what_leader_tries(const Progress& follower) {
+  if (follower.state == Progress::State::kSnapshot) return "is offered a snapshot";
+  return fmt::format("is {} from entry {}, with {} requests unanswered",
+                     follower.state == Progress::State::kProbe ? "probed" : "sent entries",
+                     follower.next.value, follower.in_flight.size());
+}
+
+// Empty if every follower has the whole log.
+std::string lagging_followers(const Raft& raft) {
+  std::string text;
+  for (const Progress& follower : raft.progress())
+    if (follower.replica != raft.self() && follower.match < raft.log().last().index)
+      text += fmt::format("; n{} has acknowledged entry {}, and {}", follower.replica.node.value,
+                          follower.match.value, what_leader_tries(follower));
+  return text;
+}
+
 // Empty if the replica has nothing to wait for.
 std::string replica_waits_for(const RaftGroup& group) {
   if (std::string trouble = group.trouble(); !trouble.empty()) return trouble;
@@ -30,13 +47,18 @@ std::string replica_waits_for(const RaftGroup& group) {
   const LogIndex last = raft.log().last().index;
   if (raft.role() != Role::kLeader)
     return raft.leader() ? "" : fmt::format("it knows no leader in term {}", raft.term().value);
-  if (group.commit_is_current() && raft.commit() == last) return {};
+  const std::string lagging = lagging_followers(raft);
+  if (group.commit_is_current() && raft.commit() == last) {
+    if (lagging.empty()) return {};
+    return fmt::format("it leads in term {} with entries {} to {}{}", raft.term().value,
+                       group.log().first_index().value, last.value, lagging);
+  }
   std::string behind;
   for (const RaftGroup::MemberView& member : group.members())
     if (member.voter && member.match < last)
       behind += fmt::format("{}broker {}", behind.empty() ? "" : ", ", member.replica.node.value);
-  return fmt::format("it leads in term {}, and entries {} to {} wait to be on the disk of {}",
-                     raft.term().value, raft.commit().value + 1, last.value, behind);
+  return fmt::format("it leads in term {}, and entries {} to {} wait to be on the disk of {}{}",
+                     raft.term().value, raft.commit().value + 1, last.value, behind, lagging);
 }
 
 void add_broker(SimCluster& cluster, uint32_t i, std::vector<std::string>& out) {

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
+#include "sim/explore/explain_causes.h"
 #include "sim/explore/recording_text.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/model.h"
@@ -17,6 +18,7 @@
 namespace taffrail::sim {
 namespace {
 
+using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Not;
 
@@ -79,7 +81,7 @@ TEST(Explain, FollowsARecordToItsEntryAndPlacesFactsAndFaultsInTime) {
             "   0.500s  n1        appends entry 50 to orders-0\n"
             "!  0.505s  writer 0  is told offset 500\n"
             "*  0.511s  n2        loses power; at 0.551s it starts\n"
-            "   0.601s  n2 n3     each truncates entry 50 (n3 at 0.602s)\n"
+            "   0.602s  n2 n3     each truncates entry 50 (n2 at 0.601s)\n"
             "!  2.000s  reader 0  finds nothing\n");
 }
 
@@ -154,6 +156,199 @@ TEST(Explain, NamesFromAScenarioStayText) {
   const auto parsed = nlohmann::json::parse(json);
   EXPECT_EQ(parsed["explanation"][1]["note"], 0);
   EXPECT_EQ(parsed["notes"][0]["values"]["term"], 3);
+}
+
+// The sentences that the walk reaches, in its order. No ranked note fills a gap here.
+std::vector<std::string> walked(const HandMade& run, const Violation& violation, size_t count = 14,
+                                bool is_stuck = false) {
+  std::vector<std::string> texts;
+  walk_causes(NoteLinks(run.recording, run.recording.notes.size()), violation, is_stuck,
+              [&](size_t index) {
+                texts.push_back(run.recording.notes[index].note.text);
+                return texts.size() < count;
+              });
+  return texts;
+}
+
+std::vector<std::string> causes_of_last(const HandMade& run) {
+  const NoteLinks links(run.recording, run.recording.notes.size());
+  std::vector<std::string> texts;
+  for (const LinkedNote* cause : links.causes(links.notes().back()))
+    if (cause != nullptr) texts.push_back(cause->text());
+  return texts;
+}
+
+Subject orders_entry(int64_t index) { return subject::entries("orders-0", index, index); }
+Subject orders_log() { return subject::log("orders-0"); }
+
+TEST(ExplainCauses, BeginsWithTheLastChangeAtEachFactHoweverOld) {
+  HandMade run;
+  const Subject group = subject::group("g");
+  run.add(1, 0, "offset.commit", "stores 1", {group});
+  run.add(2, 0, "offset.commit", "stores 2", {group});
+  run.add(4, 1, "offset.commit", "stores 3", {group});
+  run.add(5, 0, "offset.commit", "stores 4", {group});
+  for (int64_t ms = 90'000; ms < 90'100; ++ms) run.add(ms, 1, "offset.fetch", "reads", {group});
+  const Violation wrong =
+      Violation("x", "").about(group).seen("n1", "", Instant{} + 3_ms).seen("n2", "");
+  EXPECT_THAT(walked(run, wrong, 3), ElementsAre("stores 3", "reads", "stores 2"));
+}
+
+TEST(ExplainCauses, ReplicationDoesNotHideTheDecisionOfAGroup) {
+  HandMade run;
+  run.add(1, 0, "offset.commit", "stores", {orders_entry(4), subject::group("g")});
+  run.add(2, 0, "raft.commit", "commits", {orders_entry(4)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(orders_entry(4)).about(subject::group("g"))),
+              ElementsAre("stores"));
+}
+
+TEST(ExplainCauses, TranslatesASubjectThatOnlyClientsKnow) {
+  HandMade run;
+  const Subject transaction{"transaction", "21"};
+  run.add(1, 2, "client.begin", "begins", {transaction, subject::producer(7)});
+  run.add(2, 0, "txn.prepare", "prepares", {subject::producer(7)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(transaction)), ElementsAre("prepares"));
+}
+
+TEST(ExplainCauses, FollowsAChainOfCausesToOtherSubjects) {
+  HandMade run;
+  run.add(1, 0, "node.clearance", "allows");
+  run.add(2, 0, "partition.retention", "proposes", {orders_log()});
+  run.add(3, 1, "partition.log_start", "deletes", {orders_entry(4)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(orders_entry(4))),
+              ElementsAre("deletes", "proposes", "allows"));
+}
+
+TEST(ExplainCauses, ShowsTheOrdinaryStepThatSetsOffAChecker) {
+  HandMade run;
+  run.add(1, 0, "wal.sync", "syncs", {orders_entry(4)});
+  Violation wrong = Violation("x", "n1 errs").about(orders_entry(4));
+  wrong.at = Instant{} + 1_ms;
+  EXPECT_THAT(walked(run, wrong), ElementsAre("syncs"));
+}
+
+TEST(ExplainLinks, AFailedWriteLeadsToTheFaultOfItsLeader) {
+  HandMade run;
+  run.add(1, 0, "world.fault", "is cut off");
+  run.add(2, 0, "partition.unacknowledged", "gives up", {orders_entry(4)});
+  EXPECT_THAT(causes_of_last(run), ElementsAre("is cut off"));
+}
+
+TEST(ExplainCauses, ShowsTheOriginOfAnEntry) {
+  HandMade run;
+  for (const std::string step : {"makes", "copies", "drops"})
+    run.add(1, 0, "a." + step, step, {orders_entry(4)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(orders_entry(4)), 2),
+              ElementsAre("drops", "makes"));
+}
+
+TEST(ExplainCauses, ShowsTheFirstEntryThatReplicasApplyDifferently) {
+  HandMade run;
+  for (const int64_t index : {1, 2, 3})
+    for (const int32_t node : {0, 1})
+      run.add(index, node, "partition.apply_marker",
+              fmt::format("{} gives {}", index, index > 1 ? node : 0), {orders_entry(index)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(orders_log())),
+              ElementsAre("2 gives 0", "2 gives 1"));
+}
+
+TEST(ExplainCauses, ShowsWhereTwoLogsDiverged) {
+  HandMade run;
+  for (const int64_t index : {4, 5, 6})
+    run.add(1, 0, "raft.propose", fmt::format("proposes {}", index), {orders_entry(index)});
+  run.add(2, 1, "raft.open_term", "opens with 5", {orders_entry(5)});
+  run.add(3, 1, "raft.propose", "proposes another 6", {orders_entry(6)});
+  EXPECT_THAT(walked(run, Violation("x", "").about(orders_entry(6))),
+              ElementsAre("opens with 5", "proposes 5"));
+}
+
+TEST(ExplainCauses, ShowsWhereAWaitBeganAndTheLastAttemptToEndIt) {
+  HandMade run;
+  for (const int term : {1, 2, 3})
+    run.add(term, 1, "raft.doubt", fmt::format("doubts in {}", term), {orders_log()});
+  run.add(4, 0, "raft.replicate", "sends", {orders_entry(9)}).value("to", 2);
+  EXPECT_THAT(walked(run, Violation("liveness", "n2 lacks orders-0"), 2, /*is_stuck=*/true),
+              ElementsAre("doubts in 1", "sends"));
+}
+
+TEST(ExplainCauses, NamesTheUnmetConditionOfAStartAndFoldsEqualWaits) {
+  HandMade run;
+  run.add(1, 1, "controller.open", "opens");
+  const Violation slow = completed(Violation("slow-start", "broker 2 does not serve"));
+  EXPECT_THAT(run.explained(slow), HasSubstr("waiting: n2: has not registered"));
+  run.add(2, 1, "node.serve", "serves");
+  EXPECT_THAT(run.explained(slow), Not(HasSubstr("waiting")));
+  EXPECT_THAT(run.explained(slow, {.waits = {"n1: is down", "n3: is down"}}),
+              HasSubstr("waiting: n1 n3: is down\n"));
+}
+
+TEST(ExplainCauses, FollowsTheNamesInAViolation) {
+  HandMade run;
+  run.add(1, 0, "balance.plan", "plans");
+  run.add(2, 0, "api.dispatch", "receives DeleteTopics");
+  run.add(3, 0, "a.b", "goes on");
+  EXPECT_THAT(walked(run, Violation("balance-wrong", "DeleteTopics fails")),
+              ElementsAre("goes on", "receives DeleteTopics", "plans"));
+}
+
+TEST(ExplainCauses, FollowsAnElectionToTheFaultOfTheFormerLeader) {
+  HandMade run;
+  run.add(1, 0, "raft.open_term", "opens term 1", {orders_entry(1)});
+  run.add(2, 0, "world.pause", "is paused");
+  run.add(3, 2, "world.kill", "is killed");
+  run.add(4, 1, "raft.open_term", "opens term 2", {orders_entry(2)});
+  EXPECT_THAT(walked(run, Violation("x", "n2 misreads orders-0")),
+              testing::Contains("opens term 2"));
+  EXPECT_THAT(causes_of_last(run), ElementsAre("is paused"));
+}
+
+TEST(ExplainCauses, AWindowGetsItsLinesFirst) {
+  EXPECT_THAT(
+      with_truncation().explained(
+          lost_offset(), {.window = std::pair(Instant{} + 1_s, Instant{} + 1_s), .lines = 6}),
+      HasSubstr("entry 100 to orders-0"));
+}
+
+TEST(ExplainLinks, AStepFollowsTheEarlierStepOfItsFiber) {
+  HandMade run;
+  run.add(1, 0, "a.plan", "plans", {orders_log()}, "worker");
+  run.add(2, 0, "a.plan", "plans another log", {subject::log("orders-1")}, "worker");
+  run.add(3, 0, "a.plan", "plans elsewhere", {orders_log()}, "other");
+  run.add(4, 0, "a.act", "acts", {orders_log()}, "worker");
+  EXPECT_THAT(causes_of_last(run), ElementsAre("plans"));
+}
+
+TEST(ExplainLinks, AReceivedMessageLeadsToItsSender) {
+  HandMade run;
+  for (const int message : {1, 2})
+    run.add(1, 0, "a.send", fmt::format("sends {}", message), {orders_log()})
+        .value("to", 2)
+        .value("message", message);
+  run.add(2, 1, "a.take", "takes", {orders_log()}).value("from", 1).value("message", 1);
+  EXPECT_THAT(causes_of_last(run), ElementsAre("sends 1"));
+}
+
+TEST(ExplainLinks, ALoadLeadsToTheRestartAndToTheSave) {
+  HandMade run;
+  run.add(1, 0, "partition.save_producers", "saves", {orders_entry(4)});
+  run.add(2, 0, "world.kill", "is killed");
+  run.add(3, 0, "partition.load_producers", "loads", {orders_entry(4)});
+  EXPECT_THAT(causes_of_last(run), ElementsAre("is killed", "saves"));
+}
+
+TEST(ExplainLinks, AnAlarmLeadsToTheDamageAndThatToTheWrite) {
+  HandMade run;
+  run.add(1, 0, "a.write", "writes", {subject::file("state")});
+  run.add(2, 0, "world.loss", "loses", {subject::file("state")});
+  EXPECT_THAT(causes_of_last(run), ElementsAre("writes"));
+  run.add(3, 0, "world.loss", "loses another", {subject::file("other")});
+  run.add(4, 0, "world.warning", "cannot read state");
+  EXPECT_THAT(causes_of_last(run), ElementsAre("loses"));
+}
+
+TEST(ExplainLinks, TheTablesNameOnlyKindsThatExist) {
+  for (const std::string_view kind : explained_kinds())
+    EXPECT_NE(NoteKind::find(kind), nullptr) << kind;
 }
 
 TEST(Facts, AFailureOfLivenessGetsACauseAndSubjectsFromItsText) {

@@ -68,7 +68,8 @@ Violation completed(Violation violation) {
   }
   // A broker that is stuck, and not on one partition, waits for the cluster's metadata.
   const auto is_machine = [](const Subject& subject) { return subject.kind == "machine"; };
-  if (violation.invariant == "liveness" && !violation.subjects.empty() &&
+  const bool is_stuck = violation.invariant == "liveness" || violation.invariant == "slow-start";
+  if (is_stuck && !violation.subjects.empty() &&
       std::ranges::all_of(violation.subjects, is_machine))
     violation.subjects.push_back(subject::log(kMetadataPartition.text()));
   return violation;

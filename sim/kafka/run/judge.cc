@@ -67,7 +67,8 @@ std::optional<Violation> Run::check_trims() const {
 void Run::blame(std::optional<Violation> violation) {
   if (failed() || !violation) return;
   if (!violation->at) violation->at = world_.now();
-  if (violation->invariant == "liveness" || violation->invariant == "livelock")
+  if (violation->invariant == "liveness" || violation->invariant == "livelock" ||
+      violation->invariant == "slow-start")
     report_.waits = what_machines_wait_for(cluster_, workload_);
   report_.violation = completed(*std::move(violation));
 }

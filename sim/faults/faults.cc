@@ -95,7 +95,8 @@ Result<> parse_trigger(std::string_view text, Trigger& trigger) {
       (!parse_number(text.substr(mark + 1), count) || count < 1 || count > UINT32_MAX))
     return fail(Errc::kInvalid, fmt::format("when={} needs a number from 1 after the #", text));
   trigger.count = static_cast<uint32_t>(count);
-  if (NoteKind::find(trigger.note) != nullptr) return {};
+  for (const NoteKind* kind : NoteKind::all())
+    if (trigger.matches(kind->name())) return {};
   std::vector<std::string> known;
   for (const NoteKind* kind : NoteKind::all()) known.emplace_back(kind->name());
   return fail(Errc::kInvalid, fmt::format("there is no kind of note \"{}\"{}", trigger.note,

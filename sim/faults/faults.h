@@ -103,9 +103,12 @@ uint32_t nodes_needed(FaultKind kind);
 /// The fault strikes the server that makes the note. If its kind needs one node, `nodes` limits
 /// whose notes count. If it needs more, that server is the first, and `nodes` are the others.
 struct Trigger {
-  std::string note;    ///< The name of a NoteKind.
+  /// The name of a NoteKind, or the beginning of names and a star. With a star only the first note
+  /// of each kind counts, so that frequent steps do not hide rare ones.
+  std::string note;
   uint32_t count = 1;  ///< 1 is the first such note.
   Duration delay{};    ///< 0: the fault strikes as soon as the fiber that made the note waits.
+  bool matches(std::string_view kind) const;
   bool operator==(const Trigger&) const = default;
 };
 

@@ -67,7 +67,7 @@ class Nemesis {
  private:
   struct NoteWait {
     Fault fault;
-    const NoteKind* kind;
+    std::vector<bool> awaited;  ///< By NoteKind::slot().
     uint32_t notes_left;
   };
   struct FiberSearch {

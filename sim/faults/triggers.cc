@@ -9,10 +9,19 @@
 
 namespace taffrail::sim {
 
+bool Trigger::matches(std::string_view kind) const {
+  if (!note.ends_with('*')) return kind == note;
+  if (note == "*") return !kind.starts_with("world.");
+  return kind.starts_with(std::string_view(note).substr(0, note.size() - 1));
+}
+
 void Nemesis::await_note(const Fault& fault) {
-  const NoteKind* awaited = NoteKind::find(fault.when->note);
-  CHECK(awaited != nullptr, "a fault waits for a kind of note that the program has");
-  note_waits_.push_back({fault, awaited, fault.when->count});
+  std::vector<bool> awaited(NoteKind::all().size());
+  for (const NoteKind* kind : NoteKind::all())
+    awaited[kind->slot()] = fault.when->matches(kind->name());
+  CHECK(std::ranges::count(awaited, true) > 0,
+        "a fault waits for a kind of note that the program has");
+  note_waits_.push_back({fault, std::move(awaited), fault.when->count});
   if (std::exchange(hears_notes_, true)) return;
   earlier_on_note_ =
       std::exchange(world_.on_note, [this](const NoteKind& kind, NodeId node, Task* fiber) {
@@ -22,13 +31,16 @@ void Nemesis::await_note(const Fault& fault) {
 }
 
 void Nemesis::see_note(const NoteKind& kind, NodeId node, Task* fiber) {
-  if (std::ranges::find(note_waits_, &kind, &NoteWait::kind) == note_waits_.end()) return;
+  const auto awaits = [&](const NoteWait& wait) { return wait.awaited[kind.slot()]; };
+  if (std::ranges::none_of(note_waits_, awaits)) return;
   const auto machine =
       static_cast<uint32_t>(std::ranges::find(machines_, node) - machines_.begin());
   std::vector<Fault> due;
-  for (NoteWait& wait : note_waits_)
-    if (wait.kind == &kind && counts_for(wait.fault, machine, fiber) && --wait.notes_left == 0)
-      due.push_back(wait.fault);
+  for (NoteWait& wait : note_waits_) {
+    if (!awaits(wait) || !counts_for(wait.fault, machine, fiber)) continue;
+    if (wait.fault.when->note.ends_with('*')) wait.awaited[kind.slot()] = false;
+    if (--wait.notes_left == 0) due.push_back(wait.fault);
+  }
   std::erase_if(note_waits_, [](const NoteWait& wait) { return wait.notes_left == 0; });
   // A hold makes a note itself, which comes back here.
   for (Fault& fault : due) trigger(std::move(fault), machine, fiber);

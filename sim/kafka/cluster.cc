@@ -14,6 +14,7 @@
 #include "node/shard.h"
 #include "registry/known_ids.h"
 #include "security/credentials.h"
+#include "sim/kafka/workloads/stuck.h"
 
 namespace taffrail::sim {
 namespace {
@@ -274,6 +275,7 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
   // A replica of a busy partition is often behind, which must not hide a lasting reason.
   std::string behind;
   for (const auto& [id, topic] : image->topics()) {
+    if (topic.name == kStuckName) continue;
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionKey key{id, static_cast<int32_t>(p)};
       Partition* leader = newest_leader(*this, key);

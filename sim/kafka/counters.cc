@@ -19,6 +19,7 @@ enum class Among : uint8_t {
   kLogins,    ///< The rate holds with --secure. Without it, only some small scenarios have logins.
   kTls,       ///< Likewise, and fewer have TLS.
   kRegistry,  ///< Only runs with --registry raise the counter.
+  kOperator,  ///< Only runs with --operator raise the counter.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kFragile,   ///< Only campaigns without flags draw fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
@@ -70,6 +71,10 @@ constexpr LeastRate kLeastRates[] = {
     {"holes punched", 8},
     {"write-ahead files grown", 20},
     {"quotas set", 25},
+    {"administer", 4, Among::kOperator},
+    {"orders carried out", 8, Among::kOperator},
+    {"orders refused", 8, Among::kOperator},
+    {"items left stuck", 0},
     {"records deleted", 35},
     {"groups", 60},
     {"counts told", 60},
@@ -160,6 +165,9 @@ constexpr LeastRate kLeastRates[] = {
     {"schema ids accepted", 10, Among::kRegistry},
     {"schema ids refused", 10, Among::kRegistry},
     {"records produced over HTTP", 14, Among::kRegistry},
+    {"records piped", 10, Among::kRegistry},
+    {"records read over HTTP", 10, Among::kRegistry},
+    {"offsets committed over HTTP", 10, Among::kRegistry},
 
     {"heal", 4},
     {"hold", 6},
@@ -214,13 +222,14 @@ constexpr LeastRate kLeastRates[] = {
 
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
+  if (among == Among::kOperator) return choices.contains("--operator") ? 1 : 0;
   // The registry's clients replace most others, and its runs have no themes.
   if (choices.contains("--registry") || among == Among::kRegistry)
     return choices.contains("--registry") && among == Among::kRegistry ? 1 : 0;
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
   if (among == Among::kQueues) return choices.contains("--queues") ? 1 : kSeedsPerQueues * 2;
-  if (among == Among::kFragile) return choices.size() > choices.count("--stretch") ? 0 : 1;
+  if (among == Among::kFragile) return choices.empty() ? 1 : 0;
   if (among == Among::kWithoutLogins) return secure || large ? 0 : 1;
   if (among == Among::kLogins || among == Among::kTls) {
     // The access clients cannot run beside transactional programs, and seldom beside a group.

@@ -23,6 +23,11 @@ constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "bla
 
 constexpr std::string_view kRuinNames[] = {"wal", "segment", "snapshot", "disk"};
 
+constexpr std::string_view kErrandNames[] = {"configs", "topics", "backup", "survey",
+                                             "moves",   "voters", "drain",  "roll"};
+constexpr FaultWord kErrandWords[] = {{"what", kErrandNames}};
+constexpr std::string_view kCutNames[] = {"reset", "stall"};
+constexpr FaultWord kCutWords[] = {{"how", kCutNames}};
 constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
 constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};
 constexpr FaultWord kAimWords[] = {
@@ -38,8 +43,8 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kHarm, "harm", 0, kAimWords},
     {KafkaFault::kAmbush, "ambush", 0, kPlanWords},
     {KafkaFault::kRuin, "ruin", 1, kRuinWords},
-    {KafkaFault::kDepose, "depose", 0},
-    {KafkaFault::kCutController, "cut_controller", 0},
+    {KafkaFault::kDepose, "depose", 0, kCutWords},
+    {KafkaFault::kCutController, "cut_controller", 0, kCutWords},
     {KafkaFault::kLoseAnswers, "lose_answers", 1},
     {KafkaFault::kGarble, "garble", 1},
     {KafkaFault::kStop, "stop", 1},
@@ -77,6 +82,7 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kStopBalancer, "stop_balancer", 0},
     {KafkaFault::kThrottle, "throttle", 0},
     {KafkaFault::kCrowdDisk, "crowd_disk", 1},
+    {KafkaFault::kAdminister, "administer", 0, kErrandWords},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

@@ -128,6 +128,9 @@ struct KafkaFault {
   /// A follower of partition `amount` gets no metadata for `duration`. It is made the leader once
   /// the configs of the queue of kSteadyGroup have changed there.
   static constexpr FaultKind kStaleLeader = model_fault(42);
+
+  /// The operator (sim/kafka/operator) runs an Errand, with `amount` requests within `duration`.
+  static constexpr FaultKind kAdminister = model_fault(43);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
@@ -147,6 +150,9 @@ inline constexpr int64_t kOfMetadata = -2;
 inline constexpr int64_t kOfTransactions = -3;
 inline constexpr int64_t kOfJobs = -5;
 inline constexpr int64_t kOfBooks = -6;
+
+/// What kAdminister does. It is the fault's first word.
+enum class Errand : uint8_t { kConfigs, kTopics, kBackup, kSurvey, kMoves, kVoters, kDrain, kRoll };
 
 /// The part of a log that kRuin damages. It is the fault's first word.
 enum class RuinIn : uint8_t { kWal, kSegment, kSnapshot, kDisk };

@@ -4,6 +4,7 @@
 
 #include "sim/kafka/simpler.h"
 #include "sim/kafka/themes/caching.h"
+#include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
@@ -79,16 +80,17 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--registry", "Put gateways and clients of their schema registry into every scenario"},
       {"--caching", "Put topics with write.caching into every scenario"},
       {"--queues", "Put share groups and their workers into every scenario"},
+      {"--operator", "Add an operator, cooperating faults and small limits"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
 }
 
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
-  Scenario drawn = choices.contains("--groups")                  ? Scenario::with_group(seed)
-                   : choices.contains("--large")                 ? large_scenario(seed)
-                   : choices.size() > choices.count("--stretch") ? ordinary_scenario(seed)
-                                                                 : Scenario::from_seed(seed);
+  Scenario drawn = choices.contains("--groups")  ? Scenario::with_group(seed)
+                   : choices.contains("--large") ? large_scenario(seed)
+                   : !choices.empty()            ? ordinary_scenario(seed)
+                                                 : Scenario::from_seed(seed);
   if (choices.contains("--registry") || choices.contains("--queues"))
     drawn = without_theme(std::move(drawn));
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();
@@ -97,6 +99,7 @@ TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
   if (choices.contains("--registry")) add_registry(drawn);
   if (choices.contains("--caching")) add_caching(drawn);
   if (choices.contains("--queues")) add_queues(drawn);
+  if (choices.contains("--operator")) add_operations(drawn);
   return trial_of(drawn.stretched(choices.contains("--stretch") ? choices.at("--stretch") : 1));
 }
 

@@ -13,9 +13,11 @@
 #include "crypto/release.h"
 #include "runtime/note.h"
 #include "sim/kafka/model.h"
+#include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
@@ -40,6 +42,7 @@ constexpr char kSecureMark = 's';
 constexpr char kRegistryMark = 'r';
 constexpr char kCachingMark = 'w';
 constexpr char kQueuesMark = 'q';
+constexpr char kOperatorMark = 'a';
 constexpr char kStretchMark = 'x';
 
 std::optional<uint64_t> number(std::string_view text) {
@@ -213,6 +216,7 @@ std::string Scenario::token() const {
     asked_for += kQueuesMark;
     add_queues(drawn);
   }
+  if (has_operations(*this)) asked_for += kOperatorMark;
   const int64_t by = length.ns / drawn.length.ns;
   return fmt::format("{}{}{}{}", kToken, seed, asked_for,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
@@ -233,6 +237,8 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool operates = digits.ends_with(kOperatorMark);
+  if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
   if (queues) digits.remove_suffix(1);
   const bool caches = digits.ends_with(kCachingMark);
@@ -265,6 +271,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   if (registers) add_registry(s);
   if (caches) add_caching(s);
   if (queues) add_queues(s);
+  if (operates) add_operations(s);
   return s.stretched(static_cast<uint32_t>(*by));
 }
 
@@ -470,6 +477,9 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
     return "there is no such topic without recreation";
   if (fault.kind == KafkaFault::kUpgrade && RunSettings(s).get("upgrade.from_level") < 0)
     return "no broker needs an upgrade without the setting upgrade.from_level";
+  if (fault.kind == KafkaFault::kAdminister && s.brokers > kOperatorBrokersMax)
+    return fmt::format("administer does nothing in a cluster of more than {} brokers",
+                       kOperatorBrokersMax);
   if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
   if (fault.kind == KafkaFault::kStallLogins && fault.amount > kStalledMax)

@@ -67,6 +67,8 @@ inline constexpr uint32_t kFirstPlacementStream = 58'500;
 inline constexpr uint32_t kFirstBookkeeperStream = 70'000;
 inline constexpr uint32_t kFirstArchivistStream = 71'000;
 inline constexpr uint32_t kFirstClerkStream = 72'000;
+inline constexpr uint32_t kFirstOperatorStream = 73'000;
+inline constexpr uint32_t kFirstStuckStream = 74'000;
 inline constexpr uint32_t kFirstQueueStream = 59'000;
 inline constexpr uint32_t kFirstStreamsGroupStream = 60'000;
 

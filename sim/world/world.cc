@@ -352,7 +352,8 @@ Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_
     return &add_note(kind, node, shard, fiber);
   ++noted_[kind.slot()];
   if (on_note && node) on_note(kind, *node, fiber);
-  return recording_ == nullptr ? nullptr : &add_note(kind, node, shard, fiber);
+  if (recording_ != nullptr) return &add_note(kind, node, shard, fiber);
+  return rehearsed_ && noted_[kind.slot()] == 1 ? &rehearsed_.emplace() : nullptr;
 }
 
 Note& World::add_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,

@@ -175,6 +175,9 @@ class World {
   /// Keeps all notes from now on in `recording`, which outlives the world; null: none.
   void record(Recording* recording);
   bool is_recording() const { return recording_ != nullptr; }
+  /// Words the first note of each kind without keeping it, so that a campaign finds a wording that
+  /// crashes.
+  void rehearse_notes() { rehearsed_.emplace(); }
   /// How often the step was taken so far, on all machines.
   uint64_t noted(const NoteKind& kind) const { return noted_[kind.slot()]; }
   /// If set, it is called for each note of a machine, with the fiber that makes it, if any.
@@ -218,6 +221,7 @@ class World {
   std::map<std::string, FaultPoint, std::less<>> points_;
   std::vector<uint64_t> noted_ = std::vector<uint64_t>(NoteKind::all().size());  // By slot.
   Recording* recording_ = nullptr;
+  std::optional<Note> rehearsed_;
   std::string replay_token_;
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "partition/partition_state.h"
+#include "partition/saved_state.h"
 #include "partition/schema_id_cache.h"
 #include "storage/store.h"
 
@@ -175,6 +176,7 @@ ByteCount Partition::size_bytes() const { return state_->log.size_bytes(); }
 RaftGroup* Partition::group() const { return state_->group; }
 Log& Partition::log() const { return state_->log; }
 const ProducerTable& Partition::producer_table() const { return state_->producers; }
+Slice Partition::encoded_state() const { return encode_state(*state_, Offset(0)); }
 bool Partition::awaits_producer_table() const { return state_->table_missing; }
 uint64_t Partition::entries_unsaved() const { return state_->entries_unsaved; }
 EntryId Partition::applied() const { return state_->applied; }

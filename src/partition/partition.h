@@ -275,6 +275,7 @@ class Partition {
   RaftGroup* group() const;
   Log& log() const;
   const ProducerTable& producer_table() const;
+  Slice encoded_state() const;  ///< For SavedState::decode().
   /// True while its snapshot is damaged and no other replica has sent one. The table is empty then.
   bool awaits_producer_table() const;
   EntryId applied() const;

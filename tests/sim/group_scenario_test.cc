@@ -82,6 +82,7 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
                                       {{"--groups", 1}},
                                       {{"--queues", 1}},
                                       {{"--groups", 1}, {"--queues", 1}, {"--stretch", 3}},
+                                      {{"--operator", 1}, {"--queues", 1}},
                                       {{"--secure", 1}, {"--registry", 1}, {"--queues", 1}},
                                       {{"--transactions", 1}, {"--compaction", 1}},
                                       {{"--large", 1}, {"--transactions", 1}, {"--stretch", 3}}};

@@ -49,7 +49,7 @@ const Edges& allowed() {
       {"sim_faults", {"sim_world"}},
       {"sim_explore", {"sim_faults"}},
       {"sim_viewer", {"sim_explore"}},
-      {"sim", {"sim_explore", "node", "admin", "gateway"}},
+      {"sim", {"sim_explore", "node", "admin", "gateway", "pipe"}},
       {"cli_base", {"runtime"}},
       {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
       {"cli", {"cli_base", "node", "monitoring", "gateway", "pipe", "posix"}},

@@ -25,6 +25,11 @@ void ask_deposed_leader(Stage& stage, uint32_t broker, const PartitionKey& key, 
     });
 }
 
+// With how=stall, the messages that are on their way arrive when the link is mended.
+Stage::Mend cut_link(Stage& stage, const Fault& fault, uint32_t from, uint32_t to) {
+  return fault.words[0] == 0 ? stage.reject(from, to, stage.draws(fault)) : stage.hold(from, to);
+}
+
 // Asks the present leader to hand the group over, until a broker that is `fit` leads.
 void move_leadership(Stage& stage, const PartitionKey& key, std::function<bool(uint32_t)> fit,
                      int attempts, std::function<void()> then) {
@@ -74,8 +79,8 @@ void depose(Stage& stage, const Fault& fault) {
   std::map<uint32_t, std::pair<Stage::Mend, Stage::Mend>> links;  // From the old leader, and back.
   for (uint32_t i = 0; i < stage.cluster.broker_count(); ++i) {
     if (i == *old) continue;
-    links[i].first = stage.reject(*old, i, draws);
-    links[i].second = stage.reject(i, *old, draws);
+    links[i].first = cut_link(stage, fault, *old, i);
+    links[i].second = cut_link(stage, fault, i, *old);
     stage.after(fault.duration, links[i].first);
     stage.after(fault.duration, links[i].second);
   }
@@ -125,7 +130,8 @@ void cut_controller(Stage& stage, const Fault& fault) {
   Stream& draws = stage.draws(fault);
   const uint32_t other = leaders[draws.draw(leaders.size(), "which leader")];
   stage.nemesis.took(fault.kind);
-  stage.after(fault.duration, stage.sever(*controller, other, draws));
+  stage.after(fault.duration, cut_link(stage, fault, *controller, other));
+  stage.after(fault.duration, cut_link(stage, fault, other, *controller));
 }
 
 void lose_answers(Stage& stage, const Fault& fault) {

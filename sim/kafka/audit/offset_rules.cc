@@ -1,6 +1,7 @@
 // Rules for committed offsets.
 #include "sim/kafka/audit/group_story.h"
 #include "sim/kafka/audit/items.h"
+#include "sim/kafka/queues/queue_options.h"
 
 namespace taffrail::sim {
 namespace {
@@ -75,6 +76,8 @@ bool may_commit(const Evidence& evidence, const GroupStory& story, const CommitI
   const Contact& by = commit.by;
   if (commit.metadata.size() > static_cast<size_t>(evidence.config.groups.offset_metadata_max))
     return false;
+  // The audit does not follow the members of a streams group, whose own client judges its commits.
+  if (story.id.starts_with(kQueueGroupPrefix)) return true;
   if (by.epoch < 0) {
     if (commit.producer != kNoProducer && by.member.empty() && !by.instance) return true;
     // The record that the last member has left may have been refused.

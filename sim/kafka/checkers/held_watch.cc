@@ -62,7 +62,7 @@ void HeldWatch::look(const PartitionKey& key, const RaftSent* sent) {
     taffrail::Node* node = cluster_.node(i);
     Partition* partition = node == nullptr ? nullptr : node->find_partition(key);
     if (partition == nullptr || partition->group() == nullptr) continue;
-    if (!partition->on_acknowledge) attach(*partition);
+    if (!partition->on_append) attach(*partition);
     Replica& replica = group.replicas[raft_of(*partition).self()];
     check_start(replica, *partition);
     follow_log(replica, *partition);

@@ -5,6 +5,7 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/keyed_log.h"
+#include "sim/kafka/workloads/stuck.h"
 #include "txn/service.h"
 
 namespace taffrail::sim {
@@ -14,7 +15,8 @@ std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
   for (const txn::Service* coordinator : shard.coordinators().all<txn::Service>()) {
     if (!coordinator->partition().is_leader()) continue;
     for (const auto& [id, transaction] : coordinator->table().all())
-      if (transaction.status == txn::Status::kOngoing || transaction.is_being_ended())
+      if (id != kStuckName &&
+          (transaction.status == txn::Status::kOngoing || transaction.is_being_ended()))
         return violated("I-T4 all ends",
                         "the transaction of {} is still {} on broker {}, long after its timeout",
                         id, txn::status_name(transaction.status), shard.id().value)

@@ -388,9 +388,11 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
   for (const ReplicaView& view : views_) {
     const Raft& raft = *view.raft;
     const LogView& log = raft.log();
-    if (raft.role() != Role::kLeader) continue;
-    if (raft.commit() > group.checker.committed())
+    // A leader that commits its own removal has stepped down by now.
+    if (raft.commit() > group.checker.committed() &&
+        (raft.role() == Role::kLeader || group.leaderships.contains({view.id, raft.term()})))
       group.members = log.configuration_at(raft.commit());
+    if (raft.role() != Role::kLeader) continue;
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "client/coordinator_link.h"
+#include "client/group_admin.h"
+#include "protocol/offset_commit.h"
 #include "protocol/streams_group_heartbeat.h"
 #include "sim/kafka/queues/group_coordinator.h"
 #include "sim/kafka/queues/queue_options.h"
@@ -48,7 +50,7 @@ class StreamsWorkload final : public ClientActivity {
   std::optional<Violation> finish() override;
   std::vector<Violation> judge() override {
     if (auto wrong = history_.check()) return {*std::move(wrong)};
-    return {};
+    return ClientActivity::judge();
   }
 
  private:
@@ -68,6 +70,7 @@ class StreamsWorkload final : public ClientActivity {
   void live(Client& c, uint32_t number, bool is_calm);
   int64_t coordinator_term(uint32_t broker) const;
   std::optional<std::string> why_not_converged() const;
+  void try_commits(Client& c);
 
   const StreamsWorkloadOptions options_;
   StreamsHistory history_;
@@ -97,6 +100,7 @@ StreamsWorkload::Request StreamsWorkload::request_of(const Member& member) const
       {.subtopology_id = "1",
        .state_changelog_topics = {{history_.group + "-changelog", 0, options_.replicas}},
        .repartition_source_topics = {{repartition, 0, options_.replicas}}});
+  if (options_.commits) parts[0].copartition_groups = {{.source_topics = {0}}};
   return request;
 }
 
@@ -188,6 +192,33 @@ std::optional<std::string> StreamsWorkload::why_not_converged() const {
   return fmt::format("{} of {} tasks are active", active.size(), tasks);
 }
 
+// In a group that has converged, a member may commit exactly the partitions of its own tasks.
+void StreamsWorkload::try_commits(Client& c) {
+  using enum protocol::ErrorCode;
+  const auto connection = connect(c, broker_of_group(cluster_, history_.group).value_or(0));
+  if (!connection) return;
+  for (const auto& [number, member] : std::map(members_)) {
+    const auto partition = static_cast<int32_t>(c.draws.draw(options_.partitions, "partition"));
+    const int32_t ahead = c.draws.hits(1, 3, "another epoch")
+                              ? static_cast<int32_t>(c.draws.draw_between(-1, 1, "by"))
+                              : 0;
+    protocol::OffsetCommitRequest request{history_.group, member.epoch + ahead, member.id};
+    request.topics.push_back(
+        {options_.topic, id_of_topic(options_.topic), {{partition, Offset(number)}}});
+    const auto answer = (*connection)->call(c.task, request, c.in(2_s));
+    const auto group = client::GroupAdmin(c.view).describe(c.task, history_.group, c.in(2_s));
+    if (!answer || !group || group->epoch != member.epoch) return;
+    const auto code = answer->topics.at(0).partitions.at(0).error_code;
+    const bool runs = member.running.contains({"0", partition});
+    if (code == kNone ? !runs || ahead > 0 : code == kStaleMemberEpoch && runs && ahead == 0)
+      blame(violated(code == kNone ? "not-refused" : "wrongly-refused",
+                     "{} is in epoch {} and {} task 0_{}, and its commit in epoch {} gets {}",
+                     member.id, member.epoch, runs ? "runs" : "does not run", partition,
+                     member.epoch + ahead, protocol::error_name(code))
+                .about(subject::group(history_.group)));
+  }
+}
+
 std::optional<Violation> StreamsWorkload::finish() {
   if (auto stuck = await_clients()) return stuck;
   int16_t serving = 0;
@@ -203,7 +234,14 @@ std::optional<Violation> StreamsWorkload::finish() {
   }
   for (int i = 0; i < 600 && why_not_converged() && !world_.failure(); ++i) world_.run_for(100_ms);
   const std::optional<std::string> why = why_not_converged();
-  is_over_ = true;
+  is_over_ = !options_.commits;
+  if (options_.commits)
+    spawn("streams/end", [this](Client& c) {
+      if (!why_not_converged()) try_commits(c);
+      is_over_ = true;
+      if (c.runtime.sleep_for(c.task, 200_ms))
+        (void)client::GroupAdmin(c.view).remove(c.task, history_.group, c.in(1_s));
+    });
   if (why)
     return violated("liveness", "the streams group does not converge: {}", *why)
         .about(subject::group(history_.group));

@@ -18,6 +18,7 @@ struct StreamsWorkloadOptions {
   int16_t replicas = 0;
   Duration session_timeout = 2_s;
   Duration length = 10_s;
+  bool commits = false;  ///< At the end the members commit offsets, and the group is deleted.
 };
 
 std::unique_ptr<Activity> make_streams_workload(SimCluster& cluster,

@@ -19,6 +19,7 @@ struct Gateways::Process {
   gateway::Gateway server;
   Event stopping;
   bool has_stopped = false;
+  Scope beside;
   Scope scope;
 };
 
@@ -57,11 +58,16 @@ void Gateways::start() {
       auto process = std::make_shared<Process>(runtime, options_);
       processes_[i] = process;
       if (on_start) on_start();
+      if (beside)
+        runtime.spawn(process->beside, "beside",
+                      [this, i, &runtime](Task& task) { beside(task, runtime, i); });
       runtime.spawn(process->scope, "main", [p = process.get(), &runtime](Task& task) {
         if (const Result<> started = p->server.start(task); !started)
           runtime.stop_node("the gateway did not start: " + started.error().text());
         (void)p->stopping.wait(task);
         p->server.stop(task);
+        p->beside.cancel();
+        p->beside.join(task);
         p->has_stopped = true;
       });
       return process;

@@ -33,6 +33,8 @@ class Gateways {
 
   /// Called when a process of a gateway begins.
   std::function<void()> on_start;
+  /// If set, it runs in each process beside gateway `i`, and is cancelled when that stops.
+  std::function<void(Task&, Runtime&, uint32_t i)> beside;
 
  private:
   struct Process;

@@ -1,10 +1,13 @@
 // The activity of registry_workload.h. Only the files of this folder include it.
 #pragma once
 
+#include <array>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "base/internal_topics.h"
+#include "sim/kafka/audit/ledger.h"
 #include "sim/kafka/registry/gateways.h"
 #include "sim/kafka/registry/registry_judge.h"
 #include "sim/kafka/registry/registry_workload.h"
@@ -15,6 +18,11 @@ namespace taffrail::sim::schemas {
 inline constexpr const char* kTypedTopic = "typed";
 inline constexpr const char* kTypedSubject = "typed-value";
 inline constexpr const char* kPostedTopic = "posted";
+inline constexpr const char* kFeedTopic = "feed";
+inline constexpr int32_t kFeedPartitions = 2;
+inline constexpr Duration kUntilStopped = 3600_s;
+/// A broker whose clock has jumped back by over an hour would refuse every record for good.
+inline constexpr const char* kTimestampLimit = "message.timestamp.after.max.ms";
 
 class RegistryClients final : public ClientActivity {
  public:
@@ -28,6 +36,7 @@ class RegistryClients final : public ClientActivity {
   void count(std::map<std::string, uint64_t>& reached) const override;
 
  private:
+  using FeedPositions = std::array<size_t, kFeedPartitions>;
   /// A client with a connection to each gateway.
   struct User {
     Client& c;
@@ -52,7 +61,7 @@ class RegistryClients final : public ClientActivity {
   void operate(Client& c);
   bool create_topic(Client& c, const char* name, std::map<std::string, std::string> configs);
   bool adopt(Client& c);
-  const AppliedLog& log_of(std::string_view topic) const;
+  const AppliedLog& log_of(std::string_view topic, int32_t index = 0) const;
   Attempt::Moment moment() const;
   /// The offset below which the leader has removed the tombstones of the registry's topic.
   Offset forgotten_below() const;
@@ -87,6 +96,32 @@ class RegistryClients final : public ClientActivity {
   std::optional<Violation> check_typed(const RegistryLog& log) const;
   std::optional<Violation> check_posted() const;
 
+  // feed.cc
+  const Ledger& ledger_of(std::string_view topic, int32_t partition);
+  std::vector<LedgerRecord> readable(std::string_view topic, int32_t partition,
+                                     bool committed_only);
+  bool prepare_feed(Client& c);
+  void write_feed(Client& c);
+  void run_pipe(Task& task, Runtime& runtime, uint32_t gateway);
+  /// Blames an output that is not the next committed input. True if no output is missing.
+  bool check_piped();
+  void finish_feed();
+
+  // http_readers.cc
+  /// Errors: kClosed without a whole response; kNotFound for the status 404; kRefused for others.
+  Result<json::Value> call(User& u, http::Request request, const json::Value& body = {});
+  /// Pauses between two requests. False if the client has to end.
+  bool await_feed(Client& c);
+  void read_pages(User& u);
+  /// Returns 0 and then each position that the group has stored, in the order of the log. Blames a
+  /// position beyond the delivered records.
+  std::vector<size_t> check_commits(int32_t partition);
+  bool is_consumed();
+  /// `oldest_commit` is `acknowledged_` from before the consumer was created.
+  Result<> use_consumer(User& u, const std::string& path, bool auto_commits,
+                        FeedPositions oldest_commit);
+  void consume(User& u);
+
   const AppliedLogs& applied_;
   const RegistryOptions options_;
   const std::vector<std::string> subjects_{kTypedSubject, "a-value", "b-value"};
@@ -105,6 +140,17 @@ class RegistryClients final : public ClientActivity {
   int32_t last_serial_ = 1'000;  ///< Above those of foreign_batch().
   /// forgotten_below() at each start of a gateway.
   std::vector<Offset> forgotten_at_starts_;
+
+  std::map<client::TopicPartition, Ledger> ledgers_;
+  bool has_feed_ = false;  ///< The topics of pipes and consumers exist.
+  bool is_fed_ = false;    ///< The feed's last transaction has ended.
+  Event pipes_stop_;       ///< No fiber waits for it, so all machines can share it.
+  uint32_t readers_ = 0;
+  int32_t consumers_ = 0;
+  bool subscribes_ = false;
+  FeedPositions delivered_{};
+  size_t maybe_delivered_ = 0;    ///< The most records that lost responses have held.
+  FeedPositions acknowledged_{};  ///< The last acknowledged commit's index in check_commits().
 };
 
 }  // namespace taffrail::sim::schemas

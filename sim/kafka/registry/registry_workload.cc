@@ -19,8 +19,6 @@ const NoteKind kNoteRegistryAnswer("client.registry");
 constexpr uint32_t kRegistryUsers = 4;
 /// After the heal, the operator has this long to prepare the topics.
 constexpr Duration kPreparationTime = 60_s;
-/// A broker whose clock has jumped back by over an hour would refuse every record for good.
-constexpr const char* kTimestampLimit = "message.timestamp.after.max.ms";
 
 }  // namespace
 
@@ -31,15 +29,22 @@ RegistryClients::RegistryClients(SimCluster& cluster, const AppliedLogs& applied
       options_(std::move(options)),
       gateways_(cluster, options_.machines, options_.keyring) {
   gateways_.on_start = [this] { forgotten_at_starts_.push_back(forgotten_below()); };
+  if (options_.pipes) gateways_.beside = std::bind_front(&RegistryClients::run_pipe, this);
 }
 
 void RegistryClients::start() {
   gateways_.start();
   spawn("registry/operator", [this](Client& c) { operate(c); });
-  for (uint32_t i = 0; i < kRegistryUsers; ++i)
+  const bool feeds = options_.pipes || options_.consumers;
+  for (uint32_t i = 0; i < (feeds ? 1 : kRegistryUsers); ++i)
     spawn_user("registry/user", &RegistryClients::use_registry);
   if (options_.validates) spawn_user("registry/producer", &RegistryClients::produce_typed);
   if (options_.posts) spawn_user("registry/poster", &RegistryClients::post_records);
+  if (feeds) spawn("registry/feeder", [this](Client& c) { write_feed(c); });
+  if (!options_.consumers) return;
+  spawn_user("registry/reader", &RegistryClients::read_pages);
+  for (int32_t p = 0; p < kFeedPartitions; ++p)
+    spawn_user("registry/consumer", &RegistryClients::consume);
 }
 
 void RegistryClients::spawn_user(std::string name, void (RegistryClients::*body)(User&)) {
@@ -127,6 +132,7 @@ void RegistryClients::operate(Client& c) {
 }
 
 std::optional<Violation> RegistryClients::finish() {
+  finish_feed();
   const auto await_users = [this] {
     return world_.run_until([this] { return users_ == 0; }, 600_s);
   };
@@ -146,7 +152,7 @@ void RegistryClients::stop() {
   if (!std::exchange(is_over_, true)) gateways_.stop();
 }
 
-const AppliedLog& RegistryClients::log_of(std::string_view topic) const {
+const AppliedLog& RegistryClients::log_of(std::string_view topic, int32_t index) const {
   static const AppliedLog kEmpty;
   // The id is kept, because at times no broker serves. A replica applies nothing before its broker
   // has the topic's metadata.
@@ -155,7 +161,7 @@ const AppliedLog& RegistryClients::log_of(std::string_view topic) const {
     if (taffrail::Node* node = cluster_.node(i))
       for (const Partition* partition : node->partitions())
         if (partition->topic_name() == topic) id = partition->key().topic;
-  const auto found = applied_.find({id, 0});
+  const auto found = applied_.find({id, index});
   return id.is_zero() || found == applied_.end() ? kEmpty : found->second;
 }
 
@@ -191,6 +197,8 @@ void RegistryClients::end_attempt(Client& c, size_t index, std::optional<Answer>
 }
 
 std::vector<Violation> RegistryClients::judge() {
+  if (options_.pipes) check_piped();
+  for (int32_t p = 0; options_.consumers && p < kFeedPartitions; ++p) check_commits(p);
   const Offset first = is_ready_ ? adopted_end_ : Offset(INT64_MAX);
   const RegistryLog log(log_of(kTopic), first);
   std::vector<Violation> found;

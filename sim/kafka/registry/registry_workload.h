@@ -27,6 +27,9 @@ struct RegistryOptions {
   Duration tombstone_time;
   bool validates = false;  ///< A topic validates the schema ids of its records.
   bool posts = false;      ///< Records are produced over HTTP.
+  bool pipes = false;      ///< A pipe runs beside each gateway.
+  bool consumers = false;  ///< Records are read over HTTP.
+  int32_t offsets_partitions = 1;
 };
 
 /// `cluster` and `applied` outlive the result.

@@ -37,6 +37,13 @@ NodeConfig broker_config(const Scenario& scenario, const RunSettings& set) {
   if (const int64_t kept_ms = set.get("broker.tombstone_retention_ms"); kept_ms > 0)
     config.static_configs["log.cleaner.delete.retention.ms"] = std::to_string(kept_ms);
   config.static_configs["taffrail.trash.retention.ms"] = set.word("trash.retention_ms");
+  const auto limit = [&](std::string_view name, Duration& field) {
+    if (set.on(name)) field = Duration::from_ms(set.get(name));
+  };
+  limit("limits.slow_disk_ms", config.slow_disk_after);
+  limit("limits.idle_ms", config.server.idle_max);
+  if (set.on("limits.queue_memory_bytes"))
+    config.queues.memory = set.get<uint64_t>("limits.queue_memory_bytes");
   // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
   for (const FaultKind kind : {FaultKind::kBitRot, FaultKind::kMisdirected, FaultKind::kLostWrite})
     if (scenario.has(kind)) config.storage.sendfile = false;
@@ -183,12 +190,13 @@ DrawnCluster draw_cluster(const Scenario& scenario, const RunSettings& set) {
   shape.config.raft.heartbeat =
       shape.config.raft.election_min / set.get("raft.heartbeats_per_timeout");
   cluster.offsets_retention = offsets_retention(nature.clock, scenario);
+  const bool has_feed = set.on("registry.pipes") || set.on("registry.consumers");
   if (scenario.members > 0 || scenario.transactions > 0 || scenario.recreation ||
-      has_drawn_groups(scenario) || has_bookkeeper(scenario))
+      has_drawn_groups(scenario) || has_bookkeeper(scenario) || has_feed)
     configure_groups(scenario, set, cluster);
   configure_queues(scenario, set, shape.config);
   if (scenario.transactions > 0 || has_drawn_transactions(scenario) ||
-      has_queue_transactions(scenario) || has_bookkeeper(scenario))
+      has_queue_transactions(scenario) || has_bookkeeper(scenario) || has_feed)
     configure_transactions(set, shape.config);
   if ((scenario.idle_ids || scenario.has(KafkaFault::kOrphan)) && scenario.transactions == 0) {
     shape.config.transactions.partitions = 1;

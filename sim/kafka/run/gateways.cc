@@ -18,18 +18,21 @@ std::vector<NodeId> Run::all_machines() const {
 }
 
 void Run::add_gateways() {
-  activities_.push_back(
-      make_registry_workload(cluster_, inside_.applied(),
-                             {.machines = gateways_,
-                              .keyring = keyring_.get(),
-                              .replicas = workload_.options().replication_factor,
-                              .length = scenario_.length,
-                              .may_lack_brokers = scenario_.run == RunKind::kLiveness,
-                              .origin = settings_.get<SchemasOrigin>("registry.topic"),
-                              .segment_time = settings_.time("registry.segment_time"),
-                              .tombstone_time = settings_.time("registry.tombstone_time"),
-                              .validates = settings_.on("registry.validation"),
-                              .posts = settings_.on("registry.posts")}));
+  activities_.push_back(make_registry_workload(
+      cluster_, inside_.applied(),
+      {.machines = gateways_,
+       .keyring = keyring_.get(),
+       .replicas = workload_.options().replication_factor,
+       .length = scenario_.length,
+       .may_lack_brokers = scenario_.run == RunKind::kLiveness,
+       .origin = settings_.get<SchemasOrigin>("registry.topic"),
+       .segment_time = settings_.time("registry.segment_time"),
+       .tombstone_time = settings_.time("registry.tombstone_time"),
+       .validates = settings_.on("registry.validation"),
+       .posts = settings_.on("registry.posts"),
+       .pipes = settings_.on("registry.pipes"),
+       .consumers = settings_.on("registry.consumers"),
+       .offsets_partitions = drawn_.options.config.groups.offsets_partitions}));
 }
 
 // A heal starts only the brokers.

@@ -104,7 +104,8 @@ void Run::add_queues() {
                  .members = settings_.get<uint32_t>("streams.members"),
                  .replicas = has_stores ? load.replication_factor : int16_t{0},
                  .session_timeout = drawn_.options.config.groups.streams.session_timeout,
-                 .length = scenario_.length}));
+                 .length = scenario_.length,
+                 .commits = settings_.on("streams.commits")}));
 }
 
 }  // namespace taffrail::sim

@@ -29,6 +29,7 @@
 #include "sim/kafka/workloads/probes.h"
 #include "sim/kafka/workloads/raw_clients.h"
 #include "sim/kafka/workloads/recreation.h"
+#include "sim/kafka/workloads/stuck.h"
 #include "sim/kafka/workloads/transfers.h"
 #include "sim/kafka/workloads/upgrade.h"
 
@@ -98,6 +99,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   std::erase_if(scenario.faults, reseeds);
   world->set_replay_token(scenario.replay_command());
   observe(*world, options);
+  world->rehearse_notes();
   {
     Run run(*world, scenario, settings, report);
     run.trouble();
@@ -162,6 +164,7 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   if (scenario.has(KafkaFault::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
     retirements_.emplace(cluster_);
   add_activities();
+  add_operator();
   keep_ledger();
 }
 
@@ -193,6 +196,7 @@ void Run::add_activities() {
         make_clerk(cluster_, ledger(), work, load.replication_factor, scenario_.length));
   if (const auto keepers = settings_.get<uint32_t>("archive.keepers"))
     activities_.push_back(make_archivist(cluster_, keepers));
+  if (settings_.on("clients.stuck")) activities_.push_back(make_stuck(cluster_, scenario_));
   if (scenario_.raw_clients)
     activities_.push_back(std::make_unique<RawClients>(
         cluster_, workload_.history(), RawClientsOptions{load.topic, load.partitions}));
@@ -295,6 +299,8 @@ void Run::change_cluster(const Fault& fault) {
 }
 
 void Run::add_known_fault(const Fault& fault) {
+  // These errands excuse no delay and no election.
+  if (fault.kind == KafkaFault::kAdminister && Errand{fault.words[0]} <= Errand::kSurvey) return;
   known_faults_.push_back(fault);
   if (Profile::damages(fault.kind) && fault.nodes.front() < scenario_.brokers)
     note_damage(fault.nodes.front(), scenario_.run == RunKind::kAny);
@@ -368,6 +374,7 @@ bool Run::is_calm(const PartitionKey& key, Instant now) const {
                           f.kind == KafkaFault::kBigBatch;
     const bool lasts = Profile::damages(f.kind) || f.kind == KafkaFault::kRetire ||
                        f.kind == FaultKind::kRestartStorm || f.kind == KafkaFault::kRuin ||
+                       f.kind == KafkaFault::kAdminister ||
                        (is_aimed(f.kind) && f.kind != KafkaFault::kUpgrade);
     return !harmless && f.at <= now && (lasts || now < f.at + f.duration + recovers);
   });

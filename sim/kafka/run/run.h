@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "admin/findings.h"
 #include "sim/faults/nemesis.h"
 #include "sim/kafka/aimed/strikes.h"
 #include "sim/kafka/checkers/cluster_watch.h"
@@ -75,6 +76,14 @@ class Run {
   std::vector<NodeId> all_machines() const;
   void add_gateways();
   void restart_gateways();
+
+  // operated.cc
+  void add_operator();
+  /// Runs the world until the operator has done `work`.
+  void operate(const std::function<void(Task&, client::Cluster&)>& work);
+  void rotate_leaders();
+  void act_on(const admin::Finding& finding);
+  void follow_health();
 
   // heal.cc
   void await_writers();

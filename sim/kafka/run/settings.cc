@@ -14,6 +14,7 @@
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
+#include "sim/kafka/workloads/stuck.h"
 
 namespace taffrail::sim {
 namespace {
@@ -92,6 +93,8 @@ int64_t draw_trash_retention(Stream& draws, const Scenario& s) {
 }
 
 bool has_gateways(const Scenario& s) { return gateway_count(s) > 0; }
+// A pipe or a consumer whose offsets have expired would rightly start over.
+bool may_read_feed(const Scenario& s) { return has_gateways(s) && s.retention == Duration{}; }
 bool damages_a_minority(const Scenario& s) { return s.run != RunKind::kAny; }
 bool has_own_link_rate(const Scenario& s) { return s.link_rate == 0; }
 
@@ -169,6 +172,13 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("broker.housekeeping", 1_s, 100_ms, 10_s),
     number_setting("broker.requests_before_move", 64, 1, 1024),
     number_setting("trash.retention_ms", 0, 0, 86'400'000, nullptr, draw_trash_retention),
+    // For these limits, 0 leaves the broker's default.
+    number_setting("limits.slow_disk_ms", 0, 0, 60'000),
+    number_setting("limits.idle_ms", 0, 0, 600'000),
+    number_setting("limits.queue_memory_bytes", 0, 0, 1 << 30, has_queues),
+    // The checks of sim/kafka/checkers/state_watch.h run. The fault `administer` implies them.
+    switch_setting("states"),
+
     number_setting("shards.n1", 1, 1, 8, has_own_shards<1>),
     number_setting("shards.n2", 1, 1, 8, has_own_shards<2>),
     number_setting("shards.n3", 1, 1, 8, has_own_shards<3>),
@@ -185,7 +195,7 @@ constexpr RunSetting kRunSettings[] = {
                    [](const Scenario& s) {
                      return s.run != RunKind::kLiveness && s.replicas == 3 && s.seeds != 1;
                    }),
-    number_setting("topic.min_insync_replicas", 1, 1, 2),
+    number_setting("topic.min_insync_replicas", 1, 1, 3),
     number_setting("topic.retention_bytes", -1, -1, INT32_MAX),
     word_setting("topic.compression", kCodecWords),
     word_setting("topic.write_caching", kCachingWords),
@@ -237,6 +247,9 @@ constexpr RunSetting kRunSettings[] = {
     // What the client of sim/kafka/workloads/clerk.h does with the topic of the queues' workers.
     word_setting("clients.clerk", kClerkWords,
                  [](const Scenario& s) { return has_bookkeeper(s) && !has_queues(s); }),
+    // The client of sim/kafka/workloads/stuck.h runs.
+    switch_setting("clients.stuck",
+                   [](const Scenario& s) { return broker_that_goes(s) && !has_logins(s); }),
     // The files of so many brokers keep old records (sim/kafka/workloads/archivist.h).
     number_setting("archive.keepers", 0, 0, 100,
                    [](const Scenario& s) { return s.run == RunKind::kSurvivable; }),
@@ -257,6 +270,8 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("registry.tombstone_time", 100_ms, {}, 3600_s, has_gateways),
     switch_setting("registry.validation", has_gateways),
     switch_setting("registry.posts", has_gateways),
+    switch_setting("registry.pipes", may_read_feed),
+    switch_setting("registry.consumers", may_read_feed),
 
     // The workers of a share group (sim/kafka/queues). The other settings need at least one.
     number_setting("queues.workers", 0, 0, 16),
@@ -290,6 +305,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("queues.changes", 0, 0, 100, has_queues),
     number_setting("queues.redrivers", 0, 0, 4, has_queues),
     number_setting("streams.members", 0, 0, 16),
+    switch_setting("streams.commits", has_streams_group),
     number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
 
     // The balancer runs (sim/kafka/workloads/balancing.h).
@@ -307,7 +323,9 @@ constexpr RunSetting kRunSettings[] = {
                    [](const Scenario& s) { return s.directories > 1; }),
     // The brokers start with this limit on their level of formats; -1: they have none.
     number_setting("upgrade.from_level", -1, -1, 4, may_be_upgraded),
-    // After the heal all brokers lose power once more.
+    // After the heal each replica leads in turn, and the operator follows the advice of health.
+    switch_setting("end.rotation"),
+    switch_setting("end.health", [](const Scenario& s) { return s.run != RunKind::kLiveness; }),
     switch_setting("end.quick_writers", nullptr,
                    [](Stream& draws, const Scenario&) -> int64_t {
                      return draws.hits(7, 8, "they are quick");
@@ -319,6 +337,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("end.trash_drill", nullptr, now_and_then<12, 1, 1>),
     // Likewise, through this LossDrill (sim/kafka/workloads/loss_drills.h).
     number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<8, 1, 6>),
+    // After the heal all brokers lose power once more.
     switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.
     number_setting("end.lost_majority", 0, 0, 3, may_lose_majority),

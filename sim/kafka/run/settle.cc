@@ -43,6 +43,7 @@ bool has_synced_all_commits(SimCluster& cluster, uint32_t broker) {
 }  // namespace
 
 void Run::settle() {
+  rotate_leaders();
   finish_group();
   for (const auto& activity : activities_)
     if (!failed() && !no_topic_ && !unavailable_)
@@ -51,6 +52,7 @@ void Run::settle() {
   await_scrub();
   lose_majority();
   await_leader_return();
+  follow_health();
   stop_clients();
   const auto gone = [&] {
     return workload_.readers_done() && std::ranges::all_of(activities_, &Activity::stopped);

@@ -43,6 +43,23 @@ class RegistryFaults {
     fault.nodes.insert(fault.nodes.end(), gateways_.begin(), gateways_.end());
   }
 
+  // A commit takes several round trips, and the fault may come after any of them.
+  void strike_pipe() {
+    constexpr const char* kSteps[] = {"pipe.commit", "pipe.commit", "pipe.commit",
+                                      "pipe.rewind", "pipe.begin",  "pipe.abort"};
+    strike_gateway();
+    Fault& fault = s_.faults.back();
+    fault.nodes = gateways_;
+    fault.when = Trigger{kSteps[draws_.draw(std::size(kSteps), "which step")]};
+    if (fault.kind != FaultKind::kHold)
+      fault.when->delay = 100_us * (int64_t{1} << draws_.draw(10, "how much later"));
+    // The commit succeeds, and the pipe gives up before it hears of that.
+    Fault& silence = add(FaultKind::kOneWay);
+    silence.duration = 2'200_ms;
+    silence.nodes = {some_gateway()};
+    silence.when = Trigger{"txn.prepare"};
+  }
+
   // The batch is in the leader's log, and its response is lost.
   void lose_response() {
     Fault& fault = add(FaultKind::kConnReset);
@@ -77,7 +94,8 @@ class RegistryFaults {
 };
 
 void draw_registry_settings(Scenario& s, Stream& draws) {
-  s.stated["registry.gateways"] = draws.draw_between(2, kGatewaysMax, "gateways");
+  const bool has_many = draws.hits(1, 6, "more than two gateways");
+  s.stated["registry.gateways"] = has_many ? draws.draw_between(3, kGatewaysMax, "gateways") : 2;
   auto origin = static_cast<SchemasOrigin>(draws.draw(3, "the origin of the topic"));
   // A gateway gives the topic three replicas, which may not have a majority among those that heal.
   if (origin == SchemasOrigin::kMissing && s.run == RunKind::kLiveness)
@@ -87,6 +105,10 @@ void draw_registry_settings(Scenario& s, Stream& draws) {
   s.stated["registry.tombstone_time"] = (1_ms * draws.draw_between(0, 300, "tombstones stay")).ns;
   s.stated["registry.validation"] = draws.hits(1, 3, "a topic validates") ? 1 : 0;
   s.stated["registry.posts"] = draws.hits(1, 4, "records over HTTP") ? 1 : 0;
+  // Their oracles need offsets that neither expire nor get lost.
+  if (s.retention == Duration{} && s.run != RunKind::kAny)
+    for (const char* name : {"registry.pipes", "registry.consumers"})
+      if (draws.hits(1, 3, "it reads the feed")) s.stated[name] = 1;
   // The registry's topic needs the newest level, so its clients would wait for the whole upgrade.
   if (draws.hits(1, 4, "an upgrade stays")) return;
   s.stated.erase("upgrade.from_level");
@@ -119,6 +141,7 @@ void add_registry(Scenario& s) {
   repeat(1, 5, &RegistryFaults::strike_gateway);
   repeat(-2, 5, &RegistryFaults::lose_response);
   repeat(-1, 2, &RegistryFaults::strike_leader);
+  if (s.stated.contains("registry.pipes")) repeat(1, 2, &RegistryFaults::strike_pipe);
   // These come last, because their draws change whenever the registry gets a new kind of note.
   repeat(0, 3, &RegistryFaults::strike_step);
   std::ranges::stable_sort(s.faults, {}, &Fault::at);

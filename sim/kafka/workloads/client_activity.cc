@@ -18,7 +18,7 @@ void ClientActivity::spawn(std::string name, std::function<void(Client&)> body) 
   ++running_;
   world_.spawn(cluster_.client(0), std::move(name),
                [this, body = std::move(body), &draws](Task& task, Runtime& runtime) {
-                 client::ClusterOptions options = cluster_.bootstrap();
+                 client::ClusterOptions options = access_ ? *access_ : cluster_.bootstrap();
                  options.connection.client_id = client_id_;
                  client::Cluster view(runtime, std::move(options));
                  Client c{task, runtime, view, draws};

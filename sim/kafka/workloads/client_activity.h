@@ -54,6 +54,7 @@ class ClientActivity : public Activity {
   World& world_;
   std::map<std::string, uint64_t> reached_;
   std::string client_id_ = client::ConnectionOptions().client_id;
+  std::optional<client::ClusterOptions> access_;  ///< Replaces SimCluster::bootstrap().
 
  private:
   uint32_t next_stream_;

@@ -1,0 +1,144 @@
+// The operator's part in a run: errands during the faults, and afterwards the turn of each replica
+// as the leader, and the advice of `cluster health`.
+#include <algorithm>
+
+#include "admin/health.h"
+#include "admin/trash.h"
+#include "controller/controller.h"
+#include "controller/setting_keys.h"
+#include "node/shard.h"
+#include "sim/kafka/checkers/inspect.h"
+#include "sim/kafka/checkers/state_watch.h"
+#include "sim/kafka/operator/operator.h"
+#include "sim/kafka/run/run.h"
+
+namespace taffrail::sim {
+namespace {
+
+// The groups in which `broker` votes, and which another broker leads.
+std::vector<PartitionKey> groups_to_take_over(SimCluster& cluster, uint32_t broker) {
+  std::vector<PartitionKey> keys;
+  const BrokerId id(static_cast<int32_t>(broker) + 1);
+  if (!cluster.serving(broker) || !takes_replicas(cluster.newest_controller()->image(), id))
+    return keys;
+  if (cluster.controller_count() == 0) keys.push_back(kMetadataPartition);
+  for (const Partition* partition : cluster.node(broker)->partitions())
+    keys.push_back(partition->key());
+  std::erase_if(keys, [&](const PartitionKey& key) {
+    const RaftGroup* own = cluster.replica(broker, key);
+    return own == nullptr || !own->configuration().is_voter(own->raft().self()) ||
+           (own->role() == Role::kLeader && own->commit_is_current());
+  });
+  return keys;
+}
+
+void ask_to_hand_over(SimCluster& cluster, const PartitionKey& key, BrokerId heir) {
+  const std::optional<uint32_t> leader = cluster.leader_of(key);
+  if (!leader) return;
+  for (BrokerShard* shard : cluster.node(*leader)->shards())
+    shard->run("operator/rotate", [=](Task&) {
+      RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
+      if (group != nullptr && group->role() == Role::kLeader)
+        (void)group->hand_over([=](BrokerId id) { return id == heir; });
+    });
+}
+
+}  // namespace
+
+// The operator finishes first, so that the cluster no longer changes under the others.
+void Run::add_operator() {
+  if (!settings_.on("states") && !scenario_.has(KafkaFault::kAdminister)) return;
+  auto watch = std::make_unique<StateWatch>(cluster_, inside_.applied(), ledger());
+  const MetadataStates& states = watch->metadata();
+  activities_.push_back(std::move(watch));
+  if (!scenario_.has(KafkaFault::kAdminister) || scenario_.brokers > kOperatorBrokersMax) return;
+  const bool may_reshape =
+      scenario_.run == RunKind::kSurvivable && !scenario_.has(KafkaFault::kRetire);
+  activities_.insert(
+      activities_.begin(),
+      make_operator(cluster_, states,
+                    {as_operator(), scenario_.length, workload_.options().replication_factor,
+                     may_reshape, [this](const Fault& step) { strike(step); }}));
+}
+
+void Run::operate(const std::function<void(Task&, client::Cluster&)>& work) {
+  inspect_on(world_, cluster_.client(0), [&](Task& task, Runtime& runtime) {
+    client::Cluster view(runtime, as_operator());
+    work(task, view);
+    view.close(task);
+  });
+}
+
+void Run::rotate_leaders() {
+  if (!settings_.on("end.rotation") || failed() || unavailable_ || no_topic_) return;
+  for (const uint32_t i : brokers_among(nemesis_.core())) {
+    const BrokerId id(static_cast<int32_t>(i) + 1);
+    std::vector<PartitionKey> left = groups_to_take_over(cluster_, i);
+    for (const Instant limit = world_.now() + 60_s; !left.empty() && check();) {
+      if (world_.now() > limit)
+        return blame(
+            violated("liveness",
+                     "broker {} does not take over {}, although it is a voter and is asked to",
+                     i + 1, left.front().text())
+                .about(subject::log(left.front().text())));
+      for (const PartitionKey& key : left) ask_to_hand_over(cluster_, key, id);
+      world_.run_for(50_ms);
+      const std::vector<PartitionKey> open = groups_to_take_over(cluster_, i);
+      std::erase_if(left,
+                    [&](const PartitionKey& key) { return std::ranges::count(open, key) == 0; });
+    }
+    if (!failed() && settings_.on("audit"))
+      operate([&](Task& task, client::Cluster& view) { read_everything_at(task, view, id); });
+  }
+  if (!failed())
+    blame_liveness(cluster_.await_settled(30_s, nemesis_.core()), "after each replica has led: ");
+}
+
+// The table of findings in the manual says what to do. The others have to end by themselves.
+void Run::act_on(const admin::Finding& finding) {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!finding.where.ends_with(fmt::format(" {}", i + 1))) continue;
+    if (finding.what.ends_with(" away") && needs_new_disk(i)) replace_disk(i);
+    if (const auto directory = cluster_.failed_directory(i);
+        directory && finding.what == "directory failed")
+      replace_disk(i, directory);
+  }
+  if (finding.what != "stray logs") return;
+  operate([](Task& task, client::Cluster& view) {
+    const Instant deadline = view.runtime().now() + 5_s;
+    if (const auto listing = admin::ask_every_trash(task, view, {}, deadline))
+      for (const ClosedLog& log : listing->logs)
+        if (log.fate == Fate::kStray)
+          (void)admin::ask_trash(task, view, log.replica.node,
+                                 {TrashRequest::Action::kPurge, log.key}, deadline);
+  });
+}
+
+// The last reader and the oracles come afterwards, and so show whether the advice has done harm.
+void Run::follow_health() {
+  if (!settings_.on("end.health") || unavailable_ || no_topic_) return;
+  for (const Instant limit = world_.now() + 60_s; check(); run_checked(500_ms)) {
+    Result<admin::Health> health = fail(Errc::kUnavailable);
+    operate([&](Task& task, client::Cluster& view) {
+      health = admin::check_health(task, view, view.runtime().now() + 15_s);
+    });
+    std::vector<admin::Finding> problems =
+        health ? health->findings.all
+               : std::vector<admin::Finding>{{"check failed", "", health.error().text()}};
+    // A raw client still plays a broker of another cluster.
+    // The strays of lost metadata are the only copies, and the ledger requires them to stay.
+    std::erase_if(problems, [&](const admin::Finding& found) {
+      return !found.wrong || (found.what == "second cluster" && scenario_.raw_clients) ||
+             (found.what == "stray logs" && ledger().is_beyond_promise(kMetadataPartition));
+    });
+    if (problems.empty()) return;
+    if (const admin::Finding& first = problems.front(); world_.now() > limit)
+      return blame(
+          violated("useless-advice",
+                   "a minute after its advice was followed, health reports \"{}\" for {}: {}",
+                   first.what, first.where, first.why));
+    for (const admin::Finding& problem : problems) act_on(problem);
+  }
+}
+
+}  // namespace taffrail::sim

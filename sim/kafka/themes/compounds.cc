@@ -1,0 +1,187 @@
+#include "sim/kafka/themes/compounds.h"
+
+#include <algorithm>
+
+#include "sim/kafka/run/settings.h"
+#include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/queues.h"
+
+namespace taffrail::sim {
+namespace {
+
+class CompoundDraws {
+ public:
+  CompoundDraws(Scenario& scenario, uint32_t first_id)
+      : s_(scenario),
+        next_id_(first_id),
+        draws_(tape_.stream({.kind = StreamKind::kFaultPlan, .a = first_id})) {}
+  ~CompoundDraws() { std::ranges::stable_sort(s_.faults, {}, &Fault::at); }
+
+  bool one_in(uint64_t cases) { return draws_.hits(1, cases, "a turn of the plan"); }
+  void add_compounds();
+  void add_settings();
+  void add_errands();
+
+ private:
+  template <class T>
+  T one_of(std::initializer_list<T> choices) {
+    return choices.begin()[draws_.draw(choices.size(), "which of them")];
+  }
+  Duration within(Duration most) { return 1_us * draws_.draw_between(0, most.ns / 1'000, "when"); }
+  Instant some_time() { return Instant{} + 1'500_ms + within(s_.length - 2'000_ms); }
+  Duration near_a_timeout(const RunSettings& set);
+  Trigger any_step();
+  int64_t any_log();
+  void add(FaultKind kind, Instant at, Duration length, const Trigger& when, uint32_t spared);
+
+  Scenario& s_;
+  uint32_t next_id_;
+  Trace unused_;
+  Tape tape_{s_.seed, unused_};
+  Stream& draws_;
+};
+
+// A fault matters most if it ends just before a timeout, or just after it.
+Duration CompoundDraws::near_a_timeout(const RunSettings& set) {
+  const Duration election = set.time("raft.election_timeout");
+  const Duration commit =
+      set.time("disk.sync") + set.time("disk.sync_jitter") + set.time("net.latency") * 4;
+  const Duration timeout = one_of({commit, election / 3, election, election * 2, election * 2,
+                                   std::min(set.time("broker.replica_lag"), 2_s)});
+  return timeout * 6 / 10 + within(timeout);
+}
+
+Trigger CompoundDraws::any_step() {
+  std::vector<const char*> parts{"*", "*", "raft.*", "partition.*", "wal.*", "log.*"};
+  if (s_.compaction) parts.insert(parts.end(), 3, "compaction.*");
+  if (s_.members > 0 || has_drawn_groups(s_))
+    parts.insert(parts.end(), {"group.*", "coordinator.*"});
+  if (s_.transactions > 0 || has_drawn_transactions(s_)) parts.insert(parts.end(), 2, "txn.*");
+  if (has_queues(s_)) parts.insert(parts.end(), 3, "queue.*");
+  if (s_.has(KafkaFault::kAdminister)) parts.insert(parts.end(), {"controller.*", "node.*"});
+  const std::string part = parts[draws_.draw(parts.size(), "which part")];
+  const int64_t most = one_of({2, 4, 8}) * (part == "*" ? 5 : 1);
+  return {part, static_cast<uint32_t>(draws_.draw_between(1, most, "which step"))};
+}
+
+int64_t CompoundDraws::any_log() {
+  std::vector<int64_t> logs{0, kOfMetadata};
+  if (s_.members > 0 || has_drawn_groups(s_)) logs.push_back(kOfCoordinator);
+  if (s_.transactions > 0 || has_drawn_transactions(s_)) logs.push_back(kOfTransactions);
+  if (has_queues(s_)) logs.push_back(kOfJobs);
+  return logs[draws_.draw(logs.size(), "which log")];
+}
+
+// Faults with the same trigger strike the same broker: any broker but `spared`, which is the other
+// end of a link.
+void CompoundDraws::add(FaultKind kind, Instant at, Duration length, const Trigger& when,
+                        uint32_t spared) {
+  Fault fault{next_id_++, kind, at, length, {}, 0, when};
+  for (uint32_t i = 0; i < s_.brokers && nodes_needed(kind) > 0; ++i)
+    if ((i == spared) == (nodes_needed(kind) == 2)) fault.nodes.push_back(i);
+  if (kind == FaultKind::kIsolate) fault.amount = one_of({0, 1, 1});
+  if (kind == FaultKind::kDiskSlow || kind == FaultKind::kLinkSlow)
+    fault.amount = one_of({20, 100});
+  if (kind == KafkaFault::kLend || kind == KafkaFault::kDepose) fault.amount = any_log();
+  if (kind == KafkaFault::kDepose || kind == KafkaFault::kCutController)
+    fault.words[0] = one_in(2) ? 1 : 0;
+  s_.faults.push_back(std::move(fault));
+}
+
+void CompoundDraws::add_compounds() {
+  using enum FaultKind;
+  // Other faults would keep the clients from making the steps that these wait for.
+  if (!one_in(3))
+    std::erase_if(s_.faults, [](const Fault& f) {
+      return f.at > Instant{} + 1_s && !is_of_model(f.kind) && !Profile::damages(f.kind) &&
+             f.kind != kHeal && f.kind != kHealCore;
+    });
+  const RunSettings set(s_);
+  const FaultKind window =
+      one_of({kStuckSync, kStuckSync, kIsolate, kIsolate, kOneWay, kOneWay, kHold, kHold, kPause,
+              kDiskSlow, kLinkSlow, kDiskFull, KafkaFault::kDepose, KafkaFault::kCutController});
+  const FaultKind blow =
+      one_of({kPowerCut, kPowerCut, kPowerCutAll, kKill, kIsolate, kIsolate, kConnReset, kPause,
+              kStuckSync, KafkaFault::kLend, KafkaFault::kLend, KafkaFault::kStop});
+  const bool has_link = nodes_needed(window) == 2 || nodes_needed(blow) == 2;
+  Trigger step = any_step();
+  const int64_t rounds = one_of({1, 2, 3, 5});
+  const Duration apart = (s_.length - 2_s) / rounds;
+  for (int64_t round = 0; round < rounds; ++round) {
+    const Instant at = Instant{} + 1'500_ms + apart * round + within(apart / 2);
+    const auto spared =
+        static_cast<uint32_t>(has_link ? draws_.draw(s_.brokers, "the other end") : s_.brokers);
+    if (one_in(2)) step = any_step();
+    const Duration open = near_a_timeout(set);
+    add(window, at, open, step, spared);
+    Trigger later = step;
+    const int64_t fraction = one_of({1, 1, 10});
+    later.delay = within(open / fraction);
+    const Duration down = near_a_timeout(set);
+    add(blow, at, down, later, spared);
+    if (!one_in(3)) continue;
+    const Duration recovery = near_a_timeout(set);
+    later.delay = later.delay + down + within(recovery);
+    add(one_of({kPowerCut, kPowerCutAll, kKill}), at, 10_ms, later, spared);
+  }
+}
+
+// Errands that begin together race, and some are struck at one of their own steps.
+void CompoundDraws::add_errands() {
+  using enum Errand;
+  Instant at = some_time();
+  for (int left = one_of({1, 2, 2, 3}); left > 0; --left) {
+    if (one_in(2)) at = some_time();
+    const Errand errand = s_.brokers > 3 && !one_in(3)
+                              ? one_of({kMoves, kMoves, kMoves, kVoters})
+                              : one_of({kConfigs, kConfigs, kTopics, kTopics, kTopics, kBackup,
+                                        kSurvey, kSurvey, kMoves, kVoters, kDrain, kRoll});
+    Fault fault{next_id_++, KafkaFault::kAdminister, at, one_of({1_ms, 200_ms, 1'500_ms})};
+    fault.amount = draws_.draw_between(2, errand <= kTopics ? 12 : 5, "requests");
+    fault.words[0] = std::to_underlying(errand);
+    s_.faults.push_back(std::move(fault));
+    if (!one_in(3)) continue;
+    const FaultKind kind = one_of({FaultKind::kPowerCut, FaultKind::kIsolate, FaultKind::kHold,
+                                   FaultKind::kStuckSync, FaultKind::kConnReset});
+    Trigger step{one_of({"controller.*", "node.*"})};
+    step.count = one_of({1U, 2U, 3U});
+    const Duration length = 1_ms + within(1'500_ms);
+    add(kind, at, length, step, static_cast<uint32_t>(draws_.draw(s_.brokers, "the other end")));
+  }
+}
+
+void CompoundDraws::add_settings() {
+  const auto set = [this](const char* name, uint64_t cases, int64_t least, int64_t most) {
+    if (one_in(cases)) s_.stated[name] = draws_.draw_between(least, most, "value");
+  };
+  s_.stated["states"] = s_.stated["clients.stuck"] = s_.stated["streams.commits"] = 1;
+  set("end.rotation", 3, 1, 1);
+  set("end.health", 2, 1, 1);
+  set("limits.slow_disk_ms", 6, 400, 1'000);
+  set("limits.idle_ms", 12, 1'500, 4'000);
+  set("limits.queue_memory_bytes", 8, 2'000, 12'000);
+  if (std::ranges::any_of(s_.faults, &Profile::damages, &Fault::kind)) return;
+  if (s_.run == RunKind::kSurvivable) set("topic.min_insync_replicas", 10, 3, 3);
+  // Work stays stuck only where a broker goes for good.
+  for (Fault& heal : s_.faults)
+    if (heal.kind == FaultKind::kHealCore && one_in(2)) heal.amount = 1;
+}
+
+}  // namespace
+
+void add_operations(Scenario& scenario) {
+  // The scripts that aim at the planner fix their faults, as themes do.
+  const bool is_scripted =
+      scenario.seeds == 1 || std::ranges::any_of(scenario.stated, [](const auto& setting) {
+        return setting.first.starts_with("placement.");
+      });
+  scenario.stated["states"] = 1;
+  if (is_scripted || scenario.within_promise) return;
+  CompoundDraws plan(scenario, 9'000);
+  plan.add_settings();
+  // Beyond the promise, the metadata may lose what the operator was told.
+  if (scenario.run != RunKind::kAny) plan.add_errands();
+  if (plan.one_in(2)) plan.add_compounds();
+}
+
+}  // namespace taffrail::sim

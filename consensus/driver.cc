@@ -9,6 +9,7 @@
 #include "consensus/driver_transfer.h"
 #include "consensus/driver_unclean.h"
 #include "record/batch.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 
@@ -96,7 +97,8 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   std::deque<EntryMeta> uncommitted;
   for (LogIndex next = std::max(log.committed() + 1, log.first_index());
        next <= log.last_index();) {
-    for (const Entry& entry : TRY(log.read_entries(task, next, 1_MiB, 4096)))
+    for (const Entry& entry : TRY(log.read_entries(
+             task, next, 1_MiB, drawn_limit(log.store().runtime(), "log.reads", 4096, 2))))
       uncommitted.push_back(entry.meta);
     next = uncommitted.back().index + 1;
   }

@@ -7,6 +7,7 @@
 
 #include "consensus/driver_state.h"
 #include "consensus/driver_throttle.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -150,7 +151,9 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
     }
     entries = *std::move(read);
     // A probe is repeated after a timeout, which a large entry may need for its way alone.
-    if (plan->probe && !entries.empty() && entries.front().payload.size() > kProbePayloadMax)
+    if (plan->probe && !entries.empty() &&
+        entries.front().payload.size() >
+            drawn_limit(driver_.runtime, "raft.probe", kProbePayloadMax, 0))
       entries.clear();
   }
   std::vector<EntryMeta> metas;

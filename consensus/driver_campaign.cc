@@ -2,6 +2,7 @@
 
 #include "consensus/driver_state.h"
 #include "consensus/quorum.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -41,9 +42,9 @@ void CampaignQueue::begin(RaftGroupState& g, Reason reason) {
 }
 
 void CampaignQueue::request(RaftGroupState& g, Reason reason) {
-  if (turn_order_.empty() && campaigns_.size() >= kCampaignsAtOnce) forget_ended();
-  if (!needs_turn(g) || (turn_order_.empty() && campaigns_.size() < kCampaignsAtOnce))
-    return begin(g, reason);
+  const size_t most = drawn_limit(driver_.runtime, "raft.campaigns", kCampaignsAtOnce, 0);
+  if (turn_order_.empty() && campaigns_.size() >= most) forget_ended();
+  if (!needs_turn(g) || (turn_order_.empty() && campaigns_.size() < most)) return begin(g, reason);
   if (!turn_of_.try_emplace(g.key, reason).second) return;
   turn_order_.push_back(g.key);
   if (std::exchange(turns_running_, true)) return;

@@ -1,6 +1,7 @@
 #include "consensus/driver_deadlines.h"
 
 #include "consensus/driver_state.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 
@@ -23,7 +24,8 @@ void RaftDeadlines::update(RaftGroupState& g) {
 void RaftDeadlines::run(Task& task) {
   for (size_t in_a_row = 1; !task.cancelled(); ++in_a_row) {
     // Heartbeats that have arrived meanwhile may make the next timeouts needless.
-    if (in_a_row % kTicksPerTurn == 0) driver_.runtime.scheduler().yield(task);
+    if (in_a_row % drawn_limit(driver_.runtime, "turns", kTicksPerTurn, 1) == 0)
+      driver_.runtime.scheduler().yield(task);
     const Instant next = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
     if (next > driver_.runtime.now()) {
       in_a_row = 0;
@@ -41,6 +43,9 @@ void RaftDeadlines::run(Task& task) {
     driver_.heartbeats.report_contacts(*g, now);
     if (g->raft.in_doubt()) driver_.doubts.update_assignment(*g);
     if (g->raft.role() != Role::kLeader && now >= g->raft.campaigns_at()) {
+      // The report has set the passed deadline again, and this loop would spin until the group's
+      // turn.
+      deadlines_.erase({std::exchange(g->deadline, Instant::never()), key});
       driver_.campaigns.request(*g, CampaignQueue::Reason::kTimedOut);
       continue;
     }

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "consensus/driver_notes.h"
 #include "consensus/driver_state.h"
+#include "runtime/limit.h"
 #include "storage/notes.h"
 
 namespace taffrail {
@@ -235,7 +236,8 @@ Result<Chain> LogRepairs::serve_entries(Task& task, Slice body) {
       std::min(with_uncommitted ? g->log.last_index() : g->raft.commit(), end - 1);
   if (last < first)
     return fail(Errc::kUnavailable, "the requested entries are not committed on this replica");
-  const size_t most = std::min(kPieceEntries, static_cast<size_t>(last - first) + 1);
+  const size_t most = std::min(drawn_limit(driver_.runtime, "log.reads", kPieceEntries, 1),
+                               static_cast<size_t>(last - first) + 1);
   const GroupUse use(g->uses);
   const std::vector<Entry> entries = TRY(g->log.read_entries(task, first, kPieceBytes, most));
   if (entries.empty())

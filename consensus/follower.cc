@@ -169,6 +169,9 @@ bool Raft::on_snapshot_installed(EntryId last, const Configuration& configuratio
     lead_commit(now, out);
   } else if (leader_) {
     out.send_once_durable(*leader_, SnapshotReply{.term = term_, .match = last.index});
+  } else if (role_ != Role::kFollower && !may_campaign()) {
+    // The campaign began during the download, and the snapshot's membership has taken the vote.
+    become_follower(term_, std::nullopt, now, out);
   }
   return true;
 }

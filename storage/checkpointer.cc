@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/at_once.h"
+#include "runtime/limit.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
 #include "storage/wal_format.h"
@@ -90,7 +91,7 @@ Result<> Checkpointer::remove(Task& task, std::shared_ptr<Segment> segment) {
   constexpr ByteCount kAtOnce = 1_MiB;
   // Open the file before it is unlinked.
   Result<std::unique_ptr<File>> file = fail(Errc::kNotFound);
-  if (running_ && segment->end() > kAtOnce)
+  if (running_ && segment->end() > drawn_limit(runtime_, "storage.removal", kAtOnce, 0))
     file = runtime_.disk().open(task, segment->path(), OpenMode::kWrite);
   TRY(segment->remove(task));
   // A file that is already gone has no space to free.

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "record/builder.h"
 #include "record/recompress.h"
+#include "runtime/limit.h"
 #include "storage/key_map.h"
 #include "storage/notes.h"
 
@@ -161,8 +162,8 @@ Result<> Compactor::for_entries(const Stretch& stretch, const EntryVisitor& visi
   uint64_t number = 0;
   for (LogIndex next = stretch.compacted ? LogIndex{} : prefix_.index + 1;
        next <= pass_.last.index;) {
-    const size_t most =
-        std::min(kPassReadEntries, static_cast<size_t>(pass_.last.index - next) + 1);
+    const size_t most = std::min(drawn_limit(runtime_, "log.reads", kPassReadEntries, 1),
+                                 static_cast<size_t>(pass_.last.index - next) + 1);
     const Result<std::vector<Entry>> entries =
         stretch.compacted ? old_->read_entries(task_, next)
                           : log_.read_entries(task_, next, kPassReadBytes, most);

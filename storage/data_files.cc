@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/random.h"
+#include "runtime/limit.h"
 #include "storage/read_damaged.h"
 
 namespace taffrail {
@@ -163,7 +164,9 @@ Result<std::shared_ptr<File>> DataFiles::open(Task& task, uint64_t number) {
 // A terabyte is 15,000 files, so only the last ones stay open.
 void DataFiles::keep_open(uint64_t number, std::unique_ptr<File> file) {
   constexpr size_t kOpenMax = 32;
-  for (size_t left = opened_.size(); left > 0 && opened_.size() >= kOpenMax; --left) {
+  for (size_t left = opened_.size();
+       left > 0 && opened_.size() >= drawn_limit(runtime_, "storage.open_files", kOpenMax, 1);
+       --left) {
     const auto oldest = files_.find(opened_.front());
     opened_.pop_front();
     if (oldest == files_.end()) continue;

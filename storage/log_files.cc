@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "runtime/limit.h"
 #include "storage/checkpointer.h"
 #include "storage/compacted_file.h"
 #include "storage/log.h"
@@ -266,7 +267,7 @@ Result<> Log::write_snapshot(Task& task, const Snapshot& snapshot) {
   uint32_t crc = crc32c(out.view());
   out.reserve(out.size() + snapshot.state.size() + sizeof crc);
   for (ByteView rest = snapshot.state.view(); !rest.empty();) {
-    if (snapshot.state.size() > kSnapshotBytesPerTurn) {
+    if (snapshot.state.size() > drawn_limit(store_.runtime(), "turns", kSnapshotBytesPerTurn, 0)) {
       const LowPriority low_priority(task);
       task.scheduler().yield(task);
     }

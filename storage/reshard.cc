@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "runtime/limit.h"
 #include "runtime/sync.h"
 #include "storage/merge_data.h"
 #include "storage/notes.h"
@@ -140,11 +141,12 @@ Result<> NewShard::take(Task& task, Log& log) {
       state.hard, state.joined, state.hard_state_doubtful, {}, log.promised_config()};
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
-    const std::vector<Entry> entries = TRY(log.read_entries(task, next, kReadAtOnce, SIZE_MAX));
+    const std::vector<Entry> entries = TRY(
+        log.read_entries(task, next, drawn_limit(runtime_, "log.reads", kReadAtOnce, 1), SIZE_MAX));
     for (const Entry& entry : entries)
       append(log.key(), FrameKind::kEntry, entry.meta, entry.payload);
     next = entries.back().meta.index + 1;
-    if (wal_->queued_bytes() > kQueuedMax) TRY(settle(task));
+    if (wal_->queued_bytes() > drawn_limit(runtime_, "log.reads", kQueuedMax, 0)) TRY(settle(task));
   }
   return {};
 }

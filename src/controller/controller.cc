@@ -13,6 +13,7 @@
 #include "controller/encoding.h"
 #include "controller/features.h"
 #include "controller/setting_keys.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -391,7 +392,8 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
                                                std::optional<LogIndex> since, Instant deadline) {
   TRY(prepare(task, deadline));
   // From here to propose() nothing waits: index, image and term belong together.
-  if (log.uncommitted_bytes() > options.uncommitted_max)
+  if (log.uncommitted_bytes() >
+      drawn_limit(runtime, "controller.uncommitted", options.uncommitted_max, 0))
     return fail(Errc::kUnavailable, "too many metadata changes are waiting to be committed");
   DecisionContext context = decision_context();
   const EarlyRemovals early(*speculative, options.static_configs, command);
@@ -434,6 +436,10 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
         CHECK(speculative->apply(record, rests_on.index), "I-M2 what is decided applies");
       }
     }
+  } else if (!is_harmless_twice(command)) {
+    // No commit will show that this leader's image is current. A deposed leader would acknowledge a
+    // change as needless although its successor has stored another value.
+    TRY(confirm_leads(task, deadline));
   }
 
   TRY(wait_applied(task, rests_on.index, deadline));
@@ -448,6 +454,18 @@ Result<Decided> Controller::State::decide_here(Task& task, const ControllerComma
   log_caveats(decision.records);
   if (overtaken) return Decided{rests_on.index, std::nullopt};
   return Decided{rests_on.index, std::move(decision.reply)};
+}
+
+// It waits in short steps, because stop() waits for this call.
+Result<> Controller::State::confirm_leads(Task& task, Instant deadline) {
+  const Instant asked = runtime.now();
+  for (const Term term = group->term(); !stopping && leads() && group->term() == term;) {
+    Result<> confirmed =
+        group->confirm_leads(task, asked, std::min(deadline, runtime.now() + 100_ms));
+    if (confirmed || confirmed.error().code != Errc::kTimedOut || runtime.now() >= deadline)
+      return confirmed;
+  }
+  return fail(Errc::kNotLeader);
 }
 
 bool Controller::State::is_overtaken(const std::vector<MetadataRecord>& records,
@@ -502,7 +520,8 @@ Result<> Controller::State::prepare(Task& task, Instant deadline) {
   speculative_changes = {};
   LogIndex reached = applied.index;
   while (reached < log.last_index()) {
-    const Result<std::vector<Entry>> entries = log.read_entries(task, reached + 1, 1_MiB, 1024);
+    const Result<std::vector<Entry>> entries =
+        log.read_entries(task, reached + 1, 1_MiB, drawn_limit(runtime, "log.reads", 1024, 1));
     if (!entries) {
       if (entries.error().code == Errc::kCancelled) return fail(Errc::kCancelled);
       return fail(Errc::kUnavailable, fmt::format("the end of the metadata log cannot be read: {}",

@@ -9,6 +9,7 @@
 #include "controller/controller_state.h"
 #include "controller/describe.h"
 #include "controller/encoding.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -208,7 +209,8 @@ void Controller::State::run_applier(Task& task) {
 Result<> Controller::State::apply_committed(Task& task) {
   while (group != nullptr && !image_missing && applied.index < committed) {
     const LogIndex from = applied.index + 1;
-    const Result<std::vector<Entry>> entries = log.read_entries(task, from, 1_MiB, 1024);
+    const Result<std::vector<Entry>> entries =
+        log.read_entries(task, from, 1_MiB, drawn_limit(runtime, "log.reads", 1024, 1));
     if (!entries && entries.error().code == Errc::kOutOfRange) {
       // A snapshot took the log's front while this read it: its state is here, or about to be.
       if (applied.index + 1 != from) continue;
@@ -288,6 +290,18 @@ void Controller::State::put_in_quarantine(const std::string& why) {
   changed.notify_all();
 }
 
+// A member whose snapshot travels for longer than the log keeps its entries would be sent one
+// snapshot after another.
+bool Controller::State::is_needed_after_snapshot(LogIndex entry) {
+  constexpr int64_t kKeptEntriesMax = 100'000;
+  const std::set<ReplicaId> before = std::exchange(catching_up, {});
+  for (const RaftGroup::MemberView& member : group->members())
+    if (peers.connected(member.replica.node) && !member.replaced &&
+        member.match < (before.contains(member.replica) ? entry : log.prefix().index))
+      catching_up.insert(member.replica);
+  return !catching_up.empty() && entry - log.prefix().index < kKeptEntriesMax;
+}
+
 Result<> Controller::State::take_snapshot(Task& task) {
   // Held while it is written: the log takes one at a time.
   const Mutex::Lock lock = TRY(snapshotting.lock(task));
@@ -303,6 +317,7 @@ Result<> Controller::State::take_snapshot(Task& task) {
   // unknown.
   if (group == nullptr || !before || before->index <= log.prefix().index) return {};
   if (before->index > group->raft().durable() || !log.term_at(before->index)) return {};
+  if (is_needed_after_snapshot(before->index)) return {};
   TRY(log.set_log_start(log.start_offset(), before->index + 1));
   driver.dropped_prefix(kMetadataPartition, log.prefix().index);
   return {};

@@ -10,6 +10,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "controller/controller.h"
@@ -49,6 +50,7 @@ struct Controller::State final : GroupEvents {
   Result<Decided> decide_here(Task& task, const ControllerCommand& command,
                               std::optional<LogIndex> since, Instant deadline);
   DecisionContext decision_context();
+  Result<> confirm_leads(Task& task, Instant deadline);
   bool is_overtaken(const std::vector<MetadataRecord>& records, LogIndex since) const;
   bool changes_nothing(const std::vector<MetadataRecord>& records) const;
   Result<> prepare(Task& task, Instant deadline);
@@ -71,6 +73,7 @@ struct Controller::State final : GroupEvents {
   std::optional<Term> applied_term(LogIndex index) const;
   void put_in_quarantine(const std::string& why);
   Result<> take_snapshot(Task& task);
+  bool is_needed_after_snapshot(LogIndex entry);
   /// Replaces the log up to `last`, which is committed and durable, by the present image.
   Result<> begin_log_after(Task& task, EntryId last);
   void run_scrub(Task& task);
@@ -119,6 +122,7 @@ struct Controller::State final : GroupEvents {
   RecentChanges speculative_changes;  ///< Those that only `speculative` had when they were noted.
 
   size_t guesses = 0;
+  std::set<ReplicaId> catching_up;  ///< The members that needed a snapshot, and are still behind.
 
   WaitQueue commit_moved;  ///< The applier waits here.
   WaitQueue changed;       ///< Applied, role or leader moved, or the end is near.

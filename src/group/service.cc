@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "runtime/limit.h"
 
 namespace taffrail::group {
 
@@ -261,7 +262,7 @@ bool Service::forget_topics(Task& task, const std::set<TopicId>& unknown) {
       more = effects.records.size() >= Coordinator::kRecordsPerTurn;
       work += 1 + effects.records.size();
       carry_out(std::move(effects), {.topic_deleted = true});
-      if (work >= Coordinator::kRecordsPerTurn) {
+      if (work >= drawn_limit(runtime(), "turns", Coordinator::kRecordsPerTurn, 1)) {
         work = 0;
         if (!runtime().sleep_for(task, 1_ms)) return false;
       }

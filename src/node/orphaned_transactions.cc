@@ -3,6 +3,7 @@
 #include "base/internal_topics.h"
 #include "controller/coordinator_partitions.h"
 #include "coordinator/kinds.h"
+#include "runtime/limit.h"
 #include "runtime/remote.h"
 #include "txn/service.h"
 
@@ -80,7 +81,9 @@ Result<> OrphanedTransactions::check(Task& task) {
       const Open open{partition->key(), state.open};
       const auto known = before.find(open);
       const Seen& seen = seen_[open] = known == before.end() ? Seen{now} : known->second;
-      if (now - seen.since < kSuspectAfter || seen.vouched == state_topic()) continue;
+      if (now - seen.since < drawn_limit(broker_.runtime(), "txn.suspects", kSuspectAfter, {}) ||
+          seen.vouched == state_topic())
+        continue;
       suspects.emplace(open, producer);
       producers.insert(producer);
     }

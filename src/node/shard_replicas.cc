@@ -15,6 +15,7 @@
 #include "node/trash.h"
 #include "node/txn_exchange.h"
 #include "partition/queues.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -44,7 +45,7 @@ void report_cut_log(BrokerContext& shard, const RecoveryReport& recovery, const 
 
 // Visits the `chosen` topics, or else all, in the order of their ids. A topic that is created
 // between two turns may be left out, but its creation asks for another pass.
-void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
+void for_each_topic_in_turns(Task& task, Runtime& runtime, const ClusterView& cluster,
                              const std::optional<std::set<TopicId>>& chosen,
                              const std::function<void(const TopicRecord&)>& visit) {
   constexpr size_t kPartitionsPerTurn = 1000;
@@ -52,7 +53,7 @@ void for_each_topic_in_turns(Task& task, const ClusterView& cluster,
   const auto visit_and_yield = [&](const TopicRecord& topic) {
     visit(topic);
     partitions += topic.partitions.size();
-    if (partitions < kPartitionsPerTurn) return;
+    if (partitions < drawn_limit(runtime, "turns", kPartitionsPerTurn, 0)) return;
     partitions = 0;
     const LowPriority low_priority(task);
     task.scheduler().yield(task);
@@ -183,7 +184,7 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
       }
     }
   };
-  for_each_topic_in_turns(task, *cluster_, changed, plan_topic);
+  for_each_topic_in_turns(task, runtime_, *cluster_, changed, plan_topic);
   if (task.cancelled()) return fail(Errc::kCancelled);
   // A partition that cannot be opened holds up no other. The next pass tries it again.
   Result<> opened;

@@ -4,6 +4,7 @@
 
 #include "api/transactions.h"
 #include "controller/features.h"
+#include "runtime/limit.h"
 #include "txn/notes.h"
 
 namespace taffrail {
@@ -51,7 +52,7 @@ void TxnExchange::join(const PartitionKey& key, const std::string& topic,
                        const TransactionRef& transaction, std::function<void(Joined)> done) {
   const auto coordinator = handlers::transaction_partition(broker_, transaction.id);
   // Nothing is sent while the cluster has no coordinators: an older broker would close the link.
-  if (!coordinator || join_bytes_ > kJoinBytesMax)
+  if (!coordinator || join_bytes_ > drawn_limit(broker_.runtime(), "txn.joins", kJoinBytesMax, 0))
     return done({JoinVerdict::kNoCoordinator, 0, {}});
   join_bytes_ += bytes_of_join(transaction);
   add({.to = *coordinator,

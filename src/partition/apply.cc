@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "partition/partition_state.h"
 #include "record/control.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -100,7 +101,8 @@ void PartitionState::run_applier(Task& task) {
 
 Result<> PartitionState::apply_through(Task& task, LogIndex end) {
   while (applied.index < end && applied.index >= log.prefix().index) {
-    const std::vector<Entry> entries = TRY(log.read_entries(task, applied.index + 1, 1_MiB, 1024));
+    const std::vector<Entry> entries = TRY(log.read_entries(
+        task, applied.index + 1, 1_MiB, drawn_limit(runtime, "log.reads", 1024, 1)));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = producers.oldest_open();
     bool concerns_readers = false;
@@ -194,7 +196,8 @@ void PartitionState::run_opener(Task& task, Term opened) {
   while (current() && next <= log.last_index()) {
     // What was applied during a wait may be compacted already.
     next = std::max(next, log.first_index());
-    const Result<std::vector<Entry>> entries = log.read_entries(task, next, 1_MiB, 1024);
+    const Result<std::vector<Entry>> entries =
+        log.read_entries(task, next, 1_MiB, drawn_limit(runtime, "log.reads", 1024, 1));
     if (!entries) {
       if (entries.error().code == Errc::kCancelled) return;
       runtime.log().error("partition", "{}: cannot lead until the end of the log is readable: {}",

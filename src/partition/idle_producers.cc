@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "partition/partition_state.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -60,7 +61,9 @@ void IdleProducers::propose_expiry(Task& task) {
     const WallTime time = cleared.value_or(p_.runtime.wall_now());
     bool by_date = false;
     auto it = p_.producers.applied().lower_bound(next);
-    for (size_t i = 0; i < kProducersPerTurn && it != p_.producers.applied().end(); ++i, ++it) {
+    for (size_t i = 0; i < drawn_limit(p_.runtime, "turns", kProducersPerTurn, 1) &&
+                       it != p_.producers.applied().end();
+         ++i, ++it) {
       const auto& [id, producer] = *it;
       if (producer.open != kNoOffset) continue;
       const bool seen_idle = producer.last_entry.index <= idle_through_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "partition/partition_state.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -74,8 +75,8 @@ Faulty<QueueReader::Read> QueueReader::read(Task& task, queue::Span wanted,
   if (window == windows_.end()) {
     const bool is_new = from >= decider.queue().next;
     const auto records = static_cast<ByteCount>(std::min<int64_t>(wanted.size(), INT32_MAX));
-    const ByteCount max =
-        is_new ? kWindowBytes : std::min(kWindowBytes, records * kRetryBytesPerRecord);
+    const ByteCount max = is_new ? drawn_limit(p_.runtime, "log.reads", kWindowBytes, 1)
+                                 : std::min(kWindowBytes, records * kRetryBytesPerRecord);
     window = windows_.begin() + (is_new ? 0 : 1);
     *window = TRY(read_window(task, from, max, rules->read_committed));
     unpacked_.reset();

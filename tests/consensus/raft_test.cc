@@ -307,6 +307,17 @@ TEST(Raft, AnOlderSnapshotNeverReplacesANewerState) {
   EXPECT_EQ(r.raft.log().last(), id(9, 1));
 }
 
+TEST(Raft, ASnapshotThatTakesTheVoteEndsACampaign) {
+  Replica r(log_of({1}), 1);
+  Effects out;
+  r.raft.tick(r.raft.next_deadline(), out);
+  ASSERT_EQ(r.raft.role(), Role::kPreCandidate);
+  Configuration members{.voters = {replica(2), replica(3)}};
+  members.learners = {replica(1)};
+  EXPECT_TRUE(r.raft.on_snapshot_installed(id(9, 1), members, kStart, out));
+  EXPECT_EQ(r.raft.role(), Role::kFollower);
+}
+
 TEST(Raft, ALogThatHoldsASnapshotsLastEntryKeepsWhatFollows) {
   Replica r(log_of({1, 1, 1, 1}), 1);
   Effects out;

@@ -139,6 +139,14 @@ TEST_F(AtMostOnce, ACopyThatArrivesAfterItsAskerGaveUpDoesNothing) {
   EXPECT_NE(image().find_topic(std::string_view("t")), nullptr);
 }
 
+TEST_F(AtMostOnce, ADeposedLeaderAcknowledgesNothing) {
+  at_leader(create());
+  at_leader(retention("-1"));
+  world.isolate(group.node(leader));
+  // The others may elect a leader, and store another retention, before this one notices.
+  EXPECT_FALSE(group.ask(leader, retention("-1"), 3_s).has_value());
+}
+
 TEST_F(AtMostOnce, AnAskerThatLagsIsNotRefused) {
   at_leader(create());
   world.run_for(1_s);

@@ -23,8 +23,8 @@ constexpr std::string_view kLaneBreakNames[] = {"reset", "refuse", "stall", "bla
 
 constexpr std::string_view kRuinNames[] = {"wal", "segment", "snapshot", "disk"};
 
-constexpr std::string_view kErrandNames[] = {"configs", "topics", "backup", "survey",
-                                             "moves",   "voters", "drain",  "roll"};
+constexpr std::string_view kErrandNames[] = {"configs", "rights", "topics", "backup", "survey",
+                                             "moves",   "voters", "drain",  "roll",   "restore"};
 constexpr FaultWord kErrandWords[] = {{"what", kErrandNames}};
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};

@@ -45,6 +45,7 @@ struct KafkaFault {
   /// Every broker starts without its first data directory, until `duration` is over.
   static constexpr FaultKind kUnmount = model_fault(12);
   /// nodes[0] is killed, and starts from copies of its files that share no hard links.
+  /// The operator names no node, and then all brokers are restored into a new generation.
   static constexpr FaultKind kRestore = model_fault(13);
   /// A copy of nodes[0] starts beside it, and stays for `duration` at most.
   static constexpr FaultKind kCopy = model_fault(14);
@@ -152,7 +153,18 @@ inline constexpr int64_t kOfJobs = -5;
 inline constexpr int64_t kOfBooks = -6;
 
 /// What kAdminister does. It is the fault's first word.
-enum class Errand : uint8_t { kConfigs, kTopics, kBackup, kSurvey, kMoves, kVoters, kDrain, kRoll };
+enum class Errand : uint8_t {
+  kConfigs,
+  kRights,
+  kTopics,
+  kBackup,
+  kSurvey,
+  kMoves,
+  kVoters,
+  kDrain,
+  kRoll,
+  kRestore
+};
 
 /// The part of a log that kRuin damages. It is the fault's first word.
 enum class RuinIn : uint8_t { kWal, kSegment, kSnapshot, kDisk };

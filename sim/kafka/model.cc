@@ -72,7 +72,7 @@ const Scenario& scenario_of(const Trial& trial) {
 
 std::vector<ModelFlag> KafkaModel::flags() const {
   return {
-      {"--large", "Draw only large scenarios, instead of one in ten"},
+      {"--large", "Draw only large scenarios"},
       {"--groups", "Draw only large scenarios, each with a consumer group"},
       {"--transactions", "Put transactions into every scenario"},
       {"--compaction", "Put a compacted topic into every scenario"},
@@ -80,7 +80,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--registry", "Put gateways and clients of their schema registry into every scenario"},
       {"--caching", "Put topics with write.caching into every scenario"},
       {"--queues", "Put share groups and their workers into every scenario"},
-      {"--operator", "Add an operator, cooperating faults and small limits"},
+      {"--operator", "Add an operator to every scenario that follows no script"},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };

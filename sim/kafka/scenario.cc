@@ -13,7 +13,6 @@
 #include "crypto/release.h"
 #include "runtime/note.h"
 #include "sim/kafka/model.h"
-#include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
@@ -52,6 +51,37 @@ std::optional<uint64_t> number(std::string_view text) {
   return value;
 }
 
+// The marks of the flags that make `s` of its seed's ordinary scenario, and its stretch.
+std::pair<std::string, int64_t> marks_of(const Scenario& s) {
+  const bool small = is_small(s.seed) && is_small(s);
+  Scenario drawn = is_fragile(s) ? fragile_scenario(s.seed)
+                   : small       ? small_scenario(s.seed)
+                                 : large_scenario(s.seed);
+  const bool had_theme = drawn.within_promise;
+  if (gateway_count(s) > 0 || has_queues(s)) drawn = without_theme(std::move(drawn));
+  std::string marks;
+  if (s.members > 0 && drawn.members == 0) {
+    marks += kGroupMark;
+    drawn = Scenario::general(s.seed);
+  } else if (is_small(s.seed) && !small) {
+    marks += kLargeMark;
+  }
+  if (s.transactions > 0 && drawn.transactions == 0) marks += kTransactionsMark;
+  if (s.compaction && !drawn.compaction) marks += kCompactionMark;
+  if (has_secret(s) && !has_secret(drawn)) marks += kSecureMark;
+  if (gateway_count(s) > 0) {
+    marks += kRegistryMark;
+    add_registry(drawn);
+  }
+  if (has_caching(s) && !has_caching(drawn)) marks += kCachingMark;
+  if (has_queues(s) && (had_theme || !has_queues(drawn))) {
+    marks += kQueuesMark;
+    add_queues(drawn);
+  }
+  if (s.has(KafkaFault::kAdminister)) marks += kOperatorMark;
+  return {marks, s.length.ns / drawn.length.ns};
+}
+
 // In half of all runs with a group its offsets are kept for a few seconds.
 Duration drawn_retention(Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "retention"});
@@ -74,7 +104,14 @@ void draw_groups_and_transactions(Scenario& s, Tape& tape) {
 }  // namespace
 
 Scenario Scenario::from_seed(uint64_t seed) {
-  return is_fragile(seed) ? fragile_scenario(seed) : ordinary_scenario(seed);
+  if (is_fragile(seed)) return fragile_scenario(seed);
+  Scenario s = ordinary_scenario(seed);
+  // The registry's clients would replace the audited ones, or run beside expensive others.
+  const bool is_plain = is_small(s) && s.stated.contains("states") &&
+                        s.members + s.transactions == 0 && !has_drawn_groups(s);
+  if (is_plain && mix64(seed, 65) % 10 == 0) add_registry(s);
+  if (mix64(seed, 64) % kSeedsPerOperator == 0) add_operations(s);
+  return s;
 }
 
 Scenario Scenario::general(uint64_t seed) {
@@ -153,6 +190,7 @@ Scenario Scenario::general(uint64_t seed) {
   add_audited_clients(s);
   add_to_general(s, tape);
   add_queues_to_some(s);
+  add_cooperation(s);
   return s;
 }
 
@@ -189,36 +227,12 @@ Scenario Scenario::stretched(uint32_t by) const {
 }
 
 std::string Scenario::token() const {
-  const bool small = is_small(seed) && is_small(*this);
-  Scenario drawn = is_fragile(*this) ? from_seed(seed)
-                   : small           ? small_scenario(seed)
-                                     : large_scenario(seed);
-  const bool had_theme = drawn.within_promise;
-  if (gateway_count(*this) > 0 || has_queues(*this)) drawn = without_theme(std::move(drawn));
-  std::string asked_for;
-  if (members > 0 && drawn.members == 0) {
-    asked_for += kGroupMark;
-    drawn = general(seed);
-  } else if (is_small(seed) && !small) {
-    asked_for += kLargeMark;
-  } else if (is_fragile(seed) && !is_fragile(*this)) {
-    asked_for += kOrdinaryMark;
-  }
-  if (transactions > 0 && drawn.transactions == 0) asked_for += kTransactionsMark;
-  if (compaction && !drawn.compaction) asked_for += kCompactionMark;
-  if (has_secret(*this) && !has_secret(drawn)) asked_for += kSecureMark;
-  if (gateway_count(*this) > 0) {
-    asked_for += kRegistryMark;
-    add_registry(drawn);
-  }
-  if (has_caching(*this) && !has_caching(drawn)) asked_for += kCachingMark;
-  if (has_queues(*this) && (had_theme || !has_queues(drawn))) {
-    asked_for += kQueuesMark;
-    add_queues(drawn);
-  }
-  if (has_operations(*this)) asked_for += kOperatorMark;
-  const int64_t by = length.ns / drawn.length.ns;
-  return fmt::format("{}{}{}{}", kToken, seed, asked_for,
+  auto [marks, by] = marks_of(*this);
+  if (marks == marks_of(from_seed(seed)).first && is_fragile(*this) == is_fragile(seed))
+    marks.clear();
+  else if (marks.empty())
+    marks = kOrdinaryMark;
+  return fmt::format("{}{}{}{}", kToken, seed, marks,
                      by > 1 ? fmt::format("{}{}", kStretchMark, by) : "");
 }
 
@@ -237,6 +251,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const size_t mark = digits.find(kStretchMark);
   const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
+  const bool has_marks = !number(digits);
   const bool operates = digits.ends_with(kOperatorMark);
   if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
@@ -260,10 +275,10 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
-  Scenario s = grouped    ? with_group(*seed)
-               : large    ? large_scenario(*seed)
-               : ordinary ? ordinary_scenario(*seed)
-                          : from_seed(*seed);
+  Scenario s = grouped     ? with_group(*seed)
+               : large     ? large_scenario(*seed)
+               : has_marks ? ordinary_scenario(*seed)
+                           : from_seed(*seed);
   if (registers || queues) s = without_theme(std::move(s));
   if (transacts) s = s.with_transactions();
   if (compacts) s.compaction = true;
@@ -477,9 +492,7 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
     return "there is no such topic without recreation";
   if (fault.kind == KafkaFault::kUpgrade && RunSettings(s).get("upgrade.from_level") < 0)
     return "no broker needs an upgrade without the setting upgrade.from_level";
-  if (fault.kind == KafkaFault::kAdminister && s.brokers > kOperatorBrokersMax)
-    return fmt::format("administer does nothing in a cluster of more than {} brokers",
-                       kOperatorBrokersMax);
+  if (fault.kind == KafkaFault::kAdminister) return why_errand_is_limited(fault, s);
   if (fault.kind == KafkaFault::kOrphan && (s.idle_ids || s.transactions > 0))
     return "orphan does nothing in a run that has other transactional ids";
   if (fault.kind == KafkaFault::kStallLogins && fault.amount > kStalledMax)

@@ -87,7 +87,7 @@ struct Scenario {
 
   bool has(FaultKind kind) const;
 
-  /// The seed's default scenario. Nine seeds in ten draw a small one, and the others a large one
+  /// The seed's default scenario. Most seeds draw a small one, and the others a large one
   /// (sim/kafka/themes/sizes.h).
   static Scenario from_seed(uint64_t seed);
   /// The general profile, in which anything may meet anything.

@@ -1,10 +1,12 @@
-// Goal: the simulator varies every field of the audited requests and every setting, or a list here
-// says why it does not. Method: the values in recorded runs and drawn scenarios are collected.
+// Goal: the simulator varies every field of the audited requests and every setting, and has a model
+// of every request, or a list here says why not. Method: the values in recorded runs and drawn
+// scenarios are collected.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <ranges>
 
+#include "api/table.h"
 #include "audit/support/recorded.h"
 #include "controller/setting_keys.h"
 #include "protocol/shape.h"
@@ -12,6 +14,7 @@
 #include "protocol/share_fetch.h"
 #include "protocol/share_group_heartbeat.h"
 #include "settings/node_settings.h"
+#include "sim/kafka/operator/order.h"
 #include "sim/kafka/queues/queue_workload.h"
 #include "sim/kafka/run/draw.h"
 #include "sim/kafka/themes/queues.h"
@@ -38,9 +41,9 @@ std::string differences(const std::set<std::string>& unvaried, std::span<const E
   const std::set<std::string> listed = names_in(excuses);
   std::string text;
   for (const std::string& name : unvaried)
-    if (!listed.contains(name)) text += name + " is never varied, and no reason is listed\n";
+    if (!listed.contains(name)) text += name + " is not covered, and no reason is listed\n";
   for (const std::string& name : listed)
-    if (!unvaried.contains(name)) text += name + " is listed, but is varied or does not exist\n";
+    if (!unvaried.contains(name)) text += name + " is listed, but is covered or does not exist\n";
   return text;
 }
 
@@ -99,6 +102,45 @@ TEST(Variety, EveryFieldOfAnAuditedRequestIsVariedOrListed) {
   for (const auto& [field, varied] : is_varied)
     if (!varied) unvaried.insert(field);
   EXPECT_EQ(differences(unvaried, kUnvariedFields), "");
+}
+
+constexpr Excuse kRequestsWithoutModel[] = {
+    {"ShareFetch ShareAcknowledge ShareGroupHeartbeat AlterShareGroupOffsets "
+     "DeleteShareGroupOffsets StreamsGroupHeartbeat",
+     "The oracles of sim/kafka/queues judge their effects, but only some of their refusals."},
+    {"CreateDelegationToken RenewDelegationToken ExpireDelegationToken SaslHandshake "
+     "SaslAuthenticate",
+     "The access clients judge the rights that they need, and the logins that they allow."},
+    {"WriteTxnMarkers AlterReplicaLogDirs", "Only their rights are judged."},
+    {"Metadata FindCoordinator", "They may create a topic, of which only the rights are judged."},
+    {"ApiVersions ConsumerGroupDescribe DescribeAcls DescribeClientQuotas DescribeCluster "
+     "DescribeConfigs DescribeDelegationToken DescribeGroups DescribeLogDirs DescribeQuorum "
+     "DescribeShareGroupOffsets DescribeTopicPartitions DescribeUserScramCredentials "
+     "GetTelemetrySubscriptions ListConfigResources ListGroups ListPartitionReassignments "
+     "ListTransactions OffsetForLeaderEpoch PushTelemetry ShareGroupDescribe StreamsGroupDescribe",
+     "They change nothing."},
+};
+
+TEST(Variety, EveryRequestHasAModelOrIsListed) {
+  std::set<std::string> without;
+  const auto name_of = [](protocol::ApiKey key) { return std::string(protocol::api_of(key).name); };
+  for (const handlers::ServedApi& api : handlers::served_apis()) without.insert(name_of(api.key));
+  const auto audited = [&]<class Request>(const std::deque<Call<Request>>&) {
+    without.erase(name_of(Request::kApi.key));
+  };
+  std::apply([&](const auto&... calls) { (audited(calls), ...); }, Evidence().all_calls);
+
+  World world(1);
+  SimCluster cluster(world, {});
+  Workload topic(cluster, {});
+  topic.start();
+  ASSERT_TRUE(world.run_until([&] { return topic.topic_created(); }, 30_s));
+  OrderDraws orders{world.stream(StreamKind::kFault), cluster.newest_controller()->image()};
+  orders.voters.resize(4);
+  for (const Errand errand :
+       {Errand::kConfigs, Errand::kRights, Errand::kTopics, Errand::kMoves, Errand::kVoters})
+    for (int i = 0; i < 500; ++i) without.erase(name_of(orders.draw(errand).api));
+  EXPECT_EQ(differences(without, kRequestsWithoutModel), "");
 }
 
 /// Notes the fields of the requests about queues that a connection sends.
@@ -184,14 +226,13 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "They switch off a feature that an oracle requires."},
     {"topics.partitions topics.replicas topics.auto_create",
      "Workloads create their topics themselves."},
-    {"topics.producer_expiration_ms", "A retry after the expiry is rightly a duplicate."},
+
     {"groups.segment_bytes transactions.segment_bytes storage.compaction_memory_bytes",
      "No run reaches their least values; other settings and a fault point have their effect."},
     {"groups.session_max_ms transactions.timeout_max_ms", "Drawn requests exceed their defaults."},
-    {"share.groups_per_partition share.memory_bytes",
-     "No run has that many groups or unfinished records. Written tests reach these limits."},
-    {"transactions.min_in_sync storage.slow_disk_ms limits.request_bytes "
-     "limits.partitions_per_page limits.connections limits.idle_ms",
+    {"share.groups_per_partition", "No run has that many groups. Written tests reach this limit."},
+    {"transactions.min_in_sync limits.request_bytes "
+     "limits.partitions_per_page limits.connections",
      "Only written tests set these."},
 };
 

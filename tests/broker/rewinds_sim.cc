@@ -17,7 +17,7 @@ namespace {
 
 void expect_drill_to_pass(sim::Drill drill) {
   for (uint64_t seed = 0; seed < 8; ++seed)
-    if (const auto wrong = sim::run_drill(drill, seed))
+    if (sim::World world(seed); const auto wrong = sim::run_drill(drill, world))
       ADD_FAILURE() << "seed " << seed << ": " << wrong->text;
 }
 

@@ -7,6 +7,7 @@
 #include "sim/kafka/model.h"
 #include "sim/kafka/registry/registry_judge.h"
 #include "sim/kafka/themes/registry.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim::schemas {
 namespace {
@@ -130,7 +131,7 @@ TEST(RegistryRuns, TokensAndFilesGiveTheSameScenario) {
 
 TEST(RegistryRuns, OtherScenariosHaveNoGatewaysAndAwaitNoneOfTheirSteps) {
   for (uint64_t seed = 0; seed < 300; ++seed)
-    EXPECT_THAT(Scenario::from_seed(seed).print(),
+    EXPECT_THAT(ordinary_scenario(seed).print(),
                 testing::Not(testing::ContainsRegex("registry|gateway|schemas")));
 }
 

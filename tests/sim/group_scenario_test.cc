@@ -79,6 +79,10 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
   const KafkaModel model;
   const std::vector<Choices> flags = {{},
                                       {{"--large", 1}},
+                                      {{"--operator", 1}},
+                                      {{"--registry", 1}},
+                                      {{"--caching", 1}},
+                                      {{"--stretch", 2}},
                                       {{"--groups", 1}},
                                       {{"--queues", 1}},
                                       {{"--groups", 1}, {"--queues", 1}, {"--stretch", 3}},
@@ -95,13 +99,13 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
   }
 }
 
-TEST(Scenario, NineSeedsOfTenAreSmall) {
+TEST(Scenario, NineteenSeedsOfTwentyAreSmall) {
   int small = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) {
     small += is_small(Scenario::from_seed(seed)) ? 1 : 0;
     EXPECT_FALSE(is_small(large_scenario(seed))) << seed;
   }
-  EXPECT_NEAR(small, 360, 20);
+  EXPECT_NEAR(small, 381, 12);
 }
 
 }  // namespace

@@ -10,10 +10,10 @@
 namespace taffrail::sim {
 namespace {
 
-TEST(QueueScenario, AboutOneSeedInFiveHasQueues) {
+TEST(QueueScenario, AboutOneSeedInTenHasQueues) {
   int with = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) with += has_queues(Scenario::from_seed(seed)) ? 1 : 0;
-  EXPECT_NEAR(with, 77, 25);
+  EXPECT_NEAR(with, 40, 15);
 }
 
 TEST(QueueScenario, AFileWithoutTheSettingsHasNoQueues) {

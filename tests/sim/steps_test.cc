@@ -30,12 +30,12 @@ TEST(StepFaults, RareStepsAreAwaitedAsOftenAsCommonOnes) {
   EXPECT_GT(awaited["txn.prepare"], 5);
 }
 
-TEST(Upgrades, AboutOneSeedInSevenHasOne) {
+TEST(Upgrades, AboutOneSeedInFifteenHasOne) {
   int upgrades = 0;
   for (uint64_t seed = 0; seed < 800; ++seed)
     upgrades += RunSettings(Scenario::from_seed(seed)).get("upgrade.from_level") >= 0 ? 1 : 0;
-  EXPECT_GT(upgrades, 85);
-  EXPECT_LT(upgrades, 145);
+  EXPECT_GT(upgrades, 35);
+  EXPECT_LT(upgrades, 75);
 }
 
 TEST(Upgrades, TransactionsWaitForTheLastBroker) {

@@ -23,13 +23,9 @@ class SecretWatch final : public Activity {
   /// Reports that the machine writes `what` in `where`.
   void blame(NodeId machine, std::string_view what, std::string_view where, Subject subject);
 
-  void start() override {}
   std::optional<Violation> look() override { return wrong_; }
-  void stop() override {}
-  bool stopped() const override { return true; }
   /// Searches the disks.
   std::vector<Violation> judge() override;
-  void count(std::map<std::string, uint64_t>&) const override {}
 
  private:
   bool has_secret_in(std::string_view text) const;

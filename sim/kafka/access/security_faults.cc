@@ -29,7 +29,6 @@ class SecurityFaults final : public ClientActivity {
         keyring_(keyring),
         scenario_(scenario) {}
 
-  void start() override {}
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override { return await_clients(); }

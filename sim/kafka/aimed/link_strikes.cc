@@ -39,14 +39,7 @@ void move_leadership(Stage& stage, const PartitionKey& key, std::function<bool(u
   };
   if (has_moved()) return then();
   if (attempts == 0) return;
-  if (const std::optional<uint32_t> leader = stage.cluster.leader_of(key))
-    for (BrokerShard* shard : stage.cluster.node(*leader)->shards())
-      shard->run("aimed/lend", [shard, key, fit](Task&) {
-        RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
-        if (group != nullptr && group->role() == Role::kLeader)
-          (void)group->hand_over(
-              [&](BrokerId id) { return fit(static_cast<uint32_t>(id.value) - 1); });
-      });
+  ask_to_hand_over(stage.cluster, key, fit);
   stage.when(has_moved, 200_ms,
              [=, &stage] { move_leadership(stage, key, fit, attempts - 1, then); });
 }
@@ -69,6 +62,18 @@ std::optional<size_t> place_in_records(std::string_view bytes, Stream& draws) {
 }
 
 }  // namespace
+
+void ask_to_hand_over(SimCluster& cluster, const PartitionKey& key,
+                      const std::function<bool(uint32_t)>& fit) {
+  if (const std::optional<uint32_t> leader = cluster.leader_of(key))
+    for (BrokerShard* shard : cluster.node(*leader)->shards())
+      shard->run("aimed/lend", [shard, key, fit](Task&) {
+        RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
+        if (group != nullptr && group->role() == Role::kLeader)
+          (void)group->hand_over(
+              [&](BrokerId id) { return fit(static_cast<uint32_t>(id.value) - 1); });
+      });
+}
 
 void depose(Stage& stage, const Fault& fault) {
   const std::optional<PartitionKey> key = stage.key_of(fault.amount);

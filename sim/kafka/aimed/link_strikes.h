@@ -6,6 +6,10 @@
 
 namespace taffrail::sim {
 
+/// Asks the present leader once to hand the group over to a broker that is `fit`.
+void ask_to_hand_over(SimCluster& cluster, const PartitionKey& key,
+                      const std::function<bool(uint32_t)>& fit);
+
 /// Fails the run if the deposed leader is then confirmed as the leader (I-R13).
 void depose(Stage& stage, const Fault& fault);
 void lend(Stage& stage, const Fault& fault);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/lineage.h"
 #include "partition/partition.h"
 
 namespace taffrail::sim {
@@ -31,6 +32,24 @@ DiskImage copy_of(SimDisk& disk, Stream& draws) {
   DiskImage copy;
   copy_tree(disk.image(), copy, "", draws);
   return copy;
+}
+
+std::optional<Violation> run_restore_command(World& world, NodeId machine, const std::string& name,
+                                             Stream& draws) {
+  std::vector<DataDirectory> directories;
+  for (uint32_t d = 0; d < world.disk_count(machine); ++d)
+    directories.push_back({world.disk(machine, d)});
+  for (const Duration limit : {1_us * draws.draw_between(1, 20'000, "until the cut"), 60_s}) {
+    world.start(machine);
+    Result<ClusterId> begun;
+    const auto command = [&](Task& task, Runtime&) {
+      begun = begin_generation(task, directories, name);
+    };
+    if (world.try_fiber(machine, command, limit) && !begun)
+      return violated("generations", "the restore fails: {}", begun.error().text());
+    world.power_cut(machine);
+  }
+  return std::nullopt;
 }
 
 // Only in a cluster that nothing else troubles is every hand-over bound to work.
@@ -96,7 +115,29 @@ void NodeStrikes::unmount(const Fault& fault) {
   });
 }
 
+// The command runs in a world of its own, so that no other fault can start a broker meanwhile.
+void NodeStrikes::restore_cluster(const Fault& fault) {
+  SimCluster& cluster = stage_.cluster;
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+    if (!cluster.serving(i) || cluster.failed_directory(i)) return;
+  stage_.nemesis.took(fault.kind);
+  Stream& draws = stage_.draws(fault);
+  World workshop(stage_.world.seed());
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    stage_.inflict(fault, FaultKind::kKill, i, drawn_within(draws, fault.duration + 1_ms));
+    const uint32_t disks = stage_.world.disk_count(cluster.broker(i));
+    const NodeId machine = workshop.add_node({.shards = disks, .disks = disks});
+    for (uint32_t d = 0; d < disks; ++d)
+      workshop.disk(machine, d).image() = copy_of(stage_.world.disk(cluster.broker(i), d), draws);
+    if (auto wrong = run_restore_command(workshop, machine, std::to_string(fault.id), draws))
+      stage_.world.fail_run(*std::move(wrong));
+    for (uint32_t d = 0; d < disks; ++d)
+      stage_.world.disk(cluster.broker(i), d).image() = copy_of(workshop.disk(machine, d), draws);
+  }
+}
+
 void NodeStrikes::restore(const Fault& fault) {
+  if (fault.nodes.empty()) return restore_cluster(fault);
   const NodeId node = stage_.cluster.broker(fault.nodes[0]);
   stage_.nemesis.took(fault.kind);
   stage_.inflict(fault, FaultKind::kKill, fault.nodes[0], fault.duration);

@@ -28,6 +28,7 @@ class NodeStrikes {
  private:
   std::set<PartitionKey> transferable(uint32_t broker) const;
   void swap_first_directories();
+  void restore_cluster(const Fault& fault);
 
   Stage& stage_;
   std::map<uint32_t, std::set<PartitionKey>> to_hand_over_;  ///< By broker that is stopping.
@@ -37,5 +38,10 @@ class NodeStrikes {
 
 /// A durable copy of the files that a process would read from the disk.
 DiskImage copy_of(SimDisk& disk, Stream& draws);
+
+/// Runs the last step of `taffrail restore` on the disks of a stopped machine. The power fails
+/// during the first attempt, or after it.
+std::optional<Violation> run_restore_command(World& world, NodeId machine, const std::string& name,
+                                             Stream& draws);
 
 }  // namespace taffrail::sim

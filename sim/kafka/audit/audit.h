@@ -30,8 +30,6 @@ class Audit final : public Activity {
   void start() override;
   /// The faults are over, so the time from here on is calm.
   std::optional<Violation> finish() override;
-  void stop() override {}
-  bool stopped() const override { return true; }
   /// Ends the recording. Later calls find nothing.
   std::vector<Violation> judge() override;
   void count(std::map<std::string, uint64_t>& reached) const override;

@@ -144,11 +144,23 @@ Offset Ledger::stable_at(LogIndex index) const {
   return end_at(index);
 }
 
+bool Ledger::expires_after(const LedgerBatch& batch, LogIndex index) const {
+  return std::ranges::any_of(commands, [&](const LedgerCommand& command) {
+    const auto intervenes = [&](const LedgerBatch& other) {
+      return other.producer == batch.producer && other.index > batch.index &&
+             other.index < command.index;
+    };
+    return command.kind == LedgerCommand::Kind::kExpire && command.newest == batch.index &&
+           command.index <= index && std::ranges::none_of(batches, intervenes);
+  });
+}
+
 std::map<ProducerId, LedgerProducer> Ledger::producers_at(LogIndex index) const {
   std::map<ProducerId, LedgerProducer> all;
   for (const LedgerBatch& batch : batches) {
     if (batch.index > index) break;
     if (batch.producer != kNoProducer) all[batch.producer].add(batch);
+    if (expires_after(batch, index)) all.erase(batch.producer);
   }
   return all;
 }

@@ -103,6 +103,8 @@ struct Ledger {
   Offset start_at(LogIndex index) const;
   Offset stable_at(LogIndex index) const;
   std::map<ProducerId, LedgerProducer> producers_at(LogIndex index) const;
+  /// Whether the batch's producer is forgotten by `index`, and before its next batch.
+  bool expires_after(const LedgerBatch& batch, LogIndex index) const;
   /// False if compaction may have removed the record by then.
   bool must_stay(const LedgerRecord& record, LogIndex index) const;
 

@@ -32,6 +32,7 @@ Verdict check_sequences(const Ledger& log) {
                      *why)
           .about(subject::producer(batch.producer.value));
     known->second.add(batch);
+    if (log.expires_after(batch, Ledger::kEnd)) producers.erase(known);
   }
   return std::nullopt;
 }
@@ -128,11 +129,15 @@ Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
 Verdict check_expiry(const Evidence& evidence, const Ledger& log, const LedgerCommand& command) {
   // An old timestamp shortens the time to an eighth at most.
   const Duration least = at_least(evidence.config.producer_expiration / 8);
-  if (command.by - Instant{} + evidence.clock_spread(command.by) >= least) return std::nullopt;
+  const auto last = std::ranges::find(log.batches, command.newest, &Applied::index);
+  const bool is_open = last != log.batches.end() && last->transactional;
+  if (!is_open && command.by - Instant{} + evidence.clock_spread(command.by) >= least)
+    return std::nullopt;
   return refuted(Rule::kTooEarly, log, command,
                  fmt::format("forgets producer {}", command.producer.value),
-                 fmt::format("producer.id.expiration.ms is {}",
-                             evidence.config.producer_expiration.ms()))
+                 is_open ? "its transaction is open"
+                         : fmt::format("producer.id.expiration.ms is {}",
+                                       evidence.config.producer_expiration.ms()))
       .about(subject::producer(command.producer.value));
 }
 
@@ -166,9 +171,7 @@ Verdict check_log(const Evidence& evidence, const Ledger& log) {
       return wrong;
   for (const Ledger::CleanPoint& pass : log.clean_points)
     if (Verdict wrong = check_clean_point(evidence, log, pass)) return wrong;
-  // A producer that has expired may continue with any sequence.
-  if (std::ranges::count(log.commands, Kind::kExpire, &LedgerCommand::kind) == 0)
-    if (Verdict wrong = check_sequences(log)) return wrong;
+  if (Verdict wrong = check_sequences(log)) return wrong;
   return log.config_changed ? std::nullopt : check_limits(evidence, log);
 }
 

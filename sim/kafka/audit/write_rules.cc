@@ -65,7 +65,7 @@ Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchV
                                               answer.log_append_time_ms));
   const Window window = call.window(log);
   if (!window.steady || !sent.has_producer() || stored->index > window.first) return std::nullopt;
-  const LedgerProducer producer = log.producers_at(window.first).at(sent.producer_id());
+  const LedgerProducer producer = log.producers_at(window.first)[sent.producer_id()];
   if (std::ranges::count(producer.recent, stored) > 0) return std::nullopt;
   return wrong(Rule::kNotRefused, "had ended the epoch or the transaction of that batch");
 }

@@ -19,12 +19,7 @@ class AbsenceWatch final : public Activity {
   AbsenceWatch(SimCluster& cluster, bool closes_arrive)
       : cluster_(cluster), closes_arrive_(closes_arrive) {}
 
-  void start() override {}
   std::optional<Violation> look() override;
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override { return {}; }
-  void count(std::map<std::string, uint64_t>&) const override {}
 
  private:
   /// The time in which a close reaches the leader, even if it has to be sent again.

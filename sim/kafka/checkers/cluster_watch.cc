@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/lineage.h"
 #include "partition/partition.h"
 
 namespace taffrail::sim {
@@ -43,7 +44,7 @@ std::optional<Violation> ClusterWatch::check_one_cluster(uint32_t broker) {
   if (!cluster_.serving(broker)) return std::nullopt;
   const ClusterId& its = cluster_.node(broker)->context().cluster();
   if (id_.is_zero()) id_ = its;
-  if (its == id_) return std::nullopt;
+  if (are_related(its, id_)) return std::nullopt;
   return violated("second-cluster", "broker {} serves cluster {}, and the cluster was {}",
                   broker + 1, its.text(), id_.text());
 }

@@ -13,10 +13,6 @@ class DisputeWatch final : public Activity {
  public:
   explicit DisputeWatch(SimCluster& cluster) : cluster_(cluster) {}
 
-  void start() override {}
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override { return {}; }
   void count(std::map<std::string, uint64_t>& reached) const override {
     reached["two histories"] += reports();
   }

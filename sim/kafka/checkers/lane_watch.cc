@@ -82,12 +82,8 @@ class LaneWatch final : public Activity {
     if (is_hooked_) cluster_.on_sent = nullptr;
   }
 
-  void start() override {}
   std::optional<Violation> look() override { return order_->found; }
   std::optional<Violation> finish() override;
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override { return {}; }
   void count(std::map<std::string, uint64_t>& reached) const override {
     reached["lanes used"] += cluster_.world().noted(*NoteKind::find("lane.open"));
     reached["lanes broken"] += cluster_.world().noted(*NoteKind::find("lane.break"));

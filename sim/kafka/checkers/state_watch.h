@@ -15,12 +15,7 @@ class StateWatch final : public Activity {
   StateWatch(SimCluster& cluster, const AppliedLogs& applied, const LossLedger& ledger);
   ~StateWatch() override;
 
-  void start() override {}
   std::optional<Violation> look() override;
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override { return {}; }
-  void count(std::map<std::string, uint64_t>&) const override {}
 
   const MetadataStates& metadata() const { return metadata_; }
 

@@ -6,22 +6,17 @@
 #include "api/trash.h"
 #include "controller/features.h"
 #include "node/shard.h"
-#include "sim/kafka/workloads/trash_drill.h"
 
 namespace taffrail::sim {
 namespace {
 
 class TrashWatch final : public Activity {
  public:
-  TrashWatch(SimCluster& cluster, bool drills) : cluster_(cluster), drills_(drills) {}
+  explicit TrashWatch(SimCluster& cluster) : cluster_(cluster) {}
 
-  void start() override {}
   std::optional<Violation> look() override;
-  void stop() override {}
-  bool stopped() const override { return true; }
   std::vector<Violation> judge() override;
   void count(std::map<std::string, uint64_t>& reached) const override {
-    reached.insert(reached_.begin(), reached_.end());
     reached["logs trashed"] = cluster_.world().noted(*NoteKind::find("node.keep_closed"));
     reached["trashed replicas reopened"] =
         cluster_.world().noted(*NoteKind::find("node.leave_trash"));
@@ -31,10 +26,9 @@ class TrashWatch final : public Activity {
   void purge_strays_in_the_way(BrokerShard& shard, BrokerContext& broker);
 
   SimCluster& cluster_;
-  const bool drills_;
+
   /// Topics from below format level 5. A broker that misses their removals keeps strays.
   std::set<TopicId> early_;
-  std::map<std::string, uint64_t> reached_;
 };
 
 // The operator follows the advice of health, if there is a reason for the stray.
@@ -75,16 +69,13 @@ std::vector<Violation> TrashWatch::judge() {
                                    "broker {} takes its log of {} for a stray", i + 1, key.text())
                               .about(subject::log(key.text())));
   }
-  if (drills_)
-    if (auto wrong = run_trash_drill(cluster_.world().seed(), reached_))
-      found.push_back(*std::move(wrong));
   return found;
 }
 
 }  // namespace
 
-std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster, bool drills) {
-  return std::make_unique<TrashWatch>(cluster, drills);
+std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster) {
+  return std::make_unique<TrashWatch>(cluster);
 }
 
 }  // namespace taffrail::sim

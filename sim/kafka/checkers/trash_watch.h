@@ -9,7 +9,6 @@
 
 namespace taffrail::sim {
 
-/// With `drills`, it also runs the trash drill when the run is judged.
-std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster, bool drills);
+std::unique_ptr<Activity> make_trash_watch(SimCluster& cluster);
 
 }  // namespace taffrail::sim

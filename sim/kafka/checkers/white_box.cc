@@ -328,6 +328,14 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
   Group& group = groups_[key];
   group.checker.set_time(cluster_.world().now());
+  if (auto& [since, steps] = group.idle_steps;
+      sent != nullptr || cluster_.world().now() > since + 100_ms ||
+      std::exchange(group.idle_at, group.checker.committed()) != group.checker.committed())
+    group.idle_steps = {cluster_.world().now(), 0};
+  else if (++steps > 3'000)
+    return blame(
+        violated("livelock", "Raft takes {} steps within 100 ms, and they have no effect", steps),
+        key);
   for (const ReplicaView& view : views_) {
     const int64_t stay = view.raft->options().joined;
     const auto [known, fresh] = group.joined.emplace(view.id, stay);

@@ -89,6 +89,9 @@ class WhiteBox {
     /// The replicas that have known the latest leader, and whether another has passed its term.
     std::set<ReplicaId> followers;
     bool contested = false;
+    /// The steps since a message or a commit, within the tenth of a second that began at that time.
+    std::pair<Instant, uint32_t> idle_steps;
+    LogIndex idle_at;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
 

@@ -54,19 +54,21 @@ bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
          partition.applied().index < history.rbegin()->first && !partition.log_start_is_current();
 }
 
+void replay_for_producers(const Entry& entry, ProducerTable& table) {
+  if (entry.meta.kind == EntryKind::kBatch)
+    table.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
+  if (entry.meta.kind != EntryKind::kCommand) return;
+  const auto command = PartitionCommand::decode(entry.payload);
+  if (!command) return;
+  for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
+  if (command->kind == PartitionCommand::Kind::kBeginTransaction)
+    table.apply_begin(command->producer, {command->transaction, entry.meta.index});
+}
+
 ProducerTable producers_of_history(const AppliedLog& history, LogIndex last) {
   ProducerTable table;
-  for (const auto& [index, entry] : history) {
-    if (index > last) break;
-    if (entry.meta.kind == EntryKind::kBatch)
-      table.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
-    if (entry.meta.kind != EntryKind::kCommand) continue;
-    const auto command = PartitionCommand::decode(entry.payload);
-    if (!command) continue;
-    for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
-    if (command->kind == PartitionCommand::Kind::kBeginTransaction)
-      table.apply_begin(command->producer, {command->transaction, index});
-  }
+  for (const auto& [index, entry] : history)
+    if (index <= last) replay_for_producers(entry, table);
   return table;
 }
 
@@ -187,6 +189,8 @@ std::optional<Violation> check_epochs(const Log& log, const std::vector<EntryMet
   size_t next = 0;
   for (Term term = walked.front().term; term < walked.back().term; term = term + 1) {
     while (walked[next].term <= term) ++next;
+    // A restore skips very many terms.
+    if (term > walked[next - 1].term + 1) term = walked[next].term - 1;
     const auto said = log.epoch_end_offset(term);
     const std::pair true_end(walked[next - 1].term, walked[next].base_offset);
     if (!said || *said != true_end)
@@ -360,8 +364,8 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
                                   entry.meta.base_offset.value, batch->leader_epoch(),
                                   entry.meta.term.value)
                              .about(entry_at(entry.meta.index.value)));
-                replayed.apply(*batch, entry.meta.id());
               }
+              replay_for_producers(entry, replayed);
               const Stored mine{entry.meta, crc32c(entry.payload), i};
               const auto [it, fresh] = logs[partition->key()].emplace(entry.meta.index, mine);
               if (!fresh && (!(it->second.meta == mine.meta) || it->second.crc != mine.crc))

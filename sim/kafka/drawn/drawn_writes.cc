@@ -180,7 +180,8 @@ Slice DrawnWrites::draw_batch(Client& c, BatchOptions header) {
     ByteWriter key;  // Keys 0 and 1 have the bytes of the markers' keys.
     key.u32(static_cast<uint32_t>(c.draws.draw(9, "key")));
     const std::string value =
-        fmt::format("{} {}", ++counter_, std::string(c.draws.draw(300, "size"), 'x'));
+        flaw < 15 ? ""
+                  : fmt::format("{} {}", ++counter_, std::string(c.draws.draw(300, "size"), 'x'));
     const bool deletes = c.draws.hits(1, 4, "a tombstone");
     batch.add(time_ms, flaw == 147 ? std::nullopt : std::optional(key.view()),
               deletes ? std::nullopt : std::optional(as_bytes(value)));

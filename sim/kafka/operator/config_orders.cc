@@ -118,13 +118,14 @@ Order OrderDraws::alter_configs() {
     choices = kBrokerChoices;
   const bool is_desk = changes.resource_name.contains(kDesk);
   const ConfigChoice& mistaken = choices[draws.draw(choices.size(), "which config")];
+  const bool takes_policy = is_desk && kind < 4 && one_in(3);
   const ConfigChoice& choice =
-      choices[draws.draw(is_desk ? choices.size() - 1 : 3, "which config")];
+      choices[takes_policy ? 4 : draws.draw(is_desk ? choices.size() - 1 : 3, "which config")];
   std::string value = choice.good;
   if (value == "#") value = std::to_string(draws.draw_between(1, 1'000'000, "value"));
   const bool is_list = choice.name == std::string_view("cleanup.policy");
   const auto operation =
-      static_cast<AlterConfigOp>(one_in(2) ? 0 : draws.draw(is_list ? 4 : 2, "operation"));
+      static_cast<AlterConfigOp>(one_in(3) ? 0 : draws.draw(is_list ? 4 : 2, "operation"));
   changes.configs.push_back({choice.name, operation, value});
   const bool replaces = is_desk && kind != 4 && operation == AlterConfigOp::kSet && one_in(4);
   Order order = config_order(changes, replaces);

@@ -82,6 +82,12 @@ class OrderJudge {
     MetadataFacts before;
     for (const auto& [at, facts] : facts_) {
       MetadataFacts own = operators_own(facts);
+      // A broker's configs leave with it, and the access clients delete rules by wide filters.
+      std::erase_if(before, [&, &all = facts](const auto& fact) {
+        const std::string owner = fact.first.substr(0, fact.first.find('/'));
+        if (owner.starts_with("rule ")) return !own.contains(fact.first);
+        return owner.starts_with("broker ") && owner != "broker " && !all.contains(owner + "/vote");
+      });
       const std::string change = fact_difference(before, own);
       before = std::move(own);
       if (change.empty() || !facts_.contains(at - 1)) continue;

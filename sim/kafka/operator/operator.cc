@@ -25,19 +25,6 @@ namespace {
 
 using protocol::ErrorCode;
 
-std::vector<Order (OrderDraws::*)()> orders_of(Errand errand) {
-  using D = OrderDraws;
-  if (errand == Errand::kTopics)
-    return {&D::create_topic, &D::create_topic, &D::delete_topic, &D::add_partitions,
-            &D::alter_configs};
-  if (errand == Errand::kMoves)
-    return {&D::move_partition, &D::move_partition, &D::move_partition, &D::elect_leader,
-            &D::alter_factor};
-  if (errand == Errand::kVoters) return {&D::change_voter, &D::change_voter, &D::unregister_broker};
-  return {&D::alter_configs, &D::alter_configs, &D::alter_configs, &D::alter_quotas,
-          &D::update_feature};
-}
-
 class SimulatedOperator final : public ClientActivity {
  public:
   SimulatedOperator(SimCluster& cluster, const MetadataStates& states, OperatorOptions options)
@@ -47,7 +34,6 @@ class SimulatedOperator final : public ClientActivity {
     access_ = options_.access;
   }
 
-  void start() override {}
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override;
@@ -83,12 +69,20 @@ class SimulatedOperator final : public ClientActivity {
   const OperatorOptions options_;
   std::deque<SentOrder> sent_;
   std::deque<Temporary> temporary_;
-  bool has_backup_ = false;
+  bool is_backing_up_ = false;
 };
 
 bool SimulatedOperator::request(const Fault& fault) {
   if (fault.kind != KafkaFault::kAdminister || states_.empty() || image().brokers().empty())
     return false;
+  const auto errand = Errand{fault.words[0]};
+  if ((errand == Errand::kDrain && !options_.may_reshape) ||
+      (errand == Errand::kRestore && !options_.may_restore))
+    return false;
+  if (errand == Errand::kRestore) {
+    options_.strike({fault.id, KafkaFault::kRestore, world_.now(), fault.duration});
+    return true;
+  }
   spawn("operator", [this, fault](Client& shared) {
     Client c{shared.task, shared.runtime, shared.view, world_.stream(StreamKind::kFault, fault.id)};
     work(c, fault);
@@ -102,21 +96,20 @@ void SimulatedOperator::work(Client& c, const Fault& fault) {
   if (errand == Errand::kRoll) return roll(c, fault);
   if (errand == Errand::kBackup) return back_up(c, broker);
   if (errand == Errand::kSurvey) return survey(c, BrokerId(static_cast<int32_t>(broker) + 1));
-  if (errand == Errand::kDrain)
-    return options_.may_reshape ? set_for_a_while(c, fault, "taffrail.retire", "leaders") : void();
+  if (errand == Errand::kDrain) return set_for_a_while(c, fault, "taffrail.retire", "leaders");
   if (errand == Errand::kMoves && c.draws.hits(1, 4, "a throttle"))
     for (const char* side : {"leader", "follower"})
       set_for_a_while(c, fault, fmt::format("{}.replication.throttled.rate", side), "2000");
-  const auto kinds = orders_of(errand);
+
   const int64_t count = std::max<int64_t>(fault.amount, 1);
   for (int64_t i = 0; i < count && rest(c, i == 0 ? 1_us : fault.duration / count); ++i) {
     if (!cluster_.serving(broker) || c.draws.hits(1, 4, "another broker")) broker = any_broker(c);
-    OrderDraws orders{c.draws, image(), options_.replicas, options_.may_reshape};
+    OrderDraws orders{c.draws, image(), options_.replicas, options_.may_reshape,
+                      options_.enforces_rules};
     if (const auto leader = cluster_.leader_of(kMetadataPartition))
       orders.voters =
           brokers_of(cluster_.replica(*leader, kMetadataPartition)->configuration().voters);
-    const auto draw_order = kinds[c.draws.draw(kinds.size(), "which order")];
-    send(c, broker, (orders.*draw_order)());
+    send(c, broker, orders.draw(errand));
     if (errand == Errand::kTopics && orders.one_in(3)) write_to_desk(c, orders.desk());
   }
 }
@@ -205,9 +198,12 @@ void SimulatedOperator::survey(Client& c, BrokerId broker) {
 // The copy is what a kill at this moment would leave. `taffrail backup` and `taffrail inspect` read
 // it.
 void SimulatedOperator::back_up(Client& c, uint32_t broker) {
+  while (is_backing_up_)
+    if (!c.runtime.sleep_for(c.task, 10_ms)) return;
   const Store* store =
       cluster_.serving(broker) ? cluster_.node(broker)->shards()[0]->store() : nullptr;
-  if (store == nullptr || std::exchange(has_backup_, true)) return;
+  if (store == nullptr) return;
+  is_backing_up_ = true;
   StoreOptions files;
   files.directory = store->options().directory;
   files.owner = store->options().owner;
@@ -221,6 +217,7 @@ void SimulatedOperator::back_up(Client& c, uint32_t broker) {
                    damage ? damage->front() : damage.error().text()));
   for (const auto& [path, file] : copy.files())
     (void)inspect_file(c.task, c.runtime.disk(), path, 100);
+  is_backing_up_ = false;
 }
 
 // The last orders are followed by quiet, in which they have to take effect.

@@ -17,6 +17,8 @@ struct OperatorOptions {
   Duration length;
   int16_t replicas = 3;
   bool may_reshape = true;  ///< See OrderDraws.
+  bool may_restore = false;
+  bool enforces_rules = false;
   /// Carries out a fault as a step of a procedure. It is called outside fibers.
   std::function<void(const Fault&)> strike;
 };

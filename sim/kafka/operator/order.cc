@@ -7,6 +7,24 @@
 
 namespace taffrail::sim {
 
+namespace {
+
+std::vector<Order (OrderDraws::*)()> orders_of(Errand errand) {
+  using D = OrderDraws;
+  if (errand == Errand::kTopics)
+    return {&D::create_topic, &D::create_topic, &D::delete_topic, &D::add_partitions,
+            &D::alter_configs};
+  if (errand == Errand::kMoves)
+    return {&D::move_partition, &D::move_partition, &D::move_partition, &D::elect_leader,
+            &D::alter_factor};
+  if (errand == Errand::kRights) return {&D::alter_rule, &D::alter_user};
+  if (errand == Errand::kVoters) return {&D::change_voter, &D::change_voter, &D::unregister_broker};
+  return {&D::alter_configs, &D::alter_configs, &D::alter_configs, &D::alter_quotas,
+          &D::update_feature};
+}
+
+}  // namespace
+
 std::string digits_of(const std::vector<BrokerId>& brokers) {
   std::string digits;
   for (const BrokerId broker : brokers) digits += static_cast<char>('0' + broker.value);
@@ -57,7 +75,19 @@ MetadataFacts facts_of(const ClusterImage& image) {
     for (const auto& [type, name] : entity) owner += fmt::format(" {}={}", type, name.value_or(""));
     for (const auto& [name, value] : values) facts[owner + "/" + name] = fmt::format("{}", value);
   }
+  for (const security::Rule& rule : image.rules().matching({}))
+    facts[fmt::format("rule {}/{}", rule.name, std::to_underlying(rule.operation))] +=
+        rule.principal;
+  for (const auto& [user, keys] : image.accounts().users)
+    for (const auto& [hash, key] : keys)
+      facts[fmt::format("user {}/{}", user, std::to_underlying(hash))] =
+          std::to_string(key.iterations);
   return facts;
+}
+
+Order OrderDraws::draw(Errand errand) {
+  const auto kinds = orders_of(errand);
+  return (this->*kinds[draws.draw(kinds.size(), "which order")])();
 }
 
 std::string OrderDraws::desk() { return fmt::format("{}.{}", kDesk, one_in(4) ? 1 : 0); }

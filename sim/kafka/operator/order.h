@@ -10,6 +10,7 @@
 
 #include "client/connection.h"
 #include "controller/cluster_image.h"
+#include "sim/kafka/kafka_faults.h"
 #include "sim/world/tape.h"
 
 namespace taffrail::sim {
@@ -80,6 +81,7 @@ struct OrderDraws {
   int16_t replicas = 3;  ///< New topics get so many.
   /// All brokers will return, and no other operator retires one.
   bool may_reshape = true;
+  bool enforces_rules = false;
   std::vector<BrokerId> voters = {};  ///< They vote on the metadata.
 
   // topic_orders.cc
@@ -97,7 +99,11 @@ struct OrderDraws {
   Order update_feature();
   Order unregister_broker();
 
+  // access_orders.cc
+  Order alter_rule();
+  Order alter_user();
   // order.cc
+  Order draw(Errand errand);
   bool one_in(uint64_t cases) { return draws.hits(1, cases, "a turn of the order"); }
   std::string desk();
   /// Any topic that exists; a desk if there is none.

@@ -42,6 +42,7 @@ NodeConfig broker_config(const Scenario& scenario, const RunSettings& set) {
   };
   limit("limits.slow_disk_ms", config.slow_disk_after);
   limit("limits.idle_ms", config.server.idle_max);
+  limit("limits.producer_ms", config.producer_expiration);
   if (set.on("limits.queue_memory_bytes"))
     config.queues.memory = set.get<uint64_t>("limits.queue_memory_bytes");
   // These faults change the page cache too. Nobody sees that in a chunk that was just verified.
@@ -223,6 +224,7 @@ WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set) 
   load.deletes_records = scenario.deletes_records;
   load.alters_topic = scenario.alters_topic;
   load.bursts = scenario.bursts;
+  load.is_idempotent = !set.on("limits.producer_ms");
   if (const int64_t bytes = set.get("topic.retention_bytes"); bytes >= 0)
     load.topic_configs["retention.bytes"] = std::to_string(bytes);
   if (inherits_configs(scenario))
@@ -263,6 +265,7 @@ GroupWorkloadOptions draw_group(const Scenario& scenario, const RunSettings& set
   members.partitions = workload.options().partitions;
   members.members = scenario.members;
   members.protocol = cluster.protocol;
+  members.has_counter = !set.on("group.no_counter");
   members.trouble = scenario.length - 1_s;
   members.retention = cluster.offsets_retention;
   members.retention_check = cluster.options.config.groups.retention_check;

@@ -6,7 +6,6 @@
 #include "controller/rewinds.h"
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/aimed/ruin.h"
-#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/run/run.h"
 
 namespace taffrail::sim {
@@ -135,17 +134,15 @@ void Run::restore_metadata() {
                    kRetentionPausedConfig)
               .about(subject::log(kMetadataPartition.text())));
   if (failed() || !ledger().is_forgotten(workload_.options().topic)) return;
-  inspect_on(world_, cluster_.client(0), [this](Task& task, Runtime& runtime) {
-    client::Cluster view(runtime, as_operator());
+  operate([this](Task& task, client::Cluster& view) {
     const WorkloadOptions& load = workload_.options();
     client::Admin admin(view);
-    const Instant deadline = runtime.now() + 10_s;
+    const Instant deadline = view.runtime().now() + 10_s;
     // A client may have created the topic again, with the default number of partitions.
     if (!admin.create_topic(
             task, {load.topic, load.partitions, load.replication_factor, load.topic_configs},
             deadline))
       (void)admin.grow_topic(task, load.topic, load.partitions, deadline);
-    view.close(task);
   });
 }
 

@@ -7,10 +7,13 @@
 #include "controller/controller.h"
 #include "controller/setting_keys.h"
 #include "node/shard.h"
+#include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/state_watch.h"
 #include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/run.h"
+#include "sim/kafka/themes/compounds.h"
+#include "sim/kafka/workloads/drills.h"
 
 namespace taffrail::sim {
 namespace {
@@ -32,17 +35,6 @@ std::vector<PartitionKey> groups_to_take_over(SimCluster& cluster, uint32_t brok
   return keys;
 }
 
-void ask_to_hand_over(SimCluster& cluster, const PartitionKey& key, BrokerId heir) {
-  const std::optional<uint32_t> leader = cluster.leader_of(key);
-  if (!leader) return;
-  for (BrokerShard* shard : cluster.node(*leader)->shards())
-    shard->run("operator/rotate", [=](Task&) {
-      RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
-      if (group != nullptr && group->role() == Role::kLeader)
-        (void)group->hand_over([=](BrokerId id) { return id == heir; });
-    });
-}
-
 }  // namespace
 
 // The operator finishes first, so that the cluster no longer changes under the others.
@@ -52,13 +44,17 @@ void Run::add_operator() {
   const MetadataStates& states = watch->metadata();
   activities_.push_back(std::move(watch));
   if (!scenario_.has(KafkaFault::kAdminister) || scenario_.brokers > kOperatorBrokersMax) return;
-  const bool may_reshape =
-      scenario_.run == RunKind::kSurvivable && !scenario_.has(KafkaFault::kRetire);
   activities_.insert(
       activities_.begin(),
       make_operator(cluster_, states,
                     {as_operator(), scenario_.length, workload_.options().replication_factor,
-                     may_reshape, [this](const Fault& step) { strike(step); }}));
+                     may_reshape(scenario_), may_restore(scenario_), has_logins(scenario_),
+                     [this](const Fault& step) { strike(step); }}));
+}
+
+void Run::keep_resuming_retention() {
+  resume_retention(cluster_);
+  world_.after(200_ms, [this] { keep_resuming_retention(); });
 }
 
 void Run::operate(const std::function<void(Task&, client::Cluster&)>& work) {
@@ -81,7 +77,8 @@ void Run::rotate_leaders() {
                      "broker {} does not take over {}, although it is a voter and is asked to",
                      i + 1, left.front().text())
                 .about(subject::log(left.front().text())));
-      for (const PartitionKey& key : left) ask_to_hand_over(cluster_, key, id);
+      for (const PartitionKey& key : left)
+        ask_to_hand_over(cluster_, key, [i](uint32_t broker) { return broker == i; });
       world_.run_for(50_ms);
       const std::vector<PartitionKey> open = groups_to_take_over(cluster_, i);
       std::erase_if(left,

@@ -15,13 +15,11 @@
 #include "sim/kafka/workloads/bookkeeper.h"
 #include "sim/kafka/workloads/bulk.h"
 #include "sim/kafka/workloads/clerk.h"
-#include "sim/kafka/workloads/drills.h"
 #include "sim/kafka/workloads/fleeting.h"
 #include "sim/kafka/workloads/idle_ids.h"
 #include "sim/kafka/workloads/inheritor.h"
 #include "sim/kafka/workloads/inspector.h"
 #include "sim/kafka/workloads/keyed_workload.h"
-#include "sim/kafka/workloads/loss_drills.h"
 #include "sim/kafka/workloads/odd_batches.h"
 #include "sim/kafka/workloads/orphan.h"
 #include "sim/kafka/workloads/outsize.h"
@@ -89,6 +87,8 @@ std::optional<Violation> unmet_expectation(const Scenario& scenario, const RunRe
 RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   RunReport report;
   const RunSettings settings(written);
+  RunReport drills = run_drills(written, settings, options);
+  if (drills.violation) return drills;
   const auto world =
       std::make_unique<World>(written.seed, draw_knobs(written, settings), options.stacks);
   // A reseed troubles no broker, so the oracles must not see it among the faults.
@@ -110,7 +110,9 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
     run.sum_up(options);
   }
   read_world(*world, report);
+  report.events += drills.events;
   report.reached = report.faults;
+  report.reached.merge(drills.reached);
   report.reached.insert(report.asides.begin(), report.asides.end());
   report.reached.insert({{"elections", report.elections},
                          {"truncations", report.truncations},
@@ -224,7 +226,7 @@ void Run::add_activities() {
     activities_.push_back(make_idle_ids(cluster_, scenario_.length));
   if (scenario_.has(KafkaFault::kOrphan) && !scenario_.idle_ids && scenario_.transactions == 0)
     activities_.push_back(make_orphan(cluster_, copies));
-  activities_.push_back(make_rewind_operator(cluster_, settings_.get<Drill>("end.drill")));
+
   add_queues();
   activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
@@ -240,9 +242,7 @@ void Run::add_activities() {
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
-  activities_.push_back(make_trash_watch(cluster_, settings_.on("end.trash_drill")));
-  if (const auto drill = settings_.get<LossDrill>("end.loss_drill"); drill != LossDrill::kNone)
-    activities_.push_back(make_loss_drill(drill, world_.seed()));
+  activities_.push_back(make_trash_watch(cluster_));
   activities_.push_back(make_dispute_watch(cluster_));
   activities_.push_back(make_lane_watch(cluster_, scenario_));
 }
@@ -250,6 +250,7 @@ void Run::add_activities() {
 void Run::trouble() {
   if (scenario_.directories > 1) watch_directories(settings_.on("operator.replaces_disks_early"));
   nemesis_.release();
+  keep_resuming_retention();
   if (keyring_) grant_rights();
   workload_.start();
   if (scenario_.members > 0) group_.start();

@@ -22,6 +22,10 @@ namespace taffrail::sim {
 class Audit;
 class Keyring;
 
+/// The report is complete only if a drill has failed. Otherwise it has their events and counters.
+RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
+                     const RunOptions& options);
+
 class Run {
  public:
   /// Draws and builds. All four outlive the run.
@@ -79,6 +83,7 @@ class Run {
 
   // operated.cc
   void add_operator();
+  void keep_resuming_retention();
   /// Runs the world until the operator has done `work`.
   void operate(const std::function<void(Task&, client::Cluster&)>& work);
   void rotate_leaders();

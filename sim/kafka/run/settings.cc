@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sim/kafka/themes/balancing.h"
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/fragile.h"
@@ -63,6 +64,13 @@ bool is_audited(const Scenario& s) {
   return s.stated.contains("audit") && s.stated.at("audit") != 0;
 }
 bool may_commit_drawn(const Scenario& s) { return is_audited(s) && s.retention == Duration{}; }
+
+// A retry after the expiry is a duplicate, which only the audit and the plain writers allow for.
+bool may_forget_producers(const Scenario& s) {
+  return has_clients(s, "clients.writes") && !has_clients(s, "clients.pipeline") &&
+         s.transactions == 0 && !s.compaction && !s.odd_batches && !has_queues(s) &&
+         !has_caching(s);
+}
 
 // In one run of `kOneIn` the value is drawn from [kLeast, kMost]. Otherwise it is 0.
 template <uint64_t kOneIn, int64_t kLeast, int64_t kMost>
@@ -175,6 +183,7 @@ constexpr RunSetting kRunSettings[] = {
     // For these limits, 0 leaves the broker's default.
     number_setting("limits.slow_disk_ms", 0, 0, 60'000),
     number_setting("limits.idle_ms", 0, 0, 600'000),
+    number_setting("limits.producer_ms", 0, 0, 600'000, may_forget_producers),
     number_setting("limits.queue_memory_bytes", 0, 0, 1 << 30, has_queues),
     // The checks of sim/kafka/checkers/state_watch.h run. The fault `administer` implies them.
     switch_setting("states"),
@@ -207,6 +216,8 @@ constexpr RunSetting kRunSettings[] = {
                  [](const Scenario& s) { return has_groups(s) && s.retention > Duration{}; }),
     word_setting("group.protocol", kProtocolWords, has_groups),
     time_setting("group.assignment_interval", {}, {}, 1_s, has_groups),
+    // No client counts with an offset, or asks every broker for it.
+    switch_setting("group.no_counter", [](const Scenario& s) { return s.members > 0; }),
     // Commits are refused while one of the replicas is away.
     switch_setting(
         "group.needs_all_replicas",
@@ -333,10 +344,10 @@ constexpr RunSetting kRunSettings[] = {
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
     number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
     // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
-    number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<10, 1, 4>),
-    switch_setting("end.trash_drill", nullptr, now_and_then<12, 1, 1>),
+    number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<32, 1, 4>),
+    switch_setting("end.trash_drill", nullptr, now_and_then<40, 1, 1>),
     // Likewise, through this LossDrill (sim/kafka/workloads/loss_drills.h).
-    number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<8, 1, 6>),
+    number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<14, 1, 6>),
     // After the heal all brokers lose power once more.
     switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.

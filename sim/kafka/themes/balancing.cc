@@ -22,7 +22,7 @@ bool balances(const Scenario& s) {
 
 void grow_some_clusters(Scenario& s, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "growth"});
-  if (!draws.hits(1, 8, "a broker is added") || s.run == RunKind::kLiveness) return;
+  if (!draws.hits(1, 24, "a broker is added") || s.run == RunKind::kLiveness) return;
   s.stated["balance"] = 1;
   s.brokers = std::max<uint32_t>(s.brokers, 4);
   s.seeds = s.brokers - 1;

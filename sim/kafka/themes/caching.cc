@@ -75,7 +75,7 @@ void add_caching_to_some(Scenario& s) {
   Trace unused;
   Tape tape(s.seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "caching"});
-  if (draws.hits(1, s.run == RunKind::kLiveness ? 16 : 4, "write.caching")) add_caching(s);
+  if (draws.hits(1, s.run == RunKind::kLiveness ? 24 : 7, "write.caching")) add_caching(s);
 }
 
 }  // namespace taffrail::sim

@@ -2,12 +2,19 @@
 
 #include <algorithm>
 
+#include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/queues.h"
+#include "sim/kafka/themes/security.h"
 
 namespace taffrail::sim {
 namespace {
+
+bool has_length(Errand errand) {
+  return errand != Errand::kBackup && errand != Errand::kSurvey && errand != Errand::kRoll;
+}
+bool sends_orders(Errand errand) { return has_length(errand) && errand <= Errand::kVoters; }
 
 class CompoundDraws {
  public:
@@ -32,6 +39,7 @@ class CompoundDraws {
   Duration near_a_timeout(const RunSettings& set);
   Trigger any_step();
   int64_t any_log();
+  bool prepare_restore();
   void add(FaultKind kind, Instant at, Duration length, const Trigger& when, uint32_t spared);
 
   Scenario& s_;
@@ -58,7 +66,7 @@ Trigger CompoundDraws::any_step() {
     parts.insert(parts.end(), {"group.*", "coordinator.*"});
   if (s_.transactions > 0 || has_drawn_transactions(s_)) parts.insert(parts.end(), 2, "txn.*");
   if (has_queues(s_)) parts.insert(parts.end(), 3, "queue.*");
-  if (s_.has(KafkaFault::kAdminister)) parts.insert(parts.end(), {"controller.*", "node.*"});
+  if (s_.brokers > 3) parts.insert(parts.end(), {"controller.*", "node.*"});
   const std::string part = parts[draws_.draw(parts.size(), "which part")];
   const int64_t most = one_of({2, 4, 8}) * (part == "*" ? 5 : 1);
   return {part, static_cast<uint32_t>(draws_.draw_between(1, most, "which step"))};
@@ -126,23 +134,39 @@ void CompoundDraws::add_compounds() {
   }
 }
 
+bool CompoundDraws::prepare_restore() {
+  Scenario unaudited = s_;
+  for (const char* name : {"audit", "clients.reads", "clients.versions"})
+    unaudited.stated.erase(name);
+  if (has_drawn_transactions(s_) || has_clients(s_, "clients.members") || !may_restore(unaudited))
+    return false;
+  s_ = std::move(unaudited);
+  return true;
+}
+
 // Errands that begin together race, and some are struck at one of their own steps.
 void CompoundDraws::add_errands() {
   using enum Errand;
   Instant at = some_time();
   for (int left = one_of({1, 2, 2, 3}); left > 0; --left) {
     if (one_in(2)) at = some_time();
-    const Errand errand = s_.brokers > 3 && !one_in(3)
-                              ? one_of({kMoves, kMoves, kMoves, kVoters})
-                              : one_of({kConfigs, kConfigs, kTopics, kTopics, kTopics, kBackup,
-                                        kSurvey, kSurvey, kMoves, kVoters, kDrain, kRoll});
-    Fault fault{next_id_++, KafkaFault::kAdminister, at, one_of({1_ms, 200_ms, 1'500_ms})};
-    fault.amount = draws_.draw_between(2, errand <= kTopics ? 12 : 5, "requests");
+    Errand errand = s_.brokers > 3 && !one_in(3)
+                        ? one_of({kMoves, kMoves, kMoves, kVoters})
+                        : one_of({kConfigs, kConfigs, kRights, kTopics, kTopics, kTopics, kBackup,
+                                  kSurvey, kSurvey, kMoves, kVoters, kDrain, kRoll});
+    if (errand >= kMoves && !may_reshape(s_)) errand = kConfigs;
+    if (has_logins(s_) && one_in(2)) errand = kRights;
+    if (one_in(6) && prepare_restore()) errand = kRestore;
+    Fault fault{next_id_++, KafkaFault::kAdminister, at};
+    if (has_length(errand)) fault.duration = one_of({1_ms, 200_ms, 1'500_ms});
+    if (sends_orders(errand))
+      fault.amount = draws_.draw_between(2, errand <= kTopics ? 16 : 5, "requests");
     fault.words[0] = std::to_underlying(errand);
     s_.faults.push_back(std::move(fault));
     if (!one_in(3)) continue;
-    const FaultKind kind = one_of({FaultKind::kPowerCut, FaultKind::kIsolate, FaultKind::kHold,
-                                   FaultKind::kStuckSync, FaultKind::kConnReset});
+    const FaultKind kind =
+        one_of({FaultKind::kPowerCut, FaultKind::kIsolate, FaultKind::kHold, FaultKind::kStuckSync,
+                FaultKind::kConnReset, FaultKind::kPause});
     Trigger step{one_of({"controller.*", "node.*"})};
     step.count = one_of({1U, 2U, 3U});
     const Duration length = 1_ms + within(1'500_ms);
@@ -155,8 +179,11 @@ void CompoundDraws::add_settings() {
     if (one_in(cases)) s_.stated[name] = draws_.draw_between(least, most, "value");
   };
   s_.stated["states"] = s_.stated["clients.stuck"] = s_.stated["streams.commits"] = 1;
-  set("end.rotation", 3, 1, 1);
-  set("end.health", 2, 1, 1);
+  set("end.rotation", 8, 1, 1);
+  set("end.health", 4, 1, 1);
+  set("fault_points", 2, 1, 1);
+  set("limits.producer_ms", 4, 300, 2'000);
+  s_.stated["group.no_counter"] = one_in(3) ? 0 : 1;
   set("limits.slow_disk_ms", 6, 400, 1'000);
   set("limits.idle_ms", 12, 1'500, 4'000);
   set("limits.queue_memory_bytes", 8, 2'000, 12'000);
@@ -169,19 +196,47 @@ void CompoundDraws::add_settings() {
 
 }  // namespace
 
-void add_operations(Scenario& scenario) {
-  // The scripts that aim at the planner fix their faults, as themes do.
-  const bool is_scripted =
-      scenario.seeds == 1 || std::ranges::any_of(scenario.stated, [](const auto& setting) {
-        return setting.first.starts_with("placement.");
-      });
-  scenario.stated["states"] = 1;
-  if (is_scripted || scenario.within_promise) return;
-  CompoundDraws plan(scenario, 9'000);
+void add_cooperation(Scenario& scenario) {
+  CompoundDraws plan(scenario, 9'500);
   plan.add_settings();
-  // Beyond the promise, the metadata may lose what the operator was told.
-  if (scenario.run != RunKind::kAny) plan.add_errands();
   if (plan.one_in(2)) plan.add_compounds();
+}
+
+// Beyond the promise, the metadata may lose what the operator was told.
+void add_operations(Scenario& scenario) {
+  const bool is_scripted = !scenario.stated.contains("states");
+  if (!is_scripted && scenario.run != RunKind::kAny) CompoundDraws(scenario, 9'000).add_errands();
+}
+
+bool may_reshape(const Scenario& s) {
+  return s.run == RunKind::kSurvivable && !s.has(KafkaFault::kRetire);
+}
+
+// A copy hides which pages a fault has damaged, and the audit takes no fence for granted.
+bool may_restore(const Scenario& s) {
+  const RunSettings set(s);
+  const auto harms = [](FaultKind kind) {
+    return Profile::damages(kind) || kind == KafkaFault::kHarm || kind == KafkaFault::kAmbush ||
+           kind == KafkaFault::kRuin;
+  };
+  return may_reshape(s) && !set.on("audit") && !has_logins(s) &&
+         set.get("upgrade.from_level") < 0 && std::ranges::none_of(s.faults, harms, &Fault::kind);
+}
+
+std::string why_errand_is_limited(const Fault& fault, const Scenario& s) {
+  using enum Errand;
+  const auto errand = Errand{fault.words[0]};
+  if (s.brokers > kOperatorBrokersMax)
+    return fmt::format("administer does nothing in a cluster of more than {} brokers",
+                       kOperatorBrokersMax);
+  if (errand >= kMoves && !may_reshape(s) && errand != kRoll)
+    return "the operator changes no broker's work unless the run is survivable and has no retire";
+  if (errand == kRestore && !may_restore(s))
+    return "the operator does not restore beside the audit, logins, an upgrade or damage to disks";
+  if (fault.amount != 0 && !sends_orders(errand)) return "amount= has no effect on this errand";
+  if (fault.duration != Duration{} && !has_length(errand))
+    return "for= has no effect on this errand";
+  return {};
 }
 
 }  // namespace taffrail::sim

@@ -85,7 +85,7 @@ void replace_disk_during_stuck_move(Script& play) {
 
 bool draw_placement(Scenario& scenario, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "placement"});
-  if (!draws.hits(1, 20, "the planner is aimed at")) return false;
+  if (!draws.hits(1, 30, "the planner is aimed at")) return false;
   scenario.run = RunKind::kSurvivable;
   scenario.partitions = 1;
   scenario.operations = 30;

@@ -7,6 +7,7 @@
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/controllers.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/placement.h"
@@ -52,27 +53,30 @@ void draw_small_cluster(Scenario& s, Tape& tape, Stream& draws) {
 }
 
 // Returns the setting of the audited clients that the run gets, or null.
-const char* draw_small_work(Scenario& s, Stream& draws) {
+const char* draw_small_work(Scenario& s, uint64_t work, Stream& draws) {
   s.operations = static_cast<uint32_t>(draws.draw_between(12, 32, "operations"));
   s.bursts = draws.hits(1, 2, "bursts");
-  const uint64_t work = draws.draw(20, "which clients");
-  if (work < 4) return "clients.writes";
-  if (work < 7) return "clients.members";
-  if (work < 8) return "clients.pipeline";
-  if (work < 9) {
-    s.transactions = 1;
-  } else if (work < 10) {
+  if (work < 6) return "clients.writes";
+  if (work < 10) return "clients.members";
+  if (work < 13) return "clients.pipeline";
+  if (work < 14) {
+    s.transactions = 2;
+  } else if (work < 22) {
     s.members = 2;
-    if (draws.hits(1, 2, "offsets expire"))
+    if (work < 20)
+      s.transactions = 1;
+    else if (draws.hits(2, 3, "offsets expire"))
       s.retention = Duration::from_ms(draws.draw_between(1'000, 2'000, "kept for"));
-  } else if (work < 12) {
+  } else if (work < 26) {
     s.compaction = true;
     s.operations = kSmallOperationsMax;
-  } else if (work < 14) {
+    s.transactions = work % 2;
+  } else if (work < 29) {
     s.settings = s.deletes_records = true;
+
     s.alters_topic = draws.hits(1, 2, "the topic is altered");
     s.other_topics = draws.hits(1, 3, "other topics") && s.run == RunKind::kSurvivable;
-  } else if (work < 15) {
+  } else if (work < 31) {
     s.probes = draws.hits(1, 2, "probes");
     s.raw_clients = !s.probes;
   }
@@ -86,7 +90,7 @@ void shorten_waits(Scenario& s, Stream& draws) {
   s.stated["broker.housekeeping"] = (1_ms * draws.draw_between(200, 600, "housekeeping")).ns;
   s.stated["storage.scrub_round"] = (draws.hits(1, 4, "a quick scrub") ? 1_s : 30_s).ns;
   if (!draws.hits(1, 16, "a majority may be lost")) s.stated["end.lost_majority"] = 0;
-  if (!draws.hits(1, 2, "the power may fail at the end")) s.stated["end.power_cut"] = 0;
+  if (!draws.hits(1, 3, "the power may fail at the end")) s.stated["end.power_cut"] = 0;
   if (draws.hits(1, 8, "brokers may start late")) return;
   for (uint32_t broker = 1; broker <= std::min(s.brokers, kSmallClusterMax); ++broker)
     s.stated[fmt::format("start.n{}", broker)] = 0;
@@ -109,7 +113,7 @@ void limit_latencies(Scenario& s, Stream& draws) {
 }  // namespace
 
 // The seed is hashed, so that every shard of a campaign gets its share of the large scenarios.
-bool is_small(uint64_t seed) { return mix64(seed, 0) % 10 != 0; }
+bool is_small(uint64_t seed) { return mix64(seed, 0) % (theme_of(seed) ? 10 : 50) != 0; }
 
 // Only themes stay within the promise, and the general profile has more operations.
 bool is_small(const Scenario& scenario) {
@@ -127,13 +131,15 @@ Scenario small_scenario(uint64_t seed) {
     return s;
   }
   draw_small_cluster(s, tape, draws);
-  const char* clients = draw_small_work(s, draws);
+  const uint64_t work = draws.draw(40, "which clients");
+  const char* clients = draw_small_work(s, work, draws);
   shorten_waits(s, draws);
   limit_latencies(s, draws);
   add_audited_clients(s, clients);
   add_to_general(s, tape);
   add_security_to_some(s);
-  add_queues_to_some(s);
+  if (work >= 35) add_queues(s);
+  add_cooperation(s);
   return s;
 }
 

@@ -180,7 +180,7 @@ void add_lane_faults(Scenario& scenario) {
   StepDraws plan(scenario, kFirstLaneFault);
   Stream& draws = plan.draws();
   if (scenario.brokers < 2 || scenario.brokers > 5 || scenario.shards > 0 ||
-      !draws.hits(1, 5, "lanes break"))
+      !draws.hits(1, 9, "lanes break"))
     return;
   for (uint32_t broker = 1; broker <= scenario.brokers; ++broker)
     scenario.stated[fmt::format("shards.n{}", broker)] =
@@ -249,7 +249,7 @@ void add_queue_faults(Scenario& scenario) {
 void add_upgrades(Scenario& scenario) {
   StepDraws plan(scenario, kFirstUpgrade);
   // In a liveness run a broker may be gone for good, and then the level cannot rise.
-  if (scenario.run == RunKind::kLiveness || !plan.draws().hits(1, 4, "an upgrade")) return;
+  if (scenario.run == RunKind::kLiveness || !plan.draws().hits(1, 8, "an upgrade")) return;
   scenario.stated["upgrade.from_level"] = plan.draws().draw_between(0, 2, "which level");
   for (uint32_t broker = 0; broker < scenario.brokers; ++broker) {
     if (plan.draws().hits(1, 8, "only at the heal")) continue;

@@ -17,7 +17,7 @@ class Activity {
   virtual ~Activity() = default;
 
   /// Starts its clients, before the first fault.
-  virtual void start() = 0;
+  virtual void start() {}
   /// Sends the administrator's request that `fault` stands for. False if it is not this one's.
   virtual bool request(const Fault&) { return false; }
   /// What its oracles find in the brokers at this moment. Called many times in a run.
@@ -26,12 +26,12 @@ class Activity {
   /// and settled.
   virtual std::optional<Violation> finish() { return std::nullopt; }
   /// Asks its clients to close their connections and end.
-  virtual void stop() = 0;
-  virtual bool stopped() const = 0;
+  virtual void stop() {}
+  virtual bool stopped() const { return true; }
   /// What its oracles find. finish() may not have been called.
-  virtual std::vector<Violation> judge() = 0;
+  virtual std::vector<Violation> judge() { return {}; }
   /// Adds what it reached, by name: a campaign demands each in some of its runs.
-  virtual void count(std::map<std::string, uint64_t>& reached) const = 0;
+  virtual void count(std::map<std::string, uint64_t>& /*reached*/) const {}
 };
 
 }  // namespace taffrail::sim

@@ -99,7 +99,8 @@ void BalancingOperator::crowd_disks(const Fault& fault) {
   const auto sets_space = [&](const Fault& other) {
     return other.id != fault.id &&
            (other.kind == FaultKind::kDiskFull || other.kind == FaultKind::kFullStart ||
-            other.kind == KafkaFault::kCrowdDisk || other.kind == FaultKind::kWipe ||
+            other.kind == KafkaFault::kCrowdDisk ||
+            (other.kind == FaultKind::kWipe && (other.when || other.nodes == fault.nodes)) ||
             (other.kind == FaultKind::kHeal && other.at < Instant{} + scenario_.length));
   };
   if (fault.amount == 0 && world_.disk(node).image().used_bytes() == 0 &&

@@ -21,7 +21,6 @@ class DrillRun final : public ClientActivity {
  public:
   explicit DrillRun(SimCluster& cluster)
       : ClientActivity(cluster, 1, 86'400_s), draws_(world_.stream(StreamKind::kWorkload)) {}
-  void start() override {}
   void restore(bool by_command);
   void empty_seeds();
   void reuse_name();
@@ -48,7 +47,7 @@ class DrillRun final : public ClientActivity {
   void write(Writer& writer);
   void copy_disks(NodeId from, NodeId to);
   std::vector<NodeId> stop_and_back_up();
-  void run_command(NodeId machine);
+
   Partition& leader(const client::TopicPartition& of) const;
   void judge_survivors(int32_t member_epoch, std::pair<ProducerId, ProducerEpoch> producer);
   void judge_generation(uint32_t missed, Term epoch_before);
@@ -176,23 +175,6 @@ std::vector<NodeId> DrillRun::stop_and_back_up() {
   return backups;
 }
 
-// The power fails during the first attempt, or after it.
-void DrillRun::run_command(NodeId machine) {
-  std::vector<DataDirectory> directories;
-  for (uint32_t d = 0; d < world_.disk_count(machine); ++d)
-    directories.push_back({world_.disk(machine, d)});
-  for (const Duration limit : {1_us * draws_.draw_between(1, 20'000, "until the cut"), 60_s}) {
-    world_.start(machine);
-    Result<ClusterId> begun;
-    const auto command = [&](Task& task, Runtime&) {
-      begun = begin_generation(task, directories, "drill");
-    };
-    if (world_.try_fiber(machine, command, limit) && !begun)
-      expect(false, "the restore fails: {}", begun.error().text());
-    world_.power_cut(machine);
-  }
-}
-
 void DrillRun::restore(bool by_command) {
   as_client([&](Client& c) {
     const bool made =
@@ -220,7 +202,7 @@ void DrillRun::restore(bool by_command) {
   for (uint32_t i = 0; i < 3; ++i) {
     if (i == missed) continue;
     world_.kill(restored.emplace_back(cluster_.broker(i)));
-    if (by_command) run_command(backups[i]);
+    if (by_command) blame(run_restore_command(world_, backups[i], "drill", draws_));
     copy_disks(backups[i], cluster_.broker(i));
   }
   if (by_command) world_.kill(cluster_.broker(missed));
@@ -283,7 +265,7 @@ void DrillRun::reuse_name() {
   if (!settle()) return;
   const PartitionKey key{id_of_topic(place_.topic), 0};
   const std::vector<NodeId> backups = stop_and_back_up();
-  for (const NodeId backup : backups) run_command(backup);
+  for (const NodeId backup : backups) blame(run_restore_command(world_, backup, "drill", draws_));
   const auto restore_and_write = [&](uint32_t left_out, int64_t records) {
     std::vector<NodeId> restored;
     for (uint32_t i = 0; i < 3; ++i)
@@ -348,32 +330,6 @@ void DrillRun::empty_seeds() {
            "broker {} has founded a second cluster with its new disk", i + 1);
 }
 
-class RewindOperator final : public Activity {
- public:
-  RewindOperator(SimCluster& cluster, Drill drill) : cluster_(cluster), drill_(drill) {}
-
-  void start() override {
-    resume_retention(cluster_);
-    cluster_.world().after(200_ms, [this] { start(); });
-  }
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override {
-    const std::optional<Violation> wrong = run_drill(drill_, cluster_.world().seed());
-    has_run_ = true;
-    return wrong ? std::vector{*wrong} : std::vector<Violation>();
-  }
-  void count(std::map<std::string, uint64_t>& reached) const override {
-    if (has_run_ && drill_ != Drill::kNone)
-      ++reached[drill_ == Drill::kEmptySeeds ? "emptied seeds" : "restores"];
-  }
-
- private:
-  SimCluster& cluster_;
-  const Drill drill_;
-  bool has_run_ = false;
-};
-
 }  // namespace
 
 // Asks through the broker itself, so that it needs no rights and no client's connection.
@@ -393,9 +349,7 @@ void resume_retention(SimCluster& cluster) {
   }
 }
 
-std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
-  if (drill == Drill::kNone) return std::nullopt;
-  World world(seed);
+std::optional<Violation> run_drill(Drill drill, World& world) {
   ClusterOptions options;
   options.brokers = drill == Drill::kEmptySeeds ? 5 : 3;
   options.seeds = drill == Drill::kEmptySeeds ? 2 : 3;
@@ -414,10 +368,6 @@ std::optional<Violation> run_drill(Drill drill, uint64_t seed) {
   else
     run.restore(drill == Drill::kRestore);
   return world.failure() ? world.failure() : run.look();
-}
-
-std::unique_ptr<Activity> make_rewind_operator(SimCluster& cluster, Drill drill) {
-  return std::make_unique<RewindOperator>(cluster, drill);
 }
 
 }  // namespace taffrail::sim

@@ -2,10 +2,7 @@
 // a small cluster of its own, and its own oracles.
 #pragma once
 
-#include <memory>
-
 #include "sim/kafka/cluster.h"
-#include "sim/kafka/workloads/activity.h"
 
 namespace taffrail::sim {
 
@@ -21,14 +18,10 @@ enum class Drill : uint8_t {
   kReusedName,
 };
 
-/// Runs in a world of its own.
-std::optional<Violation> run_drill(Drill drill, uint64_t seed);
+/// `world` must be empty.
+std::optional<Violation> run_drill(Drill drill, World& world);
 
 /// Asks the controller once to end the pause of retention, if there is one.
 void resume_retention(SimCluster& cluster);
-
-/// The operator of every run: resumes retention whenever a recovery has paused it, and runs `drill`
-/// when the run is judged.
-std::unique_ptr<Activity> make_rewind_operator(SimCluster& cluster, Drill drill);
 
 }  // namespace taffrail::sim

@@ -199,10 +199,10 @@ void GroupWorkload::start() {
   const auto last = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count() - 1);
   cluster_.world().spawn(cluster_.client(last), "workload/counter",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
-                           run_counter(task, runtime, progress);
+                           if (options_.has_counter) run_counter(task, runtime, progress);
                            --progress->running;
                          });
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+  for (uint32_t i = 0; options_.has_counter && i < cluster_.broker_count(); ++i) {
     ++progress_->running;
     cluster_.world().spawn(cluster_.client(0), fmt::format("workload/passer-by-{}", i),
                            [this, progress = progress_, i](Task& task, Runtime& runtime) {

@@ -24,6 +24,8 @@ struct GroupWorkloadOptions {
   std::string topic = "orders";
   int32_t partitions = 3;
   uint32_t members = 3;
+  bool has_counter =
+      true;  ///< One client counts with an offset, and others ask every broker for it.
   GroupProtocol protocol = GroupProtocol::kClassic;
   std::function<bool()> ready = {};  ///< Members start when it says so: the topic has to be there.
   Duration trouble = 9_s;            ///< From the start: until then members leave, hang and die.

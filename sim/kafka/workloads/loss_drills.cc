@@ -465,35 +465,13 @@ ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   return options;
 }
 
-class LossDrillAtEnd final : public Activity {
- public:
-  LossDrillAtEnd(LossDrill drill, uint64_t seed) : drill_(drill), seed_(seed) {}
-
-  void start() override {}
-  void stop() override {}
-  bool stopped() const override { return true; }
-  std::vector<Violation> judge() override {
-    World world(seed_);
-    SimCluster cluster(world, options_of_loss_drill(drill_, world.stream(StreamKind::kKnobs, 1)));
-    LossDrillRun run(cluster, drill_);
-    run.start();
-    ++runs_;
-    return world.failure() ? std::vector{*world.failure()} : run.judge();
-  }
-  void count(std::map<std::string, uint64_t>& reached) const override {
-    reached["loss drills"] = runs_;
-  }
-
- private:
-  const LossDrill drill_;
-  const uint64_t seed_;
-  uint64_t runs_ = 0;
-};
-
 }  // namespace
 
-std::unique_ptr<Activity> make_loss_drill(LossDrill drill, uint64_t seed) {
-  return std::make_unique<LossDrillAtEnd>(drill, seed);
+std::optional<Violation> run_loss_drill(LossDrill drill, World& world) {
+  SimCluster cluster(world, options_of_loss_drill(drill, world.stream(StreamKind::kKnobs, 1)));
+  LossDrillRun run(cluster, drill);
+  run.start();
+  return world.failure() ? world.failure() : run.look();
 }
 
 }  // namespace taffrail::sim

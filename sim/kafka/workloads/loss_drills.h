@@ -4,9 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 
-#include "sim/kafka/workloads/activity.h"
+#include "sim/world/world.h"
 
 namespace taffrail::sim {
 
@@ -26,7 +25,7 @@ enum class LossDrill : uint8_t {
   kUndecidedLoss,
 };
 
-/// Runs `drill` in a world of its own when the run is judged.
-std::unique_ptr<Activity> make_loss_drill(LossDrill drill, uint64_t seed);
+/// `world` must be empty.
+std::optional<Violation> run_loss_drill(LossDrill drill, World& world);
 
 }  // namespace taffrail::sim

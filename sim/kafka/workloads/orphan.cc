@@ -15,7 +15,6 @@ class Orphan final : public ClientActivity {
   Orphan(SimCluster& cluster, int16_t replicas)
       : ClientActivity(cluster, kFirstOrphanStream, 86'400_s), replicas_(replicas) {}
 
-  void start() override {}
   bool request(const Fault& fault) override;
   std::optional<Violation> finish() override;
 

@@ -14,7 +14,6 @@ class Outsize final : public ClientActivity {
   Outsize(SimCluster& cluster, Duration length)
       : ClientActivity(cluster, kFirstOutsizeStream, length + 60_s) {}
 
-  void start() override {}
   bool request(const Fault& fault) override {
     if (fault.kind != KafkaFault::kOutsize || std::exchange(begun_, true)) return false;
     spawn("outsize", [this](Client& c) { run(c); });

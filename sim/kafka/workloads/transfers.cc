@@ -24,7 +24,6 @@ class Transfers final : public ClientActivity {
   }
   ~Transfers() override { cluster_.on_sent = also_told_; }
 
-  void start() override {}
   bool request(const Fault& fault) override;
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override { return await_clients(); }

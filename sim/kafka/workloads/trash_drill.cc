@@ -261,8 +261,7 @@ void TrashDrill::start() {
 
 }  // namespace
 
-std::optional<Violation> run_trash_drill(uint64_t seed, std::map<std::string, uint64_t>& reached) {
-  World world(seed);
+std::optional<Violation> run_trash_drill(World& world, std::map<std::string, uint64_t>& reached) {
   Stream& draws = world.stream(StreamKind::kKnobs, 1);
   ClusterOptions options;
   options.brokers = TrashDrill::kBrokers;

@@ -8,10 +8,11 @@
 #include <string>
 
 #include "base/violation.h"
+#include "sim/world/world.h"
 
 namespace taffrail::sim {
 
-/// Runs in a world of its own, and adds its counters to `reached`.
-std::optional<Violation> run_trash_drill(uint64_t seed, std::map<std::string, uint64_t>& reached);
+/// Runs in `world`, which must be empty, and adds its counters to `reached`.
+std::optional<Violation> run_trash_drill(World& world, std::map<std::string, uint64_t>& reached);
 
 }  // namespace taffrail::sim

@@ -143,7 +143,7 @@ void Workload::start() {
   for (uint32_t w = 0; w < writers; ++w) {
     client::ProducerOptions options;
     const uint64_t kind = draws.draw(10, "writer kind");
-    options.idempotent = kind < 7;
+    options.idempotent = kind < 7 && options_.is_idempotent;
     options.acks = kind == 9 ? 1 : kind == 8 ? 0 : -1;
     options.codec = static_cast<Codec>(
         draws.draw(2, "compressed") == 0 ? 0 : draws.draw_between(1, 4, "codec"));

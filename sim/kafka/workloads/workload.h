@@ -43,7 +43,8 @@ struct WorkloadOptions {
   bool deletes_records = false;   ///< An administrator deletes the topic's first records.
   /// An administrator alters the topic's codec, timestamp type and retention.
   bool alters_topic = false;
-  bool bursts = false;  ///< Half of the writers send several batches at a time.
+  bool bursts = false;        ///< Half of the writers send several batches at a time.
+  bool is_idempotent = true;  ///< Most writers are idempotent.
 };
 
 /// One per scenario; lives on the cluster's client machines.

@@ -12,6 +12,18 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNotePropose("raft.propose");
+const NoteKind kNoteConfirm("raft.confirm");
+
+void note_confirmed(RaftGroupState& g, Instant asked) {
+  g.driver.runtime.note(kNoteConfirm, [&](Note& note) {
+    note.says("is confirmed as the leader of {} in term {}", g.key.text(), g.raft.term().value)
+        .about(subject::log(g.key.text()));
+    for (const ReplicaId& voter : g.raft.configuration().all_voters())
+      if (const auto* answer = g.driver.heartbeats.answer_of(g.key, voter))
+        note.text += fmt::format("; n{} has answered a heartbeat from {} the question",
+                                 voter.node.value, answer->sent < asked ? "before" : "after");
+  });
+}
 
 std::string damage_text(const RaftGroupState& g) {
   if (g.events.lacks_state())
@@ -183,7 +195,10 @@ Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {
   for (bool first = true;; first = false) {
     if (!g.quarantine.empty() || g.raft.role() != Role::kLeader || g.raft.term() != term)
       return fail(Errc::kNotLeader);
-    if (quorum_of(g.raft.configuration(), follows)) return {};
+    if (quorum_of(g.raft.configuration(), follows)) {
+      note_confirmed(g, asked);
+      return {};
+    }
     if (first) d.heartbeats.send_early_to_members(g);
     TRY(d.heartbeats.await_answer(task, deadline));
   }

@@ -193,7 +193,9 @@ std::vector<ExplanationLine> wait_lines(const NoteRanking& ranking, std::vector<
     });
     if (same != lines.end())
       same->text.insert(same->text.find(':'), " " + wait.substr(0, colon));
-    else if (lines.size() < kWaitLinesMax)
+    else if (lines.size() < kWaitLinesMax &&
+             (ranking.mentions(wait) || !ranking.mentions(waits.front()) ||
+              wait.find(':', colon + 1) == std::string::npos))
       lines.push_back({LineRole::kWait, at, {}, wait});
   }
   return lines;

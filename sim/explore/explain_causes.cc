@@ -28,6 +28,13 @@ bool is_identifier(std::string_view word) {
          word.find_first_not_of("abcdefghijklmnopqrstuvwxyz'-.") != std::string_view::npos;
 }
 
+bool is_step_of_election(const LinkedNote& note) {
+  return contains_word(
+      "raft.pre_vote raft.request_vote raft.vote raft.send_vote raft.vote_reply "
+      "raft.term raft.role journal.write",
+      note.kind());
+}
+
 std::string without_digits(std::string text) {
   std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
   return text;
@@ -61,6 +68,10 @@ class CauseWalk {
   void add_related(const Subject& subject);
   bool is_about(const LinkedNote& note, const Subject& subject) const;
   bool is_direct(const LinkedNote& note) const;
+  bool is_about_election() const {
+    return text_.contains("vote") || text_.contains("elect") || text_.contains("no leader") ||
+           contains_word("I-R1 I-R4 I-R7", violation_.invariant);
+  }
   bool is_in_context(const LinkedNote& note) const;
   bool is_at_witness(const LinkedNote& note) const;
   bool is_news(const LinkedNote& note, size_t repeats) const;
@@ -69,6 +80,7 @@ class CauseWalk {
   void show_different_states();
   void show_different_entries(const Subject& entries);
   void show_origins();
+  void show_owners();
   void show_wait();
   void show_named_steps();
   void show_surroundings();
@@ -89,6 +101,7 @@ class CauseWalk {
   std::vector<Subject> subjects_;  ///< Those of the violation, and then the related ones.
   size_t own_subjects_ = 0;
   bool is_above_log_ = false;
+  bool is_stuck_ = false;
   std::set<std::string> names_;
   std::set<std::string> logs_;
   std::vector<const LinkedNote*> shown_;
@@ -97,6 +110,7 @@ class CauseWalk {
 };
 
 void CauseWalk::run(bool is_stuck) {
+  is_stuck_ = is_stuck;
   find_views();
   find_subjects();
   if (is_stuck) show_wait();
@@ -105,6 +119,7 @@ void CauseWalk::run(bool is_stuck) {
   for (const Subject& subject : subjects_)
     if (subject.kind == "entries") show_different_entries(subject);
   show_origins();
+  show_owners();
   show_named_steps();
   // The sources take turns, so that one long chain cannot use all lines.
   const auto take_turns = [&](size_t repeats) {
@@ -325,6 +340,34 @@ void CauseWalk::show_origins() {
   }
 }
 
+// A state is often lost or stale because its owner has changed, or because of the orders for it.
+void CauseWalk::show_owners() {
+  size_t left = 2;
+  for (const LinkedNote* step : std::vector(shown_)) {
+    const std::string_view part = std::string_view(step->kind()).substr(0, step->kind().find('.'));
+    if (left == 0 || !contains_word("group offset txn queue", part)) continue;
+    const Test takes_over = [&](const LinkedNote& note) {
+      if (part == "queue") return note.kind() == "queue.lead" && is_in_context(note);
+      return note.kind() == "coordinator.load" &&
+             note.text().contains("transactional id") == (part == "txn");
+    };
+    const LinkedNote* last = links_.last(is_stuck_ ? end_ : step->index, takes_over);
+    if (last != nullptr && links_.last(last->index, takes_over) != nullptr && show(last)) --left;
+  }
+  for (const Subject& subject : std::span(subjects_.data(), own_subjects_)) {
+    if (subject.kind != "producer" || subject.is_whole()) continue;
+    for (const char* kind : {"txn.ongoing", "txn.prepare"})
+      show_last([&](const LinkedNote& note) { return note.kind() == kind && note.meets(subject); });
+  }
+  if (is_stuck_ || text_.contains("move") || text_.contains("members"))
+    for (const size_t repeats : {0, 1, 2})
+      show_last([&](const LinkedNote& note) {
+        return note.kind() == "controller.decide" && is_news(note, repeats) &&
+               std::ranges::any_of(
+                   logs_, [&](const std::string& log) { return contains_word(note.text(), log); });
+      });
+}
+
 // A wait is explained by the step at which it began, and by the last attempts to end it.
 void CauseWalk::show_wait() {
   const auto is_alarm = [&](const LinkedNote& note) {
@@ -433,6 +476,11 @@ bool CauseWalk::show_fault() {
 
 bool CauseWalk::show(const LinkedNote* note) {
   if (!has_space_ || note == nullptr || std::ranges::count(shown_, note) > 0) return false;
+  // One line stands for an election, unless the violation is about one.
+  if (is_step_of_election(*note) && !is_about_election() &&
+      std::ranges::any_of(shown_,
+                          [](const LinkedNote* other) { return is_step_of_election(*other); }))
+    return false;
   shown_.push_back(note);
   has_space_ = show_(note->index);
   std::vector<const LinkedNote*> causes = links_.causes(*note);

@@ -12,6 +12,7 @@ constexpr std::pair<StepEffect, std::string_view> kStepEffects[] = {
     {StepEffect::kNone, "world.start world.resume world.fault_end world.check"},
     {StepEffect::kRelays,
      "api.cross_shards api.dispatch controller.open coordinator.append journal.write "
+     "log.create log.caching_flag partition.serve "
      "node.enter_cluster node.open_replica partition.compact partition.high_watermark "
      "partition.open queue.wake raft.append_reply raft.learn_commit raft.poll_answer "
      "raft.pre_vote raft.propose raft.replicate raft.request_vote raft.vote_reply segment.roll "
@@ -20,7 +21,7 @@ constexpr std::pair<StepEffect, std::string_view> kStepEffects[] = {
     {StepEffect::kReports,
      "api.error api.fetch api.list_offsets group.reply offset.fetch offset.refuse "
      "partition.refuse raft.ack raft.refuse_vote raft.reject raft.report_held raft.send_vote "
-     "txn.refuse txn.reply"},
+     "partition.in_sync raft.confirm txn.refuse txn.reply"},
     // Compaction passes over every record, but changes only those that it drops.
     {StepEffect::kReports,
      "compaction.pass compaction.swap partition.forget_tombstones partition.plan_compaction"},
@@ -47,6 +48,7 @@ constexpr StepInput kStepInputs[] = {
     {"recovery.log raft.doubt", "recovery.damage"},
     {"recovery.damage", "wal.release", kOnAnySubject},
     {"segment.delete", "log.start"},
+    {"log.hole", "data.punch data.reclaim", kOnAnySubject},
     {"log.start", "log.snapshot"},
     {"compaction.drop compaction.swap", "compaction.pass"},
     {"compaction.pass", "partition.plan_compaction"},
@@ -64,6 +66,7 @@ constexpr StepInput kStepInputs[] = {
     {"partition.acknowledge", "partition.append partition.duplicate"},
     {"partition.append partition.duplicate partition.refuse", "partition.append partition.marker",
      kOnAnyMachine},
+    {"partition.append", "partition.joined"},
     {"partition.log_start", "partition.retention partition.delete_records", kOnAnyMachine},
     {"partition.expire_producer", "partition.propose_expiry", kOnAnyMachine},
     {"partition.retention partition.propose_expiry partition.forget_tombstones offset.expire "

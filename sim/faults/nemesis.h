@@ -113,6 +113,7 @@ class Nemesis {
   std::vector<FiberSearch> fiber_searches_;
   decltype(World::on_note) earlier_on_note_;
   bool hears_notes_ = false;
+  bool sees_turns_ = false;
   std::set<uint32_t> repairing_;
   uint64_t age_ = 0;  // Grows with each heal: what was to end then has ended.
   bool healed_ = false;

@@ -75,7 +75,11 @@ void Nemesis::await_fiber(const Fault& fault) {
   const uint64_t names = draws.draw(12, "which name of a fiber");
   const uint64_t turns = draws.draw(4, "which of its turns");
   fiber_searches_.push_back({fault, names, turns});
-  if (!world_.on_turn) world_.on_turn = [this](NodeId node, Task& fiber) { see_turn(node, fiber); };
+  if (std::exchange(sees_turns_, true)) return;
+  world_.on_turn = [this, other = world_.on_turn](NodeId node, Task& fiber) {
+    if (other) other(node, fiber);
+    see_turn(node, fiber);
+  };
 }
 
 void Nemesis::see_turn(NodeId node, Task& fiber) {

@@ -304,8 +304,10 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
         return counts.at(static_cast<size_t>(r.node.value) - 1);
       };
       if (record.moving() && std::all_of(record.replicas.begin(), record.replicas.end(), there))
-        return fmt::format("{}-{} still moves: the members are {}", topic.name, p,
-                           leader->group()->configuration().text());
+        return fmt::format(
+            "{}-{} still moves: the metadata asks for {}, and its leader n{} has {}", topic.name, p,
+            Configuration{.voters = record.replicas, .revision = record.revision}.text(),
+            leader->group()->raft().self().node.value, leader->group()->configuration().text());
       for (const ReplicaId& replica : record.replicas) {
         const auto i = static_cast<uint32_t>(replica.node.value) - 1;
         if (i < options_.brokers && !counts[i]) continue;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/kafka/model.h"
+#include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 
@@ -18,8 +19,8 @@ enum class Among : uint8_t {
   kThemes,    ///< Likewise, and only themes raise it. --groups draws no themes.
   kLogins,    ///< The rate holds with --secure. Without it, only some small scenarios have logins.
   kTls,       ///< Likewise, and fewer have TLS.
-  kRegistry,  ///< Only runs with --registry raise the counter.
-  kOperator,  ///< Only runs with --operator raise the counter.
+  kRegistry,  ///< The rate holds with --registry. Few default seeds have a registry.
+  kOperator,  ///< The rate holds with --operator. Some default seeds have an operator.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kFragile,   ///< Only campaigns without flags draw fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
@@ -31,7 +32,10 @@ struct LeastRate {
   Among among = Among::kAll;
 };
 
-constexpr uint32_t kSeedsPerLargeScenario = 10;
+// Without flags, these scenarios are so many times rarer than with their flag.
+constexpr uint32_t kSeedsPerTheme = 10;
+constexpr uint32_t kSeedsPerGeneralScenario = 50;
+constexpr uint32_t kSeedsPerRegistry = 100;
 
 // Each kind of fault is a counter, too. These rates hold for the kinds that the table leaves out.
 constexpr uint32_t kGeneralFaultOneIn = 50;
@@ -186,6 +190,7 @@ constexpr LeastRate kLeastRates[] = {
     {"reseed", 0},  // Only scenario files have it.
 
     {"lend", 20},
+    {"stutter", 14},
     {"upgrade", 25},
     {"break_lane", 30},
     {"move", 30},
@@ -222,7 +227,9 @@ constexpr LeastRate kLeastRates[] = {
 
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
-  if (among == Among::kOperator) return choices.contains("--operator") ? 1 : 0;
+  if (among == Among::kOperator)
+    return choices.contains("--operator") ? 1 : choices.empty() ? kSeedsPerOperator : 0;
+  if (among == Among::kRegistry && choices.empty()) return kSeedsPerRegistry;
   // The registry's clients replace most others, and its runs have no themes.
   if (choices.contains("--registry") || among == Among::kRegistry)
     return choices.contains("--registry") && among == Among::kRegistry ? 1 : 0;
@@ -238,7 +245,10 @@ uint32_t dilution(Among among, const Choices& choices) {
     return large ? 0 : among == Among::kTls ? kSeedsPerTls : kSeedsPerLogins;
   }
   // The access clients take the place of the audited ones in most secure runs.
-  return (among == Among::kAll || large ? 1 : kSeedsPerLargeScenario) * (secure ? 3 : 1);
+  return (among == Among::kAll || large ? 1
+          : among == Among::kThemes     ? kSeedsPerTheme
+                                        : kSeedsPerGeneralScenario) *
+         (secure ? 3 : 1);
 }
 
 uint32_t one_in_with(const LeastRate& rate, const Choices& choices) {

@@ -83,6 +83,7 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kThrottle, "throttle", 0},
     {KafkaFault::kCrowdDisk, "crowd_disk", 1},
     {KafkaFault::kAdminister, "administer", 0, kErrandWords},
+    {KafkaFault::kStutter, "stutter", 0},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

@@ -132,12 +132,16 @@ struct KafkaFault {
 
   /// The operator (sim/kafka/operator) runs an Errand, with `amount` requests within `duration`.
   static constexpr FaultKind kAdminister = model_fault(43);
+  /// For `duration`, the fibers of some names are held again and again on all brokers, each time
+  /// for up to `amount` ms.
+  static constexpr FaultKind kStutter = model_fault(44);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.
 inline bool is_aimed(FaultKind kind) {
   return (kind >= KafkaFault::kHarm && kind <= KafkaFault::kUpgrade) ||
-         kind == KafkaFault::kBreakLane || kind == KafkaFault::kStaleLeader;
+         kind == KafkaFault::kBreakLane || kind == KafkaFault::kStaleLeader ||
+         kind == KafkaFault::kStutter;
 }
 /// Whether an Activity carries it out.
 inline bool is_request(FaultKind kind) { return kind >= KafkaFault::kRetain && !is_aimed(kind); }
@@ -151,6 +155,7 @@ inline constexpr int64_t kOfMetadata = -2;
 inline constexpr int64_t kOfTransactions = -3;
 inline constexpr int64_t kOfJobs = -5;
 inline constexpr int64_t kOfBooks = -6;
+inline constexpr int64_t kOfAnyClient = -7;  ///< A partition of any other client's topic.
 
 /// What kAdminister does. It is the fault's first word.
 enum class Errand : uint8_t {

@@ -227,8 +227,13 @@ Scenario Scenario::stretched(uint32_t by) const {
 }
 
 std::string Scenario::token() const {
+  const Scenario usual = from_seed(seed);
+  // Every run asks for its token, and the marks take several more draws.
+  if (faults == usual.faults && stated == usual.stated && members == usual.members &&
+      transactions == usual.transactions && compaction == usual.compaction)
+    return fmt::format("{}{}", kToken, seed);
   auto [marks, by] = marks_of(*this);
-  if (marks == marks_of(from_seed(seed)).first && is_fragile(*this) == is_fragile(seed))
+  if (marks == marks_of(usual).first && is_fragile(*this) == is_fragile(seed))
     marks.clear();
   else if (marks.empty())
     marks = kOrdinaryMark;

@@ -6,6 +6,9 @@
 #include <map>
 
 #include "consensus/driver.h"
+#include "coordinator/kinds.h"
+#include "group/service.h"
+#include "node/shard.h"
 #include "partition/partition.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/workloads/workload.h"
@@ -61,6 +64,19 @@ std::string replica_waits_for(const RaftGroup& group) {
                      raft.term().value, raft.commit().value + 1, last.value, behind, lagging);
 }
 
+void add_groups(const std::string& name, const group::Service& service,
+                std::vector<std::string>& out) {
+  if (service.coordinator() == nullptr) return;
+  for (const auto& [id, stored] : service.table().groups())
+    for (const auto& [member, state] : stored.consumers.members)
+      if (const auto& epoch = stored.consumers.epoch;
+          epoch && state.current && state.current->member_epoch < epoch->epoch)
+        out.push_back(
+            fmt::format("{}: group {} is in epoch {}, and its member {} has "
+                        "neither left epoch {} nor been evicted",
+                        name, id, epoch->epoch, member, state.current->member_epoch));
+}
+
 void add_broker(SimCluster& cluster, uint32_t i, std::vector<std::string>& out) {
   World& world = cluster.world();
   const NodeId machine = cluster.broker(i);
@@ -74,6 +90,9 @@ void add_broker(SimCluster& cluster, uint32_t i, std::vector<std::string>& out) 
     out.push_back(name + ": does not serve" + last_words(world.trace(), machine.value));
   taffrail::Node* node = cluster.node(i);
   if (node == nullptr) return;
+  for (BrokerShard* shard : node->shards())
+    for (const group::Service* service : shard->coordinators().all<group::Service>())
+      add_groups(name, *service, out);
   const auto add = [&](const std::string& replica, const RaftGroup* group) {
     if (const std::string why = group == nullptr ? "" : replica_waits_for(*group); !why.empty())
       out.push_back(fmt::format("{}: {}: {}", name, replica, why));

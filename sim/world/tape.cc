@@ -46,6 +46,19 @@ std::string StreamId::text() const {
   return fmt::format("{}/{}/{}", kind_name(kind), a, b);
 }
 
+uint64_t Stream::draw_by_habit(uint64_t bound, const char* label) {
+  constexpr uint64_t kChoicesMax = 200;  // A wider range is a time, a size or a name.
+  if (bound > kChoicesMax) return take(bound, label);
+  const uint64_t habit = mix64(tape_.seed(), digest(std::string_view(label)));
+  return habit % 2 == 0 && take(5, label) < 2 ? habit / 2 % bound : take(bound, label);
+}
+
+bool Stream::hits_by_habit(uint64_t numerator, uint64_t denominator, const char* label) {
+  const uint64_t habit = mix64(tape_.seed(), digest(std::string_view(label))) % 6;
+  if (numerator * 4 <= denominator && habit < 3) return habit == 0 && take(5, label) < 2;
+  return take(denominator, label) + numerator >= denominator;
+}
+
 uint64_t Tape::key_of(uint64_t seed, const StreamId& id) {
   const uint64_t place = static_cast<uint64_t>(id.a) << 32 | id.b;
   const uint64_t kind = mix64(seed, static_cast<uint64_t>(id.kind));
@@ -58,6 +71,7 @@ Stream& Tape::stream(const StreamId& id) {
   auto& slot = streams_[key];
   if (slot) return *slot;
   slot = std::unique_ptr<Stream>(new Stream(*this, key));
+  slot->has_habits_ = forms_habits_ && id.kind == StreamKind::kWorkload;
   for (const uint64_t salt : salts_) slot->key_ = mix64(salt, slot->key_);
   return *slot;
 }

@@ -52,7 +52,7 @@ class Stream final : public Random {
   uint64_t next() override { return take(0, "random"); }
   /// Uniform in [0, bound); 0, without a draw, if bound is 0 or 1. `label` is a literal.
   [[nodiscard]] uint64_t draw(uint64_t bound, const char* label) {
-    return bound <= 1 ? 0 : take(bound, label);
+    return bound <= 1 ? 0 : has_habits_ ? draw_by_habit(bound, label) : take(bound, label);
   }
   /// Uniform in [low, high], both included.
   [[nodiscard]] int64_t draw_between(int64_t low, int64_t high, const char* label) {
@@ -62,6 +62,7 @@ class Stream final : public Random {
   }
   /// True in `numerator` of `denominator` cases; false is the value 0.
   [[nodiscard]] bool hits(uint64_t numerator, uint64_t denominator, const char* label) {
+    if (has_habits_ && numerator > 0) return hits_by_habit(numerator, denominator, label);
     return numerator > 0 &&
            draw(denominator, label) >= denominator - std::min(numerator, denominator);
   }
@@ -71,9 +72,12 @@ class Stream final : public Random {
   friend class Tape;
   Stream(Tape& tape, uint64_t key) : tape_(tape), key_(key) {}
   uint64_t take(uint64_t bound, const char* label);
+  uint64_t draw_by_habit(uint64_t bound, const char* label);
+  bool hits_by_habit(uint64_t numerator, uint64_t denominator, const char* label);
   Tape& tape_;
   uint64_t key_;
   uint64_t index_ = 0;
+  bool has_habits_ = false;
 };
 
 class Tape {
@@ -89,11 +93,16 @@ class Tape {
   static uint64_t key_of(uint64_t seed, const StreamId& id);
   /// Gives every stream a new key, also those that are first used later.
   void reseed(uint64_t salt);
+  /// Skews the workloads' streams that are first used from now on. By its label, a choice may get a
+  /// favourite, and a rare event may become frequent or absent. All clients share these habits, so
+  /// one run repeats what even draws would seldom bring together.
+  void form_habits() { forms_habits_ = true; }
 
  private:
   friend class Stream;
   uint64_t seed_;
   std::vector<uint64_t> salts_;
+  bool forms_habits_ = false;
   Trace& trace_;
   std::map<uint64_t, std::unique_ptr<Stream>> streams_;
 };

@@ -254,6 +254,7 @@ bool Controller::State::apply(const Entry& entry) {
     });
     for (size_t i = 0; i < records->size(); ++i) {
       changes.note(image, (*records)[i], entry.meta.index);
+      if (runtime.fault_point("controller.few_changes")) changes.forget_up_to(entry.meta.index);
       if (image.apply((*records)[i], entry.meta.index)) continue;
       put_in_quarantine(fmt::format("record {1} of entry {0} contradicts the earlier metadata",
                                     entry.meta.index.value, i));

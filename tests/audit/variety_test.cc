@@ -8,6 +8,7 @@
 
 #include "api/table.h"
 #include "audit/support/recorded.h"
+#include "controller/controller.h"
 #include "controller/setting_keys.h"
 #include "protocol/shape.h"
 #include "protocol/share_acknowledge.h"

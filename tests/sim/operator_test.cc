@@ -43,6 +43,17 @@ TEST(Operator, EachChangeNeedsARequest) {
   EXPECT_EQ(verdict_on_order({"new"}, kInvalidConfig, kInvalidConfig), "unasked-change");
 }
 
+TEST(Operator, RestoresUnderAGroupAndTransactionsOrWarns) {
+  const std::string text =
+      "taffrail scenario, format 2\noperations 30\nmembers 2\ntransactions 1\n"
+      "expect node.rewind>0\nfault 1 administer at=4s for=500ms what=restore\n";
+  std::vector<std::string> warnings;
+  EXPECT_EQ(line_of(run_scenario(Scenario::parse(text, &warnings).value()).violation), "");
+  EXPECT_THAT(warnings, testing::IsEmpty());
+  EXPECT_TRUE(Scenario::parse(text + "set audit 1\n", &warnings).has_value());
+  EXPECT_THAT(warnings, testing::ElementsAre(testing::HasSubstr("does not restore")));
+}
+
 TEST(Operator, RunsEveryErrandBesideAGroupAndTransactions) {
   std::string text =
       "taffrail scenario, format 2\nbrokers 4\noperations 30\nmembers 2\n"
@@ -51,7 +62,7 @@ TEST(Operator, RunsEveryErrandBesideAGroupAndTransactions) {
       "fault 20 kill at=2s when=txn.*#3 for=100ms\n";
   int id = 0;
   for (const char* errand :
-       {"configs", "topics", "backup", "survey", "moves", "voters", "drain", "roll"})
+       {"configs", "rights", "topics", "backup", "survey", "moves", "voters", "drain", "roll"})
     text +=
         fmt::format("fault {0} administer at={0}s for=500ms amount=15 what={1}\n", ++id, errand);
   const RunReport report = run_scenario(Scenario::parse(text).value());

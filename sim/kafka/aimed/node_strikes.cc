@@ -185,6 +185,26 @@ void NodeStrikes::readdress(const Fault& fault) {
   }
 }
 
+void NodeStrikes::stutter(const Fault& fault) {
+  World& world = stage_.world;
+  Stream& draws = stage_.draws(fault);
+  stage_.nemesis.took(fault.kind);
+  const Instant end = world.now() + fault.duration;
+  const NodeId last = stage_.cluster.broker(stage_.cluster.broker_count() - 1);
+  world.on_turn = [=, this, &world, &draws, other = world.on_turn, salt = draws.next()](
+                      NodeId node, Task& fiber) {
+    if (other) other(node, fiber);
+    if (node > last || world.now() >= end || stage_.nemesis.healed()) return;
+    const std::string_view name = fiber.name();
+    if (mix64(salt, digest(name.substr(0, name.find_first_of("0123456789")))) % 4 == 0 &&
+        draws.hits(1, 3, "this turn"))
+      world.hold(
+          node, fiber,
+          1_us * draws.draw_between(0, std::min(fault.amount, (end - world.now()).ms()) * 1'000,
+                                    "how long"));
+  };
+}
+
 void NodeStrikes::heal() {
   if (!unmounted_.empty()) swap_first_directories();
   unmounted_.clear();

@@ -20,6 +20,7 @@ class NodeStrikes {
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
   void readdress(const Fault& fault);
+  void stutter(const Fault& fault);
   /// Mounts the directories again, and ends the copies.
   void heal();
   /// Call for each message of Raft that leaves a replica.

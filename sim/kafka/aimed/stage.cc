@@ -23,6 +23,15 @@ std::optional<PartitionKey> Stage::key_of(int64_t partition) const {
   if (partition == kOfMetadata) return kMetadataPartition;
   const Controller* controller = cluster.newest_controller();
   if (controller == nullptr) return std::nullopt;
+  if (partition == kOfAnyClient) {
+    std::vector<PartitionKey> keys;
+    for (const auto& [id, topic] : controller->image().topics())
+      for (int32_t p = 0; topic.name != topic_ && !is_internal_topic(topic.name) &&
+                          p < std::ssize(topic.partitions);
+           ++p)
+        keys.push_back({id, p});
+    return keys.empty() ? key_of(0) : keys[mix64(world.seed(), world.now().ns) % keys.size()];
+  }
   const std::string_view name = partition == kOfCoordinator    ? kOffsetsTopic
                                 : partition == kOfTransactions ? kTransactionsTopic
                                 : partition == kOfSchemas      ? security::kSchemasTopic

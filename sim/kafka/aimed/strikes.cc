@@ -20,6 +20,7 @@ Strikes::Strikes(SimCluster& cluster, Nemesis& nemesis, std::string topic)
 
 Strikes::~Strikes() {
   stage_.cluster.on_sent = nullptr;
+  stage_.world.on_turn = nullptr;
   stage_.world.net().on_the_way = nullptr;
 }
 
@@ -38,6 +39,7 @@ void Strikes::begin(const Fault& fault) {
   if (kind == KafkaFault::kStaleLeader) return stale_leader(stage_, fault);
   if (kind == KafkaFault::kGarble) return garble(stage_, fault);
   if (kind == KafkaFault::kBreakLane) return break_lane(stage_, fault);
+  if (kind == KafkaFault::kStutter) return nodes_.stutter(fault);
   if (kind == KafkaFault::kStop) return nodes_.stop(fault);
   if (kind == KafkaFault::kUnmount) return nodes_.unmount(fault);
   if (kind == KafkaFault::kRestore) return nodes_.restore(fault);

@@ -1,4 +1,5 @@
 // Rules for the members of groups: epochs, assignments and fencing.
+#include "base/internal_topics.h"
 #include "sim/kafka/audit/group_story.h"
 
 namespace taffrail::sim {
@@ -22,6 +23,7 @@ Flaw flaw_of_target(const Evidence& evidence, const Roster& roster) {
         return fmt::format("member {} does not subscribe to {} of its target", id, log->name());
     }
   for (const auto& [key, log] : evidence.logs) {
+    if (is_internal_topic(log.topic)) continue;  // The operator may have widened it since.
     const auto sibling = given.lower_bound({key.topic, 0});
     if (sibling != given.end() && sibling->first == key.topic &&
         !given.contains({key.topic, key.partition}))

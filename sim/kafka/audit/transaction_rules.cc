@@ -50,6 +50,25 @@ bool succeeded(const auto& call) {
 
 Identity identity_in(const auto& message) { return {message.producer_id, message.producer_epoch}; }
 
+// Returns why no request or timer may lead from `before` to `after`, which is none for an expiry.
+const char* why_no_successor(const Transaction& before, const std::optional<Transaction>& after) {
+  const bool is_ongoing = before.status == Status::kOngoing;
+  if (!after)
+    return is_ongoing || before.is_being_ended() ? "its transaction has not ended" : nullptr;
+  if (after->producer.producer == before.producer.producer &&
+      after->producer.epoch < before.producer.epoch)
+    return "an epoch must not fall";
+  const bool is_open = after->status == Status::kOngoing;
+  if (before.is_being_ended() && (is_open || after->status == Status::kEmpty ||
+                                  after->is_committed() != before.is_committed()))
+    return "the prepared outcome has to be completed";
+  if (!is_ongoing) return nullptr;
+  if (!is_open && !after->is_being_ended()) return "its transaction needs markers";
+  for (const auto& [key, topic] : before.partitions)
+    if (!after->partitions.contains(key)) return "that drops a partition of its transaction";
+  return nullptr;
+}
+
 class TransactionRules {
  public:
   explicit TransactionRules(const Evidence& evidence);
@@ -125,6 +144,8 @@ Verdict TransactionRules::check_step(const std::string& id, const TxnSteps& of, 
                std::move(why))
         .about(subject::transactional_id(id));
   };
+  if (const char* why = before.state ? why_no_successor(*before.state, step.state) : nullptr)
+    return wrong(Rule::kNotRefused, why);
   if (!step.state) {
     const int64_t limit_ms = evidence_.config.transactions.id_expiration.ms();
     if (!before.state || evidence_.latest_wall_ms(step.by) - before.state->updated_ms >= limit_ms)
@@ -139,6 +160,9 @@ Verdict TransactionRules::check_step(const std::string& id, const TxnSteps& of, 
   if (status == Status::kPrepareCommit && !is_ended_by_request(id, step, producer, true))
     return wrong(Rule::kUnasked, "its producer had not asked for a commit");
 
+  if (status == Status::kPrepareAbort && step.state->current() == producer &&
+      !is_ended_by_request(id, step, producer, false))
+    return wrong(Rule::kUnasked, "its producer had not asked for the abort, and keeps its epoch");
   const TxnStep& first = of.steps[began];
   const Duration timeout = Duration::from_ms(first.state->timeout_ms);
   const Duration spread = evidence_.clock_spread(step.by);

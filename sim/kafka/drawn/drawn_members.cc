@@ -1,5 +1,6 @@
 // Members of a group that build their own requests and read no records. They fall silent, keep
 // partitions too long, change subscriptions, and use identities that are not theirs.
+#include "base/internal_topics.h"
 #include "client/group_assignment.h"
 #include "controller/controller.h"
 #include "sim/kafka/drawn/drawn_activity.h"
@@ -115,6 +116,9 @@ DrawnMembers::Place DrawnMembers::claimed(Client& c, const Member& member) {
 }
 
 std::vector<std::string> DrawnMembers::topics_of(const Member& member) const {
+  // Unequal subscriptions take another path through the assignors.
+  if (member.subscribes && !member.is_classic && member.session.ms() % 3 == 0)
+    return {topic_, std::string(kOffsetsTopic)};
   return {member.subscribes ? topic_ : "no-such-topic"};
 }
 

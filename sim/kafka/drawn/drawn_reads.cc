@@ -52,6 +52,31 @@ class DrawnReads final : public DrawnActivity {
   void start() override {
     add_client("drawn/reader", options_.operations, [this](Client& c) { read(c); });
     add_client("drawn/repeater", options_.operations / 2, [this](Client& c) { repeat(c); });
+    spawn("drawn/racer", [this, discards = discards_](Client& c) {
+      while (rest(c, 1_us))
+        if (discards->wait(c.task, c.in(500_ms))) sweep(c, discarding_, 1);
+    });
+    // Each step that discards records meets a reader who is just reading them.
+    world_.on_note = [this, other = world_.on_note](const NoteKind& kind, NodeId node,
+                                                    Task* fiber) {
+      if (other) other(kind, node, fiber);
+      const bool discards = kind.name() == "partition.delete_records" ||
+                            kind.name() == "partition.retention" ||
+                            kind.name() == "compaction.pass";
+      if (discards && node.value < cluster_.broker_count() &&
+          world_.now() < Instant{} + options_.length)
+        world_.after({}, [this, node] {
+          discarding_ = node.value;
+          world_.spawn(cluster_.client(0), "drawn/alarm",
+                       [this](Task&, Runtime&) { discards_->notify_all(); });
+        });
+    };
+  }
+
+  std::optional<Violation> finish() override {
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      spawn("drawn/sweeper", [this, i](Client& c) { sweep(c, i, 30); });
+    return DrawnActivity::finish();
   }
 
  private:
@@ -65,6 +90,7 @@ class DrawnReads final : public DrawnActivity {
   };
 
   void read(Client& c);
+  void sweep(Client& c, uint32_t broker, int fetches);
   std::vector<Named> draw_partitions(Client& c);
   void fetch(Client& c, uint32_t broker, const std::vector<Named>& partitions);
   void list_offsets(Client& c, uint32_t broker, const std::vector<Named>& partitions);
@@ -80,6 +106,10 @@ class DrawnReads final : public DrawnActivity {
     const size_t among = std::min(calls.size(), one_of<size_t>(c, {2, 8, 1'000}, "how recent"));
     return calls.empty() ? nullptr : &calls[calls.size() - 1 - c.draws.draw(among, "which call")];
   }
+
+  // The waiting fiber may outlive this activity.
+  std::shared_ptr<WaitQueue> discards_ = std::make_shared<WaitQueue>();
+  uint32_t discarding_ = 0;  ///< The broker that has last woken it.
 };
 
 // Partitions with transactions or compaction are drawn more often.
@@ -118,6 +148,31 @@ auto& topic_for(auto& topics, const auto& named) {
   }
   if constexpr (requires { topics[0].topic_id; }) topics.back().topic_id = named.id;
   return topics.back();
+}
+
+// Reads the aborted batches that `broker` leads: one by one, or with a single fetch all at once.
+void DrawnReads::sweep(Client& c, uint32_t broker, int fetches) {
+  for (const auto& [key, log] : audit_.evidence().logs) {
+    if (cluster_.leader_of(key) != broker || log.topic.empty() || is_internal_topic(log.topic))
+      continue;
+    for (size_t i = 0, sent = 0; i < log.batches.size() && std::cmp_less(sent, fetches); ++i) {
+      const LedgerBatch& batch = log.batches[i];
+      const Partition* replica =
+          cluster_.serving(broker) ? cluster_.node(broker)->find_partition(key) : nullptr;
+      if (replica == nullptr || !batch.ended_by || log.is_committed(batch) ||
+          batch.base < std::max(log.start_at(Ledger::kEnd), replica->log().prefix_offset()))
+        continue;
+      protocol::FetchRequest request;
+      request.isolation_level = protocol::IsolationLevel::kReadCommitted;
+      auto& partition =
+          topic_for(request.topics, Named{log.topic, key.topic}).partitions.emplace_back();
+      partition.partition = key.partition;
+      partition.fetch_offset = batch.base;
+      partition.partition_max_bytes = fetches == 1 ? 1 << 20 : 1;
+      ++sent;
+      (void)ask(c, broker, request, 12);
+    }
+  }
 }
 
 void DrawnReads::read(Client& c) {

@@ -36,6 +36,7 @@ class DrawnWrites final : public DrawnActivity {
     txn::Identity former = {};
     bool is_ready = false;
     bool is_open = false;
+    bool has_staged = false;
     std::set<int32_t> added = {};
     std::map<int32_t, Sequence> next = {};
   };
@@ -65,25 +66,27 @@ void DrawnWrites::start() {
   });
   for (uint32_t i = 0; i < 3; ++i) {
     Writer& writer = writers_.emplace_back();
-    const bool is_rival = i == 1 && draws.hits(1, 3, "a rival");
+    const bool is_rival = i == 1 && draws.hits(1, 4, "a rival");
     if (i < 2) writer.id = fmt::format("drawn-{}", is_rival ? 0 : i);
     writer.bumps_epochs = draws.hits(1, 2, "version 2");
     writer.timeout = Duration::from_ms(draws.draw_between(300, 1'500, "timeout")) + timeout_ / 2;
-    add_client("drawn/writer", options_.operations / (i == 0 ? 2 : 4),
+    if (draws.hits(1, 2, "it has time")) writer.timeout = 2_s + timeout_;
+    add_client("drawn/writer", options_.operations / (i < 2 ? 2 : 4),
                [this, &writer](Client& c) { step(c, writer); });
   }
 }
 
 void DrawnWrites::step(Client& c, Writer& writer) {
   if (topic_.is_zero()) return;
-  if (!writer.is_ready) return init(c, writer);
+  if (!writer.is_ready) init(c, writer);
+  if (!writer.is_ready) return;
   const uint64_t drawn = c.draws.draw(100, "step");
-  if (!writer.id) return drawn < 85 ? produce(c, writer) : delete_records(c);
-  if (drawn < 3) return init(c, writer);
-  if (drawn < 6) return end(c, writer);
-  if (drawn < 20) return commit_offsets(c, writer);
-  if (drawn < 60 || !writer.is_open) return produce(c, writer);
-  if (drawn < 94) return end(c, writer);
+  if (!writer.id) return drawn < 80 ? produce(c, writer) : delete_records(c);
+  if (drawn < 2) return init(c, writer);
+  if (drawn < 4) return end(c, writer);
+  if (drawn < 22) return commit_offsets(c, writer);
+  if (drawn < 70 || !writer.is_open) return produce(c, writer);
+  if (drawn < 95 || writer.timeout > 2_s) return end(c, writer);
   // It keeps its transaction busy for about as long as the timeout allows.
   for (int64_t left = c.draws.draw_between(2, 3, "halves of a timeout"); left > 0; --left) {
     if (!c.runtime.sleep_for(c.task, writer.timeout * 48 / 100)) return;
@@ -132,7 +135,8 @@ void DrawnWrites::init(Client& c, Writer& writer) {
       static_cast<int32_t>(writer.timeout.ms() + c.draws.draw_between(0, 9, "timeout"));
   if (c.draws.hits(1, 15, "too long a timeout")) request.transaction_timeout_ms = INT32_MAX;
   const int16_t version = version_from<decltype(request)>(c, 0);
-  if (version >= 3 && writer.identity != txn::Identity{} && c.draws.hits(1, 2, "it goes on")) {
+  if (version >= 3 && writer.identity != txn::Identity{} &&
+      c.draws.hits(1, writer.is_ready ? 2 : 4, "it goes on")) {
     const txn::Identity has = claimed(c, writer);
     request.producer_id = has.producer;
     request.producer_epoch = has.epoch;
@@ -164,7 +168,9 @@ void DrawnWrites::add_partitions(Client& c, Writer& writer,
     request.v3_and_below_topics = topics;
   }
   const uint32_t broker = coordinator(c, writer);
-  if (ask(c, broker, request, version)) writer.added.insert(partitions.begin(), partitions.end());
+  const bool all_exist = std::ranges::max(partitions) < kDrawnPartitions;
+  if (ask(c, broker, request, version) && all_exist)
+    writer.added.insert(partitions.begin(), partitions.end());
 }
 
 // Times lie up to two seconds back, in any order. A few records break a limit of the topic.
@@ -190,7 +196,7 @@ Slice DrawnWrites::draw_batch(Client& c, BatchOptions header) {
 }
 
 void DrawnWrites::produce(Client& c, Writer& writer) {
-  const auto first = static_cast<int32_t>(c.draws.draw(kDrawnPartitions, "partition"));
+  const int32_t first = one_of(c, {0, 0, 0, 1}, "partition");  // Transactions overlap more there.
   std::vector<int32_t> partitions{first};
   while (c.draws.hits(1, 3, "another partition"))  // The last index does not exist.
     partitions.push_back(static_cast<int32_t>(c.draws.draw(kDrawnPartitions + 1, "partition")));
@@ -235,8 +241,8 @@ void DrawnWrites::produce(Client& c, Writer& writer) {
     if (code == ErrorCode::kTransactionAbortable || code == ErrorCode::kInvalidTxnState)
       writer.added.clear();
     if (is_honest && i == 0 &&
-        (code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kInvalidProducerEpoch ||
-         code == ErrorCode::kInvalidProducerIdMapping))
+        (code == ErrorCode::kProducerFenced || code == ErrorCode::kOutOfOrderSequenceNumber ||
+         code == ErrorCode::kInvalidProducerEpoch || code == ErrorCode::kInvalidProducerIdMapping))
       writer.is_ready = false;
   }
 }
@@ -260,7 +266,7 @@ void DrawnWrites::commit_offsets(Client& c, Writer& writer) {
   (void)ask(
       c, broker, request,
       version_from<decltype(request)>(c, writer.bumps_epochs ? 5 : 0, writer.bumps_epochs ? 6 : 4));
-  writer.is_open = true;
+  writer.is_open = writer.has_staged = true;
   if (!c.draws.hits(1, 3, "a plain commit")) return;
   protocol::OffsetCommitRequest plain{kDrawnOffsets};
   plain.topics.push_back({kDrawnTopic, topic_, {{partition, Offset(++counter_)}}});
@@ -280,12 +286,20 @@ void DrawnWrites::end(Client& c, Writer& writer) {
   }
   if (identity != writer.identity || !response) return;
   if (response->error_code != ErrorCode::kNone) {
-    writer.is_ready = protocol::is_retriable(response->error_code) || !writer.is_open;
+    writer.is_ready = protocol::is_retriable(response->error_code) ||
+                      (!writer.is_open && response->error_code == ErrorCode::kInvalidTxnState);
     return;
   }
   writer.is_open = false;
   writer.added.clear();
   if (writer.bumps_epochs) adopt(writer, {response->producer_id, response->producer_epoch});
+  if (!std::exchange(writer.has_staged, false)) return;
+  // The next commit would hide the outcome. The pause gives the marker time to arrive.
+  (void)c.runtime.sleep_for(c.task, (timeout_ - 400_ms) / 2);
+  protocol::OffsetFetchRequest outcome;
+  outcome.group_id = kDrawnOffsets;
+  outcome.topics.reset();
+  (void)ask(c, coordinator_for(c, kDrawnOffsets, CoordinatorType::kGroup), outcome, 7);
 }
 
 void DrawnWrites::delete_records(Client& c) {

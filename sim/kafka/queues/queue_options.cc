@@ -75,6 +75,7 @@ client::NewTopic jobs_topic(const QueueOptions& options) {
 client::NewTopic dead_jobs_topic(const QueueOptions& options) {
   client::NewTopic topic = lasting_topic(kDeadJobsTopic, 2, options.replicas);
   topic.configs["errors.deadletterqueue.group.enable"] = "true";
+  if (options.small_dead_letters) topic.configs["max.message.bytes"] = "900";
   // A batch of letters has the base offset 0, so each partition then refuses all but its first.
   if (options.strict_dead_letter_topic) topic.configs["taffrail.check.offsets"] = "true";
   return topic;

@@ -36,6 +36,7 @@ struct QueueOptions {
   bool late_dead_letter_topic = false;  ///< It is created only when the faults are over.
   /// Until the faults are over, the dead-letter topic refuses nearly all letters.
   bool strict_dead_letter_topic = false;
+  bool small_dead_letters = false;  ///< A batch has space for only one or two.
   bool transactions = false;
   bool grows = false;
   bool has_absence = false;  ///< All workers of the first group stay away for a while.

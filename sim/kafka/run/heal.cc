@@ -31,7 +31,8 @@ void Run::heal() {
   repair_losses();
   await_writers();
   const std::vector<uint32_t> core = brokers_among(nemesis_.core());
-  const auto fit = std::ranges::count_if(core, [&](uint32_t i) { return !needs_new_disk(i); });
+  const auto fit = std::ranges::count_if(
+      core, [&](uint32_t i) { return i >= cluster_.controller_count() && !needs_new_disk(i); });
   const int16_t replicas = workload_.options().replication_factor;
   no_topic_ = !workload_.topic_created() && fit < replicas;
   // Founding needs every founder.

@@ -7,6 +7,7 @@
 #include "consensus/driver_counts.h"
 #include "node/shard.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/topic_names.h"
@@ -70,6 +71,12 @@ void Run::blame(std::optional<Violation> violation) {
   if (violation->invariant == "liveness" || violation->invariant == "livelock" ||
       violation->invariant == "slow-start")
     report_.waits = what_machines_wait_for(cluster_, workload_);
+  // A client that is stuck seldom knows why.
+  if (violation->invariant == "liveness" && violation->subjects.empty())
+    if (const std::optional<Violation> open = find_unfinished_transaction(cluster_)) {
+      report_.waits.push_back(open->text);
+      violation->subjects = open->subjects;
+    }
   report_.violation = completed(*std::move(violation));
 }
 

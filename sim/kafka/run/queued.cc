@@ -45,6 +45,7 @@ QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set) {
               set.get<QueueDeadLetters>("queues.dead_letters") == QueueDeadLetters::kLate &&
               scenario.run == RunKind::kSurvivable,
           .strict_dead_letter_topic = set.on("queues.strict_letters"),
+          .small_dead_letters = set.on("queues.small_letters"),
           .transactions = set.on("queues.transactions"),
           .grows = set.on("queues.growth"),
           .has_absence = set.on("queues.absence"),

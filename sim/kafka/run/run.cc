@@ -100,6 +100,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   world->set_replay_token(scenario.replay_command());
   observe(*world, options);
   world->rehearse_notes();
+  if (settings.on("clients.habits")) world->tape().form_habits();
   {
     Run run(*world, scenario, settings, report);
     run.trouble();
@@ -110,6 +111,7 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
     run.sum_up(options);
   }
   read_world(*world, report);
+  world->on_note = nullptr;  // An activity may have taken it.
   report.events += drills.events;
   report.reached = report.faults;
   report.reached.merge(drills.reached);
@@ -273,7 +275,7 @@ void Run::redraw_shards(uint32_t broker) {
 }
 
 std::optional<uint32_t> Run::leader_of(int64_t partition) const {
-  if (partition == kOfSchemas || partition == kOfJobs) {
+  if (partition == kOfSchemas || partition == kOfJobs || partition == kOfAnyClient) {
     const std::optional<PartitionKey> key = strikes_.key_of(partition);
     return key ? cluster_.leader_of(*key) : std::nullopt;
   }

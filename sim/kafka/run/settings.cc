@@ -236,6 +236,10 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("clients.pipeline", may_commit_drawn),
     switch_setting("clients.reads", is_audited),
     switch_setting("clients.versions", is_audited),
+    // The drawn writers and readers take so many times as many steps.
+    number_setting("clients.pace", 1, 1, 16, is_audited),
+    // See Tape::form_habits().
+    switch_setting("clients.habits"),
     // For these limits, 0 leaves the broker's default.
     number_setting("group.max_size", 0, 0, 100, has_only_drawn_members, now_and_then<5, 1, 3>),
     number_setting("group.metadata_bytes", 0, 0, 4096, has_only_drawn_members,
@@ -304,6 +308,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("queues.no_renewal", has_queues, now_and_then<10, 1, 1>),
     word_setting("queues.dead_letters", kDeadLetterWords, has_queues, now_and_then<2, 1, 3>),
     switch_setting("queues.strict_letters", has_queues, now_and_then<4, 1, 1>),
+    switch_setting("queues.small_letters", has_queues, now_and_then<2, 1, 1>),
     number_setting("queues.backoff_ms", 0, 0, 3'000, has_queues, now_and_then<3, 20, 400>),
     number_setting("queues.delay_ms", 0, 0, 10'000, has_queues, now_and_then<5, 50, 1'000>),
     switch_setting("queues.headers", has_queues, now_and_then<4, 1, 1>),

@@ -65,7 +65,9 @@ void Run::finish_group() {
   group_finished_ =
       scenario_.members > 0 && !no_topic_ && !unavailable_ &&
       group_.can_finish(nemesis_.core().size(), drawn_.options.config.groups.offsets_replicas);
-  if (!failed() && group_finished_) blame_liveness(group_.finish(60_s));
+  if (!failed() && group_finished_)
+    if (const auto why = group_.finish(60_s))
+      blame(Violation("liveness", *why).about(subject::group(GroupWorkloadOptions().group)));
   if (check() && group_finished_ && drawn_.offsets_retention > Duration{})
     if (const auto why = group_.await_expiry(clock_spread())) blame(Violation("I-G6 expiry", *why));
 }

@@ -7,6 +7,7 @@
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
@@ -26,6 +27,7 @@ class CompoundDraws {
 
   bool one_in(uint64_t cases) { return draws_.hits(1, cases, "a turn of the plan"); }
   void add_compounds();
+  void add_repetitions();
   void add_settings();
   void add_errands();
 
@@ -66,14 +68,15 @@ Trigger CompoundDraws::any_step() {
     parts.insert(parts.end(), {"group.*", "coordinator.*"});
   if (s_.transactions > 0 || has_drawn_transactions(s_)) parts.insert(parts.end(), 2, "txn.*");
   if (has_queues(s_)) parts.insert(parts.end(), 3, "queue.*");
-  if (s_.brokers > 3) parts.insert(parts.end(), {"controller.*", "node.*"});
+  if (s_.brokers > 3)
+    parts.insert(parts.end(), {"controller.*", "node.*", "raft.members", "raft.members"});
   const std::string part = parts[draws_.draw(parts.size(), "which part")];
   const int64_t most = one_of({2, 4, 8}) * (part == "*" ? 5 : 1);
   return {part, static_cast<uint32_t>(draws_.draw_between(1, most, "which step"))};
 }
 
 int64_t CompoundDraws::any_log() {
-  std::vector<int64_t> logs{0, kOfMetadata};
+  std::vector<int64_t> logs{0, kOfMetadata, kOfAnyClient, kOfAnyClient};
   if (s_.members > 0 || has_drawn_groups(s_)) logs.push_back(kOfCoordinator);
   if (s_.transactions > 0 || has_drawn_transactions(s_)) logs.push_back(kOfTransactions);
   if (has_queues(s_)) logs.push_back(kOfJobs);
@@ -134,6 +137,34 @@ void CompoundDraws::add_compounds() {
   }
 }
 
+// A mild fault that comes very often meets a short window sooner than a few hard ones do.
+void CompoundDraws::add_repetitions() {
+  using enum FaultKind;
+  const Instant from = Instant{} + 1_s;
+  if (one_in(3))
+    s_.faults.push_back(
+        {next_id_++, KafkaFault::kStutter, from, s_.length - 1_s, {}, one_of({10, 50, 150})});
+  if (one_in(6)) {
+    const int64_t log = any_log();
+    for (Instant at = from; at < Instant{} + s_.length; at = at + 50_ms + within(s_.length / 12))
+      s_.faults.push_back({next_id_++, KafkaFault::kLend, at, 1_ms + within(100_ms), {}, log});
+  }
+  // A start is interrupted at one of its steps, and so is the next.
+  if (one_in(s_.other_shards ? 2 : 12)) {
+    const auto victim = static_cast<uint32_t>(draws_.draw(s_.brokers, "which broker"));
+    const Duration sync = RunSettings(s_).time("disk.sync");
+    for (int left = 3; left > 0; --left) {
+      const Instant at = some_time();
+      Trigger step{s_.other_shards ? "reshard.*" : "*"};
+      step.count =
+          static_cast<uint32_t>(draws_.draw_between(1, s_.other_shards ? 4 : 12, "which step"));
+      step.delay = within(sync * one_of({0, 1, 4}));
+      s_.faults.push_back({next_id_++, one_of({kKill, kPowerCut}), at, 1_ms, {victim}});
+      s_.faults.push_back({next_id_++, one_of({kKill, kPowerCut}), at, 1_ms, {victim}, 0, step});
+    }
+  }
+}
+
 bool CompoundDraws::prepare_restore() {
   Scenario unaudited = s_;
   for (const char* name : {"audit", "clients.reads", "clients.versions"})
@@ -162,12 +193,16 @@ void CompoundDraws::add_errands() {
     if (sends_orders(errand))
       fault.amount = draws_.draw_between(2, errand <= kTopics ? 16 : 5, "requests");
     fault.words[0] = std::to_underlying(errand);
-    s_.faults.push_back(std::move(fault));
-    if (!one_in(3)) continue;
+    s_.faults.push_back(fault);
+    fault.id = next_id_++;
+    if (errand <= kTopics && one_in(2)) s_.faults.push_back(fault);
+    if (one_in(2)) continue;
     const FaultKind kind =
         one_of({FaultKind::kPowerCut, FaultKind::kIsolate, FaultKind::kHold, FaultKind::kStuckSync,
-                FaultKind::kConnReset, FaultKind::kPause});
-    Trigger step{one_of({"controller.*", "node.*"})};
+                FaultKind::kConnReset, FaultKind::kPause, FaultKind::kOneWay, KafkaFault::kDepose});
+    Trigger step{errand >= kMoves && one_in(2)
+                     ? "raft.members"
+                     : one_of({"controller.decide", "controller.*", "node.*"})};
     step.count = one_of({1U, 2U, 3U});
     const Duration length = 1_ms + within(1'500_ms);
     add(kind, at, length, step, static_cast<uint32_t>(draws_.draw(s_.brokers, "the other end")));
@@ -180,8 +215,18 @@ void CompoundDraws::add_settings() {
   };
   s_.stated["states"] = s_.stated["clients.stuck"] = s_.stated["streams.commits"] = 1;
   set("end.rotation", 8, 1, 1);
-  set("end.health", 4, 1, 1);
+  set("end.health", 6, 1, 1);
   set("fault_points", 2, 1, 1);
+  set("clients.habits", 2, 1, 1);
+  set("raft.snapshot_entries", 3, 2, 6);
+  if (is_small(s_) && has_clients(s_, "clients.writes"))
+    set("clients.pace", 1, 2, 5), set("clients.reads", 1, 1, 1);
+  // A short log reaches its segments, and is read from them, only if all of these are small.
+  if (one_in(s_.compaction || has_clients(s_, "clients.writes") ? 2 : 5)) {
+    s_.stated["storage.memory_bytes"] = s_.stated["storage.segment_bytes"] = 4'096;
+    s_.stated["storage.flush_bytes"] = 512;
+    set("disk.read_jitter", 2, (5_ms).ns, (30_ms).ns);
+  }
   set("limits.producer_ms", 4, 300, 2'000);
   s_.stated["group.no_counter"] = one_in(3) ? 0 : 1;
   set("limits.slow_disk_ms", 6, 400, 1'000);
@@ -200,6 +245,7 @@ void add_cooperation(Scenario& scenario) {
   CompoundDraws plan(scenario, 9'500);
   plan.add_settings();
   if (plan.one_in(2)) plan.add_compounds();
+  plan.add_repetitions();
 }
 
 // Beyond the promise, the metadata may lose what the operator was told.

@@ -16,7 +16,7 @@ bool may_have_controllers(const Scenario& s) {
 
 void add_controllers_to_some(Scenario& s, Tape& tape) {
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "controllers"});
-  if (!draws.hits(1, 16, "separate controllers") || !may_have_controllers(s) || s.brokers > 4)
+  if (!draws.hits(1, 24, "separate controllers") || !may_have_controllers(s) || s.brokers > 4)
     return;
   const uint32_t count = s.brokers == 3 && draws.hits(2, 3, "three of them") ? 3 : 1;
   s.stated["controllers"] = count;

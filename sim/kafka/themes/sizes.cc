@@ -88,7 +88,7 @@ const char* draw_small_work(Scenario& s, uint64_t work, Stream& draws) {
 void shorten_waits(Scenario& s, Stream& draws) {
   s.stated["raft.heartbeats_per_timeout"] = 3;
   s.stated["broker.housekeeping"] = (1_ms * draws.draw_between(200, 600, "housekeeping")).ns;
-  s.stated["storage.scrub_round"] = (draws.hits(1, 4, "a quick scrub") ? 1_s : 30_s).ns;
+  s.stated["storage.scrub_round"] = (draws.hits(1, 6, "a quick scrub") ? 1_s : 30_s).ns;
   if (!draws.hits(1, 16, "a majority may be lost")) s.stated["end.lost_majority"] = 0;
   if (!draws.hits(1, 3, "the power may fail at the end")) s.stated["end.power_cut"] = 0;
   if (draws.hits(1, 8, "brokers may start late")) return;
@@ -136,6 +136,9 @@ Scenario small_scenario(uint64_t seed) {
   shorten_waits(s, draws);
   limit_latencies(s, draws);
   add_audited_clients(s, clients);
+  if (has_clients(s, "clients.members") && draws.hits(1, 2, "more to assign")) s.partitions = 3;
+  // Housekeeping has little to do in the other runs.
+  if (work >= 6 && work < 22) s.stated["broker.housekeeping"] *= 3;
   add_to_general(s, tape);
   add_security_to_some(s);
   if (work >= 35) add_queues(s);

@@ -131,6 +131,8 @@ void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
       loan.amount = kOfMetadata;
     else if (part == StepsOf::kQueues)
       loan.amount = kOfJobs;
+    else if (plan.draws().hits(1, 3, "of another topic"))
+      loan.amount = kOfAnyClient;
     else if (part != StepsOf::kCluster)
       loan.amount = part == StepsOf::kGroups ? kOfCoordinator : kOfTransactions;
     else if (plan.draws().hits(1, 4, "of the metadata"))

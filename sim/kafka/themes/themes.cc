@@ -72,7 +72,7 @@ void add_to_general(Scenario& s, Tape& tape) {
     play.add(KafkaFault::kReaddress, {moved}, away, play.one_of({0, 1}));
   }
   Stream& returns = tape.stream({.kind = StreamKind::kKnobs, .name = "leader return"});
-  if (returns.hits(1, 4, "leaderships return"))
+  if (returns.hits(1, 6, "leaderships return"))
     s.leader_return = static_cast<uint32_t>(returns.draw_between(1, 3, "seconds between"));
   sort_faults(s);
   add_upgrades(s);

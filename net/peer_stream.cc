@@ -13,7 +13,7 @@ namespace taffrail {
 
 namespace {
 
-// The most bytes in one write. A link that moves less than this in stall_max is given up.
+// A link is given up if one write takes longer than stall_max.
 constexpr size_t kPeerWriteMax = 1_MiB;
 constexpr size_t kPeerWriteMin = 16_KiB;
 

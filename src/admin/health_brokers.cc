@@ -128,9 +128,8 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
       if (seen.emplace(notice.what, notice.why).second)
         findings.all.push_back({notice.what, name, notice.why, notice.is_problem});
     if (health.retire == "leaders")
-      findings.note(
-          "draining", name,
-          "it gets no new leaderships or replicas; `cluster drain --undo` cancels the drain");
+      findings.note("draining", name,
+                    "it gets no new leaderships; `cluster drain --undo` cancels the drain");
     if (health.retire == "replicas")
       findings.note("leaving", name,
                     fmt::format("it still has {} replica(s), and leaves the cluster when they have "

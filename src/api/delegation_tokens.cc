@@ -7,6 +7,7 @@
 #include "api/access.h"
 #include "api/common.h"
 #include "api/pace.h"
+#include "api/quorum.h"
 #include "crypto/digest.h"
 #include "security/credentials.h"
 #include "security/directory.h"
@@ -55,7 +56,13 @@ WallTime time_after(WallTime time, int64_t period_ms) {
 TokenChange change_token(Task& task, const Request& request, std::string_view request_name,
                          std::string_view hmac, int64_t period_ms) {
   BrokerContext& broker = request.broker;
-  const std::optional<security::DelegationToken> token = token_with_hmac(task, broker, hmac);
+  std::optional<security::DelegationToken> token = token_with_hmac(task, broker, hmac);
+  if (!token) {
+    // The client would take a token that is newer than this broker's image for revoked.
+    if (!await_current_image(task, broker, broker.runtime().now() + kQuorumTimeout))
+      return {protocol::ErrorCode::kRequestTimedOut};
+    token = token_with_hmac(task, broker, hmac);
+  }
   if (!token) return {protocol::ErrorCode::kDelegationTokenNotFound};
   ChangeTokenCommand command{
       token->id, request.connection.identity->principal, broker.runtime().wall_now(), {}};

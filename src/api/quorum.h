@@ -19,6 +19,13 @@ inline Result<QuorumView> ask_quorum(Task& task, BrokerContext& broker, Instant 
   return *std::move(reply.quorum);
 }
 
+/// Waits until this broker's image shows every change that was acknowledged before the call. The
+/// controller answers an empty change only after it has confirmed that it still leads.
+inline Result<> await_current_image(Task& task, BrokerContext& broker, Instant deadline) {
+  TRY(broker.controller().submit(task, AlterConfigsCommand{}, deadline));
+  return {};
+}
+
 // The vote is recorded; then the members change, one step after the other.
 template <class Response>
 Response change_voter(Task& task, BrokerContext& broker, const ChangeVoterCommand& command,

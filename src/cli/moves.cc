@@ -284,7 +284,7 @@ void add_topic_moves(Subcommand topic) {
 
 void add_cluster_moves(Subcommand cluster) {
   const Subcommand drain =
-      cluster.add("drain", "Move a broker's leaderships away, and give it no new replicas");
+      cluster.add("drain", "Move a broker's leaderships away, and prefer others for new replicas");
   Retire& d = drain.runs(&cluster_drain);
   drain.option("BROKER", d.broker, "Broker id").required();
   drain.flag("--undo", d.undo, "Let the broker take leaderships and replicas again");

@@ -261,7 +261,7 @@ struct DecisionContext {
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers
-/// that take new ones. Founders that are still starting count; of those only `quorum` tells.
+/// that stay. Founders that are still starting count; of those only `quorum` tells.
 int16_t replicas_by_default(const ClusterImage& image, const QuorumView& quorum, int16_t wanted);
 
 /// What one request may create, over all its topics: past it, POLICY_VIOLATION as in Kafka.

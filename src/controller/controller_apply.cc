@@ -295,12 +295,14 @@ void Controller::State::put_in_quarantine(const std::string& why) {
 // snapshot after another.
 bool Controller::State::is_needed_after_snapshot(LogIndex entry) {
   constexpr int64_t kKeptEntriesMax = 100'000;
+  constexpr ByteCount kKeptBytesMax = 256_MiB;
   const std::set<ReplicaId> before = std::exchange(catching_up, {});
   for (const RaftGroup::MemberView& member : group->members())
     if (peers.connected(member.replica.node) && !member.replaced &&
         member.match < (before.contains(member.replica) ? entry : log.prefix().index))
       catching_up.insert(member.replica);
-  return !catching_up.empty() && entry - log.prefix().index < kKeptEntriesMax;
+  return !catching_up.empty() && entry - log.prefix().index < kKeptEntriesMax &&
+         log.payload_bytes() < kKeptBytesMax;
 }
 
 Result<> Controller::State::take_snapshot(Task& task) {

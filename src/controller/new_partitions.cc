@@ -37,6 +37,11 @@ void add_to_loads(std::map<BrokerId, PlacementLoad>& loads,
   }
 }
 
+// A drain is temporary, and the replication factor of a new topic is not.
+bool may_hold_replicas(const ClusterImage& image, BrokerId id) {
+  return retirement_of(image, id) != Retirement::kReplicas && !is_controller_only(image, id);
+}
+
 // Founders that are still starting.
 std::ptrdiff_t founders_to_come(const ClusterImage& image, const QuorumView& quorum) {
   return std::count_if(quorum.members.begin(), quorum.members.end(),
@@ -77,9 +82,14 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
   };
   std::vector<PlacementBroker> brokers;
   for (const auto& [id, broker] : image.brokers())
-    if (takes_replicas(image, id))
+    if (may_hold_replicas(image, id))
       brokers.push_back({id, broker.rack, is_alive(context, id),
                          context.shards.contains(id) ? context.shards.at(id) : 1});
+  const auto is_drained = [&](const PlacementBroker& broker) {
+    return retirement_of(image, broker.id) == Retirement::kLeaders;
+  };
+  if (std::ssize(brokers) - std::ranges::count_if(brokers, is_drained) >= replicas)
+    std::erase_if(brokers, is_drained);
   if (static_cast<size_t>(replicas) > brokers.size()) {
     const std::ptrdiff_t to_come = founders_to_come(image, context.quorum);
     const size_t retiring =
@@ -88,8 +98,7 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
         "The target replication factor of {} cannot be reached because only {} broker(s) are "
         "registered{}{}.",
         replicas, brokers.size(),
-        retiring > 0 ? fmt::format(" and accept new replicas; {} more are being drained", retiring)
-                     : "",
+        retiring > 0 ? fmt::format(" and accept new replicas; {} more are leaving", retiring) : "",
         to_come > 0 ? fmt::format("; {} more are still starting", to_come) : ""));
   }
   const auto alive = std::ranges::count(brokers, true, &PlacementBroker::alive);
@@ -100,7 +109,7 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
   // An unfit broker counts as away, so it gets only the replicas for which the others do not
   // suffice.
   const auto is_fit = [&](const PlacementBroker& broker) {
-    return broker.alive && std::ranges::count(context.unfit, broker.id) == 0;
+    return broker.alive && !is_drained(broker) && std::ranges::count(context.unfit, broker.id) == 0;
   };
   if (std::ranges::count_if(brokers, is_fit) > replicas / 2)
     for (PlacementBroker& broker : brokers) broker.alive = is_fit(broker);
@@ -167,7 +176,7 @@ OrRefusal<std::vector<PartitionRecord>> place_by_hand(
 int16_t replicas_by_default(const ClusterImage& image, const QuorumView& quorum, int16_t wanted) {
   const auto staying =
       std::count_if(image.brokers().begin(), image.brokers().end(),
-                    [&](const auto& broker) { return takes_replicas(image, broker.first); }) +
+                    [&](const auto& broker) { return may_hold_replicas(image, broker.first); }) +
       founders_to_come(image, quorum);
   return static_cast<int16_t>(
       std::clamp<std::ptrdiff_t>(wanted, 1, std::max<std::ptrdiff_t>(staying, 1)));

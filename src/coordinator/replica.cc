@@ -144,6 +144,27 @@ void Replica::once_committed(LogIndex gate, OnCommit then) {
   due_.emplace(gate, Due{std::move(then), runtime_.now() + options_.commit_timeout});
 }
 
+void Replica::once_confirmed(LogIndex gate, OnCommit then) {
+  once_committed(gate, [this, then = std::move(then)](ErrorCode why) mutable {
+    if (why != ErrorCode::kNone) return then(why);
+    unconfirmed_.push_back(std::move(then));
+    if (!std::exchange(confirms_, true))
+      run("coordinator/confirm", [this](Task& task) { run_confirmations(task); });
+  });
+}
+
+// All answers that gather during one round trip to the followers share the next one.
+void Replica::run_confirmations(Task& task) {
+  while (!unconfirmed_.empty()) {
+    const uint64_t in = reign_;
+    std::vector<OnCommit> round = std::exchange(unconfirmed_, {});
+    const bool confirmed = confirm(task, runtime_.now() + options_.commit_timeout);
+    for (OnCommit& then : round)
+      if (in == reign_) then(confirmed ? ErrorCode::kNone : ErrorCode::kNotCoordinator);
+  }
+  confirms_ = false;
+}
+
 void Replica::run(std::string name, std::function<void(Task&)> body) {
   CHECK(leads_, "only a leader starts a fiber, so none starts after stop()");
   runtime_.spawn(scope_, std::move(name), std::move(body));
@@ -223,6 +244,7 @@ void Replica::close(std::string_view why) {
   leads_ = false;
   ++reign_;
   due_.clear();
+  unconfirmed_.clear();
   end();
   CHECK(!leads_, "no leadership begins while the last one ends");
   clock_wake_.notify_all();

@@ -102,6 +102,9 @@ class Replica : public StateMachine {
   /// Calls `then(kNone)` as soon as the entry `gate` is applied, or `then(error)` after the commit
   /// timeout. It is not called if the leadership ends first. Only a leader may call this.
   void once_committed(LogIndex gate, OnCommit then);
+  /// The same for an answer that no new record proves: a replaced coordinator may not know it yet,
+  /// and has an old state. `then` also waits for confirm().
+  void once_confirmed(LogIndex gate, OnCommit then);
   /// Call it when next_deadline() may have become earlier.
   void wake_clock();
   /// Starts a fiber, which is cancelled by stop(). Only a leader may call it.
@@ -128,6 +131,7 @@ class Replica : public StateMachine {
   void close(std::string_view why);
   void run_clock(Task& task, uint64_t reign);
   void time_out_commits(Instant now);
+  void run_confirmations(Task& task);
 
   Runtime& runtime_;
   Partition& partition_;
@@ -142,6 +146,8 @@ class Replica : public StateMachine {
   Term term_;
   uint64_t reign_ = 0;
   std::multimap<LogIndex, Due> due_;
+  std::vector<OnCommit> unconfirmed_;
+  bool confirms_ = false;
   bool stopped_ = false;
   Instant clock_next_ = Instant::never();  ///< When the clock fiber wakes next.
   WaitQueue clock_wake_;

@@ -20,6 +20,8 @@ struct Cause {
   Token token = 0;
   std::optional<WallTime> expired_at = {};  ///< The time by which offsets were found expired.
   bool topic_deleted = false;
+  /// The request deletes or resets, so an old state must not find it needless.
+  bool is_administrative = false;
 };
 
 struct Notes {

@@ -199,12 +199,14 @@ void Service::remove(int16_t version, const std::string& group, Callback reply) 
   protocol::DeleteGroupsResponse::Deleted blank;
   blank.group_id = group;
   const auto drops = [](const PartitionKey&, const QueueOrder& order) { return order.drops; };
-  ask(version, {"DeleteGroups"}, {std::move(blank), after_orders(group, drops, std::move(reply))},
+  ask(version, {.request = "DeleteGroups", .is_administrative = true},
+      {std::move(blank), after_orders(group, drops, std::move(reply))},
       [&](Call call) { return coordinator_->remove(call, group); });
 }
 
 void Service::forget(int16_t version, const ForgetRequest& request, Callback reply) {
-  ask(version, {"OffsetDelete"}, {OffsetsReply{}, std::move(reply)},
+  ask(version, {.request = "OffsetDelete", .is_administrative = true},
+      {OffsetsReply{}, std::move(reply)},
       [&](Call call) { return coordinator_->forget(call, request); });
 }
 
@@ -347,11 +349,15 @@ bool Service::carry_out(Effects effects, const Cause& cause) {
   for (Reply& reply : effects.replies) {
     if (group == nullptr && Notes::is_worth_a_note(reply.answer))
       group = std::make_shared<const std::string>(effects.group);
-    once_committed(gate, [this, gate, group, made = std::move(reply)](ErrorCode why) mutable {
+    auto then = [this, gate, group, made = std::move(reply)](ErrorCode why) mutable {
       if (why != ErrorCode::kNone) refuse(made.answer, why);
       if (Notes::is_worth_a_note(made.answer)) notes_.replied(*group, made.answer, gate);
       answer(made.to, std::move(made.answer));
-    });
+    };
+    if (cause.is_administrative && effects.records.empty())
+      once_confirmed(gate, std::move(then));
+    else
+      once_committed(gate, std::move(then));
   }
   return true;
 }

@@ -85,7 +85,7 @@ void Service::reset_queues(int16_t version, const std::string& group,
   auto awaited = [keys = std::move(keys)](const PartitionKey& key, const QueueOrder&) {
     return keys.contains(key);
   };
-  ask(version, {"AlterShareGroupOffsets"},
+  ask(version, {.request = "AlterShareGroupOffsets", .is_administrative = true},
       {OffsetsReply{}, after_orders(group, std::move(awaited), std::move(reply))},
       [&](Call call) { return coordinator_->shares().reset(call, group, resets); });
 }
@@ -96,7 +96,7 @@ void Service::drop_queues(int16_t version, const std::string& group,
                                                                 const QueueOrder&) {
     return ids.contains(key.topic);
   };
-  ask(version, {"DeleteShareGroupOffsets"},
+  ask(version, {.request = "DeleteShareGroupOffsets", .is_administrative = true},
       {OffsetsReply{}, after_orders(group, std::move(awaited), std::move(reply))},
       [&](Call call) { return coordinator_->shares().drop(call, group, topics); });
 }

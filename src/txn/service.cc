@@ -154,11 +154,10 @@ void Service::decide(Token token) {
   const bool proven = writes || permits;
   const auto pending = leading_.pending.find(id);
   const LogIndex gate = pending == leading_.pending.end() ? LogIndex{} : pending->second.index;
-  once_committed(gate, [this, token, made, proven](ErrorCode why) {
-    if (why != ErrorCode::kNone) return answer(token, {why});
-    if (proven) return answer(token, made);
-    answer_once_confirmed(token, made);
-  });
+  const auto then = [this, token, made](ErrorCode why) {
+    answer(token, why == ErrorCode::kNone ? made : Answer{why});
+  };
+  proven ? once_committed(gate, then) : once_confirmed(gate, then);
 }
 
 void Service::set_waiting(Token token, Request& request, Decision::Wait wait) {
@@ -188,21 +187,6 @@ void Service::answer(Token token, const Answer& answer) {
               committed == nullptr ? "unknown" : status_name(committed->status), applied().value);
   });
   asked.reply(answer);
-}
-
-// All answers that gather during one round trip to the followers share the next one.
-void Service::answer_once_confirmed(Token token, const Answer& made) {
-  leading_.unconfirmed.emplace_back(token, made);
-  if (std::exchange(confirms_, true)) return;
-  run("txn/confirm", [this](Task& task) {
-    while (!leading_.unconfirmed.empty()) {
-      const auto round = std::exchange(leading_.unconfirmed, {});
-      const bool confirmed = confirm(task, runtime().now() + kCommitTimeout);
-      for (const auto& [to, what] : round)
-        answer(to, confirmed ? what : Answer{ErrorCode::kNotCoordinator});
-    }
-    confirms_ = false;
-  });
 }
 
 void Service::fetch_spare() {

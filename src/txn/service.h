@@ -95,7 +95,6 @@ class Service final : public coordinator::Replica {
     std::map<Token, Request> requests;  ///< Not answered yet.
     std::set<Token> parked;             ///< Waiting for markers or an id; the oldest first.
     std::set<std::pair<std::string, Token>> parked_by_id;
-    std::vector<std::pair<Token, Answer>> unconfirmed;
     std::map<std::string, Pending> pending;
     std::deque<std::pair<LogIndex, std::string>> written;
     /// The ids in a committed Prepare state, with the tickets of the markers that are missing.
@@ -119,7 +118,6 @@ class Service final : public coordinator::Replica {
   void decide(Token token);
   void set_waiting(Token token, Request& request, Decision::Wait wait);
   void answer(Token token, const Answer& answer);
-  void answer_once_confirmed(Token token, const Answer& answer);
   void fetch_spare();
 
   // Records, markers and timeouts (service_progress.cc).
@@ -144,7 +142,6 @@ class Service final : public coordinator::Replica {
   Token next_token_ = 1;
   ProducerId spare_ = kNoProducer;
   bool fetches_spare_ = false;
-  bool confirms_ = false;
   bool expires_ = false;
 };
 

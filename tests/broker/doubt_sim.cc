@@ -8,6 +8,9 @@
 #include "broker/support/broker_world.h"
 #include "consensus/driver.h"
 #include "partition/partition.h"
+#include "protocol/delete_groups.h"
+#include "protocol/delete_records.h"
+#include "protocol/find_coordinator.h"
 
 namespace taffrail::test {
 namespace {
@@ -296,6 +299,46 @@ TEST(DeposedLeader, IsNotConfirmedByAFollowerOfALaterTerm) {
     });
   }
   EXPECT_GE(tried, 15);
+}
+
+void cut_off_from_brokers(BrokerWorld& w, uint32_t broker) {
+  for (const uint32_t other : {(broker + 1) % 3, (broker + 2) % 3}) {
+    w.world.block(w.cluster.broker(broker), w.cluster.broker(other));
+    w.world.block(w.cluster.broker(other), w.cluster.broker(broker));
+  }
+}
+
+// Its successor may have records that the client means to delete.
+TEST(DeposedLeader, AcknowledgesNoDeletionOfAllRecords) {
+  BrokerWorld w(93, 3);
+  w.create_topic("t", 1, 3);
+  w.world.run_for(2_s);
+  const uint32_t old = w.leader_of("t");
+  const auto deletion = [](Wire& wire) {
+    protocol::DeleteRecordsRequest request;
+    request.timeout_ms = 3'000;
+    request.topics.push_back({"t", {{0, kNoOffset, {}}}, {}});
+    return wire.ask(request, 2).topics.at(0).partitions.at(0).error_code;
+  };
+  w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kNone); }, old);
+  cut_off_from_brokers(w, old);
+  w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kNotLeaderOrFollower); }, old);
+}
+
+TEST(DeposedLeader, ReportsNoGroupAsDeleted) {
+  BrokerWorld w(94, 3);
+  protocol::FindCoordinatorRequest lookup;
+  lookup.key = "g";
+  uint32_t old = 0;
+  w.run([&](Wire& wire) { (void)wire.ask(lookup, 3); });
+  w.world.run_for(3_s);
+  w.run([&](Wire& wire) { old = wire.ask(lookup, 3).node_id.value - 1; });
+  const auto deletion = [](Wire& wire) {
+    return wire.ask(protocol::DeleteGroupsRequest{{"g"}, {}}, 2).results.at(0).error_code;
+  };
+  w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kGroupIdNotFound); }, old);
+  cut_off_from_brokers(w, old);
+  w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kNotCoordinator); }, old);
 }
 
 // The broker is back and leads nothing: those that it once told so do not go on naming it, and

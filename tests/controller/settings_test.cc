@@ -104,6 +104,19 @@ TEST(Retiring, NothingNewIsPlacedOnABrokerThatRetires) {
       << "not all of them";
 }
 
+TEST(Retiring, ADrainDoesNotWeakenANewTopic) {
+  SmallCluster cluster(3);
+  ASSERT_EQ(retire(cluster, 3, "leaders"), ErrorCode::kNone);
+  create(cluster, "two", 6, 2);
+  EXPECT_FALSE(cluster.image.has_replicas_on(BrokerId(3)));
+  EXPECT_EQ(replicas_by_default(cluster.image, {}, 3), 3);
+  create(cluster, "three", 6, 3);
+  const TopicRecord* topic = cluster.image.find_topic(std::string_view("three"));
+  ASSERT_NE(topic, nullptr);
+  for (const PartitionRecord& partition : topic->partitions)
+    EXPECT_NE(partition.replicas.front().node, BrokerId(3));
+}
+
 TEST(Retiring, ABrokerWithoutAnotherPlaceForItsReplicasIsNotEmptied) {
   SmallCluster cluster(4);
   CreateTopicsCommand command;

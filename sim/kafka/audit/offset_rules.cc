@@ -280,6 +280,40 @@ Verdict check_acknowledged_commits(const GroupStory& story, const Ledger& read,
   return std::nullopt;
 }
 
+// An offset that a response calls deleted was absent at some moment during the request.
+Verdict check_deleted(const Evidence& evidence, const GroupStory& story,
+                      const group::TopicPartition& at) {
+  std::vector<const Exchange*> claims;
+  for (const auto& call : evidence.calls<protocol::DeleteGroupsRequest>())
+    if (call.response && std::ranges::any_of(call.response->results, [&](const auto& result) {
+          return result.group_id == story.id && (result.error_code == ErrorCode::kNone ||
+                                                 result.error_code == ErrorCode::kGroupIdNotFound);
+        }))
+      claims.push_back(&call);
+  for (const auto& call : evidence.calls<protocol::OffsetDeleteRequest>()) {
+    if (!call.response || call.request.group_id != story.id) continue;
+    if (call.response->error_code == ErrorCode::kGroupIdNotFound) claims.push_back(&call);
+    for (const auto& item : items_of(call.response->topics))
+      if (item.topic == at.topic && item.index == at.partition &&
+          item.fields->error_code == ErrorCode::kNone)
+        claims.push_back(&call);
+  }
+  const Ledger& log = *story.log;
+  for (const Exchange* call : claims) {
+    const LogIndex last = log.index_by(call->answered);
+    LogIndex index = log.index_by(call->sent);
+    while (index <= last && stored_at(log, story.offsets.at(at), index).value.offset != kNoOffset)
+      index = index + 1;
+    if (index > last)
+      return refuted(Rule::kFalseAck, *call,
+                     fmt::format("reports the offset of {}-{} for group {} as deleted", at.topic,
+                                 at.partition, story.id),
+                     log, "held it throughout")
+          .about(subject::group(story.id));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Verdict check_offsets(const Evidence& evidence, const GroupStories& stories) {
@@ -292,6 +326,9 @@ Verdict check_offsets(const Evidence& evidence, const GroupStories& stories) {
         if (Verdict wrong =
                 check_offset_writes(evidence, story, at, *read, commits[{id, read->key}]))
           return wrong;
+  for (const auto& [id, story] : stories)
+    for (const auto& [at, writes] : story.offsets)
+      if (Verdict wrong = check_deleted(evidence, story, at)) return wrong;
   for (const auto& [of, items] : commits)
     if (const auto story = stories.find(of.first); story != stories.end())
       if (Verdict wrong =

@@ -129,12 +129,18 @@ Verdict check_deletion(const Evidence& evidence, const Call<protocol::DeleteReco
   for (const auto& item : answers) {
     const auto* question = counterpart(asked, item);
     const Ledger* log = item.log(evidence);
-    if (question == nullptr || log == nullptr || item.fields->error_code != ErrorCode::kNone)
-      continue;
+    if (question == nullptr || log == nullptr) continue;
+    // What any replica had applied counts, because the broker may have been deposed.
+    const Offset end = log->end_at(log->index_by(call.sent));
+    const Offset wanted = question->offset == kNoOffset ? end : question->offset;
+    if (item.fields->error_code == ErrorCode::kOffsetOutOfRange && wanted >= Offset(0) &&
+        wanted <= end)
+      return refuted(Rule::kWronglyRefused, call,
+                     fmt::format("finds a deletion below offset {} out of range", wanted.value),
+                     *log, fmt::format("ended at {}", end.value));
+    if (item.fields->error_code != ErrorCode::kNone) continue;
     const Window window = call.window(*log);
     const Offset low = item.fields->low_watermark;
-    const Offset wanted =
-        question->offset == kNoOffset ? log->end_at(window.first) : question->offset;
     if (wanted <= low && low <= log->start_at(window.last)) continue;
     return refuted(Rule::kFalseAck, call,
                    fmt::format("acknowledges a deletion below offset {} with the log start {}",

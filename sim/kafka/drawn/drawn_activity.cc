@@ -43,7 +43,9 @@ uint32_t DrawnActivity::broker_for(Client& c, const PartitionKey& key) {
   Leaders& known = leaders_.try_emplace(key, Leaders{leader, leader}).first->second;
   if (leader != known.now) known = {leader, known.now};
   const uint64_t drawn = c.draws.draw(20, "which broker");
-  const uint32_t chosen = drawn < 16 ? leader : drawn < 19 ? known.former : any;
+  const RaftGroup* former = cluster_.replica(known.former, key);
+  const bool is_deposed = former != nullptr && former->role() == Role::kLeader;
+  const uint32_t chosen = drawn < (is_deposed ? 9 : 16) ? leader : drawn < 19 ? known.former : any;
   return cluster_.serving(chosen) ? chosen : leader;
 }
 

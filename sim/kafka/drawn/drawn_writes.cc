@@ -309,7 +309,8 @@ void DrawnWrites::delete_records(Client& c) {
   const int64_t end = log->end_at(Ledger::kEnd).value;
   protocol::DeleteRecordsRequest request;
   request.timeout_ms = static_cast<int32_t>(timeout_.ms());
-  const Offset before(c.draws.draw_between(-1, end + end / 8 + 1, "new start"));
+  Offset before(c.draws.draw_between(0, end + end / 8 + 1, "new start"));
+  if (c.draws.hits(1, 5, "all records")) before = one_of(c, {Offset(end), kNoOffset}, "the end");
   request.topics.push_back({kDrawnTopic, {{partition, before, {}}}, {}});
   const uint32_t broker = broker_for(c, log->key);
   (void)ask(c, broker, request, version_from<decltype(request)>(c, 0));

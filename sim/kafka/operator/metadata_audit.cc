@@ -75,7 +75,8 @@ class OrderJudge {
   }
 
   // A change uses up the fitting request that ends first.
-  std::optional<Violation> check_changes(const std::deque<SentOrder>& orders) const {
+  std::optional<Violation> check_changes(const std::deque<SentOrder>& orders,
+                                         bool others_delete_rules) const {
     std::vector<const SentOrder*> unused;
     for (const SentOrder& sent : orders) unused.push_back(&sent);
     std::ranges::stable_sort(unused, {}, &SentOrder::last);
@@ -85,7 +86,7 @@ class OrderJudge {
       // A broker's configs leave with it, and the access clients delete rules by wide filters.
       std::erase_if(before, [&, &all = facts](const auto& fact) {
         const std::string owner = fact.first.substr(0, fact.first.find('/'));
-        if (owner.starts_with("rule ")) return !own.contains(fact.first);
+        if (owner.starts_with("rule ")) return others_delete_rules && !own.contains(fact.first);
         return owner.starts_with("broker ") && owner != "broker " && !all.contains(owner + "/vote");
       });
       const std::string change = fact_difference(before, own);
@@ -126,12 +127,13 @@ class OrderJudge {
 }  // namespace
 
 std::optional<Violation> audit_orders(const MetadataStates& states,
-                                      const std::deque<SentOrder>& orders) {
+                                      const std::deque<SentOrder>& orders,
+                                      bool others_delete_rules) {
   if (orders.empty()) return std::nullopt;
   const OrderJudge judge(states);
   for (const SentOrder& sent : orders)
     if (auto wrong = sent.code ? judge.check_response(sent) : std::nullopt) return wrong;
-  return judge.check_changes(orders);
+  return judge.check_changes(orders, others_delete_rules);
 }
 
 }  // namespace taffrail::sim

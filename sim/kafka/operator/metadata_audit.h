@@ -23,6 +23,7 @@ struct SentOrder {
 };
 
 std::optional<Violation> audit_orders(const MetadataStates& states,
-                                      const std::deque<SentOrder>& orders);
+                                      const std::deque<SentOrder>& orders,
+                                      bool others_delete_rules = false);
 
 }  // namespace taffrail::sim

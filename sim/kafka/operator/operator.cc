@@ -38,7 +38,8 @@ class SimulatedOperator final : public ClientActivity {
   std::optional<Violation> look() override;
   std::optional<Violation> finish() override;
   std::vector<Violation> judge() override {
-    if (auto wrong = audit_orders(states_, sent_)) return {*std::move(wrong)};
+    if (auto wrong = audit_orders(states_, sent_, options_.has_access_clients))
+      return {*std::move(wrong)};
     return {};
   }
 

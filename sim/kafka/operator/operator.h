@@ -19,6 +19,7 @@ struct OperatorOptions {
   bool may_reshape = true;  ///< See OrderDraws.
   bool may_restore = false;
   bool enforces_rules = false;
+  bool has_access_clients = false;  ///< They change rules too.
   /// Carries out a fault as a step of a procedure. It is called outside fibers.
   std::function<void(const Fault&)> strike;
 };

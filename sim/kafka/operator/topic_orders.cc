@@ -4,6 +4,7 @@
 #include "base/internal_topics.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/features.h"
+#include "controller/roles.h"
 #include "controller/setting_keys.h"
 #include "protocol/messages.h"
 #include "sim/kafka/operator/order.h"
@@ -27,8 +28,11 @@ void place_partitions(Ruling& r, const std::string& topic, int64_t from, int64_t
                       const std::vector<BrokerId>& brokers, size_t count) {
   const ErrorCode code =
       brokers.empty() ? ErrorCode::kInvalidReplicationFactor : ErrorCode::kInvalidReplicaAssignment;
-  const auto takers = static_cast<size_t>(std::ranges::count_if(
-      r.image.brokers(), [&](const auto& one) { return takes_replicas(r.image, one.first); }));
+  const auto takers =
+      static_cast<size_t>(std::ranges::count_if(r.image.brokers(), [&](const auto& one) {
+        return retirement_of(r.image, one.first) != Retirement::kReplicas &&
+               !is_controller_only(one.second);
+      }));
   r.tolerated.insert(code);
   r.refuse_if(brokers.empty() ? takers < count : brokers.size() != count, code);
   require_registered(r, brokers);

@@ -67,6 +67,14 @@ bool RegistryClients::await_feed(Client& c) {
   return !is_over_ && !look();
 }
 
+// A broker serves what is committed, and the ledger follows what a replica has applied.
+void RegistryClients::await_ledger(Client& c, const json::Value& record) {
+  const int32_t p = number_in(record, "partition");
+  const Instant deadline = c.in(options_.length + 30_s);
+  while (ledger_of(kFeedTopic, p).end_at(Ledger::kEnd).value <= number_in(record, "offset"))
+    if (c.runtime.now() >= deadline || !c.runtime.sleep_for(c.task, 20_ms)) return;
+}
+
 void RegistryClients::read_pages(User& u) {
   std::string cursor = "start";
   FeedPositions next{};
@@ -134,6 +142,7 @@ Result<> RegistryClients::use_consumer(User& u, const std::string& path, bool au
     if (!records && records.error().code == Errc::kClosed && auto_commits)
       maybe_delivered_ += kRecordsPerRead;
     if (!records) return std::unexpected(records.error());
+    for (const json::Value& record : *records->array()) await_ledger(u.c, record);
     for (const json::Value& record : *records->array()) {
       const int32_t p = number_in(record, "partition");
       const std::vector<LedgerRecord> log = readable(kFeedTopic, p, /*committed_only=*/false);

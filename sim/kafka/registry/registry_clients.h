@@ -112,6 +112,7 @@ class RegistryClients final : public ClientActivity {
   Result<json::Value> call(User& u, http::Request request, const json::Value& body = {});
   /// Pauses between two requests. False if the client has to end.
   bool await_feed(Client& c);
+  void await_ledger(Client& c, const json::Value& record);
   void read_pages(User& u);
   /// Returns 0 and then each position that the group has stored, in the order of the log. Blames a
   /// position beyond the delivered records.

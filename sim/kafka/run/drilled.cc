@@ -18,7 +18,7 @@ RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
       World world(scenario.seed, {}, options.stacks);
       world.set_replay_token(scenario.replay_command());
       if (is_observed) observe(world, options);
-      report.violation = drill(world);
+      if (auto violation = drill(world)) report.violation = std::move(violation);
       report.events += world.events();
       if (!report.violation) return;
       read_world(world, report);

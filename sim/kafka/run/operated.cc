@@ -49,6 +49,7 @@ void Run::add_operator() {
       make_operator(cluster_, states,
                     {as_operator(), scenario_.length, workload_.options().replication_factor,
                      may_reshape(scenario_), may_restore(scenario_), has_logins(scenario_),
+                     keyring_ && settings_.on("clients.access"),
                      [this](const Fault& step) { strike(step); }}));
 }
 

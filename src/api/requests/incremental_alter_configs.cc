@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "api/altered_configs.h"
+#include "api/quorum.h"
 #include "controller/config_layers.h"
 #include "controller/deletion_settings.h"
 
@@ -55,7 +56,7 @@ Result<ControllerReply> submit_changes(Task& task, BrokerContext& broker,
   if (std::ranges::any_of(command.resources, [](const auto& resource) {
         return std::ranges::any_of(resource.changes, edits_policy);
       }))
-    TRY(broker.controller().submit(task, DescribeQuorumCommand{}, deadline));
+    TRY(await_current_image(task, broker, deadline));
   for (auto& resource : command.resources)
     for (auto& change : resource.changes) {
       const auto policy = edits_policy(change) ? inherited_policy(broker, resource) : std::nullopt;

@@ -214,10 +214,11 @@ Result<> add_acls(Task& task, const ToolRun& run) {
       else
         missing.push_back(rule);
     }
-    if (missing.empty()) continue;
-    TRY(run.print(task, fmt::format("Adding ACLs for resource `{}`: \n {}\n", resource.text(),
-                                    acl_entry_lines(missing))));
-    TRY(admin.add_rules(task, missing, run.deadline()));
+    if (!missing.empty())
+      TRY(run.print(task, fmt::format("Adding ACLs for resource `{}`: \n {}\n", resource.text(),
+                                      acl_entry_lines(missing))));
+    // The list may come from a broker that has missed a removal.
+    TRY(admin.add_rules(task, std::vector<Rule>(rules.begin(), rules.end()), run.deadline()));
   }
   return {};
 }

@@ -15,7 +15,7 @@ const BROKER_STATES = {
   down: ['Down', 'bad', 'The other brokers have not heard from it recently.'],
   unreachable: ['Unreachable', 'bad', 'The cluster counts it as alive, but it does not respond to the gateway.'],
   draining: ['Draining', 'warn', 'Its leaderships are moving to other brokers.'],
-  drained: ['Drained', 'warn', 'It gets no new leaderships or replicas.'],
+  drained: ['Drained', 'warn', 'It gets no leaderships, and new replicas only if the other brokers are too few.'],
   retiring: ['Retiring', 'warn', 'Its replicas are moving to other brokers, and then it leaves the cluster.'],
 };
 

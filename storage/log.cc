@@ -68,8 +68,6 @@ void Log::push_tail(Entry entry, WalSequence original, uint32_t crc, const DataP
   const bool in_memory = place.file == 0;
   const uint32_t size = !in_memory ? place.size : static_cast<uint32_t>(entry.payload.size());
   track_entry(meta, entry.payload);
-  if (meta.kind == EntryKind::kBatch)
-    tail_max_timestamp_ = std::max(tail_max_timestamp_, meta.max_timestamp);
   if (in_memory)
     entry.payload = store_.cache().add(slot_, meta.index, original, std::move(entry.payload));
   else
@@ -374,7 +372,6 @@ void Log::reset_memory() {
   committed_unflushed_bytes_ = 0;
   uncommitted_batch_bytes_ = 0;
   unflushed_batch_bytes_ = 0;
-  tail_max_timestamp_ = -1;
   ++cuts_;
 }
 

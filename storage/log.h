@@ -223,9 +223,6 @@ class Log {
   /// there.
   const std::vector<Entry>& configs() const { return configs_; }
 
-  /// The newest of all batches that are here; -1 if none has one. A truncation may leave it too
-  /// high until restart.
-  int64_t max_timestamp() const;
   /// The bytes of the batches from the log's start on, and of those that are committed. Commands do
   /// not count, or acknowledgements would push records out under retention.bytes.
   ByteCount size_bytes() const;
@@ -575,7 +572,6 @@ class Log {
   ByteCount committed_unflushed_bytes_ = 0;
   ByteCount uncommitted_batch_bytes_ = 0;
   ByteCount unflushed_batch_bytes_ = 0;  ///< Committed or not.
-  int64_t tail_max_timestamp_ = -1;
 
   std::vector<std::shared_ptr<Segment>> segments_;   ///< Ascending; all but the last are sealed.
   std::vector<std::shared_ptr<Segment>> patches_;    ///< Repairs of holes, ascending.

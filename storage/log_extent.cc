@@ -57,16 +57,6 @@ std::vector<ChunkRef> Log::patched_chunks() const {
   return parts;
 }
 
-int64_t Log::max_timestamp() const {
-  int64_t newest = tail_max_timestamp_;
-  for (const auto& segment : segments_) newest = std::max(newest, segment->max_timestamp());
-  for (const auto& patch : patches_) newest = std::max(newest, patch->max_timestamp());
-  if (compacted_)
-    for (const ChunkRef& chunk : compacted_->chunks())
-      newest = std::max(newest, chunk.max_timestamp);
-  return newest;
-}
-
 ByteCount Log::size_bytes() const {
   ByteCount size = unflushed_batch_bytes_;
   if (compacted_) size += compacted_->size_bytes(start_offset_);

@@ -19,8 +19,9 @@ inline Result<QuorumView> ask_quorum(Task& task, BrokerContext& broker, Instant 
   return *std::move(reply.quorum);
 }
 
-/// Waits until this broker's image shows every change that was acknowledged before the call. The
-/// controller answers an empty change only after it has confirmed that it still leads.
+/// Waits until this broker's image shows every change that was acknowledged before the call. From
+/// version 0.5 on, the controller answers an empty change only after it has confirmed that it still
+/// leads.
 inline Result<> await_current_image(Task& task, BrokerContext& broker, Instant deadline) {
   TRY(broker.controller().submit(task, AlterConfigsCommand{}, deadline));
   return {};

@@ -119,15 +119,12 @@ Result<> LogStart::try_move(Task& task) {
 Faulty<Offset> LogStart::delete_records(Task& task, Offset before, Instant deadline) {
   const PartitionState::Use use(p_);
   // The client may name an offset that was acknowledged from memory, or mean it by -1.
-  const bool needs_end = before == kNoOffset || before > p_.owner.view().high_watermark;
-  if (auto fault = needs_end ? p_.owner.wait_for_cached(task, deadline) : std::nullopt) {
+  const bool may_be_cached = before == kNoOffset || before > p_.owner.view().high_watermark;
+  if (auto fault = may_be_cached ? p_.owner.wait_for_cached(task, deadline) : std::nullopt) {
     if (fault->what == PartitionFault::kOffsetNotAvailable) fault->what = PartitionFault::kTimedOut;
     return std::unexpected(std::move(*fault));
   }
   if (auto fault = p_.owner.check_leader(-1)) return std::unexpected(std::move(*fault));
-  // A deposed leader has an old high watermark, and may propose nothing that would reveal it.
-  if (auto fault = needs_end ? p_.owner.confirm_leads(task, deadline) : std::nullopt)
-    return std::unexpected(std::move(*fault));
   if (!p_.owner.high_watermark_is_current())
     return std::unexpected(Fault{PartitionFault::kOffsetNotAvailable, {}, {}});
   const Offset high = p_.owner.view().high_watermark;

@@ -219,7 +219,11 @@ bool Partition::log_start_is_current() const {
 }
 
 std::optional<Fault> Partition::confirm_leads(Task& task, Instant deadline) {
-  return state_->confirm_leads(task, state_->runtime.now(), deadline);
+  return confirm_leads(task, state_->runtime.now(), deadline);
+}
+
+std::optional<Fault> Partition::confirm_leads(Task& task, Instant asked, Instant deadline) {
+  return state_->confirm_leads(task, asked, deadline);
 }
 
 std::optional<Fault> PartitionState::confirm_leads(Task& task, Instant asked, Instant deadline) {

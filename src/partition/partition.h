@@ -270,6 +270,8 @@ class Partition {
 
   /// RaftGroup::confirm_leads(), for what was read before the call.
   std::optional<Fault> confirm_leads(Task& task, Instant deadline);
+  /// The same for a request that arrived at `asked`.
+  std::optional<Fault> confirm_leads(Task& task, Instant asked, Instant deadline);
 
   /// For checkers and `cluster health`.
   RaftGroup* group() const;

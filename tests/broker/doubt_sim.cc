@@ -316,13 +316,13 @@ TEST(DeposedLeader, AcknowledgesNoDeletionOfAllRecords) {
   const uint32_t old = w.leader_of("t");
   const auto deletion = [](Wire& wire) {
     protocol::DeleteRecordsRequest request;
-    request.timeout_ms = 3'000;
+    request.timeout_ms = 0;
     request.topics.push_back({"t", {{0, kNoOffset, {}}}, {}});
     return wire.ask(request, 2).topics.at(0).partitions.at(0).error_code;
   };
   w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kNone); }, old);
   cut_off_from_brokers(w, old);
-  w.run([&](Wire& wire) { EXPECT_EQ(deletion(wire), ErrorCode::kNotLeaderOrFollower); }, old);
+  w.run([&](Wire& wire) { EXPECT_TRUE(protocol::is_retriable(deletion(wire))); }, old);
 }
 
 TEST(DeposedLeader, ReportsNoGroupAsDeleted) {

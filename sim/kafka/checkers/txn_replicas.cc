@@ -24,11 +24,14 @@ std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
             .about(subject::log(coordinator->partition().key().text()));
   }
   for (const Partition* partition : shard.partitions())
-    if (const auto open = partition->producer_table().oldest_open(); open && partition->is_leader())
-      return violated("I-T4 all ends", "{}-{} has a transaction open since offset {} on broker {}",
-                      partition->topic_name(), partition->key().partition, open->value,
-                      shard.id().value)
-          .about(subject::offsets(partition->key().text(), open->value, open->value));
+    for (const auto& [id, producer] : partition->producer_table().applied())
+      if (const int64_t open = producer.open.value; open >= 0 && partition->is_leader())
+        return violated("I-T4 all ends",
+                        "{}-{} has a transaction of producer {} open since offset {} on broker {}",
+                        partition->topic_name(), partition->key().partition, id.value, open,
+                        shard.id().value)
+            .about(subject::producer(id.value))
+            .about(subject::offsets(partition->key().text(), open, open));
   return std::nullopt;
 }
 

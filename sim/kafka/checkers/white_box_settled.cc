@@ -222,8 +222,9 @@ std::optional<Violation> check_times(Task& task, Log& log, const std::vector<Ent
       if (is != should)
         return violated("I-S3 time lookup",
                         "the first batch that reaches time {} is entry {}, but the log's lookup "
-                        "returns entry {}",
-                        time, should.value, is.value)
+                        "returns entry {}; the newest record of the former has the time {}",
+                        time, should.value, is.value,
+                        first == walked.end() ? -1 : first->max_timestamp)
             .about(entry_at(should.value));
     }
   }

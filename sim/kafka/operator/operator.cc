@@ -120,12 +120,16 @@ void SimulatedOperator::send(Client& c, uint32_t broker, Order order) {
   if (!connection) return;
   SentOrder& sent =
       sent_.emplace_back(SentOrder{std::move(order), broker, states_.rbegin()->first});
+  const LogIndex known = cluster_.serving(broker) ? cluster_.node(broker)->controller()->applied()
+                                                  : states_.begin()->first;
   const Order::Answer answer = sent.order.send(c.task, **connection, c.in(2_s));
   c.runtime.log().info("operator", "asks n{} to {}: {}", broker + 1, sent.order.text,
                        answer ? std::string(protocol::error_name(*answer)) : answer.error().text());
   if (!answer || *answer == ErrorCode::kRequestTimedOut) return;
   // A client repeats such a request, so it must have had no effect.
   if (*answer == ErrorCode::kNotController) return void(sent.last = sent.first);
+  // A broker forwards no request that the format level of its own image lacks.
+  if (*answer == ErrorCode::kUnsupportedVersion) sent.first = std::min(sent.first, known);
   sent.last = states_.rbegin()->first;
   sent.code = *answer;
   sent.answered = world_.now();

@@ -51,12 +51,15 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
   std::string targets;
   for (const uint32_t node : fault.nodes)
     targets += fmt::format("{}n{}", targets.empty() ? "" : ", ", node + 1);
-  note_fault(world, std::nullopt, fault,
-             kind == KafkaFault::kMove
-                 ? fmt::format("asks to move partition {} to {}", fault.amount, targets)
-             : kind == KafkaFault::kElect
-                 ? fmt::format("asks for the preferred leader of partition {}", fault.amount)
-                 : "carries out " + fault.text());
+  note_fault(
+      world, std::nullopt, fault,
+      kind == KafkaFault::kMove
+          ? fmt::format("asks to move partition {} to {}", fault.amount, targets)
+      : kind == KafkaFault::kLend
+          ? fmt::format("makes a leader hand its partition over for {} ms", fault.duration.ms())
+      : kind == KafkaFault::kElect
+          ? fmt::format("asks for the preferred leader of partition {}", fault.amount)
+          : "carries out " + fault.text());
 }
 
 // The longest time that a frame needs between two brokers. Heartbeats wait for a frame that is too

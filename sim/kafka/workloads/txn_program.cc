@@ -97,7 +97,7 @@ Result<int64_t> TxnSession::fetch_offset(Task& task) {
       return std::max<int64_t>(partition.committed_offset.value, 0);
     TRY(view_.runtime().sleep_for(task, 50_ms));
   }
-  return fail(Errc::kTimedOut, "the group's offset stays unstable");
+  return fail(Errc::kTimedOut, "the offset of group " + program_.name + " stays unstable");
 }
 
 Result<> TxnSession::write(Task& task, uint64_t transaction, int64_t end) {

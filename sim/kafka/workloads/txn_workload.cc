@@ -158,6 +158,7 @@ void TxnWorkload::read_output(Task& task, client::Cluster& view,
 // Returns the group's offset afterwards.
 Result<int64_t> TxnWorkload::commit_once_more(Task& task, client::Cluster& view,
                                               TxnProgram& program) {
+  concluding_ = program.name;
   program.timeout = 60_s;  // The slowest worlds need more than was drawn.
   TxnSession session(view, program, history_, draws(kTxnSetupDraws));
   const auto commit = [&]() -> Result<int64_t> {
@@ -223,7 +224,9 @@ std::optional<Violation> TxnWorkload::finish() {
   }
   if (concluded_) return std::nullopt;
   return violated("liveness", "transactions do not work after healing: {}",
-                  concluded_.error().text());
+                  concluded_.error().text())
+      .about(subject::group(concluding_))
+      .about(subject::transactional_id(concluding_));
 }
 
 std::vector<Violation> TxnWorkload::judge() {

@@ -64,6 +64,7 @@ class TxnWorkload final : public Activity {
   bool created_ = false;
   bool stop_ = false;
   Result<> concluded_ = fail(Errc::kTimedOut, "no answer");
+  std::string concluding_;  ///< The last program that was to commit once more.
 };
 
 }  // namespace taffrail::sim

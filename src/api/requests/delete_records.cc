@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 namespace {
 
 void delete_from(Task& task, BrokerContext& broker, const std::string& name, const TopicId& id,
-                 Instant deadline, const CachedRecords& cached,
+                 Instant arrived, Instant deadline, const CachedRecords& cached,
                  const protocol::DeleteRecordsRequest::Partition& asked,
                  protocol::DeleteRecordsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
@@ -45,6 +45,16 @@ void delete_from(Task& task, BrokerContext& broker, const std::string& name, con
   const RaftGroup* group = (*replica)->group();
   if (group != nullptr && group->configuration().voters.size() == 1)
     deadline = std::max(deadline, broker.runtime().now() + kOwnShare);
+  // A deposed leader has an old high watermark, and may propose nothing that would reveal it. One
+  // round of heartbeats confirms all partitions of the request.
+  if (asked.offset == kNoOffset || asked.offset > (*replica)->view().high_watermark) {
+    std::optional<Fault> fault = (*replica)->check_leader(-1);
+    if (!fault) fault = (*replica)->confirm_leads(task, arrived, std::max(deadline, arrived + 2_s));
+    if (fault) {
+      out.error_code = error_of(*fault);
+      return;
+    }
+  }
   // For -1 the partition would also wait for records that were acknowledged after the request.
   const Offset before = asked.offset == kNoOffset && cached.are_applied(**replica)
                             ? (*replica)->view().high_watermark
@@ -70,6 +80,7 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
   }
   return Outcome<protocol::DeleteRecordsResponse>::later(
       [&broker = request.broker, ids = std::move(ids), message = std::move(message)](Task& task) {
+        const Instant arrived = broker.runtime().now();
         const Instant deadline = deadline_in(broker.runtime(), message.timeout_ms);
         protocol::DeleteRecordsResponse response;
         Pace pace(task);
@@ -79,7 +90,7 @@ Outcome<protocol::DeleteRecordsResponse> delete_records(const Request& request,
           auto& topic_out = response.topics.emplace_back();
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
-            delete_from(task, broker, topic.name, id, deadline, cached, partition,
+            delete_from(task, broker, topic.name, id, arrived, deadline, cached, partition,
                         topic_out.partitions.emplace_back());
             pace.step();
           }

@@ -246,7 +246,12 @@ void Fetch::note_records(const Found& found, Offset from, const FetchResponse::P
             committed_only() ? "read_committed" : "read_uncommitted", out.high_watermark.value,
             out.last_stable_offset.value)
         .about(subject::offsets(id, from.value, end.value - 1));
+    if (const RaftGroup* group = found.replica->group();
+        group != nullptr && found.replica->applied().index < group->commit())
+      note.text += fmt::format("; entry {} is committed, and only entry {} is applied",
+                               group->commit().value, found.replica->applied().index.value);
     if (!out.aborted_transactions) return;
+    if (out.aborted_transactions->empty()) note.text += "; no transaction is listed as aborted";
     for (const auto& aborted : *out.aborted_transactions) {
       note.text += fmt::format("; producer {} aborted from offset {}", aborted.producer_id.value,
                                aborted.first_offset.value);

@@ -1,6 +1,8 @@
 #include "sim/faults/faults.h"
 
 #include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -120,6 +122,10 @@ Result<> parse_word(std::string_view word, Fault& fault) {
   const std::string_view value = word.substr(std::min(equals + 1, word.size()));
   if ((key == "when" || key == "delay") && !fault.when) fault.when.emplace();
   if (key == "when") return parse_trigger(value, *fault.when);
+  for (const FaultWord& own : syntax_of(fault.kind).words)
+    if (own.key == key && std::ranges::count(own.values, value) == 0)
+      return fail(Errc::kInvalid,
+                  fmt::format("{}= takes one of {}", key, fmt::join(own.values, ", ")));
   if (key == "at" || key == "for" || key == "delay") {
     const std::optional<Duration> time = parse_time(value);
     if (!time)

@@ -42,6 +42,26 @@ bool may_hold_replicas(const ClusterImage& image, BrokerId id) {
   return retirement_of(image, id) != Retirement::kReplicas && !is_controller_only(image, id);
 }
 
+bool is_drained(const ClusterImage& image, BrokerId id) {
+  return retirement_of(image, id) == Retirement::kLeaders;
+}
+
+// It includes only as many drained brokers as `replicas` needs, and prefers those that are alive.
+std::vector<PlacementBroker> brokers_for(const ClusterImage& image, int16_t replicas,
+                                         const DecisionContext& context) {
+  std::vector<PlacementBroker> brokers;
+  for (const auto& [id, broker] : image.brokers())
+    if (may_hold_replicas(image, id))
+      brokers.push_back({id, broker.rack, is_alive(context, id),
+                         context.shards.contains(id) ? context.shards.at(id) : 1});
+  auto spare = std::ssize(brokers) - replicas;
+  for (const bool alive : {false, true})
+    std::erase_if(brokers, [&](const PlacementBroker& broker) {
+      return broker.alive == alive && is_drained(image, broker.id) && spare-- > 0;
+    });
+  return brokers;
+}
+
 // Founders that are still starting.
 std::ptrdiff_t founders_to_come(const ClusterImage& image, const QuorumView& quorum) {
   return std::count_if(quorum.members.begin(), quorum.members.end(),
@@ -80,16 +100,7 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
     return refuse(ErrorCode::kInvalidReplicationFactor,
                   fmt::format("Unable to replicate the partition {} time(s): {}", replicas, why));
   };
-  std::vector<PlacementBroker> brokers;
-  for (const auto& [id, broker] : image.brokers())
-    if (may_hold_replicas(image, id))
-      brokers.push_back({id, broker.rack, is_alive(context, id),
-                         context.shards.contains(id) ? context.shards.at(id) : 1});
-  const auto is_drained = [&](const PlacementBroker& broker) {
-    return retirement_of(image, broker.id) == Retirement::kLeaders;
-  };
-  if (std::ssize(brokers) - std::ranges::count_if(brokers, is_drained) >= replicas)
-    std::erase_if(brokers, is_drained);
+  std::vector<PlacementBroker> brokers = brokers_for(image, replicas, context);
   if (static_cast<size_t>(replicas) > brokers.size()) {
     const std::ptrdiff_t to_come = founders_to_come(image, context.quorum);
     const size_t retiring =
@@ -109,7 +120,8 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
   // An unfit broker counts as away, so it gets only the replicas for which the others do not
   // suffice.
   const auto is_fit = [&](const PlacementBroker& broker) {
-    return broker.alive && !is_drained(broker) && std::ranges::count(context.unfit, broker.id) == 0;
+    return broker.alive && !is_drained(image, broker.id) &&
+           std::ranges::count(context.unfit, broker.id) == 0;
   };
   if (std::ranges::count_if(brokers, is_fit) > replicas / 2)
     for (PlacementBroker& broker : brokers) broker.alive = is_fit(broker);
@@ -126,8 +138,13 @@ OrRefusal<std::vector<PartitionRecord>> place(const ClusterImage& image, int32_t
   }
   std::vector<PartitionRecord> out;
   out.reserve(static_cast<size_t>(count));
-  for (const auto& chosen : place_replicas(brokers, count, replicas, *context.random))
+  for (auto& chosen : place_replicas(brokers, count, replicas, *context.random)) {
+    if (is_drained(image, chosen.front()))
+      std::stable_partition(chosen.begin(), chosen.end(), [&](BrokerId id) {
+        return is_alive(context, id) && !is_drained(image, id);
+      });
     out.push_back(partition_on(chosen, context));
+  }
   if (extended == nullptr || extended->placement == TopicPlacement::kAutomatic)
     add_to_loads(*loads, out);
   return out;

@@ -135,7 +135,7 @@ TEST_F(SmallClusters, TheFirstGroupBeginsWhileOneOfThreeRetires) {
     EXPECT_EQ(wire.ask(request, 1).responses[0].error_code, ErrorCode::kNone);
   });
   await_coordinator();
-  EXPECT_EQ(replicas_of(kOffsetsTopic), 2u) << "as many as there are brokers that take new ones";
+  EXPECT_EQ(replicas_of(kOffsetsTopic), 3u) << "a drained broker will return";
 }
 
 TEST_F(SmallClusters, AnOfflineBrokerIsNotInSync) {

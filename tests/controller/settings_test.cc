@@ -93,6 +93,7 @@ TEST(Retiring, NothingNewIsPlacedOnABrokerThatRetires) {
   EXPECT_EQ(retirement_of(cluster.image, BrokerId(4)), Retirement::kLeaders);
   create(cluster, "t", 8, 3);
   EXPECT_FALSE(cluster.image.has_replicas_on(BrokerId(4)));
+  ASSERT_EQ(retire(cluster, 4, "replicas"), ErrorCode::kNone);
   CreateTopicsCommand four;
   four.topics.push_back({.name = "u", .partition_count = 1, .replication_factor = 4});
   EXPECT_EQ(cluster.run(four).items[0].error, ErrorCode::kInvalidReplicationFactor);
@@ -115,6 +116,10 @@ TEST(Retiring, ADrainDoesNotWeakenANewTopic) {
   ASSERT_NE(topic, nullptr);
   for (const PartitionRecord& partition : topic->partitions)
     EXPECT_NE(partition.replicas.front().node, BrokerId(3));
+  ASSERT_EQ(retire(cluster, 2, "leaders"), ErrorCode::kNone);
+  create(cluster, "pairs", 6, 2);
+  for (const auto& partition : cluster.image.find_topic(std::string_view("pairs"))->partitions)
+    EXPECT_EQ(partition.replicas.front().node, BrokerId(1));
 }
 
 TEST(Retiring, ABrokerWithoutAnotherPlaceForItsReplicasIsNotEmptied) {

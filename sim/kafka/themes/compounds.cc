@@ -276,9 +276,10 @@ std::string why_errand_is_limited(const Fault& fault, const Scenario& s) {
     return fmt::format("administer does nothing in a cluster of more than {} brokers",
                        kOperatorBrokersMax);
   if (errand >= kMoves && !may_reshape(s) && errand != kRoll)
-    return "the operator changes no broker's work unless the run is survivable and has no retire";
+    return "this errand needs `run survivable` and a scenario without the fault retire";
   if (errand == kRestore && !may_restore(s))
     return "the operator does not restore beside the audit, logins, an upgrade or damage to disks";
+  if (fault.amount < 0) return "amount= is negative, so the operator sends one request";
   if (fault.amount != 0 && !sends_orders(errand)) return "amount= has no effect on this errand";
   if (fault.duration != Duration{} && !has_length(errand))
     return "for= has no effect on this errand";

@@ -19,5 +19,6 @@ if(TAFFRAIL_PROFILE)
     # This drops the precompiled header, with which g++ 12 ignores the profile of a batch that uses intrinsics.
     set_property(SOURCE ${batches} PROPERTY COMPILE_OPTIONS -O2 -g0 -fomit-frame-pointer -fno-plt ${flags})
   endforeach()
-  target_link_options(taffrail PRIVATE ${flags})
+  # g++ 12 crashes if the link asks for debug information that the objects lack, and warns wrongly of short strings.
+  target_link_options(taffrail PRIVATE -g0 -Wno-stringop-overflow ${flags})
 endif()

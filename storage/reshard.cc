@@ -164,7 +164,10 @@ Result<> NewShard::settle(Task& task) {
 
 Result<> NewShard::write_journal(Task& task) {
   Promises journal(runtime_, options_, *wal_);
-  const Result<> written = journal.start(task, std::move(promises_));
+  // A lost write may expose the blocks of the old shard's journal, which must not look newer.
+  FoundPromises before;
+  before.next_batch = first_segment_ << 32;
+  const Result<> written = journal.start(task, std::move(promises_), before);
   journal.close(task);
   return written;
 }

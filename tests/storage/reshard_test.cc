@@ -79,6 +79,22 @@ TEST_F(CopiedShards, LoseNoRecordWhenTheyAreJoined) {
   });
 }
 
+TEST_F(CopiedShards, DoNotBelieveTheJournalOfAnOldShard) {
+  fill_one_shard();
+  std::string old;
+  world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    old = read_file(task, runtime.disk(), "shard-0/promises-1", 8_MiB).value();
+  });
+  reshard(1, 2);
+  world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    ASSERT_TRUE(replace_file(task, runtime.disk(), "shard-0/promises-1", as_bytes(old)));
+  });
+  in_shard(0, [](Task&, Runtime&, Store& store) {
+    EXPECT_LT(store.logs().size(), size_t{kLogs});
+    for (const Log* log : store.logs()) EXPECT_FALSE(log->possibly_longer());
+  });
+}
+
 TEST_F(CopiedShards, HaveAJournalBeforeTheirFirstStart) {
   fill_one_shard();
   reshard(1, 2);

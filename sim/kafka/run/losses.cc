@@ -1,6 +1,7 @@
 // A run that leaves the promise: the ledger's surveys, and the operator who accepts a loss.
 #include <algorithm>
 
+#include "api/context.h"
 #include "client/admin.h"
 #include "controller/controller.h"
 #include "controller/rewinds.h"
@@ -9,6 +10,24 @@
 #include "sim/kafka/run/run.h"
 
 namespace taffrail::sim {
+
+namespace {
+
+// Health advises an unclean election only if the missing brokers are gone for good. A link may stay
+// half open for some seconds after the heal, and then a running broker seems to be missing.
+bool misses_running_broker(SimCluster& cluster, const std::vector<uint32_t>& brokers) {
+  for (const uint32_t one : brokers) {
+    if (!cluster.serving(one)) continue;
+    const std::vector<BrokerId> alive = cluster.node(one)->context().alive_brokers();
+    for (const uint32_t other : brokers)
+      if (other >= cluster.controller_count() && cluster.serving(other) &&
+          std::ranges::count(alive, BrokerId(static_cast<int32_t>(other) + 1)) == 0)
+        return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 // It comes after the activities, some of which take these hooks.
 void Run::keep_ledger() {
@@ -100,6 +119,8 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
       start_uncleanly(brokers);
       ledger().survey();
     }
+    for (int i = 0; i < 100 && misses_running_broker(cluster_, brokers) && check(); ++i)
+      world_.run_for(100_ms);
     workload_.go_without(as_operator());
     why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }

@@ -29,6 +29,24 @@ bool is_matched_with(const RaftGroupState& g, const ReplicaId& other, LogIndex i
   });
 }
 
+// A hole is a whole chunk, but each of its entries has a checksum of its own. This moves the start
+// of the first hole to its first damaged entry, and returns whether it has moved.
+bool narrow_first_hole(Task& task, RaftGroupState& g) {
+  if (g.log.holes().empty() || g.giving_up) return false;
+  const GroupUse use(g.uses);
+  const auto [first, end] = g.log.holes().front();
+  std::vector<Entry> intact;
+  ByteCount bytes = 0;
+  for (LogIndex at = first; at < end && bytes < kPieceBytes && intact.size() < kPieceEntries;
+       ++at) {
+    Result<std::vector<Entry>> own = g.log.read_entries(task, at, 1, 1);
+    if (!own || own->empty()) break;
+    bytes += own->front().payload.size();
+    intact.push_back(std::move(own->front()));
+  }
+  return !intact.empty() && g.log.fill_hole(task, intact).has_value();
+}
+
 }  // namespace
 
 Result<Slice> call_for_entries(Task& task, DriverState& driver, BrokerId node,
@@ -163,8 +181,15 @@ bool LogRepairs::fill_first_hole(Task& task, RaftGroupState& asked, const Replic
   RaftGroupState* g = driver_.find(group.key, group.incarnation);
   if (g == nullptr) return false;
   if (!answer) {
-    if (answer.error().code == Errc::kFenced)
-      return driver_.snapshots.skip_to_start(task, *g, member, first);
+    if (answer.error().code == Errc::kFenced) {
+      if (driver_.snapshots.skip_to_start(task, *g, member, first)) return true;
+      // Its compacted file may be damaged and wait for this replica, while it has the later
+      // entries.
+      g = driver_.find(group.key, group.incarnation);
+      if (g == nullptr || !narrow_first_hole(task, *g)) return false;
+      if (driver_.find(group.key, group.incarnation) != nullptr) resume(*g);
+      return true;
+    }
     if (answer.error().code != Errc::kOutOfRange) return false;
     if (g->raft.leader() == member) return driver_.snapshots.skip_to_start(task, *g, member);
     // A leader that cannot apply the entries never deletes them itself, while its followers apply

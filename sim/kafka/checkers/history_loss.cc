@@ -28,6 +28,10 @@ void History::lose(const Loss& loss) {
 void History::lose_polled_end(const Loss& loss) {
   const auto [end, when] = *loss.end;
   std::set<uint32_t> ahead;
+  // A reader also loses its place if it finds that the topic was created again.
+  if (end == Offset(0))
+    for (Poll& poll : polls_)
+      if (poll.at == loss.at && poll.from == kNoOffset && poll.next == end) poll.next = kNoOffset;
   std::vector<Poll> kept;
   for (Poll& poll : polls_) {
     const auto is_lost = [&](const Seen& seen) { return loss.takes(seen, poll.when); };

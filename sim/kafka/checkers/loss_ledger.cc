@@ -109,8 +109,11 @@ void LossLedger::survey_group(const PartitionKey& key, const LogView& log,
       return other->has_front() && other->has(copy->state->prefix.index, std::nullopt);
     });
   };
-  if (key != kMetadataPartition && std::ranges::any_of(going_on, lacks_front))
+  std::vector<const StoredLog*> with_front = going_on;
+  if (std::erase_if(with_front, lacks_front) > 0) {
     group.front_lost = true;
+    if (key == kMetadataPartition) going_on = with_front;
+  }
   for (LogIndex index(1); index <= log.last().index; ++index) {
     const auto has = [&](const StoredLog* copy) { return copy->has(index, log.term_at(index)); };
     std::erase_if(going_on,

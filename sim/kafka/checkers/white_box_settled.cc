@@ -85,9 +85,15 @@ Violation other_producers(uint32_t broker, const ProducerTable& live,
             .about(entry_at(state.last_entry.index.value))
             .seen("a replay", "gives " + producer_text(replayed, id))
             .seen(broker_name(broker), "has " + producer_text(live, id));
+  const auto rest_of = [](const ProducerTable& table) {
+    std::string text = "the aborted offsets";
+    for (const AbortedRange& range : table.aborted().all())
+      text += fmt::format(" {}..{}", range.first.value, range.marker.value);
+    return text;
+  };
   return std::move(wrong)
-      .seen("a replay", fmt::format("gives {} aborted transactions", replayed.aborted().size()))
-      .seen(broker_name(broker), fmt::format("has {} aborted transactions", live.aborted().size()));
+      .seen("a replay", "gives " + rest_of(replayed))
+      .seen(broker_name(broker), "has " + rest_of(live));
 }
 
 // After a lost end, the state was cut back to the log's prefix, and has forgotten some of what
@@ -283,10 +289,9 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   ProducerTable replayed = producers_of_history(history, partition.applied().index);
   if (ledger_.ends_lost(partition.key()) > 0)
     return check_later_producers(broker, partition, replayed);
-  ProducerTable live = partition.producer_table();
-  for (ProducerTable* table : {&replayed, &live})
-    table->apply_start(std::max(start, partition.log().prefix_offset()));
-  if (replayed.encode() == live.encode()) return std::nullopt;
+  const ProducerTable& live = partition.producer_table();
+  const Offset from = std::max(start, partition.log().prefix_offset());
+  if (comparable_producers(replayed, from) == comparable_producers(live, from)) return std::nullopt;
   return other_producers(broker, live, replayed);
 }
 

@@ -88,8 +88,16 @@ void Run::rotate_leaders() {
     if (!failed() && settings_.on("audit"))
       operate([&](Task& task, client::Cluster& view) { read_everything_at(task, view, id); });
   }
-  if (!failed())
-    blame_liveness(cluster_.await_settled(30_s, nemesis_.core()), "after each replica has led: ");
+  if (failed()) return;
+  auto why = cluster_.await_settled(30_s, nemesis_.core());
+  // A leader reads what it had only stored, and may so find damage for which it asks for a new
+  // disk.
+  for (uint32_t i = 0; why && i < cluster_.broker_count(); ++i) {
+    if (!needs_new_disk(i)) continue;
+    replace_disk(i);
+    why = cluster_.await_settled(30_s, nemesis_.core());
+  }
+  blame_liveness(why, "after each replica has led: ");
 }
 
 // The table of findings in the manual says what to do. The others have to end by themselves.

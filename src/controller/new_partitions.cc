@@ -46,19 +46,29 @@ bool is_drained(const ClusterImage& image, BrokerId id) {
   return retirement_of(image, id) == Retirement::kLeaders;
 }
 
-// It includes only as many drained brokers as `replicas` needs, and prefers those that are alive.
+// It includes only as many drained brokers as the replicas and their live majority need, and
+// prefers those that are alive, and then those in an unused rack.
 std::vector<PlacementBroker> brokers_for(const ClusterImage& image, int16_t replicas,
                                          const DecisionContext& context) {
   std::vector<PlacementBroker> brokers;
+  std::vector<PlacementBroker> drained;
   for (const auto& [id, broker] : image.brokers())
     if (may_hold_replicas(image, id))
-      brokers.push_back({id, broker.rack, is_alive(context, id),
-                         context.shards.contains(id) ? context.shards.at(id) : 1});
-  auto spare = std::ssize(brokers) - replicas;
-  for (const bool alive : {false, true})
-    std::erase_if(brokers, [&](const PlacementBroker& broker) {
-      return broker.alive == alive && is_drained(image, broker.id) && spare-- > 0;
-    });
+      (is_drained(image, id) ? drained : brokers)
+          .push_back({id, broker.rack, is_alive(context, id),
+                      context.shards.contains(id) ? context.shards.at(id) : 1});
+  const auto rank = [&](const PlacementBroker& broker) {
+    return std::pair(!broker.alive,
+                     std::ranges::count(brokers, broker.rack, &PlacementBroker::rack));
+  };
+  while (!drained.empty() &&
+         (std::ssize(brokers) < replicas ||
+          std::ranges::count(brokers, true, &PlacementBroker::alive) <= replicas / 2)) {
+    const auto best = std::ranges::min_element(drained, {}, rank);
+    brokers.push_back(*best);
+    drained.erase(best);
+  }
+  std::ranges::sort(brokers, {}, &PlacementBroker::id);
   return brokers;
 }
 

@@ -122,6 +122,15 @@ TEST(Retiring, ADrainDoesNotWeakenANewTopic) {
     EXPECT_EQ(partition.replicas.front().node, BrokerId(1));
 }
 
+TEST(Retiring, DrainedBrokersGiveANewTopicItsLiveMajority) {
+  SmallCluster cluster(5);
+  for (const int id : {1, 2, 3}) ASSERT_EQ(retire(cluster, id, "leaders"), ErrorCode::kNone);
+  cluster.alive = {BrokerId(1), BrokerId(2), BrokerId(3)};
+  create(cluster, "t", 4, 3);
+  EXPECT_TRUE(cluster.image.has_replicas_on(BrokerId(2)));
+  EXPECT_FALSE(cluster.image.has_replicas_on(BrokerId(3)));
+}
+
 TEST(Retiring, ABrokerWithoutAnotherPlaceForItsReplicasIsNotEmptied) {
   SmallCluster cluster(4);
   CreateTopicsCommand command;

@@ -23,15 +23,19 @@ std::optional<Violation> find_unfinished_on(BrokerShard& shard) {
             .about(subject::transactional_id(std::string(id)))
             .about(subject::log(coordinator->partition().key().text()));
   }
-  for (const Partition* partition : shard.partitions())
+  for (const Partition* partition : shard.partitions()) {
+    const auto open = partition->producer_table().oldest_open();
+    if (!open || !partition->is_leader()) continue;
+    ProducerId owner = kNoProducer;
     for (const auto& [id, producer] : partition->producer_table().applied())
-      if (const int64_t open = producer.open.value; open >= 0 && partition->is_leader())
-        return violated("I-T4 all ends",
-                        "{}-{} has a transaction of producer {} open since offset {} on broker {}",
-                        partition->topic_name(), partition->key().partition, id.value, open,
-                        shard.id().value)
-            .about(subject::producer(id.value))
-            .about(subject::offsets(partition->key().text(), open, open));
+      if (producer.open == *open) owner = id;
+    return violated("I-T4 all ends",
+                    "{}-{} has a transaction of producer {} open since offset {} on broker {}",
+                    partition->topic_name(), partition->key().partition, owner.value, open->value,
+                    shard.id().value)
+        .about(subject::producer(owner.value))
+        .about(subject::offsets(partition->key().text(), open->value, open->value));
+  }
   return std::nullopt;
 }
 

@@ -290,6 +290,12 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
   if (ledger_.ends_lost(partition.key()) > 0)
     return check_later_producers(broker, partition, replayed);
   const ProducerTable& live = partition.producer_table();
+  for (Offset stable; const AbortedRange& range : live.aborted().all()) {
+    if (range.first < stable)
+      return violated("I-S5 replay", "a search for aborted transactions ends before the one at {}",
+                      range.first.value);
+    stable = std::max(stable, range.stable);
+  }
   const Offset from = std::max(start, partition.log().prefix_offset());
   if (comparable_producers(replayed, from) == comparable_producers(live, from)) return std::nullopt;
   return other_producers(broker, live, replayed);

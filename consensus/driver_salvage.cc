@@ -8,6 +8,7 @@
 #include "base/key_bytes.h"
 #include "consensus/driver_state.h"
 #include "consensus/driver_unclean.h"
+#include "record/batch.h"
 
 namespace taffrail {
 namespace {
@@ -58,6 +59,36 @@ Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const Replica
   question.u8(1);
   return g.driver.peers.call(task, other.node, "entries", {Slice(question.view())},
                              g.driver.runtime.now() + kSalvageTimeout);
+}
+
+// The batches from `first` on that are intact in the damaged compacted file of `other`. Compaction
+// keeps a batch's index, offsets and producer. An empty batch may stand for a marker, and ends the
+// result.
+Result<std::vector<Entry>> read_compacted_copies(Task& task, RaftGroupState& g,
+                                                 const ReplicaId& other, LogIndex first,
+                                                 LogIndex end) {
+  Offset from = g.log.prefix_offset();
+  LogIndex hole = first;
+  for (const auto& [begin, after] : g.log.holes())
+    if (begin <= first && first < after) hole = begin;
+  if (const Result<EntryMeta> before = g.log.read_meta(task, hole - 1))
+    from = before->next_offset();
+  for (std::vector<Entry> copies;;) {
+    Result<IntactRun> run = call_for_intact_run(task, g.driver, other.node, g.key, from);
+    // Versions before 0.5 have no such service.
+    if (!run && run.error().code == Errc::kNotFound) return copies;
+    if (!run) return may_repair(other);
+    for (Entry& entry : run->entries) {
+      if (entry.meta.index < first) continue;
+      const Result<BatchView> batch = BatchView::parse(entry.payload);
+      if (entry.meta.index != first + std::ssize(copies) || entry.meta.index >= end || !batch ||
+          batch->record_count() == 0)
+        return copies;
+      copies.push_back(std::move(entry));
+    }
+    if (!copies.empty() || run->first == run->end) return copies;
+    from = run->end;
+  }
 }
 
 // How many of `entries` can follow `before` at the beginning of the gap. The log knows all of its
@@ -129,17 +160,19 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       if (!answer && answer.error().message.contains("request for entries is malformed"))
         return may_repair(other);
     }
-    if (answer) {
-      std::vector<Entry> entries = TRY(decode_entries(*answer));
+    const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
+                              has_damaged_compacted_file(task, g_, other);
+    if (answer || is_compacted) {
+      std::vector<Entry> entries = TRY(answer ? decode_entries(*answer)
+                                              : read_compacted_copies(task, g_, other, first, end));
+      TRY(check_leads());
       // A later leader may have replaced only the last of its uncommitted entries.
       while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
         entries.pop_back();
       if (!entries.empty()) return entries;
       continue;
     }
-    const Errc code = answer.error().code;
-    if (code == Errc::kFenced && has_damaged_compacted_file(task, g_, other)) continue;
-    if (code != Errc::kCorrupt) return may_repair(other);
+    if (answer.error().code != Errc::kCorrupt) return may_repair(other);
   }
   return std::vector<Entry>{};
 }

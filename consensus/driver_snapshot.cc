@@ -350,18 +350,25 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
   std::vector<std::pair<BrokerId, std::optional<LogIndex>>> questions;
   for (const ReplicaId& member : members)
     if (member != d.self) questions.emplace_back(member.node, std::nullopt);
+  Result<std::pair<EntryId, Slice>> older =
+      fail(Errc::kUnavailable, "no reachable replica is the leader");
   for (size_t i = 0; i < questions.size(); ++i) {
     const auto [node, least] = questions[i];
     if (!d.peers.connected(node)) continue;
     Result<PeerSnapshot> answer = d.snapshots.call_for_snapshot(task, node, key, 2_s, least);
     if (!answer && answer.error().code == Errc::kNotLeader && !least)
       questions.emplace_back(node, log.compacted() ? log.prefix().index : LogIndex(0));
-    // A replica that lags has too old a table, and the next one may have a better one.
-    if (answer && answer->last.index < log.prefix().index) continue;
+    // Damage may keep that replica from ever compacting so far.
+    if (!answer && least > LogIndex(0)) questions.emplace_back(node, LogIndex(0));
+    // The table of a replica that lags may be too old, and the next one may have a better one.
+    if (answer && answer->last.index < log.prefix().index) {
+      if (log.compacted() && !older) older = std::pair{answer->last, std::move(answer->state)};
+      continue;
+    }
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }
-  return fail(Errc::kUnavailable, "no reachable replica is the leader");
+  return older;
 }
 
 }  // namespace taffrail

@@ -188,13 +188,15 @@ Result<> PartitionState::restart_from(Task& task, SavedState state) {
 
 Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap) {
   const auto [prefix, bytes] = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
-  // A replica that an unclean election left out may have another history.
-  if (!holds_entry(log, prefix))
+  SavedState theirs = TRY(SavedState::decode(bytes));
+  // A replica that an unclean election left out may have another history. If its log begins before
+  // this one, the state's last entry proves the same history (I-R3).
+  if (!holds_entry(log, prefix.index < log.prefix().index ? theirs.last : prefix))
     return fail(Errc::kUnavailable,
                 fmt::format("the other replica's log begins after entry {} of term {}, which this "
                             "replica does not have",
                             prefix.index.value, prefix.term.value));
-  return restart_from(task, TRY(SavedState::decode(bytes)));
+  return restart_from(task, std::move(theirs));
 }
 
 void PartitionState::run_standby(Task& task, const Configuration& bootstrap) {

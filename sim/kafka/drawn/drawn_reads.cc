@@ -1,6 +1,9 @@
 // One client reads the partitions, offsets and transactions of all other clients. Another sends
 // their requests again, late, and not always to the same broker.
+#include "api/on_groups.h"
 #include "base/internal_topics.h"
+#include "controller/controller.h"
+#include "controller/coordinator_partitions.h"
 #include "sim/kafka/audit/items.h"
 #include "sim/kafka/drawn/drawn_activity.h"
 #include "sim/kafka/streams.h"
@@ -60,6 +63,7 @@ class DrawnReads final : public DrawnActivity {
     world_.on_note = [this, other = world_.on_note](const NoteKind& kind, NodeId node,
                                                     Task* fiber) {
       if (other) other(kind, node, fiber);
+      if (kind.name() == "raft.open_term") world_.after(10_ms, [this] { find_deposed(); });
       const bool discards = kind.name() == "partition.delete_records" ||
                             kind.name() == "partition.retention" ||
                             kind.name() == "compaction.pass";
@@ -80,6 +84,49 @@ class DrawnReads final : public DrawnActivity {
   }
 
  private:
+  // A leader that does not know of its successor's commits must not say what there is to delete.
+  void find_deposed() {
+    for (const auto& [key, log] : audit_.evidence().logs)
+      for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+        const RaftGroup* group = cluster_.serving(i) ? cluster_.replica(i, key) : nullptr;
+        if (group == nullptr || group->role() != Role::kLeader || log.entries.empty() ||
+            log.entries.back().term <= group->term() || deposed_.size() >= 4 ||
+            world_.now() >= Instant{} + options_.length || !deposed_.insert(key).second)
+          continue;
+        spawn("drawn/doubter", [this, i, &log, term = group->term()](Client& c) {
+          if (!finds_nothing_to_delete(c, i, log)) return;
+          const RaftGroup* now = cluster_.replica(i, log.key);
+          if (now != nullptr && now->term() == term)
+            blame(violated("false-ack", "n{} judges a deletion in {}, although term {} is over",
+                           i + 1, log.name(), term.value)
+                      .about(subject::log(log.key.text())));
+        });
+      }
+  }
+
+  bool finds_nothing_to_delete(Client& c, uint32_t broker, const Ledger& log) {
+    if (log.topic == kOffsetsTopic) {
+      const Controller* controller = cluster_.newest_controller();
+      const TopicRecord* topic =
+          controller ? controller->image().find_topic(log.key.topic) : nullptr;
+      if (topic == nullptr || log.key.partition >= coordinator_partitions(*topic)) return false;
+      std::string group = "absent";
+      for (int n = 0;
+           handlers::group_partition(group, coordinator_partitions(*topic)) != log.key.partition;
+           ++n)
+        group = fmt::format("absent-{}", n);
+      const auto told = ask(c, broker, protocol::DeleteGroupsRequest{{group}, {}}, 2);
+      return told && told->results.at(0).error_code == ErrorCode::kGroupIdNotFound;
+    }
+    protocol::DeleteRecordsRequest request;
+    request.topics.push_back({log.topic, {{log.key.partition, Offset(INT64_MAX), {}}}, {}});
+    const auto told = ask(c, broker, request, 2);
+    return told && id_of_topic(log.topic) == log.key.topic &&
+           told->topics.at(0).partitions.at(0).error_code == ErrorCode::kOffsetOutOfRange;
+  }
+
+  std::set<PartitionKey> deposed_;  ///< The logs whose deposed leader was asked.
+
   /// A partition that a request names. `log` is null if it does not exist.
   struct Named {
     std::string topic;

@@ -586,6 +586,8 @@ std::optional<std::string> expired_early(const group::Table& before, const group
       if (members > 0)
         return fmt::format("the offset of partition {} of group {} is gone, which has {} members",
                            at.partition, id, members);
+      // The queues' clients delete their own groups on purpose.
+      if (id.starts_with(kQueueGroupPrefix)) continue;
       const bool classic = had.state && !had.state->protocol_type.empty();
       const int64_t since = classic ? had.state->current_state_timestamp : value.commit_timestamp;
       if (now.ms - since < retention.ms())

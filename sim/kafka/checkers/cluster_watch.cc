@@ -4,6 +4,7 @@
 
 #include "node/lineage.h"
 #include "partition/partition.h"
+#include "sim/kafka/checkers/on_medium.h"
 
 namespace taffrail::sim {
 
@@ -86,9 +87,12 @@ bool ClusterWatch::is_wrongly_in_sync(uint32_t broker, const Start& start,
   const Partition& led = *cluster_.node(*leader)->find_partition(key);
   if (replica->term() != led.epoch() || std::ranges::count(led.in_sync(), self.node) == 0)
     return false;
+  // If a disk has faked the last sync, neither replica can know of the loss before the next append.
+  const bool was_lied_to =
+      !never_lied(disk_of_log(cluster_, broker, key)) && !replica->raft().in_doubt();
   const Instant its_now = cluster_.node(*leader)->context().runtime().now();
   return std::ranges::any_of(led.group()->members(), [&](const RaftGroup::MemberView& member) {
-    return member.replica == self &&
+    return member.replica == self && !(was_lied_to && member.match > replica->log().last_index()) &&
            its_now - member.last_contact < (cluster_.world().now() - start.seen) / 2;
   });
 }

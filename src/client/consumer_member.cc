@@ -52,7 +52,6 @@ void ConsumerMember::end(Errc what, std::string why) {
 }
 
 Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
-  if (refusal_) return std::unexpected(*refusal_);
   if (end_ != Errc::kClosed)
     return fail(end_, fmt::format("member {} was removed from group {}: {}", place_.member,
                                   options_.group, end_why_));
@@ -67,6 +66,8 @@ Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
     beat_.notify_all();
   }
   if (lost_) drop_all();
+  // Only a heartbeat ends a refusal, so the steps above must first let the heartbeats resume.
+  if (refusal_) return std::unexpected(*refusal_);
   if (given_) TRY(take(task));
   return consumer_.poll(task, deadline);
 }

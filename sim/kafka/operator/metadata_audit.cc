@@ -86,6 +86,9 @@ class OrderJudge {
       // A broker's configs leave with it, and the access clients delete rules by wide filters.
       std::erase_if(before, [&, &all = facts](const auto& fact) {
         const std::string owner = fact.first.substr(0, fact.first.find('/'));
+        // Other clients delete their own topics, and the operator's configs go with them.
+        if (owner.starts_with("topic "))
+          return !owner.contains(kDesk) && !all.contains(owner + "/size");
         if (owner.starts_with("rule ")) return others_delete_rules && !own.contains(fact.first);
         return owner.starts_with("broker ") && owner != "broker " && !all.contains(owner + "/vote");
       });

@@ -93,7 +93,13 @@ Result<size_t> Inode::read(uint64_t position, MutableBytes into) const {
 
 void Inode::write(uint64_t position, ByteView bytes, Stream& draws, uint32_t writeback_per_mille) {
   if (bytes.empty()) return;  // Writing nothing far away does not make a file longer.
-  CHECK(position >= sent_until, "I-S15 sent bytes are never written again");
+  // A recovery writes the same bytes again to make them durable, which no receiver can notice.
+  if (position < sent_until) {
+    std::vector<uint8_t> sent(std::min<uint64_t>(bytes.size(), sent_until - position));
+    (void)read(position, sent);
+    CHECK(std::ranges::equal(sent, bytes.first(sent.size())),
+          "I-S15 sent bytes are never written again");
+  }
   for (size_t done = 0; done < bytes.size();) {
     const uint64_t page = (position + done) / kPageBytes;
     const auto within = static_cast<uint32_t>((position + done) % kPageBytes);

@@ -11,7 +11,7 @@ set(TAFFRAIL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: ad
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(taffrail)
 
-# From below, as docs/ARCHITECTURE.md draws it. A link edge is the only way to earn an include;
+# From below, as docs/internals/architecture.md draws it. A link edge is the only way to earn an include;
 # tests/tidy compares the two.
 taffrail_library(base src/base USES fmt)
 taffrail_library(runtime src/runtime NEEDS base USES fmt boost_context)

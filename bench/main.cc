@@ -1,5 +1,6 @@
 // taffrail-bench: runs workloads against brokers of this tree and against the ceiling in turn, and
-// prints both. What `taffrail bench` starts; docs/performance.md tells what the figures mean.
+// prints both. What `taffrail bench` starts; docs/operate/performance.md tells what the figures
+// mean.
 #include <fmt/core.h>
 #include <unistd.h>
 

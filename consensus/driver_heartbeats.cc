@@ -187,7 +187,7 @@ void RaftHeartbeats::send_heartbeat(const PeerShard& place, HeartbeatSender& sen
   send_body(kHeartbeatType, place, as_text(body.view()));
 }
 
-// docs/formats.md, "Heartbeats": which of the two, from shard to shard, and the rest.
+// docs/internals/formats.md, "Heartbeats": which of the two, from shard to shard, and the rest.
 void RaftHeartbeats::send_body(uint8_t type, const PeerShard& to, std::string_view body) {
   ByteWriter out;
   out.u8(type);

@@ -5,8 +5,8 @@
 
 namespace taffrail {
 
-// On the link: u32 size of the envelope, the envelope, the payloads. docs/formats.md, "Raft
-// messages".
+// On the link: u32 size of the envelope, the envelope, the payloads. docs/internals/formats.md,
+// "Raft messages".
 void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Message& message,
                       std::span<const Entry> entries) {
   note_raft_sent(driver_, group, to, message);

@@ -1,5 +1,5 @@
 // What must hold across all replicas of a group, at every moment and over the whole history.
-// Checked from outside the replicas. docs/invariants.md lists them by name.
+// Checked from outside the replicas. docs/internals/invariants.md lists them by name.
 #pragma once
 
 #include <map>

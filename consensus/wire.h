@@ -26,7 +26,7 @@ struct RaftEnvelope {
 /// No more entries than this in one request.
 inline constexpr size_t kMaxEntriesPerAppend = 65536;
 
-/// The bytes of an envelope, payloads not included; `docs/formats.md`, "Raft messages".
+/// The bytes of an envelope, payloads not included; `docs/internals/formats.md`, "Raft messages".
 /// Precondition: payload_sizes has one element for each entry. AppendRequest::configurations stays
 /// behind.
 std::string encode_envelope(const RaftEnvelope& envelope);

@@ -1,5 +1,5 @@
-// The bytes between brokers: greetings, calls and answers. Pure. Tables: docs/formats.md, "Between
-// brokers".
+// The bytes between brokers: greetings, calls and answers. Pure. Tables: docs/internals/formats.md,
+// "Between brokers".
 #pragma once
 
 #include <cstdint>

@@ -43,7 +43,7 @@ void add_sim(Subcommand root) {
   const Subcommand c =
       sim.add("check-history",
               "Check what the clients of a real cluster saw, with the simulator's oracles");
-  c.option("FILE", c.runs(&check_history), "A history in the format of docs/simulator-reference.md")
+  c.option("FILE", c.runs(&check_history), "A history in the format of docs/reference/scenarios.md")
       .required();
 }
 

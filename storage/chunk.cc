@@ -1,4 +1,4 @@
-// Chunks and segment headers, to and from bytes. Pure; the tables are in docs/formats.md,
+// Chunks and segment headers, to and from bytes. Pure; the tables are in docs/internals/formats.md,
 // "Segments".
 #include <fmt/core.h>
 

@@ -1,5 +1,5 @@
-// What a log remembers of its compacted file. Pure; the bytes are in docs/formats.md, "Compacted
-// files".
+// What a log remembers of its compacted file. Pure; the bytes are in docs/internals/formats.md,
+// "Compacted files".
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// The bytes of data files, and of the places that name them (docs/formats.md, "Data files").
+// The bytes of data files, and of the places that name them (docs/internals/formats.md, "Data
+// files").
 #pragma once
 
 #include <optional>

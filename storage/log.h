@@ -340,10 +340,11 @@ class Log {
   // --- Repair. ---
 
   /// Puts `entries`, another replica's committed ones, in the place of a hole's first entries. They
-  /// go to a file of their own (formats.md, "Patches"): what is damaged stays as it is. Returns
-  /// when they are durable and readable. Errors: kInvalid if they are not what lies there: not the
-  /// beginning of a hole or past its end, not dense, a batch whose checksum does not match, offsets
-  /// or terms that do not fit between what is known on both sides; kIo, kNoSpace, kCancelled.
+  /// go to a file of their own (docs/internals/formats.md, "Patches"): what is damaged stays as it
+  /// is. Returns when they are durable and readable. Errors: kInvalid if they are not what lies
+  /// there: not the beginning of a hole or past its end, not dense, a batch whose checksum does not
+  /// match, offsets or terms that do not fit between what is known on both sides; kIo, kNoSpace,
+  /// kCancelled.
   Result<> fill_hole(Task& task, std::span<const Entry> entries);
 
   /// Stores that the committed entry `index` differs from that of a majority. The mark lasts as

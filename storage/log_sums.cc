@@ -9,7 +9,7 @@
 namespace taffrail {
 namespace {
 
-// docs/formats.md, the service "sums".
+// docs/internals/formats.md, the service "sums".
 uint32_t sum_of_entry(const EntryMeta& meta, uint32_t payload_crc, ByteWriter& scratch) {
   const size_t begin = scratch.size();
   scratch.i64(meta.term.value);

@@ -1,5 +1,5 @@
 // The bytes of the journal of promises (promises.h), to and from structs. Pure; the byte tables are
-// in docs/formats.md, "The journal of promises".
+// in docs/internals/formats.md, "The journal of promises".
 #pragma once
 
 #include <optional>

@@ -17,7 +17,7 @@
 namespace taffrail {
 
 /// A marker file in `damaged` and in `wal`: damage may have destroyed whole logs before the
-/// directory had a journal of promises (docs/formats.md,
+/// directory had a journal of promises (docs/internals/formats.md,
 /// "A node's directory").
 inline constexpr std::string_view kLogsLostFile = "logs-lost";
 /// Durably writes whichever of these files is missing.

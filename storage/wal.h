@@ -93,8 +93,8 @@ struct WalStats {
 ///                                      |
 ///                                      +-- error: failed() for good, on_failed called once
 ///
-/// What a crash may leave of the group in flight, and how it is told from damage: docs/formats.md,
-/// "Write-ahead log"; wal_scan.h reads it back.
+/// What a crash may leave of the group in flight, and how it is told from damage:
+/// docs/internals/formats.md, "Write-ahead log"; wal_scan.h reads it back.
 class Wal {
  public:
   /// Receives frame positions and durability updates. Called from the writing fiber; must not wait.

@@ -1,5 +1,5 @@
 // The bytes of the write-ahead log, to and from structs. Pure; every byte table is in
-// docs/formats.md.
+// docs/internals/formats.md.
 #pragma once
 
 #include <optional>

@@ -113,9 +113,9 @@ struct WalScan {
 Result<Slice> read_scanned(Task& task, Disk& disk, const std::string& directory,
                            const ScannedFrame& frame);
 
-/// Reads every segment below `directory`/wal and judges (docs/formats.md, "Reading it back").
-/// It is known from elsewhere that all up to `synced` was synced. Writes nothing. Errors: those of
-/// one segment; kCorrupt if what reads there belongs to another disk or shard.
+/// Reads every segment below `directory`/wal and judges (docs/internals/formats.md, "Reading it
+/// back"). It is known from elsewhere that all up to `synced` was synced. Writes nothing. Errors:
+/// those of one segment; kCorrupt if what reads there belongs to another disk or shard.
 Result<WalScan> scan_wal(Task& task, Runtime& runtime, const std::string& directory,
                          const WalOwner& owner, WalSequence synced = {});
 

@@ -1,5 +1,5 @@
 // What a start makes of bytes of the write-ahead log that do not read: the whole decision, as a
-// table (docs/formats.md, "Reading it back").
+// table (docs/internals/formats.md, "Reading it back").
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 # Recording and alerting rules for Taffrail. Each cluster must be scraped as a job of its own.
-# docs/monitoring.md describes them, and tests/conformance/dashboards tests them.
+# docs/operate/monitoring.md describes them, and tests/conformance/dashboards tests them.
 groups:
   - name: taffrail-records
     rules:

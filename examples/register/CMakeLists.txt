@@ -1,4 +1,4 @@
-# Builds against an installed Taffrail: see docs/tutorial.md.
+# Builds against an installed Taffrail: see docs/simulate/tutorial.md.
 cmake_minimum_required(VERSION 3.25)
 project(register LANGUAGES CXX)
 

@@ -1,5 +1,6 @@
 // A register that holds one number on several replicas. The number only grows. It is meant to
-// survive the loss of power on every machine, but register.cc has a bug (docs/tutorial.md).
+// survive the loss of power on every machine, but register.cc has a bug
+// (docs/simulate/tutorial.md).
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Keeps a node from silently losing its protection or its configuration. Each data directory lists
 // the safeguards of its last start, and a start that lacks one of them needs the operator's
-// consent. docs/formats.md has the file.
+// consent. docs/internals/formats.md has the file.
 #pragma once
 
 #include <set>

@@ -167,7 +167,8 @@ class TopicTable {
   Slots slots_;
 };
 
-/// The records in a kCommand entry of group 0; layouts in docs/formats.md, "Metadata records".
+/// The records in a kCommand entry of group 0; layouts in docs/internals/formats.md, "Metadata
+/// records".
 struct RegisterBroker {
   BrokerRecord broker;
   bool operator==(const RegisterBroker&) const = default;

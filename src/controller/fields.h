@@ -1,5 +1,6 @@
 // The bytes of commands and records by lists of their fields, as messages of Kafka's have them
-// (protocol/fields.h): one list writes, and reads. Layouts in docs/formats.md, "Metadata records".
+// (protocol/fields.h): one list writes, and reads. Layouts in docs/internals/formats.md, "Metadata
+// records".
 //
 //     [](auto& self, auto& walk) {
 //       walk("topic", self.topic);

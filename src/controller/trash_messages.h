@@ -1,5 +1,5 @@
 // What an operator's client asks a broker about its closed logs: the trash and the strays. The
-// messages travel in tagged fields of DescribeLogDirs (docs/formats.md, "The trash").
+// messages travel in tagged fields of DescribeLogDirs (docs/internals/formats.md, "The trash").
 #pragma once
 
 #include <optional>

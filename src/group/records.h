@@ -1,5 +1,5 @@
 // The records of __consumer_offsets as this broker writes and reads them, in Kafka's own formats
-// (docs/formats.md, "Group records").
+// (docs/internals/formats.md, "Group records").
 #pragma once
 
 #include <compare>

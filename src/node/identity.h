@@ -1,5 +1,5 @@
 // The node's identity: one small file at the root of each of its data directories, written before
-// anything else and read before anything is opened. docs/formats.md, "node.identity".
+// anything else and read before anything is opened. docs/internals/formats.md, "node.identity".
 #pragma once
 
 #include <string>

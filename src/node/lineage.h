@@ -1,5 +1,5 @@
 // What a node remembers of restores and of lost metadata: one small file in its first data
-// directory, which most nodes never have. docs/formats.md, "node.lineage".
+// directory, which most nodes never have. docs/internals/formats.md, "node.lineage".
 //
 // NodeIdentity::cluster is the *generation* of a cluster. A restore replaces it, so that links
 // refuse every node that still has the former history. Clients go on seeing the same id.

@@ -1,6 +1,6 @@
 // The messages to the leaders of partitions about queues, and their bytes between brokers
-// (docs/formats.md, "Messages about queues"). Any message may be lost, late or doubled. A reply
-// carries the ticket of its request.
+// (docs/internals/formats.md, "Messages about queues"). Any message may be lost, late or doubled. A
+// reply carries the ticket of its request.
 #pragma once
 
 #include <cstdint>

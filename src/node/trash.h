@@ -2,7 +2,8 @@
 // it does so only if fate_of() finds a record that names the log, or if an operator names it.
 //
 // A log in the trash stays in its store, closed, because some of its entries may lie in the
-// write-ahead log and in shared data files. docs/deletion.md lists how it leaves the trash.
+// write-ahead log and in shared data files. docs/internals/deletion.md lists how it leaves the
+// trash.
 #pragma once
 
 #include <functional>

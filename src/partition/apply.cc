@@ -182,8 +182,8 @@ bool PartitionState::apply_command(const Entry& entry) {
 }
 
 // A new leader replays its uncommitted tail into the speculative state before its first decision
-// (docs/decisions.md, "Decide, append, apply, reply"): a batch that an earlier leader appended and
-// did not commit is a duplicate too.
+// (docs/internals/decisions.md, "Decide, append, apply, reply"): a batch that an earlier leader
+// appended and did not commit is a duplicate too.
 void PartitionState::run_opener(Task& task, Term opened) {
   const auto current = [&] {
     return role == Role::kLeader && term == opened && !stopping && group != nullptr;

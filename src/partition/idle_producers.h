@@ -1,5 +1,5 @@
 // When a partition forgets an idle producer. The leader proposes it, by one of three measures of
-// the age of the producer's last entry (docs/deletion.md):
+// the age of the producer's last entry (docs/internals/deletion.md):
 //
 //   - Every replica records on its monotonic clock how far it has applied. That outlasts a change
 //   of

@@ -93,7 +93,7 @@ struct ProducerVerdict {
 /// All producers of one partition. The applied state is a function of the committed log alone:
 /// every replica has the same, and a replay gives it again. On top of it a leader keeps what its
 /// own uncommitted entries will make of it, and decides on that
-/// (docs/decisions.md, "Decide, append, apply, reply").
+/// (docs/internals/decisions.md, "Decide, append, apply, reply").
 class ProducerTable {
  public:
   /// Decides on a batch that passed validate_produced and has a producer.

@@ -26,9 +26,9 @@ constexpr std::string_view kTopicNameStrategy =
 
 using enum ConfigType;
 
-// Sorted by name: find_topic_config_key() searches it, and people read it in docs/settings.md.
-// Defaults and ranges as Kafka 4.x has them (LogConfig, ServerTopicConfigSynonyms; floors:
-// KIP-1030).
+// Sorted by name: find_topic_config_key() searches it, and people read it in
+// docs/reference/settings.md. Defaults and ranges as Kafka 4.x has them (LogConfig,
+// ServerTopicConfigSynonyms; floors: KIP-1030).
 constexpr std::array kKeys = {
     TopicConfigKey{
         "cleanup.policy", kList, "delete", "log.cleanup.policy", true,

@@ -1,4 +1,5 @@
-// What one request may hold, and the codec as a broker needs it to keep to that (docs/limits.md).
+// What one request may hold, and the codec as a broker needs it to keep to that
+// (docs/reference/limits.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What an entry of a partition's log says about one queue. It holds outcomes, so applying it reads
-// no config and no clock. The layout is in docs/formats.md, "Queues".
+// no config and no clock. The layout is in docs/internals/formats.md, "Queues".
 #pragma once
 
 #include <cstdint>

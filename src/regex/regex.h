@@ -1,5 +1,6 @@
 // Regular expressions that clients send: RE2's (KIP-848). Matching takes time in proportion to the
-// size of the compiled expression times the length of the name. docs/limits.md lists the limits.
+// size of the compiled expression times the length of the name. docs/reference/limits.md lists the
+// limits.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The records of `_schemas`, with Confluent's JSON keys and values (docs/formats.md). No schema is
-// parsed here, and JSON is read to a depth of 32, so a broker's stack is enough.
+// The records of `_schemas`, with Confluent's JSON keys and values (docs/internals/formats.md). No
+// schema is parsed here, and JSON is read to a depth of 32, so a broker's stack is enough.
 #pragma once
 
 #include <cstdint>

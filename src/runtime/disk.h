@@ -5,9 +5,9 @@
 // torn at 512 bytes, in any order. A created, renamed or removed name is undone unless
 // sync_directory() of its directory returned after it. After the mere death of the process (kill
 // -9) the page cache remains: a reader then sees bytes that the disk may not have
-// (docs/decisions.md, "Recovery makes durable before it speaks"). Of a write that is interrupted or
-// fails, a beginning arrives. It ends between two words of 8 bytes if buffer and position are
-// aligned to them.
+// (docs/internals/decisions.md, "Recovery makes durable before it speaks"). Of a write that is
+// interrupted or fails, a beginning arrives. It ends between two words of 8 bytes if buffer and
+// position are aligned to them.
 //
 // Paths are relative to the data directory, with '/' between components; no "..", no leading '/'.
 // Buffers given to a call belong to it until the call returns. Calls on files are not interrupted

@@ -18,7 +18,8 @@ Task::Task(Birth, Scheduler& scheduler, Scope& scope, std::string name, uint64_t
       scope_(scope),
       cancelled_(scope.cancelled()) {}
 
-// The one place where exceptions end: a fiber's entry (docs/ARCHITECTURE.md, "What can go wrong").
+// The one place where exceptions end: a fiber's entry (docs/internals/architecture.md, "What can go
+// wrong").
 void Task::run() {
   try {
     body_(*this);

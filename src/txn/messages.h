@@ -1,6 +1,6 @@
 // The messages between partitions and transaction coordinators, and their bytes between brokers
-// (docs/formats.md, "Transactions"). Any message may be lost, late or doubled. A reply carries the
-// ticket of its request.
+// (docs/internals/formats.md, "Transactions"). Any message may be lost, late or doubled. A reply
+// carries the ticket of its request.
 #pragma once
 
 #include <cstdint>

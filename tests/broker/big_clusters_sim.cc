@@ -1,4 +1,4 @@
-// Goal: the messages, bytes and table entries of a cluster grow as docs/sizing.md says.
+// Goal: the messages, bytes and table entries of a cluster grow as docs/operate/sizing.md says.
 // Method: clusters of 10 and of 20 brokers, with 12 partitions for each broker, in a world without
 // jitter. The brokers' counters are compared with formulas, which hold whichever replica wins an
 // election.
@@ -18,7 +18,7 @@ using protocol::ConfigResourceType;
 
 constexpr uint64_t kPartitionsPerBroker = 12;
 constexpr uint64_t kHeartbeatsPerSecond = 10;
-// The sizes of message bodies (docs/formats.md).
+// The sizes of message bodies (docs/internals/formats.md).
 constexpr uint64_t kEmptyHeartbeatBytes = 39;
 constexpr uint64_t kMoreBytesOfLeader = 26;  // It omits its list, and gets an answer.
 constexpr uint64_t kAnnouncementBytes = 6;

@@ -245,7 +245,7 @@ TEST(Configs, AGroupsConfigsFallBackOnTheBrokers) {
   });
 }
 
-// What docs/settings.md says of groups is described, and what Kafka has beside it.
+// What docs/reference/settings.md says of groups is described, and what Kafka has beside it.
 TEST(Configs, BrokersDescribeGroupSettings) {
   NodeConfig config = small_config();
   config.groups.consumer_migration = group::Migration::kUpgrade;

@@ -78,16 +78,16 @@ TEST(Manual, ListsTheSettingsOfANode) {
   for (const NodeSetting& key : node_settings())
     table += fmt::format("| `{}` | {} | {} | {} | {} | {} |\n", key.key, code(key.kafka), key.kind,
                          key.range, key.standard, key.help);
-  expect_table("docs/settings.md", "settings", table);
+  expect_table("docs/reference/settings.md", "settings", table);
 }
 
 TEST(Manual, ListsTheConfigsOfTopicsBrokersAndGroups) {
-  expect_table("docs/settings.md", "topic configs",
+  expect_table("docs/reference/settings.md", "topic configs",
                configs(topic_config_keys(), "default for all topics"));
-  expect_table("docs/settings.md", "broker configs", configs(broker_config_keys(), ""));
-  expect_table("docs/settings.md", "group configs",
+  expect_table("docs/reference/settings.md", "broker configs", configs(broker_config_keys(), ""));
+  expect_table("docs/reference/settings.md", "group configs",
                configs(group_config_keys(), "default for all groups"));
-  expect_table("docs/settings.md", "idle configs",
+  expect_table("docs/reference/settings.md", "idle configs",
                idle_configs("Topics", topic_config_keys()) +
                    idle_configs("Brokers", broker_config_keys()) +
                    idle_configs("Groups", group_config_keys()));
@@ -102,7 +102,7 @@ TEST(Manual, ListsTheRequestsThatAreServed) {
                                 api.advertised.min, api.advertised.max);
   }
   for (const auto& [key, row] : rows) table += row;
-  expect_table("docs/compatibility.md", "requests", table);
+  expect_table("docs/use/coming-from-kafka.md", "requests", table);
 }
 
 TEST(Manual, ListsTheMetrics) {
@@ -110,14 +110,14 @@ TEST(Manual, ListsTheMetrics) {
   for (const http::Metric& metric : http::metrics())
     table += fmt::format("| `{}` | {} | {} | {} |\n", metric.name, metric.type, metric.labels,
                          metric.help);
-  expect_table("docs/monitoring.md", "metrics", table);
+  expect_table("docs/operate/monitoring.md", "metrics", table);
 }
 
 TEST(Manual, ListsTheExitStatuses) {
   std::string table = "| status | meaning |\n|---:|---|\n";
   for (const ExitMeaning& exit : exit_meanings())
     table += fmt::format("| {} | {} |\n", static_cast<int>(exit.code), exit.meaning);
-  expect_table("docs/command-line.md", "exit statuses", table);
+  expect_table("docs/use/command-line.md", "exit statuses", table);
 }
 
 }  // namespace

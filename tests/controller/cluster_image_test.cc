@@ -86,7 +86,7 @@ TEST(ClusterImage, RefusesRecordsAboutWhatIsNotThere) {
 }
 
 TEST(MetadataRecords, BytesAreTheDocumentedOnes) {
-  // docs/formats.md, "Metadata records": a log written today is read for ever.
+  // docs/internals/formats.md, "Metadata records": a log written today is read for ever.
   EXPECT_EQ(to_hex(encode_records({DeleteTopic{{1, 2}}, AllocateProducerIds{BrokerId(3), 1000}})),
             "01"
             "00000002"

@@ -94,7 +94,7 @@ TEST(ConsumerGroup, APartitionIsGivenOnOnceItsHolderLetGo) {
   EXPECT_EQ(w.consumer_describe("g").group_state, "Stable");
 }
 
-// groups.md's worked example: epoch 5 owns 0 1 2, target 6 is 0 and 3, and 3 is held elsewhere.
+// A worked example: epoch 5 owns 0 1 2, target 6 is 0 and 3, and 3 is held elsewhere.
 TEST(ConsumerGroup, EachStepIsRecordedAsKafkaRecordsIt) {
   World w;
   w.topics.set("t", 4);

@@ -1,5 +1,6 @@
 // Goal: a share fetch sends records without a copy, and Taffrail's tagged fields have the bytes
-// that docs/formats.md gives them. Method: small messages, compared with bytes written by hand.
+// that docs/internals/formats.md gives them. Method: small messages, compared with bytes written by
+// hand.
 #include <gtest/gtest.h>
 
 #include <algorithm>

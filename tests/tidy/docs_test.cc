@@ -20,11 +20,11 @@ std::set<std::string> all_matches(const std::string& text, const std::regex& pat
 
 const std::string& paper(const std::string& path) { return Tree::get().papers().at(path).text; }
 
-/// The rows of docs/invariants.md, by the name that they begin with.
+/// The rows of docs/internals/invariants.md, by the name that they begin with.
 std::map<std::string, std::string> listed_invariants() {
   std::map<std::string, std::string> rows;
-  for (const Match& row :
-       find_matches(paper("docs/invariants.md"), std::regex(R"(^\| (I-[A-Z][0-9]+) [^\n]*)"), "|"))
+  for (const Match& row : find_matches(paper("docs/internals/invariants.md"),
+                                       std::regex(R"(^\| (I-[A-Z][0-9]+) [^\n]*)"), "|"))
     EXPECT_TRUE(rows.emplace(row.group, row.text).second) << row.group << " is listed twice";
   return rows;
 }
@@ -44,9 +44,10 @@ TEST(Docs, EveryInvariantThatIsCitedIsListedAndNotCalledUnchecked) {
   for (const auto& [name, path] : cited_invariants()) {
     const auto row = listed.find(name);
     ASSERT_NE(row, listed.end()) << path << " cites " << name
-                                 << ", which docs/invariants.md does not list";
+                                 << ", which docs/internals/invariants.md does not list";
     EXPECT_EQ(row->second.find("Not checked yet"), std::string::npos)
-        << path << " cites " << name << ", which docs/invariants.md says is not checked yet";
+        << path << " cites " << name
+        << ", which docs/internals/invariants.md says is not checked yet";
   }
 }
 
@@ -54,7 +55,7 @@ TEST(Docs, EveryInvariantThatIsListedIsCitedOrCalledUnchecked) {
   const std::map<std::string, std::string> cited = cited_invariants();
   for (const auto& [name, row] : listed_invariants())
     EXPECT_TRUE(cited.contains(name) || row.find("Not checked yet") != std::string::npos)
-        << "docs/invariants.md lists " << name << ", which no code names";
+        << "docs/internals/invariants.md lists " << name << ", which no code names";
 }
 
 /// What stands in the first column of the table below a heading: `word`, one or several a row.
@@ -75,7 +76,7 @@ TEST(Docs, FaultsAreThoseThatThereAre) {
     kinds.merge(all_matches(Tree::get().sources().at(path).text,
                             std::regex(R"re(\{\w+::k\w+, "(\w+)", )re"), "::k"));
   EXPECT_GT(kinds.size(), 60u);
-  EXPECT_EQ(kinds, words_of_table("docs/simulator-reference.md", "Faults"));
+  EXPECT_EQ(kinds, words_of_table("docs/reference/scenarios.md", "Faults"));
 }
 
 /// The names that violated() is called with, also where the word is one of two,
@@ -90,7 +91,7 @@ std::set<std::string> oracles_of(const std::string& text) {
 }
 
 TEST(Docs, OraclesAreThoseThatThereAre) {
-  const std::set<std::string> listed = words_of_table("docs/simulator-reference.md", "Oracles");
+  const std::set<std::string> listed = words_of_table("docs/reference/scenarios.md", "Oracles");
   const std::set<std::string> of_history =
       oracles_of(Tree::get().sources().at("sim/kafka/checkers/history.cc").text);
   EXPECT_TRUE(of_history.contains("nonmonotonic-poll"));

@@ -1,6 +1,6 @@
 // Goal: what a folder may know of is decided in one table, and nowhere else. Method: the table
-// below is docs/ARCHITECTURE.md's "Who may include whom"; CMakeLists.txt may not link past it, and
-// no file may include past what is linked.
+// below is docs/internals/architecture.md's "Who may include whom"; CMakeLists.txt may not link
+// past it, and no file may include past what is linked.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -78,7 +78,8 @@ Edges linked() {
 TEST(Includes, EveryLibraryLinksWhatTheTableAllows) {
   for (const Library& library : Tree::get().libraries()) {
     ASSERT_TRUE(allowed().contains(library.name))
-        << library.name << " is new: give it a row in this table and in docs/ARCHITECTURE.md";
+        << library.name
+        << " is new: give it a row in this table and in docs/internals/architecture.md";
     const std::set<std::string> may = reached_from(allowed(), library.name);
     for (const std::string& need : library.needs)
       EXPECT_TRUE(may.contains(need)) << "CMakeLists.txt: " << library.name << " NEEDS " << need;

@@ -29,8 +29,9 @@ TEST(Plants, NoneStandsInTheProduct) {
 }
 
 TEST(Plants, ThoseThatInvariantsNameExist) {
-  const std::vector<Match> named = find_matches(Tree::get().papers().at("docs/invariants.md").text,
-                                                std::regex(R"( ([A-Z]\d\d)\b)"), "|");
+  const std::vector<Match> named =
+      find_matches(Tree::get().papers().at("docs/internals/invariants.md").text,
+                   std::regex(R"( ([A-Z]\d\d)\b)"), "|");
   EXPECT_FALSE(named.empty());
   for (const Match& id : named)
     EXPECT_TRUE(Tree::get().exists("tests/plants/bugs/" + id.group + ".toml")) << id.group;

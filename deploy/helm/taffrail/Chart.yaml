@@ -1,6 +1,6 @@
 apiVersion: v2
 name: taffrail
-description: A Kafka-compatible log. docs/kubernetes.md is the manual of this chart.
+description: A Kafka-compatible log. docs/operate/kubernetes.md is the manual of this chart.
 type: application
 version: 0.5.0
 appVersion: "0.5.0"

@@ -1,4 +1,4 @@
-# The manual of this chart is docs/kubernetes.md. A key that is not listed here is refused.
+# The manual of this chart is docs/operate/kubernetes.md. A key that is not listed here is refused.
 
 image:
   # Required. Build deploy/Dockerfile, and push the image to your registry.
@@ -21,7 +21,7 @@ storage:
   # The default is the cluster's default class.
   className: ""
 
-# Node settings (docs/settings.md), such as `topics.partitions: 6`. A change restarts the pods.
+# Node settings (docs/reference/settings.md), such as `topics.partitions: 6`. A change restarts the pods.
 settings: {}
 # Further arguments of `taffrail serve`.
 extraArgs: []

@@ -1,6 +1,6 @@
 // The oracle's own table of needs: for each API, a function that draws a request and states the
-// rights that it needs. It follows Kafka's manual and docs/security.md, and shares no code with the
-// guards. A request that is allowed must not disturb the other clients of the run.
+// rights that it needs. It follows Kafka's manual and docs/operate/security.md, and shares no code
+// with the guards. A request that is allowed must not disturb the other clients of the run.
 #pragma once
 
 #include <span>

@@ -1,5 +1,6 @@
 // The history of one consumer group's coordinator responses, and its invariants
-// (docs/invariants.md, "Groups"). Each request takes effect between its send and its response.
+// (docs/internals/invariants.md, "Groups"). Each request takes effect between its send and its
+// response.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // What every client saw, and what must never be seen together: the anomalies of Jepsen's Kafka
-// analysis that need no transactions (jepsen.io, tests/kafka; docs/invariants.md names each).
-// Offsets are told by the broker, so version order is known and every check is a walk.
+// analysis that need no transactions (jepsen.io, tests/kafka; docs/internals/invariants.md names
+// each). Offsets are told by the broker, so version order is known and every check is a walk.
 //
 // The same checker judges simulated histories and those of real processes.
 #pragma once

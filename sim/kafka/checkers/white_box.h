@@ -1,5 +1,5 @@
 // What only the simulator can see: Raft's properties, watermarks, logs and state of every replica
-// at once. docs/invariants.md names each.
+// at once. docs/internals/invariants.md names each.
 #pragma once
 
 #include <cstdint>

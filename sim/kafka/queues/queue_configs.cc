@@ -12,7 +12,7 @@ namespace taffrail::sim {
 namespace {
 
 constexpr std::string_view kConfigsAdvance = "I-Q8 configs advance";
-/// The bit of taffrail.share.headers in a digest (docs/formats.md, "Queues").
+/// The bit of taffrail.share.headers in a digest (docs/internals/formats.md, "Queues").
 constexpr uint64_t kHeadersBit = 32;
 
 std::string digest_text(uint64_t digest) {

@@ -1,5 +1,5 @@
 // Gateways under faults, and clients that use their schema registry over HTTP
-// (docs/simulator-reference.md).
+// (docs/reference/scenarios.md).
 #pragma once
 
 #include <memory>

@@ -25,8 +25,8 @@ struct SecurityOptions {
   bool has_logins() const { return login != ClientLogin::kNone; }
 };
 
-/// Security makes a run more expensive (docs/performance.md), so only one small scenario in so
-/// many has logins and rules, and fewer also have TLS and a secret.
+/// Security makes a run more expensive (docs/operate/performance.md), so only one small scenario in
+/// so many has logins and rules, and fewer also have TLS and a secret.
 inline constexpr uint32_t kSeedsPerLogins = 20;
 inline constexpr uint32_t kSeedsPerTls = 100;
 /// The greatest `amount` of the fault `stall_logins`.

@@ -1,5 +1,5 @@
 // The file of `taffrail backup`: a tar archive whose last member has the checksum of all before it.
-// docs/formats.md, "Backups".
+// docs/internals/formats.md, "Backups".
 #pragma once
 
 #include <memory>

@@ -1,4 +1,5 @@
-// The whole command line of a program that simulates a model of its own (docs/tutorial.md).
+// The whole command line of a program that simulates a model of its own
+// (docs/simulate/tutorial.md).
 #pragma once
 
 #include "sim/explore/model.h"

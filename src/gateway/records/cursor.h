@@ -1,5 +1,5 @@
 // A reader's place in a topic, as text that any gateway can continue from. It grants no right, so
-// it is neither secret nor signed. docs/formats.md has its layout.
+// it is neither secret nor signed. docs/internals/formats.md has its layout.
 #pragma once
 
 #include <cstdint>

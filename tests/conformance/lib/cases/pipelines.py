@@ -10,7 +10,7 @@ from harness.install import EXAMPLES_FOLDER, HERE
 
 NAMES = FLINK, DEBEZIUM = "Flink SQL", "Kafka Connect with Debezium"
 MANUAL = "manual"
-# Each example, with its application and its test as docs/clients.md names them.
+# Each example, with its application and its test as tests/conformance/clients.md names them.
 CELLS = {
     "flink-windows": (FLINK, "a join, a window and an exactly-once sink"),
     "postgres-to-postgres": (DEBEZIUM, "PostgreSQL to PostgreSQL"),

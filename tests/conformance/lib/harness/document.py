@@ -1,4 +1,4 @@
-"""docs/clients.md, out of the cells of a run of everything."""
+"""tests/conformance/clients.md, out of the cells of a run of everything."""
 
 import os
 import re
@@ -11,7 +11,7 @@ from harness import clients, known
 from harness.programs import program
 from harness.results import Results
 
-PATH = os.path.join(clients.HERE, "..", "..", "docs", "clients.md")
+PATH = os.path.join(clients.HERE, "clients.md")
 
 HEAD = """# Clients
 

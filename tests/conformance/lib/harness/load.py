@@ -301,7 +301,7 @@ def pairs(records: Iterable[tuple[int, int]]) -> str:
 
 
 def write_history(path: str, load: Load, reader: Reader, found: Found) -> None:
-    """What clients saw, in the text of docs/simulator-reference.md."""
+    """What clients saw, in the text of docs/reference/scenarios.md."""
     with open(path, "w") as out:
         out.write("taffrail history, format 1\nwriter 1 acks=all idempotent\n")
         refused = {number for number, _ in load.refused}

@@ -49,7 +49,7 @@ export function setupNotices({logins, rules_mode: mode}) {
         h('code', '[listen.SASL_SSL]'), ' in its node.toml, and connect the gateway to it. You can create the users beforehand.'),
       off && h('p', 'Every client may do everything. To limit that, set ', h('code', 'security.acls'), ' to ', h('code', '"warn"'),
         ' on every node, grant the rights, and then set it to ', h('code', '"enforce"'), '.'),
-      h('p', h('code', 'taffrail up --secure'), ' starts a local cluster with both. For a running cluster, see "Protecting a running cluster" in docs/security.md.'))),
+      h('p', h('code', 'taffrail up --secure'), ' starts a local cluster with both. For a running cluster, see "Protecting a running cluster" in docs/operate/security.md.'))),
     mode === 'warn' && notice('warn', h('strong', 'The rules are not enforced.'), ' With ', h('code', 'security.acls = "warn"'),
       ', a request that lacks a right is logged and carried out, unless it changes users or rules.'),
   ];

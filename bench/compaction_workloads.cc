@@ -6,9 +6,9 @@
 #include "base/random.h"
 #include "crowd.h"
 #include "generator.h"
-#include "protocol/describe_log_dirs.h"
-#include "protocol/incremental_alter_configs.h"
-#include "protocol/produce.h"
+#include "protocol/messages/describe_log_dirs.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/produce.h"
 #include "record/builder.h"
 #include "workloads.h"
 

@@ -6,7 +6,7 @@
 #include "base/conditional_append.h"
 #include "http_load.h"
 #include "own_client.h"
-#include "protocol/produce.h"
+#include "protocol/messages/produce.h"
 #include "record/builder.h"
 #include "wire.h"
 #include "workloads.h"

@@ -15,8 +15,8 @@
 #include <memory>
 #include <utility>
 
-#include "protocol/fetch.h"
-#include "protocol/produce.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/produce.h"
 #include "record/batch.h"
 #include "record/builder.h"
 

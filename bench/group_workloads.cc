@@ -7,13 +7,13 @@
 #include <set>
 
 #include "crowd.h"
-#include "protocol/consumer_group_heartbeat.h"
-#include "protocol/find_coordinator.h"
-#include "protocol/heartbeat.h"
-#include "protocol/join_group.h"
-#include "protocol/leave_group.h"
-#include "protocol/offset_commit.h"
-#include "protocol/sync_group.h"
+#include "protocol/messages/consumer_group_heartbeat.h"
+#include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/heartbeat.h"
+#include "protocol/messages/join_group.h"
+#include "protocol/messages/leave_group.h"
+#include "protocol/messages/offset_commit.h"
+#include "protocol/messages/sync_group.h"
 #include "workloads.h"
 
 namespace taffrail::bench {

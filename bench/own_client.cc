@@ -1,6 +1,6 @@
 #include "own_client.h"
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "posix/node.h"
 
 namespace taffrail::bench {

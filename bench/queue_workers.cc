@@ -4,9 +4,9 @@
 
 #include <set>
 
-#include "client/queue_admin.h"
+#include "client/admin/queue_admin.h"
 #include "own_client.h"
-#include "protocol/incremental_alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
 
 namespace taffrail::bench {
 namespace {

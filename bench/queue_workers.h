@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/share_consumer.h"
+#include "client/share/consumer.h"
 #include "wire.h"
 
 namespace taffrail::bench {

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/group_admin.h"
-#include "client/producer.h"
+#include "client/admin/group_admin.h"
+#include "client/producer/producer.h"
 #include "generator.h"
 #include "own_client.h"
 #include "queue_workers.h"

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "generator.h"
-#include "protocol/create_acls.h"
+#include "protocol/messages/create_acls.h"
 #include "workloads.h"
 
 namespace taffrail::bench {

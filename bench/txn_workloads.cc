@@ -7,10 +7,10 @@
 
 #include "crowd.h"
 #include "generator.h"
-#include "protocol/end_txn.h"
-#include "protocol/init_producer_id.h"
-#include "protocol/produce.h"
-#include "protocol/txn_offset_commit.h"
+#include "protocol/messages/end_txn.h"
+#include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/txn_offset_commit.h"
 #include "record/builder.h"
 #include "workloads.h"
 

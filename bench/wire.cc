@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "protocol/create_topics.h"
-#include "protocol/delete_topics.h"
-#include "protocol/find_coordinator.h"
+#include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/find_coordinator.h"
 
 namespace taffrail::bench {
 

@@ -15,7 +15,7 @@
 #include "protocol/codec.h"
 #include "protocol/enums.h"
 #include "protocol/frame.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/metadata.h"
 
 namespace taffrail::bench {
 

@@ -6,17 +6,18 @@
 set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
   src/partition/ src/queue/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
-  "src/api/requests/share_(fetch|acknowledge)" "src/api/share_(sessions|turns|work|piece|request)"
-  src/api/jobs src/api/access src/crypto/tls_session src/json/
+  "src/api/requests/share_(fetch|acknowledge)" src/api/share/
+  src/api/routing/jobs src/api/access/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
-list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|row|table)" src/client/fetched
+list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|row|table)" src/client/consumer/fetched
   "src/gateway/records/(filter|scan_forward|topic_reader)")
-set(taffrail_warm_sources src/api/guards/partitions src/cli/produce src/cli/consume src/cli/record_ src/cli/sql/ src/protocol/messages_cluster)
+set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
+  src/protocol/messages_cluster)
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
   "src/schema/json_schema/(compare|documents|load)"
-  src/protocol/messages_ src/client/.*admin sim/kafka/run/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
+  src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
   src/schema/avro/ src/schema/protobuf/)
 list(APPEND taffrail_cold_sources src/gateway/console/ src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
 foreach(request alter create de elect incremental list_[^o] sasl update)

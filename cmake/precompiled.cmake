@@ -51,10 +51,10 @@ set(of_all algorithm array atomic charconv deque expected functional list map me
   variant vector fmt/format.h fmt/ranges.h base/bytes.h base/check.h base/ids.h base/result.h runtime/runtime.h
   runtime/sync.h)
 set(of_replicas coordinator/replica.h queue/config.h record/records.h storage/store.h)
-set(of_clients client/admin.h client/cluster_admin.h client/fetched.h client/group_admin.h client/group_member.h
-  client/security.h client/transactional_producer.h client/txn_admin.h protocol/list_offsets.h security/acl.h
+set(of_clients client/admin/admin.h client/admin/cluster_admin.h client/consumer/fetched.h client/admin/group_admin.h client/consumer/group_member.h
+  client/security.h client/producer/transactional_producer.h client/admin/txn_admin.h protocol/messages/list_offsets.h security/acl.h
   security/users.h)
-set(of_brokers ${of_replicas} ${of_clients} api/common.h api/handler.h group/service.h node/shard.h partition/queues.h
+set(of_brokers ${of_replicas} ${of_clients} api/common.h api/handler.h group/service.h node/shard/shard.h partition/queues/queues.h
   protocol/frame.h protocol/messages.h security/credentials.h)
 set(of_tests gmock/gmock.h gtest/gtest.h rapidcheck/gtest.h sim/world/world.h)
 

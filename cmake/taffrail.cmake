@@ -116,7 +116,7 @@ endfunction()
 # support folders of these modules.
 function(taffrail_tests module)
   cmake_parse_arguments(ARG "" "TIMEOUT" "NEEDS;SUPPORT" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${module}/*_test.cc
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${module}/*_test.cc
        ${PROJECT_SOURCE_DIR}/tests/${module}/*_prop.cc ${PROJECT_SOURCE_DIR}/tests/${module}/*_sim.cc
        ${PROJECT_SOURCE_DIR}/tests/${module}/support/*.cc)
   if(NOT sources)

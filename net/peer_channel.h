@@ -15,8 +15,8 @@ namespace taffrail {
 
 /// The type of a message between brokers; the first byte of its frame.
 enum class PeerKind : uint8_t {
-  kRaft = 1,       ///< One message of one group (consensus/wire.h).
-  kHeartbeat = 2,  ///< consensus/heartbeat.h.
+  kRaft = 1,       ///< One message of one group (consensus/raft/wire.h).
+  kHeartbeat = 2,  ///< consensus/raft/heartbeat.h.
   kLeaders = 3,    ///< Leaderships of partitions, for Metadata (broker/leaders.h).
   kCall = 4,       ///< A question: id, name of the service, body.
   kAnswer = 5,     ///< Its answer, on the connection that the question came on.

@@ -47,7 +47,7 @@ struct AnswerBytes {
   std::vector<SplicedRange> ranges;
 };
 
-/// What api/access.h remembers about a connection. A copy is empty, because copies of
+/// What api/access/access.h remembers about a connection. A copy is empty, because copies of
 /// ConnectionInfo go to other threads.
 struct KnownRights;
 struct RightsCache {

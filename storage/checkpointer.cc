@@ -9,7 +9,7 @@
 #include "runtime/limit.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

@@ -13,7 +13,7 @@
 #include "runtime/disk.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
-#include "storage/wal.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "storage/segment.h"
-#include "storage/wal.h"
+#include "storage/segment/segment.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

@@ -21,7 +21,7 @@
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
 #include "storage/promise_format.h"
-#include "storage/wal.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail {
 

@@ -4,10 +4,10 @@
 
 #include "base/check.h"
 #include "storage/checkpointer.h"
+#include "storage/log/tail_cache.h"
 #include "storage/promises.h"
-#include "storage/reclaimer.h"
-#include "storage/recovery.h"
-#include "storage/tail_cache.h"
+#include "storage/recovery/recovery.h"
+#include "storage/segment/reclaimer.h"
 
 namespace taffrail {
 namespace {

@@ -9,11 +9,11 @@
 
 #include "base/result.h"
 #include "runtime/runtime.h"
-#include "storage/data_files.h"
-#include "storage/log.h"
-#include "storage/segment.h"
+#include "storage/log/log.h"
+#include "storage/segment/data_files.h"
+#include "storage/segment/segment.h"
 #include "storage/types.h"
-#include "storage/wal.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail {
 

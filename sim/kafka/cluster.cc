@@ -4,17 +4,17 @@
 
 #include <algorithm>
 
-#include "api/gateway_access.h"
+#include "api/access/gateway_access.h"
 #include "base/check.h"
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/controller.h"
-#include "controller/setting_keys.h"
-#include "node/identity.h"
-#include "node/secondary_shard.h"
-#include "node/shard.h"
+#include "node/shard/secondary_shard.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
 #include "registry/known_ids.h"
 #include "security/credentials.h"
-#include "sim/kafka/workloads/stuck.h"
+#include "sim/kafka/drills/stuck.h"
 
 namespace taffrail::sim {
 namespace {

@@ -101,7 +101,7 @@ struct KafkaFault {
   /// "compact" is appended to the cleanup policy of the topic that inherits.
   static constexpr FaultKind kAppendCompact = model_fault(35);
 
-  // These need the setting balance (sim/kafka/workloads/balancing.h).
+  // These need the setting balance (sim/kafka/drills/balancing.h).
   /// An operator stops the balancer, and starts it again after `duration`.
   static constexpr FaultKind kStopBalancer = model_fault(50);
   /// The throttle rates of all brokers are `amount` KiB a second for `duration`.

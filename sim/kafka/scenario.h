@@ -70,7 +70,7 @@ struct Scenario {
   Duration fleeting{};
   bool recreation = false;   ///< A topic with committed offsets is there for kRecreate.
   bool odd_batches = false;  ///< The client of sim/kafka/workloads/odd_batches.h runs.
-  bool idle_ids = false;     ///< The client of sim/kafka/workloads/idle_ids.h runs.
+  bool idle_ids = false;     ///< The client of sim/kafka/drills/idle_ids.h runs.
   bool small_links =
       false;  ///< The limits of the links between brokers are a 256th of the real ones.
   /// The bytes that a link carries in a second, with a short latency; 0: as the world has it.

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <map>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "partition/partition.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/workloads/workload.h"

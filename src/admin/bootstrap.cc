@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "base/printable.h"
-#include "protocol/describe_cluster.h"
+#include "protocol/messages/describe_cluster.h"
 
 namespace taffrail::admin {
 namespace {

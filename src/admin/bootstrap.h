@@ -1,7 +1,7 @@
 // Checks that a client's bootstrap addresses all belong to one cluster.
 #pragma once
 
-#include "admin/findings.h"
+#include "admin/health/findings.h"
 #include "client/metadata.h"
 
 namespace taffrail::admin {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "admin/survey.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 
 namespace taffrail::admin {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "admin/presence.h"
+#include "admin/health/presence.h"
 
 namespace taffrail::admin {
 

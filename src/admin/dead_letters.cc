@@ -10,7 +10,7 @@
 
 #include "admin/inquiry.h"
 #include "admin/scan.h"
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "controller/commands.h"
 #include "queue/headers.h"
 

@@ -1,7 +1,7 @@
 #include "admin/deletion.h"
 
-#include "protocol/delete_records.h"
-#include "protocol/delete_topics.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/delete_topics.h"
 
 namespace taffrail::admin {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/fetched.h"
-#include "protocol/fetch.h"
+#include "client/consumer/fetched.h"
+#include "protocol/messages/fetch.h"
 
 namespace taffrail::admin {
 namespace {

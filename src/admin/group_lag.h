@@ -12,7 +12,7 @@
 
 #include "admin/first_record.h"
 #include "admin/inquiry.h"
-#include "client/queue_admin.h"
+#include "client/admin/queue_admin.h"
 
 namespace taffrail::admin {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "protocol/list_offsets.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/metadata.h"
 
 namespace taffrail::admin {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "client/queue_admin.h"
+#include "client/admin/queue_admin.h"
 
 namespace taffrail::admin {
 namespace {

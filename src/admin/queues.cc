@@ -6,9 +6,9 @@
 
 #include "admin/group_lag.h"
 #include "base/printable.h"
-#include "controller/group_configs.h"
-#include "controller/setting_keys.h"
-#include "protocol/describe_configs.h"
+#include "controller/configs/group_configs.h"
+#include "controller/configs/setting_keys.h"
+#include "protocol/messages/describe_configs.h"
 
 namespace taffrail::admin {
 namespace {

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "admin/findings.h"
+#include "admin/health/findings.h"
 #include "admin/inquiry.h"
-#include "client/queue_admin.h"
+#include "client/admin/queue_admin.h"
 
 namespace taffrail::admin {
 

@@ -8,9 +8,9 @@
 
 #include "admin/survey.h"
 #include "base/printable.h"
-#include "client/config_admin.h"
-#include "controller/deletion_settings.h"
-#include "controller/rewinds.h"
+#include "client/admin/config_admin.h"
+#include "controller/configs/deletion_settings.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail::admin {
 namespace {

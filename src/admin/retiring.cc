@@ -7,8 +7,8 @@
 
 #include "admin/placement.h"
 #include "admin/words.h"
-#include "protocol/describe_cluster.h"
-#include "protocol/list_partition_reassignments.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/list_partition_reassignments.h"
 
 namespace taffrail::admin {
 

@@ -1,5 +1,5 @@
 // Drains and decommissions brokers. The cluster carries out both by itself once they are requested
-// (controller/setting_keys.h), so they continue after these functions return.
+// (controller/configs/setting_keys.h), so they continue after these functions return.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 
 namespace taffrail::admin {
 

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 
 namespace taffrail::admin {
 namespace {

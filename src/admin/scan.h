@@ -4,7 +4,7 @@
 #include <functional>
 #include <map>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 namespace taffrail::admin {
 

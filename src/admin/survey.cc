@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "protocol/describe_cluster.h"
-#include "protocol/describe_configs.h"
-#include "protocol/describe_log_dirs.h"
-#include "protocol/list_offsets.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/describe_log_dirs.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::admin {
 namespace {

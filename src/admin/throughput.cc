@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "protocol/list_offsets.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::admin {
 namespace {

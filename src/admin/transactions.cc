@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/internal_topics.h"
-#include "client/transactional_producer.h"
-#include "protocol/end_txn.h"
+#include "client/producer/transactional_producer.h"
+#include "protocol/messages/end_txn.h"
 
 namespace taffrail::admin {
 

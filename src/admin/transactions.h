@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "admin/inquiry.h"
-#include "client/txn_admin.h"
+#include "client/admin/txn_admin.h"
 
 namespace taffrail::admin {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "admin/access/every_broker.h"
-#include "protocol/describe_log_dirs.h"
+#include "protocol/messages/describe_log_dirs.h"
 
 namespace taffrail::admin {
 

@@ -6,7 +6,7 @@
 #include "admin/group_lag.h"
 #include "admin/placement.h"
 #include "base/printable.h"
-#include "protocol/offset_for_leader_epoch.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
 
 namespace taffrail::admin {
 namespace {

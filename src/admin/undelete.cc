@@ -9,11 +9,11 @@
 #include "admin/trash.h"
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
-#include "client/admin.h"
-#include "client/fetched.h"
-#include "client/producer.h"
-#include "consensus/configuration.h"
-#include "protocol/describe_configs.h"
+#include "client/admin/admin.h"
+#include "client/consumer/fetched.h"
+#include "client/producer/producer.h"
+#include "consensus/raft/configuration.h"
+#include "protocol/messages/describe_configs.h"
 #include "record/control.h"
 
 namespace taffrail::admin {

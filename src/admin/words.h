@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "controller/broker_list.h"
 
 namespace taffrail::admin {

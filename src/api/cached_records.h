@@ -4,7 +4,7 @@
 #include <map>
 
 #include "api/common.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail::handlers {
 

@@ -7,9 +7,9 @@
 #include <charconv>
 
 #include "api/common.h"
-#include "controller/config_layers.h"
-#include "controller/deletion_settings.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/deletion_settings.h"
+#include "controller/configs/setting_keys.h"
 #include "settings/node_settings.h"
 
 namespace taffrail::handlers {

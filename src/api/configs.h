@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "api/context.h"
-#include "protocol/describe_configs.h"
+#include "protocol/messages/describe_configs.h"
 
 namespace taffrail::handlers {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "api/leaders.h"
+#include "api/routing/leaders.h"
 #include "controller/cluster_view.h"
 #include "partition/partition.h"
 #include "runtime/runtime.h"
@@ -63,7 +63,7 @@ class BrokerContext {
   /// them across a wait.
   virtual const std::shared_ptr<const security::Credentials>& credentials() const = 0;
   /// Whether SecurityConfig::allow_without_rules is set but has no effect, because the metadata may
-  /// have lost rules (controller/rewinds.h).
+  /// have lost rules (controller/image/rewinds.h).
   virtual bool is_open_access_suspended() const = 0;
   /// This shard's connections that have not logged in yet, and its counts of TLS handshakes.
   virtual const Admission& admission() const = 0;
@@ -79,7 +79,7 @@ class BrokerContext {
   virtual const Leaders& leaders() const = 0;
   /// The memory for this shard's requests and responses.
   virtual MemoryBudget& memory() = 0;
-  /// The keys by which this shard verifies tokens (api/logins.h).
+  /// The keys by which this shard verifies tokens (api/access/logins.h).
   virtual Logins& logins() = 0;
   /// This shard's request metrics.
   virtual RequestMeter& requests() = 0;
@@ -130,11 +130,11 @@ class BrokerContext {
   virtual uint64_t next_job() = 0;
   /// Fetch sessions of this shard's connections.
   virtual FetchSessions& fetch_sessions() = 0;
-  /// The share sessions that live on this shard (api/share_sessions.h).
+  /// The share sessions that live on this shard (api/share/sessions.h).
   virtual ShareSessions& share_sessions() = 0;
-  /// The quota buckets that live on this shard (api/quotas.h).
+  /// The quota buckets that live on this shard (api/access/quotas.h).
   virtual Quotas& quotas() = 0;
-  /// This shard's audit log (api/audit.h).
+  /// This shard's audit log (api/access/audit.h).
   virtual Audit& audit() = 0;
   virtual TopicChecks& topic_checks() = 0;
   /// The topics that this shard is auto-creating.

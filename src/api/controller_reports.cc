@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "api/security_notices.h"
-#include "consensus/driver.h"
+#include "api/access/security_notices.h"
+#include "consensus/driver/driver.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/roles.h"
-#include "controller/setting_keys.h"
 #include "protocol/codec.h"
 #include "storage/store.h"
 

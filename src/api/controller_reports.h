@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "api/context.h"
-#include "protocol/describe_cluster.h"
+#include "protocol/messages/describe_cluster.h"
 
 namespace taffrail {
 

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
+#include "api/access/login.h"
+#include "api/access/quotas.h"
 #include "api/api_versions.h"
-#include "api/login.h"
-#include "api/pace.h"
-#include "api/quotas.h"
-#include "api/share_turns.h"
+#include "api/routing/pace.h"
+#include "api/share/turns.h"
 #include "api/table.h"
 #include "base/check.h"
 #include "net/memory_budget.h"

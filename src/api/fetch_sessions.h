@@ -14,7 +14,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/units.h"
-#include "protocol/fetch.h"
+#include "protocol/messages/fetch.h"
 
 namespace taffrail {
 

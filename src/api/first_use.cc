@@ -1,7 +1,7 @@
 #include "api/first_use.h"
 
 #include "api/internal_topics.h"
-#include "api/jobs.h"
+#include "api/routing/jobs.h"
 #include "controller/roles.h"
 #include "runtime/log.h"
 

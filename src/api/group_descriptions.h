@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "api/access.h"
-#include "api/groups.h"
+#include "api/access/access.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

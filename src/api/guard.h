@@ -13,8 +13,8 @@
 #include <string_view>
 #include <utility>
 
-#include "api/access.h"
-#include "api/pace.h"
+#include "api/access/access.h"
+#include "api/routing/pace.h"
 #include "protocol/errors.h"
 
 namespace taffrail::handlers {

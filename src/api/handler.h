@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "api/context.h"
-#include "api/nudge.h"
+#include "api/routing/nudge.h"
 #include "net/server.h"
 
 namespace taffrail::handlers {

@@ -1,7 +1,7 @@
 #include "api/internal_topics.h"
 
-#include "api/transactions.h"
-#include "controller/required_moves.h"
+#include "api/routing/transactions.h"
+#include "controller/balance/required_moves.h"
 
 namespace taffrail {
 

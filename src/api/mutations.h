@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/access/quotas.h"
 #include "api/common.h"
-#include "api/pace.h"
-#include "api/quotas.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 #include "api/topic_checks.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail::handlers {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "api/context.h"
-#include "protocol/describe_log_dirs.h"
+#include "protocol/messages/describe_log_dirs.h"
 
 namespace taffrail::handlers {
 

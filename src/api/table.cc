@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "api/guard.h"
-#include "api/in_parts.h"
-#include "api/on_groups.h"
-#include "api/on_partitions.h"
+#include "api/routing/in_parts.h"
+#include "api/routing/on_groups.h"
+#include "api/routing/on_partitions.h"
 #include "protocol/messages.h"
 
 namespace taffrail::handlers {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <span>
 
+#include "api/access/quotas.h"
 #include "api/handler.h"
-#include "api/quotas.h"
 #include "api/request_meter.h"
 #include "protocol/api_key.h"
 #include "protocol/limits.h"

@@ -1,4 +1,4 @@
-// The closed logs of one shard, as request handlers see them. node/trash.h implements this.
+// The closed logs of one shard, as request handlers see them. node/shard/trash.h implements this.
 #pragma once
 
 #include <vector>

@@ -29,7 +29,7 @@ struct NodePlan {
   /// Null for a node without keys, users and secrets.
   std::shared_ptr<const CredentialSources> credential_sources = nullptr;
   bool follows_image_files = false;       ///< See cli/kafka/image_files.h.
-  std::set<std::string> safeguards = {};  ///< See cli/safeguards.h.
+  std::set<std::string> safeguards = {};  ///< See cli/node/safeguards.h.
 };
 
 struct Invocation : Command {

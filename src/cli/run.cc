@@ -5,8 +5,8 @@
 #include <cstdio>
 
 #include "cli/app.h"
-#include "cli/serve.h"
-#include "node/secondary_shard.h"
+#include "cli/node/serve.h"
+#include "node/shard/secondary_shard.h"
 #include "posix/cpu_quota.h"
 #include "posix/node.h"
 

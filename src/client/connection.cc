@@ -8,7 +8,7 @@
 #include "client/login.h"
 #include "client/security.h"
 #include "net/tls.h"
-#include "protocol/api_versions.h"
+#include "protocol/messages/api_versions.h"
 #include "security/identity.h"
 
 namespace taffrail::client {

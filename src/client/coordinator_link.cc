@@ -1,6 +1,6 @@
 #include "client/coordinator_link.h"
 
-#include "protocol/find_coordinator.h"
+#include "protocol/messages/find_coordinator.h"
 
 namespace taffrail::client {
 

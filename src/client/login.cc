@@ -5,8 +5,8 @@
 
 #include "base/printable.h"
 #include "client/security.h"
-#include "protocol/sasl_authenticate.h"
-#include "protocol/sasl_handshake.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
 #include "runtime/entropy.h"
 #include "security/gateway_login.h"
 #include "security/sasl_messages.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "client/login.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/metadata.h"
 
 namespace taffrail::client {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "base/ids.h"
 #include "base/units.h"
-#include "controller/cluster_image.h"
 #include "controller/commands.h"
+#include "controller/image/cluster_image.h"
 #include "runtime/scheduler.h"
 
 namespace taffrail {

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "controller/command_table.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 #include "protocol/errors.h"
 
 namespace taffrail {
@@ -165,8 +165,8 @@ struct ChangeTokenCommand {
 struct RemoveExpiredTokensCommand {
   WallTime now;
 };
-/// Starts or cancels moves of the balancer (controller/balancing.h). The reply has an item for
-/// each.
+/// Starts or cancels moves of the balancer (controller/balance/balancing.h). The reply has an item
+/// for each.
 struct BalanceCommand {
   struct Move {
     TopicId topic;

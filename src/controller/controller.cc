@@ -7,12 +7,12 @@
 
 #include "base/check.h"
 #include "base/internal_topics.h"
+#include "controller/configs/early_removals.h"
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"
-#include "controller/early_removals.h"
-#include "controller/encoding.h"
-#include "controller/features.h"
-#include "controller/setting_keys.h"
+#include "controller/image/encoding.h"
 #include "runtime/limit.h"
 
 namespace taffrail {
@@ -33,7 +33,7 @@ constexpr Duration kGuessTimeout = 1_s;
 constexpr Duration kForgottenAfter = 3_s;
 
 // Worth another try, perhaps with another leader. After a broken link the first try may have taken
-// effect, which the leader finds out (controller/recent_changes.h).
+// effect, which the leader finds out (controller/image/recent_changes.h).
 bool is_passing(Errc code) {
   return code == Errc::kNotLeader || code == Errc::kClosed || code == Errc::kUnavailable ||
          code == Errc::kNotFound || code == Errc::kRefused || code == Errc::kBusy ||

@@ -8,11 +8,11 @@
 #include <memory>
 #include <set>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "controller/cluster_view.h"
 #include "net/peers.h"
 #include "runtime/runtime.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 namespace taffrail {
 

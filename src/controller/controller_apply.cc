@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "consensus/driver_salvage.h"
+#include "consensus/driver/salvage.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"
-#include "controller/encoding.h"
+#include "controller/image/encoding.h"
 #include "runtime/limit.h"
 
 namespace taffrail {

@@ -14,7 +14,7 @@
 #include <string>
 
 #include "controller/controller.h"
-#include "controller/recent_changes.h"
+#include "controller/image/recent_changes.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -23,7 +23,7 @@ namespace taffrail {
 struct Decided {
   LogIndex index;
   /// Nothing if the command was not carried out because of a change up to `index`
-  /// (controller/recent_changes.h).
+  /// (controller/image/recent_changes.h).
   std::optional<ControllerReply> reply;
 };
 

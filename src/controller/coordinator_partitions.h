@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 
 namespace taffrail {
 

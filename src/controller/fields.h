@@ -16,8 +16,8 @@
 #include <utility>
 #include <vector>
 
-#include "consensus/configuration.h"
-#include "controller/encoding.h"
+#include "consensus/raft/configuration.h"
+#include "controller/image/encoding.h"
 #include "protocol/errors.h"
 
 namespace taffrail {

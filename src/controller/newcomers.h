@@ -9,9 +9,9 @@
 
 #include <algorithm>
 
-#include "controller/cluster_image.h"
-#include "controller/deletion_settings.h"
-#include "controller/features.h"
+#include "controller/configs/deletion_settings.h"
+#include "controller/configs/features.h"
+#include "controller/image/cluster_image.h"
 
 namespace taffrail {
 

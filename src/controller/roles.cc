@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "controller/deletion_settings.h"
+#include "controller/configs/deletion_settings.h"
 
 namespace taffrail {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 
 namespace taffrail {
 

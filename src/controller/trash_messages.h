@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "controller/fate.h"
+#include "controller/image/fate.h"
 
 namespace taffrail {
 

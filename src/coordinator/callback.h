@@ -1,5 +1,5 @@
 // How every kind of coordinator is asked. A request is a method that takes a Callback as its last
-// argument and does not wait. Handlers wait for the answer with api/coordinators.h.
+// argument and does not wait. Handlers wait for the answer with api/routing/coordinators.h.
 #pragma once
 
 #include <cstdint>

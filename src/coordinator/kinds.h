@@ -1,6 +1,6 @@
 // The kinds of coordinator, and the coordinators of one shard. The shard opens, finds and stops
-// them without knowing their kinds. The table of kinds is in node/coordinator_kinds.cc, because it
-// names folders that depend on this one.
+// them without knowing their kinds. The table of kinds is in node/shard/coordinator_kinds.cc,
+// because it names folders that depend on this one.
 #pragma once
 
 #include <functional>

@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "client/login.h"
-#include "client/producer.h"
-#include "protocol/describe_acls.h"
-#include "protocol/describe_cluster.h"
-#include "protocol/metadata.h"
+#include "client/producer/producer.h"
+#include "protocol/messages/describe_acls.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/metadata.h"
 
 namespace taffrail::gateway {
 namespace {

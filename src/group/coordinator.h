@@ -17,15 +17,15 @@
 
 #include "base/ids.h"
 #include "base/random.h"
-#include "group/classic_group.h"
-#include "group/consumer_group.h"
+#include "group/classic/group.h"
+#include "group/consumer/group.h"
 #include "group/effects.h"
 #include "group/options.h"
-#include "group/share_groups.h"
-#include "group/streams_group.h"
+#include "group/share/groups.h"
+#include "group/streams/group.h"
 #include "group/table.h"
-#include "protocol/list_groups.h"
-#include "protocol/offset_commit.h"
+#include "protocol/messages/list_groups.h"
+#include "protocol/messages/offset_commit.h"
 
 namespace taffrail::group {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "group/consumer_protocol.h"
+#include "group/consumer/protocol.h"
 
 namespace taffrail::group {
 

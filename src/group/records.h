@@ -11,11 +11,11 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "protocol/consumer_group_records.h"
-#include "protocol/coordinator_records.h"
 #include "protocol/limits.h"
-#include "protocol/share_group_records.h"
-#include "protocol/streams_group_records.h"
+#include "protocol/records/consumer_group_records.h"
+#include "protocol/records/coordinator_records.h"
+#include "protocol/records/share_group_records.h"
+#include "protocol/records/streams_group_records.h"
 
 namespace taffrail::group {
 

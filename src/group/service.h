@@ -14,7 +14,7 @@
 #include "coordinator/replica.h"
 #include "group/coordinator.h"
 #include "group/notes.h"
-#include "group/queue_orders.h"
+#include "group/share/queue_orders.h"
 #include "group/table.h"
 
 namespace taffrail::group {

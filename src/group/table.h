@@ -17,10 +17,10 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "group/consumer_state.h"
+#include "group/consumer/state.h"
 #include "group/records.h"
-#include "group/share_state.h"
-#include "group/streams_state.h"
+#include "group/share/state.h"
+#include "group/streams/state.h"
 #include "record/batch.h"
 
 namespace taffrail::group {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "api/leaders.h"
-#include "api/pace.h"
-#include "api/share_sessions.h"
-#include "consensus/driver.h"
+#include "api/routing/leaders.h"
+#include "api/routing/pace.h"
+#include "api/share/sessions.h"
+#include "consensus/driver/driver.h"
 #include "controller/cluster_view.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"

@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
-#include "api/audit.h"
+#include "api/access/audit.h"
 #include "api/request_meter.h"
 #include "monitoring/operations.h"
 #include "net/admission.h"
 #include "net/peer_channel.h"
-#include "partition/queues.h"
+#include "partition/queues/queues.h"
 #include "runtime/disk.h"
 
 namespace taffrail::http {

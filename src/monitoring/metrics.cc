@@ -6,7 +6,7 @@
 #include <array>
 #include <map>
 
-#include "api/pace.h"
+#include "api/routing/pace.h"
 #include "monitoring/broker_facts.h"
 #include "protocol/api.h"
 

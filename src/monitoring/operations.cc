@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "api/access.h"
-#include "api/login.h"
+#include "api/access/access.h"
+#include "api/access/login.h"
 #include "base/base64.h"
 #include "monitoring/broker_facts.h"
 #include "security/credentials.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "consensus/quorum.h"
-#include "controller/features.h"
+#include "consensus/raft/quorum.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 namespace {

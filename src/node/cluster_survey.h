@@ -11,7 +11,7 @@
 #include <optional>
 #include <set>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "controller/controller.h"
 #include "net/peers.h"
 #include "runtime/sync.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "node/founding.h"
-#include "node/lineage.h"
+#include "node/startup/founding.h"
+#include "node/startup/lineage.h"
 #include "runtime/log.h"
 
 namespace taffrail {

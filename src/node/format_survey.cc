@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 namespace {

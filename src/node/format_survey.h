@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <map>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "controller/controller.h"
 #include "net/peers.h"
 #include "runtime/sync.h"

@@ -6,14 +6,14 @@
 #include <map>
 
 #include "base/check.h"
-#include "controller/metadata_members.h"
-#include "node/applied_entry.h"
-#include "node/balancer.h"
-#include "node/hand_over.h"
-#include "node/node_checks.h"
+#include "controller/balance/metadata_members.h"
+#include "node/balance/balancer.h"
+#include "node/balance/hand_over.h"
+#include "node/exchange/queue_messages.h"
 #include "node/node_state.h"
-#include "node/queue_messages.h"
 #include "node/schema_follower.h"
+#include "node/shard/applied_entry.h"
+#include "node/startup/node_checks.h"
 #include "security/credentials.h"
 
 namespace taffrail {

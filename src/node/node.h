@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "api/context.h"
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "runtime/runtime.h"
 #include "settings/node_config.h"
 
@@ -25,7 +25,7 @@ struct NodeShards;
 class Node {
  public:
   /// `runtime` is that of shard 0. `shards`: where the other shards register
-  /// (node/secondary_shard.h); not needed with one shard.
+  /// (node/shard/secondary_shard.h); not needed with one shard.
   Node(Runtime& runtime, NodeConfig config, std::shared_ptr<NodeShards> shards = nullptr);
   ~Node();
   Node(const Node&) = delete;
@@ -57,8 +57,9 @@ class Node {
   /// Context of shard 0.
   BrokerContext& context();
 
-  /// Called once the broker has left its cluster for good (controller/setting_keys.h), on a fiber
-  /// of the node: stop() it, there is nothing left for it to do. Without it the process is stopped.
+  /// Called once the broker has left its cluster for good (controller/configs/setting_keys.h), on a
+  /// fiber of the node: stop() it, there is nothing left for it to do. Without it the process is
+  /// stopped.
   std::function<void()> on_left;
 
   /// Before start(): `observer` is called after every step of every Raft group here, and before its

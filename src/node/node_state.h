@@ -8,20 +8,20 @@
 #include <string>
 #include <vector>
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
 #include "net/lane_acceptor.h"
-#include "node/address_book.h"
+#include "node/balance/retiring.h"
+#include "node/exchange/address_book.h"
+#include "node/exchange/peer_options.h"
+#include "node/exchange/raft_gate.h"
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
-#include "node/identity.h"
-#include "node/lineage.h"
 #include "node/node.h"
-#include "node/peer_options.h"
-#include "node/raft_gate.h"
-#include "node/retiring.h"
-#include "node/secondary_shard.h"
-#include "node/shard.h"
-#include "node/twin_watch.h"
+#include "node/shard/secondary_shard.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
+#include "node/startup/lineage.h"
+#include "node/startup/twin_watch.h"
 #include "runtime/sync.h"
 
 namespace taffrail {

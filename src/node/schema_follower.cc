@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "record/subject_ids.h"
 
 namespace taffrail {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "api/logins.h"
+#include "api/access/logins.h"
 #include "base/printable.h"
 #include "net/http/client.h"
 #include "security/credentials.h"

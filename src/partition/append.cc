@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/conditional_append.h"
+#include "partition/cleanup/scan_budget.h"
 #include "partition/partition_state.h"
-#include "partition/scan_budget.h"
 #include "partition/schema_id_cache.h"
 #include "record/builder.h"
 #include "record/recompress.h"
@@ -182,7 +182,7 @@ bool PartitionState::has_space(ByteCount queued, ByteCount size) const {
   return queued + counted <= options.uncommitted_max;
 }
 
-// For a batch of a producer that is not known here (partition/first_batches.h).
+// For a batch of a producer that is not known here (partition/producers/first_batches.h).
 std::optional<Fault> PartitionState::refuse_first(const BatchView& batch) {
   using Verdict = FirstBatches::Verdict;
   const Verdict verdict = first_batches.judge(batch, runtime.now());

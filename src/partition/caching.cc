@@ -1,5 +1,5 @@
-// write.caching: which batches are acknowledged before they are committed. consensus/held.cc has
-// the promise and its argument.
+// write.caching: which batches are acknowledged before they are committed. consensus/raft/held.cc
+// has the promise and its argument.
 #include <fmt/core.h>
 
 #include <algorithm>

@@ -12,7 +12,7 @@
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "partition/stand_ins.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail {

@@ -13,16 +13,16 @@
 
 #include "base/bytes.h"
 #include "base/entry.h"
-#include "consensus/driver.h"
-#include "partition/clearance.h"
-#include "partition/producers.h"
+#include "consensus/driver/driver.h"
+#include "partition/cleanup/clearance.h"
+#include "partition/producers/producers.h"
+#include "partition/producers/transactions.h"
 #include "partition/state_machine.h"
 #include "partition/topic_config.h"
-#include "partition/transactions.h"
 #include "record/validate.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 namespace taffrail {
 
@@ -219,7 +219,7 @@ class Partition {
   void watch(FetchWatch& watch);
   void unwatch(FetchWatch& watch);
 
-  /// The state of share groups in this partition (partition/queues.h).
+  /// The state of share groups in this partition (partition/queues/queues.h).
   Queues& queues() const;
 
   /// Moves the log's start to `before`, or to the high watermark if that is -1: an entry like

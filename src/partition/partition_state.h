@@ -7,17 +7,17 @@
 #include <deque>
 #include <map>
 
+#include "partition/cleanup/compaction.h"
+#include "partition/cleanup/log_start.h"
+#include "partition/cleanup/retention.h"
+#include "partition/cleanup/scrubber.h"
 #include "partition/command.h"
-#include "partition/compaction.h"
-#include "partition/first_batches.h"
-#include "partition/idle_producers.h"
 #include "partition/incoming_batch.h"
-#include "partition/log_start.h"
 #include "partition/partition.h"
-#include "partition/queues.h"
-#include "partition/retention.h"
-#include "partition/scrubber.h"
-#include "partition/transaction_participant.h"
+#include "partition/producers/first_batches.h"
+#include "partition/producers/idle_producers.h"
+#include "partition/producers/transaction_participant.h"
+#include "partition/queues/queues.h"
 #include "record/records.h"
 
 namespace taffrail {

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "partition/partition_state.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 
 namespace taffrail {
 namespace {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "partition/command.h"
-#include "partition/producers.h"
-#include "partition/queues.h"
+#include "partition/producers/producers.h"
+#include "partition/queues/queues.h"
 
 namespace taffrail {
 

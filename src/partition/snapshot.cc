@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail {

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "consensus/driver_salvage.h"
+#include "consensus/driver/salvage.h"
 #include "record/control.h"
 
 namespace taffrail {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin.h"
-#include "client/topic_watch.h"
+#include "client/admin/admin.h"
+#include "client/consumer/topic_watch.h"
 
 namespace taffrail::pipe {
 namespace {

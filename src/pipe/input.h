@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "pipe/offsets.h"
 
 namespace taffrail::pipe {

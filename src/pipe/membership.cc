@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/transactional_producer.h"
-#include "client/txn_admin.h"
+#include "client/admin/txn_admin.h"
+#include "client/producer/transactional_producer.h"
 #include "pipe/errors.h"
 
 namespace taffrail::pipe {

@@ -8,7 +8,7 @@
 
 #include <deque>
 
-#include "client/group_member.h"
+#include "client/consumer/group_member.h"
 #include "pipe/options.h"
 
 namespace taffrail::pipe {

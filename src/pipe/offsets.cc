@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "client/group_offsets.h"
+#include "client/consumer/group_offsets.h"
 
 namespace taffrail::pipe {
 namespace {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <optional>
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "pipe/offsets.h"
 
 namespace taffrail::pipe {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/group_admin.h"
-#include "client/group_offsets.h"
+#include "client/admin/group_admin.h"
+#include "client/consumer/group_offsets.h"
 #include "pipe/errors.h"
 
 namespace taffrail::pipe {

@@ -7,7 +7,7 @@
 //    group's offsets, once none is pending. So it never needs to know whether a commit succeeded.
 #pragma once
 
-#include "client/topic_watch.h"
+#include "client/consumer/topic_watch.h"
 #include "pipe/input.h"
 #include "pipe/membership.h"
 #include "pipe/output.h"

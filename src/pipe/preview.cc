@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "client/group_admin.h"
+#include "client/admin/group_admin.h"
 #include "pipe/input.h"
 
 namespace taffrail::pipe {

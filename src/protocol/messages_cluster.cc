@@ -1,12 +1,12 @@
 // Codec instantiations for messages that describe the cluster and its API versions, and for
 // telemetry.
-#include "protocol/api_versions.h"
-#include "protocol/describe_cluster.h"
-#include "protocol/describe_topic_partitions.h"
-#include "protocol/find_coordinator.h"
-#include "protocol/get_telemetry_subscriptions.h"
-#include "protocol/metadata.h"
-#include "protocol/push_telemetry.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/describe_topic_partitions.h"
+#include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/get_telemetry_subscriptions.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/push_telemetry.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

@@ -1,11 +1,11 @@
 // Appending, reading and finding records: the walks over these messages.
-#include "protocol/fetch.h"
-#include "protocol/init_producer_id.h"
-#include "protocol/list_offsets.h"
-#include "protocol/offset_for_leader_epoch.h"
-#include "protocol/produce.h"
-#include "protocol/share_acknowledge.h"
-#include "protocol/share_fetch.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/share_acknowledge.h"
+#include "protocol/messages/share_fetch.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

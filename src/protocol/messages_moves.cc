@@ -1,7 +1,7 @@
 // Codec instantiations for reassignment and election messages.
-#include "protocol/alter_partition_reassignments.h"
-#include "protocol/elect_leaders.h"
-#include "protocol/list_partition_reassignments.h"
+#include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/elect_leaders.h"
+#include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

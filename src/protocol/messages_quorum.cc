@@ -1,12 +1,12 @@
 // Codec instantiations for quorum, feature and quota messages.
-#include "protocol/add_raft_voter.h"
-#include "protocol/alter_client_quotas.h"
-#include "protocol/describe_client_quotas.h"
-#include "protocol/describe_quorum.h"
-#include "protocol/list_config_resources.h"
-#include "protocol/remove_raft_voter.h"
-#include "protocol/unregister_broker.h"
-#include "protocol/update_features.h"
+#include "protocol/messages/add_raft_voter.h"
+#include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/describe_client_quotas.h"
+#include "protocol/messages/describe_quorum.h"
+#include "protocol/messages/list_config_resources.h"
+#include "protocol/messages/remove_raft_voter.h"
+#include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/update_features.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

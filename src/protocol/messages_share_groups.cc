@@ -1,11 +1,11 @@
 // Share groups: the walks over their messages and records. Fetches and acknowledgements are in
 // messages_data.cc.
-#include "protocol/alter_share_group_offsets.h"
-#include "protocol/delete_share_group_offsets.h"
-#include "protocol/describe_share_group_offsets.h"
-#include "protocol/share_group_describe.h"
-#include "protocol/share_group_heartbeat.h"
-#include "protocol/share_group_records.h"
+#include "protocol/messages/alter_share_group_offsets.h"
+#include "protocol/messages/delete_share_group_offsets.h"
+#include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/share_group_describe.h"
+#include "protocol/messages/share_group_heartbeat.h"
+#include "protocol/records/share_group_records.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

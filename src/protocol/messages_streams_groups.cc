@@ -1,7 +1,7 @@
 // Streams groups: the walks over their messages and records.
-#include "protocol/streams_group_describe.h"
-#include "protocol/streams_group_heartbeat.h"
-#include "protocol/streams_group_records.h"
+#include "protocol/messages/streams_group_describe.h"
+#include "protocol/messages/streams_group_heartbeat.h"
+#include "protocol/records/streams_group_records.h"
 #include "protocol/walks.h"
 
 namespace taffrail::protocol {

@@ -1,13 +1,13 @@
 // Transactions: the walks over these messages.
-#include "protocol/add_offsets_to_txn.h"
-#include "protocol/add_partitions_to_txn.h"
-#include "protocol/describe_transactions.h"
-#include "protocol/end_txn.h"
-#include "protocol/list_transactions.h"
-#include "protocol/transaction_records.h"
-#include "protocol/txn_offset_commit.h"
+#include "protocol/messages/add_offsets_to_txn.h"
+#include "protocol/messages/add_partitions_to_txn.h"
+#include "protocol/messages/describe_transactions.h"
+#include "protocol/messages/end_txn.h"
+#include "protocol/messages/list_transactions.h"
+#include "protocol/messages/txn_offset_commit.h"
+#include "protocol/messages/write_txn_markers.h"
+#include "protocol/records/transaction_records.h"
 #include "protocol/walks.h"
-#include "protocol/write_txn_markers.h"
 
 namespace taffrail::protocol {
 

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "client/consumer.h"
-#include "client/topic_watch.h"
+#include "client/consumer/consumer.h"
+#include "client/consumer/topic_watch.h"
 
 namespace taffrail::query {
 namespace {

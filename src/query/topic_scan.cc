@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/fetched.h"
-#include "protocol/fetch.h"
+#include "client/consumer/fetched.h"
+#include "protocol/messages/fetch.h"
 #include "query/topic_source.h"
 
 namespace taffrail::query {

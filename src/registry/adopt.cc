@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/conditional_append.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "registry/decisions.h"
 #include "registry/follower.h"
 

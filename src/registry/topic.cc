@@ -5,12 +5,12 @@
 #include <algorithm>
 
 #include "base/conditional_append.h"
-#include "client/admin.h"
-#include "protocol/describe_configs.h"
-#include "protocol/fetch.h"
-#include "protocol/list_offsets.h"
-#include "protocol/offset_for_leader_epoch.h"
-#include "protocol/produce.h"
+#include "client/admin/admin.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
+#include "protocol/messages/produce.h"
 #include "record/builder.h"
 
 namespace taffrail::registry {

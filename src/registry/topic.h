@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "client/metadata.h"
 #include "registry/records.h"
 

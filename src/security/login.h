@@ -1,5 +1,5 @@
 // The login of one connection, from its first request to the end of its session, including
-// re-authentication (KIP-368). It does no I/O, and src/api/login.cc drives it.
+// re-authentication (KIP-368). It does no I/O, and src/api/access/login.cc drives it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Everything a node is told before it starts. Written by the configuration file or by flags
-// (cli/node_file.h), and by simulated clusters; read once, by the node.
+// (cli/node/node_file.h), and by simulated clusters; read once, by the node.
 #pragma once
 
 #include <cstdint>
@@ -128,7 +128,7 @@ struct NodeConfig {
   bool auto_create_topics = true;          ///< auto.create.topics.enable.
   bool may_delete_topics = true;           ///< delete.topic.enable.
   /// Broker configs from Kafka's configuration, by Kafka's names ("log.retention.ms"). They apply
-  /// where no value is set in the cluster (controller/config_layers.h).
+  /// where no value is set in the cluster (controller/configs/config_layers.h).
   std::map<std::string, std::string, std::less<>> static_configs;
   /// What a new node would be refused for. This node has data and runs anyway, so it reports them.
   std::vector<std::string> config_errors;

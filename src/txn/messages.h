@@ -10,7 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "partition/transactions.h"
+#include "partition/producers/transactions.h"
 
 namespace taffrail::txn {
 

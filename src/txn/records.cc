@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "protocol/codec.h"
-#include "protocol/transaction_records.h"
+#include "protocol/records/transaction_records.h"
 
 namespace taffrail::txn {
 

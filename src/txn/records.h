@@ -1,5 +1,5 @@
 // What a coordinator knows of one transactional id, and how it stands in __transaction_state: in
-// Kafka's own format (protocol/transaction_records.h). The newest record of an id says all.
+// Kafka's own format (protocol/records/transaction_records.h). The newest record of an id says all.
 #pragma once
 
 #include <compare>

@@ -3,14 +3,14 @@
 #include <gmock/gmock.h>
 
 #include "access/support/login_world.h"
-#include "api/audit.h"
+#include "api/access/audit.h"
 #include "base/base64.h"
-#include "protocol/alter_user_scram_credentials.h"
-#include "protocol/create_delegation_token.h"
-#include "protocol/describe_delegation_token.h"
-#include "protocol/describe_user_scram_credentials.h"
-#include "protocol/expire_delegation_token.h"
-#include "protocol/renew_delegation_token.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/create_delegation_token.h"
+#include "protocol/messages/describe_delegation_token.h"
+#include "protocol/messages/describe_user_scram_credentials.h"
+#include "protocol/messages/expire_delegation_token.h"
+#include "protocol/messages/renew_delegation_token.h"
 
 namespace taffrail::test {
 namespace accounts {

@@ -2,9 +2,9 @@
 // Method: a client that may alter the group "g" sets its dead-letter configs with various rights.
 #include "access/support/ruled_broker.h"
 #include "api/guard.h"
-#include "controller/group_configs.h"
-#include "protocol/alter_configs.h"
-#include "protocol/incremental_alter_configs.h"
+#include "controller/configs/group_configs.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "security/identity.h"
 
 namespace taffrail::handlers {

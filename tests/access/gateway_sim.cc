@@ -5,12 +5,12 @@
 
 #include "access/support/login_world.h"
 #include "access/support/ruled_broker.h"
-#include "api/gateway_access.h"
-#include "client/admin.h"
+#include "api/access/gateway_access.h"
+#include "client/admin/admin.h"
 #include "client/gateway_options.h"
-#include "protocol/create_delegation_token.h"
-#include "protocol/describe_acls.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/create_delegation_token.h"
+#include "protocol/messages/describe_acls.h"
+#include "protocol/messages/metadata.h"
 #include "security/identity.h"
 
 namespace taffrail::test {

@@ -3,13 +3,13 @@
 #include <gmock/gmock.h>
 
 #include "access/support/login_world.h"
-#include "client/admin.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "net/http/server.h"
-#include "protocol/api_versions.h"
-#include "protocol/sasl_authenticate.h"
-#include "protocol/sasl_handshake.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
 #include "security/sasl_messages.h"
 #include "security/support/issuer.h"
 

@@ -1,9 +1,9 @@
 // Goal: a client neither learns nor changes anything beyond its rights, in the cases that one
 // refusal for each request does not cover. Method: examples against a broker of three shards.
 #include "access/support/ruled_broker.h"
-#include "api/audit.h"
+#include "api/access/audit.h"
+#include "api/access/quotas.h"
 #include "api/fetch_sessions.h"
-#include "api/quotas.h"
 #include "protocol/messages.h"
 
 namespace taffrail::test {

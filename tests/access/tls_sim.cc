@@ -5,10 +5,10 @@
 #include <gtest/gtest.h>
 
 #include "access/support/keys.h"
-#include "admin/health.h"
-#include "client/admin.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "admin/health/health.h"
+#include "client/admin/admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 
 namespace taffrail {
 namespace {

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "client/admin.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 
 namespace taffrail::cli::test {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "admin/health_checks.h"
+#include "admin/health/checks.h"
 #include "cli/support/typed.h"
 
 namespace taffrail::cli::test {

@@ -4,11 +4,11 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
 #include "record/builder.h"
-#include "sim/kafka/checkers/presence_watch.h"
+#include "sim/kafka/watches/presence_watch.h"
 
 namespace taffrail::cli::test {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/settings.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "support/tree_paths.h"
 
 namespace taffrail::cli {

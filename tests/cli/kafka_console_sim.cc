@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "client/producer.h"
-#include "client/transactional_producer.h"
+#include "client/producer/producer.h"
+#include "client/producer/transactional_producer.h"
 
 namespace taffrail::cli::test {
 namespace {

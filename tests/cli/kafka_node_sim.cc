@@ -4,12 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "cli/kafka/node.h"
-#include "cli/node_file.h"
-#include "cli/serve.h"
+#include "cli/node/node_file.h"
+#include "cli/node/serve.h"
 #include "cli/support/typed.h"
-#include "client/admin_calls.h"
-#include "node/identity.h"
-#include "node/shard.h"
+#include "client/admin/admin_calls.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
 
 namespace taffrail::cli::test {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "cli/kafka/properties.h"
 #include "cli/kafka/settings.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 
 namespace taffrail::cli {
 namespace {

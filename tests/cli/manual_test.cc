@@ -11,7 +11,7 @@
 
 #include "api/table.h"
 #include "cli/man_page.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/setting_keys.h"
 #include "monitoring/operations.h"
 #include "protocol/api.h"
 #include "settings/node_settings.h"

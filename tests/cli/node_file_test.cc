@@ -1,6 +1,6 @@
 // Goal: a configuration means what it says or is refused with the place and the remedy.
 // Method: files as people write them, and with every mistake that they make.
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 // simulated broker's machine.
 #include <gtest/gtest.h>
 
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "cli/support/typed.h"
 #include "net/http/server.h"
 

@@ -5,9 +5,9 @@
 
 #include "cli/app.h"
 #include "cli/base/quantity.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "cli/support/typed.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli::test {
 namespace {

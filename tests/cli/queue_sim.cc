@@ -2,7 +2,7 @@
 // after a mistake. Method: commands as they are typed, against simulated brokers.
 #include <gmock/gmock.h>
 
-#include "admin/health.h"
+#include "admin/health/health.h"
 #include "admin/queues.h"
 #include "cli/support/queues.h"
 

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "cli/client_options.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
+#include "cli/node/serve.h"
 #include "cli/security/loader.h"
-#include "cli/serve.h"
 #include "cli/support/typed.h"
 #include "client/security.h"
 

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "cli/app.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "settings/node_settings.h"
 
 namespace taffrail::cli {

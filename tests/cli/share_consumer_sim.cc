@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "cli/support/queues.h"
-#include "client/share_consumer.h"
+#include "client/share/consumer.h"
 
 namespace taffrail::cli::test {
 namespace {

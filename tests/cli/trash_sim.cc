@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "client/producer.h"
-#include "node/shard.h"
-#include "node/usage_survey.h"
+#include "client/producer/producer.h"
+#include "node/balance/usage_survey.h"
+#include "node/shard/shard.h"
 #include "sim/world/sim_net.h"
 
 namespace taffrail::cli::test {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 
 namespace taffrail::cli::test {
 namespace {

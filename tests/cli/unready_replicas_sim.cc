@@ -5,10 +5,10 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
-#include "consensus/wire.h"
+#include "consensus/raft/wire.h"
 #include "coordinator/kinds.h"
 #include "partition/partition.h"
-#include "protocol/find_coordinator.h"
+#include "protocol/messages/find_coordinator.h"
 #include "record/builder.h"
 #include "txn/service.h"
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/input.h"
+#include "cli/records/input.h"
 
 namespace taffrail::cli {
 namespace {

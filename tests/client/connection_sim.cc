@@ -2,9 +2,9 @@
 // go on. Method: scripted brokers on the simulated network.
 #include <gtest/gtest.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/support/fake_cluster.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/metadata.h"
 
 namespace taffrail::client::test {
 namespace {

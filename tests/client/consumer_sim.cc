@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "client/support/fake_cluster.h"
 #include "record/builder.h"
 

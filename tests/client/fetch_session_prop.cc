@@ -11,7 +11,7 @@
 #include <set>
 
 #include "api/fetch_sessions.h"
-#include "client/fetch_session.h"
+#include "client/consumer/fetch_session.h"
 #include "protocol/codec.h"
 
 namespace taffrail::client {

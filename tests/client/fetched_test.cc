@@ -1,6 +1,6 @@
 // Goal: from the bytes of a fetch answer exactly the records that an application may see.
 // Method: batches built by hand, whole, cut off, damaged, compressed, transactional.
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Goal: what members tell each other is Kafka's, and who gets what is what Kafka's RangeAssignor
 // gives. Method: bytes and assignments computed by Kafka 4.3's own classes.
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 
 #include <gtest/gtest.h>
 

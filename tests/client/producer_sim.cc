@@ -9,7 +9,7 @@
 
 #include <set>
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "client/support/fake_cluster.h"
 
 namespace taffrail::client::test {

@@ -1,9 +1,9 @@
 // Goal: a share session sends only what a broker accepts: ascending ranges of records that it
 // holds, and consecutive epochs. Method: examples without a network.
-#include "client/share_session.h"
-
 #include <fmt/core.h>
 #include <gtest/gtest.h>
+
+#include "client/share/session.h"
 
 namespace taffrail::client {
 namespace {

@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/producer/transactional_producer.h"
 #include "client/support/fake_cluster.h"
-#include "client/transactional_producer.h"
 
 namespace taffrail::client::test {
 namespace {

@@ -1,7 +1,7 @@
 // Goal: one heartbeat between two nodes stands for all groups that they share, costs next to
 // nothing while nothing changes, and never leaves a follower believing in a leader that is gone.
 // Method: a sender and a receiver, connected by hand.
-#include "consensus/heartbeat.h"
+#include "consensus/raft/heartbeat.h"
 
 #include <gtest/gtest.h>
 

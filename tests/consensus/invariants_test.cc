@@ -1,7 +1,7 @@
 // Goal: the checker of a group says so when something is wrong that no schedule of raft_prop.cc
 // brings about, because the code under test does not let it. Method: replicas and memberships made
 // by hand.
-#include "consensus/invariants.h"
+#include "consensus/raft/invariants.h"
 
 #include <gtest/gtest.h>
 

@@ -6,9 +6,9 @@
 #include <algorithm>
 
 #include "base/random.h"
-#include "consensus/invariants.h"
-#include "consensus/log_view.h"
-#include "consensus/quorum.h"
+#include "consensus/raft/invariants.h"
+#include "consensus/raft/log_view.h"
+#include "consensus/raft/quorum.h"
 
 namespace taffrail {
 namespace {

@@ -1,7 +1,7 @@
 // Goal: on its way to other members a group never depends on a replica that is still empty, and
 // what is asked twice is done once. Method: the next step is asked for by hand, from memberships
 // and positions that are written down.
-#include "consensus/membership.h"
+#include "consensus/raft/membership.h"
 
 #include <gtest/gtest.h>
 

@@ -6,8 +6,8 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/random.h"
-#include "consensus/heartbeat.h"
-#include "consensus/wire.h"
+#include "consensus/raft/heartbeat.h"
+#include "consensus/raft/wire.h"
 
 namespace taffrail {
 namespace {

@@ -4,13 +4,13 @@
 #include <gmock/gmock.h>
 
 #include "admin/deletion.h"
-#include "client/cluster_admin.h"
-#include "client/config_admin.h"
-#include "client/producer.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/config_admin.h"
+#include "client/producer/producer.h"
 #include "client/security.h"
 #include "gateway/gateway.h"
 #include "gateway/support/gateway_world.h"
-#include "protocol/describe_quorum.h"
+#include "protocol/messages/describe_quorum.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::test::cluster_pages {

@@ -7,18 +7,18 @@
 #include <gmock/gmock.h>
 
 #include "admin/transactions.h"
-#include "client/admin.h"
-#include "client/consumer_member.h"
-#include "client/group_admin.h"
+#include "client/admin/admin.h"
+#include "client/admin/group_admin.h"
+#include "client/consumer/consumer_member.h"
+#include "client/producer/transactional_producer.h"
 #include "client/security.h"
-#include "client/transactional_producer.h"
 #include "gateway/gateway.h"
 #include "gateway/records/times.h"
 #include "gateway/support/gateway_world.h"
-#include "protocol/delete_records.h"
-#include "protocol/hidden_transactions.h"
-#include "protocol/join_group.h"
-#include "protocol/list_transactions.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/hidden_transactions.h"
+#include "protocol/messages/join_group.h"
+#include "protocol/messages/list_transactions.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::group_api_test {

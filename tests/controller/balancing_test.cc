@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "controller/configs/throttles.h"
 #include "controller/support/balanced_cluster.h"
-#include "controller/throttles.h"
 
 namespace taffrail {
 namespace {

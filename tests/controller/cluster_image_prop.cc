@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 #include "controller/support/random_cluster.h"
 
 namespace taffrail {

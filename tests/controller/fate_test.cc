@@ -1,10 +1,10 @@
 // Goal: only a record makes a log trash, and snapshots keep those records' facts (I-M20). Method:
 // records are applied to an image.
-#include "controller/fate.h"
+#include "controller/image/fate.h"
 
 #include <gtest/gtest.h>
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 namespace {

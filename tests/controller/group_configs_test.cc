@@ -1,10 +1,10 @@
 // Goal: the configs of share groups and streams groups have Kafka's bounds, wait for their format
 // level, and reach the structs that act on them. Method: single commands on a small cluster.
-#include "controller/group_configs.h"
+#include "controller/configs/group_configs.h"
 
 #include <gmock/gmock.h>
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
 #include "controller/support/small_cluster.h"
 
 namespace taffrail {

@@ -1,7 +1,7 @@
 // Goal: group 0 has as many voters as help, all registered brokers as members, and a disk that was
 // replaced loses its place to the new one. Method: members are worked out by hand from small
 // images.
-#include "controller/metadata_members.h"
+#include "controller/balance/metadata_members.h"
 
 #include "controller/support/small_cluster.h"
 

@@ -1,5 +1,5 @@
 // Goal: replicas are spread, over brokers and over racks. Method: laws over clusters of every size.
-#include "controller/placement.h"
+#include "controller/balance/placement.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

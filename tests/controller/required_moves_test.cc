@@ -1,6 +1,6 @@
 // Goal: brokers are emptied and topics resized by racks, the most endangered partition first, on
 // brokers that can serve it. Method: plans and decisions on an image, with written-down usage.
-#include "controller/required_moves.h"
+#include "controller/balance/required_moves.h"
 
 #include "controller/support/balanced_cluster.h"
 

@@ -4,11 +4,11 @@
 #include <limits>
 #include <map>
 
-#include "controller/config_layers.h"
-#include "controller/features.h"
-#include "controller/group_configs.h"
-#include "controller/retiring.h"
-#include "controller/setting_keys.h"
+#include "controller/balance/retiring.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/features.h"
+#include "controller/configs/group_configs.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/support/small_cluster.h"
 
 namespace taffrail {

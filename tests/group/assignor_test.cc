@@ -1,7 +1,7 @@
 // Goal: assignments are those that Apache Kafka 4.3 makes, where its order of members does not
 // matter; complete, even and sticky in general. Method: the stories that were computed with Kafka's
 // own assignors, told step by step; and laws over groups drawn from a number.
-#include "group/assignor.h"
+#include "group/consumer/assignor.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

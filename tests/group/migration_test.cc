@@ -3,7 +3,7 @@
 // commits.
 #include <gtest/gtest.h>
 
-#include "group/consumer_protocol.h"
+#include "group/consumer/protocol.h"
 #include "group/support/consumer.h"
 
 namespace taffrail::group::test {

@@ -3,7 +3,7 @@
 // sees.
 #include <gtest/gtest.h>
 
-#include "group/share_assignor.h"
+#include "group/share/assignor.h"
 #include "group/support/share_bench.h"
 
 namespace taffrail::group::test {

@@ -1,12 +1,11 @@
 // Goal: a topology gives the tasks and internal topics that Kafka derives, a malformed or huge one
 // is refused, and the assignor is even, sticky and keeps copies apart. Method: examples, and drawn
 // groups for the assignor.
-#include "group/streams_topology.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "group/streams_assignor.h"
+#include "group/streams/assignor.h"
+#include "group/streams/topology.h"
 #include "group/support/streams.h"
 
 namespace taffrail::group::test {

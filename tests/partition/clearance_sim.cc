@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/cluster_survey.h"
-#include "node/shard_clearances.h"
+#include "node/shard/clearances.h"
 #include "partition/support/partition_world.h"
 
 namespace taffrail::test {

@@ -1,5 +1,5 @@
 // Goal: a topic's configs decide what is compacted and when. Method: logs made of pieces by hand.
-#include "partition/compaction_scan.h"
+#include "partition/cleanup/compaction_scan.h"
 
 #include <gtest/gtest.h>
 

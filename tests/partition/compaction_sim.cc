@@ -3,10 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "partition/support/partition_world.h"
 #include "partition/support/transactional.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/read_damaged.h"
 
 namespace taffrail::test {

@@ -3,9 +3,9 @@
 // handed the leadership. The file is so large that its repair takes a while.
 #include <gtest/gtest.h>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "partition/support/partition_world.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail::test {

@@ -1,7 +1,7 @@
 // Goal: a producer's batch is appended once, whatever is sent again, and a leader decides on what
 // its uncommitted entries will make of the table without ever mixing them into what is committed.
 // Method: the table alone.
-#include "partition/producers.h"
+#include "partition/producers/producers.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -1,6 +1,6 @@
 // Goal: what leaves a log is what Kafka lets go, segment by segment, and never more. Method: logs
 // as lists of pieces, in examples and drawn, and what one look takes of them.
-#include "partition/retention_scan.h"
+#include "partition/cleanup/retention_scan.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

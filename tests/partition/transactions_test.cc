@@ -5,7 +5,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/random.h"
-#include "partition/producers.h"
+#include "partition/producers/producers.h"
 #include "partition/support/transactional.h"
 
 namespace taffrail::test {

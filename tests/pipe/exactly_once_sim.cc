@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "pipe/support/pipe_world.h"
 
 namespace taffrail::test {

@@ -2,8 +2,8 @@
 // Method: one situation at a time, against a simulated broker.
 #include <gmock/gmock.h>
 
-#include "client/cluster_admin.h"
-#include "client/transactional_producer.h"
+#include "client/admin/cluster_admin.h"
+#include "client/producer/transactional_producer.h"
 #include "pipe/errors.h"
 #include "pipe/offsets.h"
 #include "pipe/support/pipe_world.h"

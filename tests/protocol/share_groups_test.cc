@@ -6,10 +6,10 @@
 #include <algorithm>
 
 #include "protocol/codec.h"
-#include "protocol/describe_share_group_offsets.h"
 #include "protocol/frame.h"
-#include "protocol/share_fetch.h"
-#include "protocol/share_group_records.h"
+#include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/share_fetch.h"
+#include "protocol/records/share_group_records.h"
 
 namespace taffrail::protocol {
 namespace {

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/schema_id.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "gateway/records/encoder.h"
 #include "proxy/support/proxy_world.h"
 

@@ -1,6 +1,6 @@
 // Goal: pages and server-sent events show each record once, unchanged, or report why they cannot.
 // Method: a Kafka client writes to a simulated cluster.
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "proxy/support/proxy_world.h"
 
 namespace taffrail::test {

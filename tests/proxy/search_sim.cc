@@ -4,7 +4,7 @@
 #include <fmt/core.h>
 
 #include "base/random.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "proxy/support/proxy_world.h"
 
 namespace taffrail::test {

@@ -2,9 +2,9 @@
 // Method: the fetches of a simulated client are counted, and the cluster changes after a first row.
 #include <gmock/gmock.h>
 
-#include "client/admin.h"
-#include "client/cluster_admin.h"
-#include "client/transactional_producer.h"
+#include "client/admin/admin.h"
+#include "client/admin/cluster_admin.h"
+#include "client/producer/transactional_producer.h"
 #include "query/support/query_world.h"
 
 namespace taffrail::test {

@@ -1,6 +1,6 @@
 // Goal: the routes answer as Confluent's API does, and reveal nothing without a right. Method:
 // requests as real clients send them, through a gateway on one simulated broker.
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "registry/adopt.h"
 #include "registry/support/registry_world.h"
 

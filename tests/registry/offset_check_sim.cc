@@ -4,7 +4,7 @@
 #include <fmt/core.h>
 #include <gmock/gmock.h>
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "registry/support/produce_world.h"
 
 namespace taffrail::test {

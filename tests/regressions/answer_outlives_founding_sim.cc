@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "net/peers.h"
-#include "node/founding.h"
+#include "node/startup/founding.h"
 #include "sim/world/world.h"
 
 namespace taffrail {

@@ -3,7 +3,7 @@
 // memory and from segments, with damage where nothing should be read.
 #include <gtest/gtest.h>
 
-#include "storage/segment.h"
+#include "storage/segment/segment.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

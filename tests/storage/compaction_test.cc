@@ -7,8 +7,8 @@
 
 #include "record/builder.h"
 #include "record/control.h"
-#include "storage/compactor.h"
-#include "storage/key_map.h"
+#include "storage/compaction/compactor.h"
+#include "storage/compaction/key_map.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

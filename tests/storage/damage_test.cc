@@ -3,11 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
-#include "storage/inspect.h"
-#include "storage/segment.h"
+#include "storage/recovery/inspect.h"
+#include "storage/segment/segment.h"
 #include "storage/support/test_world.h"
-#include "storage/wal_format.h"
-#include "storage/wal_scan.h"
+#include "storage/wal/format.h"
+#include "storage/wal/scan.h"
 
 namespace taffrail {
 namespace {

@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 
 #include "record/builder.h"
-#include "storage/inspect.h"
+#include "storage/recovery/inspect.h"
 #include "storage/support/test_world.h"
-#include "storage/wal_scan.h"
+#include "storage/wal/scan.h"
 
 namespace taffrail {
 namespace {

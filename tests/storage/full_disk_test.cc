@@ -6,7 +6,7 @@
 #include "sim/world/world.h"
 #include "storage/store.h"
 #include "storage/support/test_world.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "storage/support/test_world.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

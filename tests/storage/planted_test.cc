@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/plant.h"
-#include "storage/segment.h"
+#include "storage/segment/segment.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

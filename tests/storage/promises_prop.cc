@@ -8,8 +8,8 @@
 #include <map>
 #include <set>
 
-#include "storage/inspect.h"
 #include "storage/promises.h"
+#include "storage/recovery/inspect.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

@@ -11,8 +11,8 @@
 #include <map>
 
 #include "base/plant.h"
+#include "storage/recovery/verify.h"
 #include "storage/support/test_world.h"
-#include "storage/verify.h"
 
 namespace taffrail {
 namespace {

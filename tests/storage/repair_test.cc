@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "record/builder.h"
-#include "storage/inspect.h"
+#include "storage/recovery/inspect.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

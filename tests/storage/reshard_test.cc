@@ -1,6 +1,6 @@
 // Goal: a change of shards keeps what shards hold in separate copies of one data file, and carries
-// the promises. Method: a simulated disk; tests/broker/reshard_prop.cc has the crashes.
-#include "storage/reshard.h"
+// the promises. Method: a simulated disk; tests/broker/cluster/reshard_prop.cc has the crashes.
+#include "storage/recovery/reshard.h"
 
 #include <gtest/gtest.h>
 

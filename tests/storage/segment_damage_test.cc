@@ -4,8 +4,8 @@
 
 #include "base/crc32c.h"
 #include "record/builder.h"
-#include "storage/inspect.h"
-#include "storage/segment.h"
+#include "storage/recovery/inspect.h"
+#include "storage/segment/segment.h"
 #include "storage/support/test_world.h"
 
 namespace taffrail {

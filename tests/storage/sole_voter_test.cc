@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "storage/support/test_world.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "storage/log/tail_cache.h"
 #include "storage/support/test_world.h"
-#include "storage/tail_cache.h"
 
 namespace taffrail {
 namespace {

@@ -1,6 +1,6 @@
 // Goal: the verification of a stopped store finds damage to all that its logs need, and no other.
 // Method: one byte is spoiled in each kind of file. Crashes at every step are recovery_prop.cc's.
-#include "storage/verify.h"
+#include "storage/recovery/verify.h"
 
 #include <gtest/gtest.h>
 

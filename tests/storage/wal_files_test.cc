@@ -7,7 +7,7 @@
 
 #include "sim/world/world.h"
 #include "storage/support/test_world.h"
-#include "storage/wal_stamps.h"
+#include "storage/wal/stamps.h"
 
 namespace taffrail {
 namespace {

@@ -1,10 +1,10 @@
 // Goal: the table that judges a write-ahead log is complete, unambiguous, and never overlooks a
 // loss. Method: all 32 findings.
-#include "storage/wal_verdict.h"
-
 #include <gtest/gtest.h>
 
 #include <algorithm>
+
+#include "storage/wal/verdict.h"
 
 namespace taffrail {
 namespace {

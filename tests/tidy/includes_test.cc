@@ -116,12 +116,10 @@ TEST(Includes, FollowTheLinks) {
 // What makes Raft testable without a world: only its driver knows one.
 TEST(Includes, OnlyTheConsensusDriverTouchesTheWorld) {
   for (const auto& [path, file] : Tree::get().sources()) {
-    if (!path.starts_with("consensus/") || path.starts_with("consensus/driver")) continue;
+    if (!path.starts_with("consensus/raft/")) continue;
     for (const std::string& include : file.quoted_includes())
-      EXPECT_TRUE(include.starts_with("base/") || include.starts_with("consensus/"))
+      EXPECT_TRUE(include.starts_with("base/") || include.starts_with("consensus/raft/"))
           << path << " includes " << include;
-    for (const std::string& include : file.quoted_includes())
-      EXPECT_FALSE(include.starts_with("consensus/driver")) << path << " includes " << include;
   }
 }
 

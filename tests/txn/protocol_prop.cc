@@ -2,8 +2,8 @@
 // a partition say to each other. Method: every state of a small model is visited: one transactional
 // id and one partition, and on the coordinator's side the real decisions. Each append is committed;
 // messages are late, lost or doubled, and another coordinator may take over. The partition keeps to
-// the rules that src/partition/transactions.h tells, and with one rule less the search has to find
-// what it is for.
+// the rules that src/partition/producers/transactions.h tells, and with one rule less the search
+// has to find what it is for.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 

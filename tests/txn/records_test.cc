@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/codec.h"
-#include "protocol/transaction_records.h"
+#include "protocol/records/transaction_records.h"
 #include "record/builder.h"
 #include "txn/table.h"
 

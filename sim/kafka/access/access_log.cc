@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "controller/controller.h"
-#include "controller/rewinds.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail::sim {
 namespace {

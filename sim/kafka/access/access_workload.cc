@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "crypto/digest.h"
-#include "protocol/alter_user_scram_credentials.h"
-#include "protocol/api_versions.h"
-#include "protocol/delete_acls.h"
-#include "protocol/find_coordinator.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/delete_acls.h"
+#include "protocol/messages/find_coordinator.h"
 #include "sim/kafka/access/probes.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "protocol/create_acls.h"
+#include "protocol/messages/create_acls.h"
 #include "security/acl.h"
 #include "sim/kafka/access/secret_watch.h"
 #include "sim/kafka/checkers/keyed_log.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/access/access_workload.h"
 
 namespace taffrail::sim {

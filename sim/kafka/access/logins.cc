@@ -6,10 +6,10 @@
 
 #include "base/base64.h"
 #include "crypto/digest.h"
-#include "protocol/api_versions.h"
-#include "protocol/metadata.h"
-#include "protocol/sasl_authenticate.h"
-#include "protocol/sasl_handshake.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
 #include "sim/kafka/access/prober.h"
 #include "sim/kafka/access/secret_watch.h"
 

@@ -1,12 +1,12 @@
 // Requests that read or write partitions.
 #include <algorithm>
 
-#include "protocol/delete_records.h"
-#include "protocol/describe_producers.h"
-#include "protocol/fetch.h"
-#include "protocol/list_offsets.h"
-#include "protocol/offset_for_leader_epoch.h"
-#include "protocol/produce.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/describe_producers.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
+#include "protocol/messages/produce.h"
 #include "record/builder.h"
 #include "sim/kafka/access/probes.h"
 

@@ -1,14 +1,14 @@
 // Requests about share groups and streams groups.
 #include "base/internal_topics.h"
-#include "protocol/alter_share_group_offsets.h"
-#include "protocol/delete_share_group_offsets.h"
-#include "protocol/describe_share_group_offsets.h"
-#include "protocol/share_acknowledge.h"
-#include "protocol/share_fetch.h"
-#include "protocol/share_group_describe.h"
-#include "protocol/share_group_heartbeat.h"
-#include "protocol/streams_group_describe.h"
-#include "protocol/streams_group_heartbeat.h"
+#include "protocol/messages/alter_share_group_offsets.h"
+#include "protocol/messages/delete_share_group_offsets.h"
+#include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/share_acknowledge.h"
+#include "protocol/messages/share_fetch.h"
+#include "protocol/messages/share_group_describe.h"
+#include "protocol/messages/share_group_heartbeat.h"
+#include "protocol/messages/streams_group_describe.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 #include "sim/kafka/access/probes.h"
 
 namespace taffrail::sim {

@@ -1,14 +1,14 @@
 // Requests that describe, create, alter and delete topics, and those about configs.
 #include <algorithm>
 
-#include "protocol/alter_configs.h"
-#include "protocol/create_partitions.h"
-#include "protocol/create_topics.h"
-#include "protocol/delete_topics.h"
-#include "protocol/describe_configs.h"
-#include "protocol/describe_topic_partitions.h"
-#include "protocol/incremental_alter_configs.h"
-#include "protocol/metadata.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/create_partitions.h"
+#include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/describe_topic_partitions.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/metadata.h"
 #include "sim/kafka/access/probes.h"
 
 namespace taffrail::sim {

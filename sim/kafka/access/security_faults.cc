@@ -8,7 +8,7 @@
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
 #include "net/tls.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"

@@ -1,8 +1,8 @@
-// Carries out a fault of kind kAmbush. Some parts of the rule for damage (consensus/doubt.cc) are
-// needed only after five or more events in one order. An ambush is a list of steps that brings that
-// order about with held links, power cuts and damage. It stays within the promise unless its plan
-// says otherwise, and gives up when the cluster takes another path. The usual oracles judge what
-// follows.
+// Carries out a fault of kind kAmbush. Some parts of the rule for damage (consensus/raft/doubt.cc)
+// are needed only after five or more events in one order. An ambush is a list of steps that brings
+// that order about with held links, power cuts and damage. It stays within the promise unless its
+// plan says otherwise, and gives up when the cluster takes another path. The usual oracles judge
+// what follows.
 #pragma once
 
 #include <deque>

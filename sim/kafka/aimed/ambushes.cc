@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "controller/controller.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/aimed/ambush.h"
 #include "storage/promises.h"
 #include "storage/store.h"

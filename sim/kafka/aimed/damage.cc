@@ -4,8 +4,8 @@
 
 #include "storage/promises.h"
 #include "storage/store.h"
-#include "storage/wal_format.h"
-#include "storage/wal_scan.h"
+#include "storage/wal/format.h"
+#include "storage/wal/scan.h"
 
 namespace taffrail::sim {
 namespace {

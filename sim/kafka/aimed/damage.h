@@ -9,7 +9,7 @@
 
 #include "sim/kafka/kafka_faults.h"
 #include "sim/world/sim_disk.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 namespace taffrail::sim {
 

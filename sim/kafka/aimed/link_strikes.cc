@@ -1,9 +1,9 @@
 #include "sim/kafka/aimed/link_strikes.h"
 
-#include "node/peer_options.h"
-#include "node/shard.h"
+#include "node/exchange/peer_options.h"
+#include "node/shard/shard.h"
 #include "partition/partition.h"
-#include "partition/queues.h"
+#include "partition/queues/queues.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/queues/queue_options.h"
 

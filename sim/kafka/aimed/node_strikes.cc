@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/lineage.h"
+#include "node/startup/lineage.h"
 #include "partition/partition.h"
 
 namespace taffrail::sim {

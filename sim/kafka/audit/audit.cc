@@ -3,7 +3,7 @@
 #include "partition/partition.h"
 #include "sim/kafka/kafka_faults.h"
 #include "sim/kafka/streams.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,7 +1,7 @@
 #include "sim/kafka/audit/group_story.h"
 
 #include "base/internal_topics.h"
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 #include "sim/kafka/audit/items.h"
 
 namespace taffrail::sim {

@@ -1,5 +1,5 @@
 // Rules for the responses to Fetch and ListOffsets.
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "sim/kafka/audit/items.h"
 
 namespace taffrail::sim {

@@ -8,7 +8,7 @@
 #include "record/control.h"
 #include "record/records.h"
 #include "sim/kafka/checkers/facts.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim {
 namespace {

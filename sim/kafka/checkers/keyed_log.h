@@ -10,7 +10,7 @@
 #include "base/entry.h"
 #include "base/violation.h"
 #include "client/record.h"
-#include "storage/log.h"
+#include "storage/log/log.h"
 
 namespace taffrail::sim {
 

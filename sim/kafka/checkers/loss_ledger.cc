@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "api/trash.h"
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "controller/controller.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "partition/command.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/log_view.h"
+#include "consensus/raft/log_view.h"
 #include "sim/kafka/checkers/history.h"
 #include "sim/kafka/checkers/keyed_log.h"
 #include "sim/kafka/cluster.h"

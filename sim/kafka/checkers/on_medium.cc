@@ -3,9 +3,9 @@
 #include <fmt/core.h>
 
 #include "base/crc32c.h"
-#include "storage/reshard.h"
+#include "storage/recovery/reshard.h"
 #include "storage/store.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail::sim {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "sim/kafka/cluster.h"
-#include "storage/log.h"
-#include "storage/wal.h"
+#include "storage/log/log.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail::sim {
 

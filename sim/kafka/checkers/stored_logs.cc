@@ -7,8 +7,8 @@
 
 #include "base/crc32c.h"
 #include "storage/read_damaged.h"
-#include "storage/recovery.h"
-#include "storage/segment.h"
+#include "storage/recovery/recovery.h"
+#include "storage/segment/segment.h"
 
 namespace taffrail::sim {
 namespace {

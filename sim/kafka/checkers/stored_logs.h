@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "sim/world/disk_image.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail::sim {
 

@@ -1,11 +1,11 @@
 #include "sim/kafka/checkers/txn_replicas.h"
 
 #include "coordinator/kinds.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/keyed_log.h"
-#include "sim/kafka/workloads/stuck.h"
+#include "sim/kafka/drills/stuck.h"
 #include "txn/service.h"
 
 namespace taffrail::sim {

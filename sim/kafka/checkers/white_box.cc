@@ -6,17 +6,17 @@
 #include <charconv>
 #include <tuple>
 
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "controller/controller.h"
-#include "node/identity.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/on_medium.h"
-#include "storage/reshard.h"
+#include "storage/recovery/reshard.h"
 #include "storage/store.h"
-#include "storage/wal_format.h"
+#include "storage/wal/format.h"
 
 namespace taffrail::sim {
 

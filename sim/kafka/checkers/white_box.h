@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/invariants.h"
+#include "consensus/raft/invariants.h"
 #include "sim/kafka/checkers/keyed_log.h"
 #include "sim/kafka/checkers/loss_ledger.h"
 #include "sim/kafka/cluster.h"

@@ -6,14 +6,14 @@
 
 #include "base/crc32c.h"
 #include "controller/controller.h"
-#include "node/identity.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
 #include "partition/command.h"
-#include "partition/producers.h"
+#include "partition/producers/producers.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/white_box.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail::sim {

@@ -1,7 +1,7 @@
 // Whether brokers give back the space of data files (I-S16).
 #include <algorithm>
 
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "storage/store.h"
 

@@ -1,6 +1,6 @@
 #include "sim/kafka/drawn/drawn_activity.h"
 
-#include "api/on_groups.h"
+#include "api/routing/on_groups.h"
 #include "base/internal_topics.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"

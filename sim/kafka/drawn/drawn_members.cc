@@ -1,7 +1,7 @@
 // Members of a group that build their own requests and read no records. They fall silent, keep
 // partitions too long, change subscriptions, and use identities that are not theirs.
 #include "base/internal_topics.h"
-#include "client/group_assignment.h"
+#include "client/consumer/group_assignment.h"
 #include "controller/controller.h"
 #include "sim/kafka/drawn/drawn_activity.h"
 #include "sim/kafka/streams.h"

@@ -1,6 +1,6 @@
 // One client reads the partitions, offsets and transactions of all other clients. Another sends
 // their requests again, late, and not always to the same broker.
-#include "api/on_groups.h"
+#include "api/routing/on_groups.h"
 #include "base/internal_topics.h"
 #include "controller/controller.h"
 #include "controller/coordinator_partitions.h"

@@ -6,7 +6,7 @@
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/drawn/drawn_activity.h"
 #include "sim/kafka/streams.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 #include "txn/records.h"
 
 namespace taffrail::sim {

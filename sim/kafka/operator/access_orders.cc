@@ -1,8 +1,8 @@
 // Orders that change access rules and users, and their models.
-#include "controller/features.h"
-#include "protocol/alter_user_scram_credentials.h"
-#include "protocol/create_acls.h"
-#include "protocol/delete_acls.h"
+#include "controller/configs/features.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/create_acls.h"
+#include "protocol/messages/delete_acls.h"
 #include "sim/kafka/operator/order.h"
 
 namespace taffrail::sim {

@@ -1,5 +1,5 @@
 // Orders that concern the voters, the brokers and the features of a cluster, and their models.
-#include "controller/features.h"
+#include "controller/configs/features.h"
 #include "protocol/messages.h"
 #include "sim/kafka/operator/order.h"
 

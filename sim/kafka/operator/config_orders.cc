@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "controller/features.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "protocol/messages.h"
 #include "sim/kafka/operator/order.h"
 

@@ -1,8 +1,8 @@
 #include "sim/kafka/operator/order.h"
 
-#include "controller/features.h"
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/roles.h"
-#include "controller/setting_keys.h"
 #include "sim/faults/faults.h"
 
 namespace taffrail::sim {

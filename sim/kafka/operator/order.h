@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/connection.h"
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 #include "sim/kafka/kafka_faults.h"
 #include "sim/world/tape.h"
 

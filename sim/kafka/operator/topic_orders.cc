@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/coordinator_partitions.h"
-#include "controller/features.h"
 #include "controller/roles.h"
-#include "controller/setting_keys.h"
 #include "protocol/messages.h"
 #include "sim/kafka/operator/order.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "api/on_groups.h"
+#include "api/routing/on_groups.h"
 #include "base/internal_topics.h"
 #include "controller/controller.h"
 #include "controller/coordinator_partitions.h"

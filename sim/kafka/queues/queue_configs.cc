@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/configs/group_configs.h"
 #include "controller/controller.h"
-#include "controller/group_configs.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/queues/queue_watch.h"
 

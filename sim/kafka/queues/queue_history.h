@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "base/units.h"
-#include "protocol/share_session.h"
+#include "protocol/messages/share_session.h"
 #include "queue/config.h"
 
 namespace taffrail::sim {

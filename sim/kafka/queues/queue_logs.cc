@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "controller/controller.h"
 
 namespace taffrail::sim {

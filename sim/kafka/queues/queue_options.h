@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "queue/config.h"
 
 namespace taffrail::sim {

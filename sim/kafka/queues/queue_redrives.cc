@@ -1,6 +1,6 @@
 #include "sim/kafka/queues/queue_redrives.h"
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "sim/kafka/queues/queue_options.h"
 
 namespace taffrail::sim {

@@ -1,7 +1,7 @@
 #include "sim/kafka/queues/queue_watch.h"
 
 #include "partition/command.h"
-#include "partition/queues.h"
+#include "partition/queues/queues.h"
 #include "sim/kafka/checkers/facts.h"
 
 namespace taffrail::sim {

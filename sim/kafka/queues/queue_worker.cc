@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/consumer/fetched.h"
 #include "client/coordinator_link.h"
-#include "client/fetched.h"
-#include "protocol/share_group_heartbeat.h"
+#include "protocol/messages/share_group_heartbeat.h"
 #include "sim/kafka/queues/queue_rules.h"
 #include "sim/world/recording.h"
 

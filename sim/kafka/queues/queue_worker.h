@@ -10,8 +10,8 @@
 
 #include "base/violation.h"
 #include "client/metadata.h"
-#include "protocol/share_acknowledge.h"
-#include "protocol/share_fetch.h"
+#include "protocol/messages/share_acknowledge.h"
+#include "protocol/messages/share_fetch.h"
 #include "sim/kafka/queues/queue_logs.h"
 #include "sim/kafka/queues/queue_watch.h"
 

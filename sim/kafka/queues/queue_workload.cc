@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/cluster_admin.h"
-#include "client/config_admin.h"
-#include "client/transactional_producer.h"
-#include "protocol/alter_share_group_offsets.h"
-#include "protocol/delete_groups.h"
-#include "protocol/delete_share_group_offsets.h"
-#include "protocol/describe_share_group_offsets.h"
-#include "protocol/share_group_heartbeat.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/config_admin.h"
+#include "client/producer/transactional_producer.h"
+#include "protocol/messages/alter_share_group_offsets.h"
+#include "protocol/messages/delete_groups.h"
+#include "protocol/messages/delete_share_group_offsets.h"
+#include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/share_group_heartbeat.h"
 #include "record/builder.h"
 #include "sim/kafka/queues/group_coordinator.h"
 #include "sim/kafka/queues/queue_configs.h"

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "client/admin/group_admin.h"
 #include "client/coordinator_link.h"
-#include "client/group_admin.h"
-#include "protocol/offset_commit.h"
-#include "protocol/streams_group_heartbeat.h"
+#include "protocol/messages/offset_commit.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 #include "sim/kafka/queues/group_coordinator.h"
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/queues/streams_history.h"

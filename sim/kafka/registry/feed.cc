@@ -1,7 +1,7 @@
 // The topic that pipes and consumers read, the client that writes it, and the pipes.
 #include <algorithm>
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "pipe/pipe.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/registry/registry_clients.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <set>
 
-#include "protocol/init_producer_id.h"
+#include "protocol/messages/init_producer_id.h"
 #include "record/builder.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/registry/registry_clients.h"

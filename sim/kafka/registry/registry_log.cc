@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 
 namespace taffrail::sim::schemas {
 namespace {

@@ -9,7 +9,7 @@
 #include "sim/kafka/registry/registry_clients.h"
 #include "sim/kafka/registry/registry_http.h"
 #include "sim/kafka/streams.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim::schemas {
 namespace {

@@ -1,10 +1,10 @@
 // Adds write.caching to a run.
 #include "sim/kafka/drawn/drawn_activity.h"
+#include "sim/kafka/drills/caching.h"
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/queues.h"
-#include "sim/kafka/workloads/caching.h"
 
 namespace taffrail::sim {
 

@@ -1,9 +1,9 @@
 // The drills of a scenario, each of which has a world of its own.
 #include "sim/explore/story.h"
+#include "sim/kafka/drills/drills.h"
+#include "sim/kafka/drills/loss_drills.h"
+#include "sim/kafka/drills/trash_drill.h"
 #include "sim/kafka/run/run.h"
-#include "sim/kafka/workloads/drills.h"
-#include "sim/kafka/workloads/loss_drills.h"
-#include "sim/kafka/workloads/trash_drill.h"
 
 namespace taffrail::sim {
 

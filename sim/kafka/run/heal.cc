@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <ranges>
 
-#include "node/identity.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
+#include "node/startup/identity.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
-#include "storage/wal_scan.h"
+#include "storage/wal/scan.h"
 
 namespace taffrail::sim {
 namespace {

@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
-#include "consensus/driver_counts.h"
-#include "node/shard.h"
+#include "consensus/driver/counts.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/run/run.h"

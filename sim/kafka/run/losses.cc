@@ -2,9 +2,9 @@
 #include <algorithm>
 
 #include "api/context.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "controller/controller.h"
-#include "controller/rewinds.h"
+#include "controller/image/rewinds.h"
 #include "sim/kafka/access/keyring.h"
 #include "sim/kafka/aimed/ruin.h"
 #include "sim/kafka/run/run.h"

@@ -2,18 +2,18 @@
 // as the leader, and the advice of `cluster health`.
 #include <algorithm>
 
-#include "admin/health.h"
+#include "admin/health/health.h"
 #include "admin/trash.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/controller.h"
-#include "controller/setting_keys.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"
-#include "sim/kafka/checkers/state_watch.h"
+#include "sim/kafka/drills/drills.h"
 #include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/compounds.h"
-#include "sim/kafka/workloads/drills.h"
+#include "sim/kafka/watches/state_watch.h"
 
 namespace taffrail::sim {
 namespace {

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "admin/findings.h"
+#include "admin/health/findings.h"
 #include "sim/faults/nemesis.h"
 #include "sim/kafka/aimed/strikes.h"
-#include "sim/kafka/checkers/cluster_watch.h"
-#include "sim/kafka/checkers/retirement_watch.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "sim/kafka/run/draw.h"
+#include "sim/kafka/watches/cluster_watch.h"
+#include "sim/kafka/watches/retirement_watch.h"
 #include "sim/kafka/workloads/activity.h"
 
 namespace taffrail::sim {

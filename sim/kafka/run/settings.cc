@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "sim/kafka/drills/stuck.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
@@ -15,7 +16,6 @@
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
-#include "sim/kafka/workloads/stuck.h"
 
 namespace taffrail::sim {
 namespace {
@@ -185,7 +185,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("limits.idle_ms", 0, 0, 600'000),
     number_setting("limits.producer_ms", 0, 0, 600'000, may_forget_producers),
     number_setting("limits.queue_memory_bytes", 0, 0, 1 << 30, has_queues),
-    // The checks of sim/kafka/checkers/state_watch.h run. The fault `administer` implies them.
+    // The checks of sim/kafka/watches/state_watch.h run. The fault `administer` implies them.
     switch_setting("states"),
 
     number_setting("shards.n1", 1, 1, 8, has_own_shards<1>),
@@ -262,7 +262,7 @@ constexpr RunSetting kRunSettings[] = {
     // What the client of sim/kafka/workloads/clerk.h does with the topic of the queues' workers.
     word_setting("clients.clerk", kClerkWords,
                  [](const Scenario& s) { return has_bookkeeper(s) && !has_queues(s); }),
-    // The client of sim/kafka/workloads/stuck.h runs.
+    // The client of sim/kafka/drills/stuck.h runs.
     switch_setting("clients.stuck",
                    [](const Scenario& s) { return broker_that_goes(s) && !has_logins(s); }),
     // The files of so many brokers keep old records (sim/kafka/workloads/archivist.h).
@@ -324,11 +324,11 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("streams.commits", has_streams_group),
     number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
 
-    // The balancer runs (sim/kafka/workloads/balancing.h).
+    // The balancer runs (sim/kafka/drills/balancing.h).
     number_setting("controllers", 0, 0, 5, may_have_controllers),
     switch_setting("balance", may_balance),
     word_setting("balance.racks", kRackWords, balances),
-    // See sim/kafka/workloads/placement.h.
+    // See sim/kafka/drills/placement.h.
     switch_setting("placement.uneven_racks", [](const Scenario& s) { return !balances(s); }),
     number_setting("placement.pairs", 0, 0, 1000, may_balance),
     switch_setting("placement.factors", may_balance),
@@ -348,10 +348,10 @@ constexpr RunSetting kRunSettings[] = {
                    }),
     // After the verdict, a replica commits an altered entry. 1: of a partition; 2: of group 0.
     number_setting("end.two_histories", 0, 0, 2, damages_a_minority, now_and_then<12, 1, 2>),
-    // A cluster of its own goes through this Drill (sim/kafka/workloads/drills.h).
+    // A cluster of its own goes through this Drill (sim/kafka/drills/drills.h).
     number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<32, 1, 4>),
     switch_setting("end.trash_drill", nullptr, now_and_then<40, 1, 1>),
-    // Likewise, through this LossDrill (sim/kafka/workloads/loss_drills.h).
+    // Likewise, through this LossDrill (sim/kafka/drills/loss_drills.h).
     number_setting("end.loss_drill", 0, 0, 6, nullptr, now_and_then<14, 1, 6>),
     // After the heal all brokers lose power once more.
     switch_setting("end.power_cut", damages_a_minority),

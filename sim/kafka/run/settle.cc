@@ -1,8 +1,8 @@
 // The cluster has healed. Slow work comes to its end, and the clients leave.
 #include <algorithm>
 
-#include "sim/kafka/checkers/leader_watch.h"
 #include "sim/kafka/run/run.h"
+#include "sim/kafka/watches/leader_watch.h"
 #include "storage/store.h"
 
 namespace taffrail::sim {

@@ -2,9 +2,9 @@
 // other contents, among many equal entries. It has to report that, also after a restart.
 #include <algorithm>
 
-#include "consensus/driver_histories.h"
-#include "consensus/wire.h"
-#include "node/shard.h"
+#include "consensus/driver/histories.h"
+#include "consensus/raft/wire.h"
+#include "node/shard/shard.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/run/run.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
-#include "client/cluster_admin.h"
-#include "client/group_offsets.h"
-#include "client/transactional_producer.h"
-#include "protocol/offset_commit.h"
+#include "client/admin/cluster_admin.h"
+#include "client/consumer/group_offsets.h"
+#include "client/producer/transactional_producer.h"
+#include "protocol/messages/offset_commit.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/loss_ledger.h"
 #include "sim/kafka/streams.h"

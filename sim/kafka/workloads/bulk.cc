@@ -1,6 +1,6 @@
 #include "sim/kafka/workloads/bulk.h"
 
-#include "protocol/alter_client_quotas.h"
+#include "protocol/messages/alter_client_quotas.h"
 #include "record/builder.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"

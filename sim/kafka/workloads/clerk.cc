@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
-#include "client/producer.h"
-#include "client/queue_admin.h"
-#include "client/share_consumer.h"
+#include "client/admin/queue_admin.h"
+#include "client/producer/producer.h"
+#include "client/share/consumer.h"
 #include "sim/kafka/checkers/loss_ledger.h"
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/streams.h"

@@ -5,8 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "client/admin.h"
-#include "protocol/produce.h"
+#include "client/admin/admin.h"
+#include "protocol/messages/produce.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/workloads/activity.h"
 

@@ -2,19 +2,19 @@
 
 #include <algorithm>
 
-#include "admin/health.h"
-#include "admin/restart.h"
+#include "admin/health/health.h"
+#include "admin/health/restart.h"
 #include "base/internal_topics.h"
 #include "controller/controller.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
-#include "node/shard.h"
-#include "protocol/find_coordinator.h"
+#include "node/shard/shard.h"
+#include "protocol/messages/find_coordinator.h"
 #include "record/builder.h"
-#include "sim/kafka/checkers/presence_watch.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/watches/presence_watch.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {

@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
-#include "client/cluster_admin.h"
-#include "client/consumer.h"
-#include "client/transactional_producer.h"
+#include "client/admin/cluster_admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/transactional_producer.h"
 #include "partition/partition.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
-#include "storage/compacted_file.h"
+#include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "sim/kafka/checkers/loss_ledger.h"
 
 namespace taffrail::sim {

@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "client/consumer.h"
-#include "protocol/init_producer_id.h"
+#include "client/consumer/consumer.h"
+#include "protocol/messages/init_producer_id.h"
 #include "record/builder.h"
 #include "record/recompress.h"
 #include "sim/kafka/streams.h"

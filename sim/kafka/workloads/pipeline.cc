@@ -1,8 +1,8 @@
 #include "sim/kafka/workloads/pipeline.h"
 
-#include "client/cluster_admin.h"
-#include "client/consumer_member.h"
-#include "client/transactional_producer.h"
+#include "client/admin/cluster_admin.h"
+#include "client/consumer/consumer_member.h"
+#include "client/producer/transactional_producer.h"
 #include "sim/kafka/audit/items.h"
 #include "sim/kafka/streams.h"
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <set>
 
-#include "client/cluster_admin.h"
-#include "client/fetch_session.h"
-#include "client/fetched.h"
+#include "client/admin/cluster_admin.h"
+#include "client/consumer/fetch_session.h"
+#include "client/consumer/fetched.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
 #include "protocol/codec.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/metadata.h"
-#include "protocol/fetch.h"
+#include "protocol/messages/fetch.h"
 #include "sim/kafka/checkers/history.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/workloads/activity.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "protocol/create_topics.h"
+#include "protocol/messages/create_topics.h"
 #include "record/builder.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"

@@ -2,10 +2,10 @@
 
 #include <charconv>
 
-#include "client/group_offsets.h"
-#include "protocol/end_txn.h"
-#include "protocol/produce.h"
-#include "protocol/txn_offset_commit.h"
+#include "client/consumer/group_offsets.h"
+#include "protocol/messages/end_txn.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/txn_offset_commit.h"
 #include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {

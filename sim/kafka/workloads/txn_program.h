@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/transactional_producer.h"
+#include "client/producer/transactional_producer.h"
 #include "sim/kafka/checkers/txn_history.h"
 #include "sim/world/tape.h"
 #include "txn/records.h"

@@ -1,6 +1,6 @@
 #include "sim/kafka/workloads/txn_workload.h"
 
-#include "client/consumer.h"
+#include "client/consumer/consumer.h"
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"

@@ -6,7 +6,7 @@
 #include <functional>
 #include <vector>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/workloads/activity.h"
 #include "sim/kafka/workloads/txn_program.h"

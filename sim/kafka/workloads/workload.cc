@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <charconv>
 
-#include "client/admin.h"
-#include "client/cluster_admin.h"
-#include "client/consumer.h"
-#include "client/producer.h"
-#include "protocol/alter_client_quotas.h"
-#include "protocol/describe_client_quotas.h"
+#include "client/admin/admin.h"
+#include "client/admin/cluster_admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "protocol/errors.h"
+#include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/describe_client_quotas.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/cluster_admin.h"
-#include "protocol/describe_cluster.h"
+#include "client/admin/cluster_admin.h"
+#include "protocol/messages/describe_cluster.h"
 
 namespace taffrail::admin {
 namespace {

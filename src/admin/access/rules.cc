@@ -8,8 +8,8 @@
 
 #include "base/nearest_name.h"
 #include "base/printable.h"
-#include "client/access_admin.h"
-#include "client/cluster_admin.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "security/identity.h"
 
 namespace taffrail::admin {

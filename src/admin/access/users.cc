@@ -6,9 +6,9 @@
 
 #include "admin/access/grants.h"
 #include "base/printable.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/token_admin.h"
 #include "client/security.h"
-#include "client/token_admin.h"
 #include "security/identity.h"
 
 namespace taffrail::admin {

@@ -4,11 +4,11 @@
 #include <algorithm>
 
 #include "api/guards/lists.h"
-#include "controller/group_configs.h"
-#include "controller/required_moves.h"
-#include "protocol/alter_configs.h"
-#include "protocol/describe_configs.h"
-#include "protocol/incremental_alter_configs.h"
+#include "controller/balance/required_moves.h"
+#include "controller/configs/group_configs.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "api/guard.h"
-#include "api/on_partitions.h"
+#include "api/routing/on_partitions.h"
 
 namespace taffrail::handlers {
 

@@ -3,10 +3,10 @@
 
 #include "api/guards/lists.h"
 #include "api/items.h"
-#include "protocol/offset_commit.h"
-#include "protocol/offset_delete.h"
-#include "protocol/offset_fetch.h"
-#include "protocol/txn_offset_commit.h"
+#include "protocol/messages/offset_commit.h"
+#include "protocol/messages/offset_delete.h"
+#include "protocol/messages/offset_fetch.h"
+#include "protocol/messages/txn_offset_commit.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {

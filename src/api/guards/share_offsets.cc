@@ -2,10 +2,10 @@
 #include <map>
 
 #include "api/guards/lists.h"
-#include "api/on_groups.h"
-#include "protocol/alter_share_group_offsets.h"
-#include "protocol/delete_share_group_offsets.h"
-#include "protocol/describe_share_group_offsets.h"
+#include "api/routing/on_groups.h"
+#include "protocol/messages/alter_share_group_offsets.h"
+#include "protocol/messages/delete_share_group_offsets.h"
+#include "protocol/messages/describe_share_group_offsets.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {

@@ -1,9 +1,9 @@
 // Guards of the requests about streams groups.
 #include "api/guards/lists.h"
 #include "base/internal_topics.h"
-#include "group/streams_topology.h"
-#include "protocol/streams_group_describe.h"
-#include "protocol/streams_group_heartbeat.h"
+#include "group/streams/topology.h"
+#include "protocol/messages/streams_group_describe.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 
 namespace taffrail::handlers {
 

@@ -2,9 +2,9 @@
 #include <fmt/core.h>
 
 #include "api/guards/lists.h"
-#include "protocol/create_partitions.h"
-#include "protocol/create_topics.h"
-#include "protocol/delete_topics.h"
+#include "protocol/messages/create_partitions.h"
+#include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_topics.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {

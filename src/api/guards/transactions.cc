@@ -3,14 +3,14 @@
 
 #include "api/guards/lists.h"
 #include "base/internal_topics.h"
-#include "protocol/add_offsets_to_txn.h"
-#include "protocol/add_partitions_to_txn.h"
-#include "protocol/describe_transactions.h"
-#include "protocol/end_txn.h"
-#include "protocol/hidden_transactions.h"
-#include "protocol/init_producer_id.h"
-#include "protocol/list_transactions.h"
-#include "protocol/write_txn_markers.h"
+#include "protocol/messages/add_offsets_to_txn.h"
+#include "protocol/messages/add_partitions_to_txn.h"
+#include "protocol/messages/describe_transactions.h"
+#include "protocol/messages/end_txn.h"
+#include "protocol/messages/hidden_transactions.h"
+#include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/list_transactions.h"
+#include "protocol/messages/write_txn_markers.h"
 
 namespace taffrail::handlers {
 

@@ -2,11 +2,11 @@
 #include <set>
 
 #include "api/guards/lists.h"
-#include "protocol/alter_user_scram_credentials.h"
-#include "protocol/create_acls.h"
-#include "protocol/delete_acls.h"
-#include "protocol/describe_acls.h"
-#include "protocol/describe_user_scram_credentials.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/create_acls.h"
+#include "protocol/messages/delete_acls.h"
+#include "protocol/messages/describe_acls.h"
+#include "protocol/messages/describe_user_scram_credentials.h"
 
 namespace taffrail::handlers {
 

@@ -1,9 +1,9 @@
 // AddOffsetsToTxn adds the group's partition of the offsets topic to a transaction of version 1.
-#include "protocol/add_offsets_to_txn.h"
+#include "protocol/messages/add_offsets_to_txn.h"
 
 #include "api/internal_topics.h"
-#include "api/on_groups.h"
-#include "api/transactions.h"
+#include "api/routing/on_groups.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

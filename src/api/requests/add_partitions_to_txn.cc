@@ -1,8 +1,8 @@
 // AddPartitionsToTxn adds all the partitions to a transaction of version 1, or none of them.
-#include "protocol/add_partitions_to_txn.h"
+#include "protocol/messages/add_partitions_to_txn.h"
 
-#include "api/pace.h"
-#include "api/transactions.h"
+#include "api/routing/pace.h"
+#include "api/routing/transactions.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {

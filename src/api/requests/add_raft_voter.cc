@@ -1,4 +1,4 @@
-#include "protocol/add_raft_voter.h"
+#include "protocol/messages/add_raft_voter.h"
 
 #include "api/quorum.h"
 

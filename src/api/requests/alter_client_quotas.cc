@@ -1,4 +1,4 @@
-#include "protocol/alter_client_quotas.h"
+#include "protocol/messages/alter_client_quotas.h"
 
 #include "api/common.h"
 

@@ -1,4 +1,4 @@
-#include "protocol/alter_configs.h"
+#include "protocol/messages/alter_configs.h"
 
 #include "api/altered_configs.h"
 

@@ -1,4 +1,4 @@
-#include "protocol/alter_partition_reassignments.h"
+#include "protocol/messages/alter_partition_reassignments.h"
 
 #include "api/common.h"
 #include "api/items.h"

@@ -1,6 +1,6 @@
 // AlterReplicaLogDirs: a partition's number says in which of its broker's directories a replica
 // lies (base/ids.h). It is refused where it cannot lie, and there is nothing to do where it lies.
-#include "protocol/alter_replica_log_dirs.h"
+#include "protocol/messages/alter_replica_log_dirs.h"
 
 #include <algorithm>
 

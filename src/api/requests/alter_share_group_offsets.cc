@@ -1,8 +1,8 @@
-#include "protocol/alter_share_group_offsets.h"
+#include "protocol/messages/alter_share_group_offsets.h"
 
 #include <map>
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 #include "queue/ranges.h"
 
 namespace taffrail::handlers {

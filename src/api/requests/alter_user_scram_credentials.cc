@@ -1,15 +1,15 @@
 // AlterUserScramCredentials (KIP-554). The salted password that a client sends is enough to log in,
 // so only the keys that are derived from it leave this broker.
-#include "protocol/alter_user_scram_credentials.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
 
 #include <fmt/core.h>
 
 #include <map>
 #include <set>
 
-#include "api/access.h"
+#include "api/access/access.h"
 #include "api/common.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 #include "base/printable.h"
 #include "runtime/entropy.h"
 #include "security/credentials.h"

@@ -5,10 +5,10 @@
 
 #include "api/common.h"
 #include "api/table.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 #include "protocol/api.h"
-#include "protocol/api_versions.h"
 #include "protocol/frame.h"
+#include "protocol/messages/api_versions.h"
 
 namespace taffrail::handlers {
 

@@ -1,4 +1,4 @@
-#include "protocol/consumer_group_describe.h"
+#include "protocol/messages/consumer_group_describe.h"
 
 #include "api/group_descriptions.h"
 

@@ -1,7 +1,7 @@
-#include "protocol/consumer_group_heartbeat.h"
+#include "protocol/messages/consumer_group_heartbeat.h"
 
-#include "api/access.h"
-#include "api/groups.h"
+#include "api/access/access.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

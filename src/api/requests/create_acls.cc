@@ -1,8 +1,8 @@
-#include "protocol/create_acls.h"
+#include "protocol/messages/create_acls.h"
 
-#include "api/access.h"
-#include "api/pace.h"
-#include "api/rule_changes.h"
+#include "api/access/access.h"
+#include "api/access/rule_changes.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -1,12 +1,12 @@
-#include "protocol/create_delegation_token.h"
+#include "protocol/messages/create_delegation_token.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
-#include "api/access.h"
+#include "api/access/access.h"
+#include "api/access/delegation_tokens.h"
 #include "api/common.h"
-#include "api/delegation_tokens.h"
 #include "base/base64.h"
 #include "base/printable.h"
 #include "runtime/entropy.h"

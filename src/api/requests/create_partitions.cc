@@ -1,7 +1,7 @@
-#include "protocol/create_partitions.h"
+#include "protocol/messages/create_partitions.h"
 
 #include "api/mutations.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -1,9 +1,9 @@
-#include "protocol/create_topics.h"
+#include "protocol/messages/create_topics.h"
 
 #include "api/configs.h"
-#include "api/first_leaders.h"
 #include "api/mutations.h"
-#include "api/pace.h"
+#include "api/routing/first_leaders.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -1,10 +1,10 @@
-#include "protocol/delete_acls.h"
+#include "protocol/messages/delete_acls.h"
 
 #include <fmt/core.h>
 
-#include "api/access.h"
-#include "api/pace.h"
-#include "api/rule_changes.h"
+#include "api/access/access.h"
+#include "api/access/rule_changes.h"
+#include "api/routing/pace.h"
 #include "runtime/log.h"
 
 namespace taffrail::handlers {

@@ -1,6 +1,6 @@
-#include "protocol/delete_groups.h"
+#include "protocol/messages/delete_groups.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

@@ -1,11 +1,11 @@
-#include "protocol/delete_records.h"
+#include "protocol/messages/delete_records.h"
 
 #include <algorithm>
 #include <vector>
 
 #include "api/cached_records.h"
 #include "api/common.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {

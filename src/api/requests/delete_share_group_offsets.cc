@@ -1,6 +1,6 @@
-#include "protocol/delete_share_group_offsets.h"
+#include "protocol/messages/delete_share_group_offsets.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

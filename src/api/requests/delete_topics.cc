@@ -1,9 +1,9 @@
-#include "protocol/delete_topics.h"
+#include "protocol/messages/delete_topics.h"
 
 #include "api/mutations.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 #include "api/trash.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail::handlers {
 namespace {

@@ -1,9 +1,9 @@
 // DescribeAcls reports the rules of the broker that is asked, once all its shards enforce them. A
 // client that asks every broker can thus wait for a revocation.
-#include "protocol/describe_acls.h"
+#include "protocol/messages/describe_acls.h"
 
-#include "api/pace.h"
-#include "api/rule_changes.h"
+#include "api/access/rule_changes.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

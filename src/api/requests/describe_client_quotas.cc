@@ -1,4 +1,4 @@
-#include "protocol/describe_client_quotas.h"
+#include "protocol/messages/describe_client_quotas.h"
 
 #include <fmt/core.h>
 

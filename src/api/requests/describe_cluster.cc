@@ -1,12 +1,12 @@
-#include "protocol/describe_cluster.h"
+#include "protocol/messages/describe_cluster.h"
 
 #include <algorithm>
 
-#include "api/access.h"
+#include "api/access/access.h"
 #include "api/common.h"
 #include "api/controller_reports.h"
-#include "api/partition_view.h"
-#include "consensus/driver.h"
+#include "api/routing/partition_view.h"
+#include "consensus/driver/driver.h"
 #include "runtime/remote.h"
 
 namespace taffrail::handlers {

@@ -1,4 +1,4 @@
-#include "protocol/describe_configs.h"
+#include "protocol/messages/describe_configs.h"
 
 #include <fmt/core.h>
 
@@ -7,7 +7,7 @@
 #include "api/common.h"
 #include "api/configs.h"
 #include "api/items.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

@@ -1,11 +1,11 @@
-#include "protocol/describe_delegation_token.h"
+#include "protocol/messages/describe_delegation_token.h"
 
 #include <algorithm>
 #include <set>
 
-#include "api/access.h"
-#include "api/delegation_tokens.h"
-#include "api/pace.h"
+#include "api/access/access.h"
+#include "api/access/delegation_tokens.h"
+#include "api/routing/pace.h"
 #include "security/credentials.h"
 #include "security/directory.h"
 

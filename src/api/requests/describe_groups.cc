@@ -1,4 +1,4 @@
-#include "protocol/describe_groups.h"
+#include "protocol/messages/describe_groups.h"
 
 #include "api/group_descriptions.h"
 

@@ -1,16 +1,16 @@
 // DescribeLogDirs: what this broker holds in each of its data directories, and how large it is.
 // Each shard is asked for its own.
-#include "protocol/describe_log_dirs.h"
+#include "protocol/messages/describe_log_dirs.h"
 
 #include <map>
 #include <set>
 
+#include "api/access/security_notices.h"
 #include "api/common.h"
-#include "api/groups.h"
 #include "api/items.h"
-#include "api/pace.h"
 #include "api/replica_states.h"
-#include "api/security_notices.h"
+#include "api/routing/groups.h"
+#include "api/routing/pace.h"
 #include "api/trash.h"
 #include "runtime/remote.h"
 #include "storage/store.h"

@@ -1,7 +1,7 @@
-#include "protocol/describe_producers.h"
+#include "protocol/messages/describe_producers.h"
 
-#include "api/in_parts.h"
-#include "api/repeated_topics.h"
+#include "api/routing/in_parts.h"
+#include "api/routing/repeated_topics.h"
 
 namespace taffrail::handlers {
 

@@ -1,7 +1,7 @@
-#include "protocol/describe_quorum.h"
+#include "protocol/messages/describe_quorum.h"
 
 #include "api/quorum.h"
-#include "consensus/driver.h"
+#include "consensus/driver/driver.h"
 #include "controller/roles.h"
 #include "runtime/remote.h"
 

@@ -1,8 +1,8 @@
-#include "protocol/describe_share_group_offsets.h"
+#include "protocol/messages/describe_share_group_offsets.h"
 
 #include <deque>
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 #include "queue/requests.h"
 
 namespace taffrail::handlers {

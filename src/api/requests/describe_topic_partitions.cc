@@ -1,12 +1,12 @@
-#include "protocol/describe_topic_partitions.h"
+#include "protocol/messages/describe_topic_partitions.h"
 
 #include <algorithm>
 #include <set>
 
-#include "api/access.h"
+#include "api/access/access.h"
 #include "api/common.h"
-#include "api/pace.h"
-#include "api/partition_view.h"
+#include "api/routing/pace.h"
+#include "api/routing/partition_view.h"
 #include "base/internal_topics.h"
 
 namespace taffrail::handlers {

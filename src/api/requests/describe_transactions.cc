@@ -1,9 +1,9 @@
-#include "protocol/describe_transactions.h"
+#include "protocol/messages/describe_transactions.h"
 
 #include "api/items.h"
-#include "api/on_groups.h"
-#include "api/pace.h"
-#include "api/transactions.h"
+#include "api/routing/on_groups.h"
+#include "api/routing/pace.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

@@ -1,11 +1,11 @@
 // DescribeUserScramCredentials: the mechanisms of the stored users. Users of files are not listed.
-#include "protocol/describe_user_scram_credentials.h"
+#include "protocol/messages/describe_user_scram_credentials.h"
 
 #include <map>
 #include <string>
 
 #include "api/common.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 
 namespace taffrail::handlers {
 

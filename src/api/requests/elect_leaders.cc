@@ -1,13 +1,13 @@
 // ElectLeaders: the current leader of each partition transfers leadership to the first replica.
-#include "protocol/elect_leaders.h"
+#include "protocol/messages/elect_leaders.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
 #include "api/common.h"
-#include "api/pace.h"
-#include "controller/setting_keys.h"
+#include "api/routing/pace.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail::handlers {
 

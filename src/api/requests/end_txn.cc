@@ -1,8 +1,8 @@
 // EndTxn is answered once the outcome is committed. The markers follow while the client goes on.
-#include "protocol/end_txn.h"
+#include "protocol/messages/end_txn.h"
 
 #include "api/common.h"
-#include "api/transactions.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

@@ -1,6 +1,6 @@
-#include "protocol/expire_delegation_token.h"
+#include "protocol/messages/expire_delegation_token.h"
 
-#include "api/delegation_tokens.h"
+#include "api/access/delegation_tokens.h"
 
 namespace taffrail::handlers {
 

@@ -5,18 +5,18 @@
 // Where replica.selector.class says so, a leader sends a consumer that names its rack to a replica
 // there, and replicas that do not lead answer consumers up to what they know to be committed
 // (KIP-392).
-#include "protocol/fetch.h"
+#include "protocol/messages/fetch.h"
 
 #include <algorithm>
 #include <optional>
 #include <set>
 
-#include "api/access.h"
+#include "api/access/access.h"
+#include "api/access/quotas.h"
 #include "api/common.h"
 #include "api/fetch_sessions.h"
-#include "api/on_partitions.h"
-#include "api/pace.h"
-#include "api/quotas.h"
+#include "api/routing/on_partitions.h"
+#include "api/routing/pace.h"
 #include "base/check.h"
 #include "net/memory_budget.h"
 

@@ -1,11 +1,11 @@
 // FindCoordinator names the leader of the key's partition of __consumer_offsets or
 // __transaction_state. The first question creates the topic.
-#include "protocol/find_coordinator.h"
+#include "protocol/messages/find_coordinator.h"
 
 #include "api/internal_topics.h"
-#include "api/on_groups.h"
-#include "api/pace.h"
-#include "api/transactions.h"
+#include "api/routing/on_groups.h"
+#include "api/routing/pace.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

@@ -1,7 +1,7 @@
-#include "protocol/get_telemetry_subscriptions.h"
+#include "protocol/messages/get_telemetry_subscriptions.h"
 
+#include "api/access/quotas.h"
 #include "api/handler.h"
-#include "api/quotas.h"
 #include "api/telemetry.h"
 
 namespace taffrail::handlers {

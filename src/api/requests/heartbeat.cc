@@ -1,6 +1,6 @@
-#include "protocol/heartbeat.h"
+#include "protocol/messages/heartbeat.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

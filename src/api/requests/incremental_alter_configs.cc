@@ -1,4 +1,4 @@
-#include "protocol/incremental_alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -7,8 +7,8 @@
 
 #include "api/altered_configs.h"
 #include "api/quorum.h"
-#include "controller/config_layers.h"
-#include "controller/deletion_settings.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/deletion_settings.h"
 
 namespace taffrail::handlers {
 namespace {

@@ -1,7 +1,7 @@
-#include "protocol/init_producer_id.h"
+#include "protocol/messages/init_producer_id.h"
 
 #include "api/common.h"
-#include "api/transactions.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

@@ -1,8 +1,8 @@
 // JoinGroup is answered when the phase ends in which members join, which may take as long as the
 // slowest of them.
-#include "protocol/join_group.h"
+#include "protocol/messages/join_group.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

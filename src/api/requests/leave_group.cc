@@ -1,6 +1,6 @@
-#include "protocol/leave_group.h"
+#include "protocol/messages/leave_group.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

@@ -1,4 +1,4 @@
-#include "protocol/list_config_resources.h"
+#include "protocol/messages/list_config_resources.h"
 
 #include <algorithm>
 

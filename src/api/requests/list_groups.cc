@@ -1,9 +1,9 @@
-#include "protocol/list_groups.h"
+#include "protocol/messages/list_groups.h"
 
 #include <algorithm>
 #include <cctype>
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

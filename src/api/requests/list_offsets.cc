@@ -1,8 +1,8 @@
-#include "protocol/list_offsets.h"
+#include "protocol/messages/list_offsets.h"
 
 #include "api/cached_records.h"
 #include "api/common.h"
-#include "api/pace.h"
+#include "api/routing/pace.h"
 #include "net/memory_budget.h"
 
 namespace taffrail::handlers {

@@ -1,4 +1,4 @@
-#include "protocol/list_partition_reassignments.h"
+#include "protocol/messages/list_partition_reassignments.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "protocol/list_transactions.h"
+#include "protocol/messages/list_transactions.h"
 
 #include <algorithm>
 #include <array>
@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "api/items.h"
-#include "api/pace.h"
-#include "api/transactions.h"
+#include "api/routing/pace.h"
+#include "api/routing/transactions.h"
 #include "regex/regex.h"
 
 namespace taffrail::handlers {

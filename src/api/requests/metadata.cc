@@ -1,13 +1,13 @@
 // Metadata: the image of group 0, with leaders as their pushes tell and addresses of the listener
 // that was asked.
-#include "protocol/metadata.h"
+#include "protocol/messages/metadata.h"
 
-#include "api/access.h"
+#include "api/access/access.h"
 #include "api/common.h"
 #include "api/first_use.h"
 #include "api/items.h"
-#include "api/pace.h"
-#include "api/partition_view.h"
+#include "api/routing/pace.h"
+#include "api/routing/partition_view.h"
 #include "base/internal_topics.h"
 #include "runtime/log.h"
 

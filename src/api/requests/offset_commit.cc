@@ -1,4 +1,4 @@
-#include "protocol/offset_commit.h"
+#include "protocol/messages/offset_commit.h"
 
 #include "api/offset_commits.h"
 

@@ -1,8 +1,8 @@
-#include "protocol/offset_delete.h"
+#include "protocol/messages/offset_delete.h"
 
 #include <map>
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

@@ -1,13 +1,13 @@
 // OffsetFetch: how far groups have read.
-#include "protocol/offset_fetch.h"
+#include "protocol/messages/offset_fetch.h"
 
 #include <algorithm>
 #include <map>
 
-#include "api/groups.h"
-#include "api/repeated_topics.h"
+#include "api/routing/groups.h"
+#include "api/routing/repeated_topics.h"
 #include "api/topic_checks.h"
-#include "protocol/commit_age.h"
+#include "protocol/messages/commit_age.h"
 
 namespace taffrail::handlers {
 

@@ -1,4 +1,4 @@
-#include "protocol/offset_for_leader_epoch.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
 
 #include "api/common.h"
 

@@ -1,9 +1,9 @@
 // Produce: in order, each partition's batch is checked and appended; then, in another fiber,
 // the request waits for its acknowledgements while the connection's next one is appended.
-#include "protocol/produce.h"
+#include "protocol/messages/produce.h"
 
 #include "api/common.h"
-#include "api/in_parts.h"
+#include "api/routing/in_parts.h"
 #include "api/topic_checks.h"
 #include "base/check.h"
 #include "base/internal_topics.h"

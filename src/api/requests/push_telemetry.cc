@@ -1,11 +1,11 @@
 // PushTelemetry is checked as Kafka checks it. No metrics were asked for, so any that come are not
 // unpacked or kept.
-#include "protocol/push_telemetry.h"
+#include "protocol/messages/push_telemetry.h"
 
 #include <utility>
 
+#include "api/access/quotas.h"
 #include "api/handler.h"
-#include "api/quotas.h"
 #include "api/telemetry.h"
 
 namespace taffrail::handlers {

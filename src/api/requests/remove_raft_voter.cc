@@ -1,4 +1,4 @@
-#include "protocol/remove_raft_voter.h"
+#include "protocol/messages/remove_raft_voter.h"
 
 #include "api/quorum.h"
 

@@ -1,8 +1,8 @@
-#include "protocol/renew_delegation_token.h"
+#include "protocol/messages/renew_delegation_token.h"
 
 #include <algorithm>
 
-#include "api/delegation_tokens.h"
+#include "api/access/delegation_tokens.h"
 
 namespace taffrail::handlers {
 

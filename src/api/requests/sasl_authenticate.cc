@@ -1,5 +1,5 @@
-// SaslAuthenticate outside a login. api/login.cc answers it during a login.
-#include "protocol/sasl_authenticate.h"
+// SaslAuthenticate outside a login. api/access/login.cc answers it during a login.
+#include "protocol/messages/sasl_authenticate.h"
 
 #include "api/common.h"
 

@@ -1,6 +1,6 @@
-// SaslHandshake, on a listener without SASL or in a session without a time limit. api/login.cc
-// answers the handshakes that begin a login.
-#include "protocol/sasl_handshake.h"
+// SaslHandshake, on a listener without SASL or in a session without a time limit.
+// api/access/login.cc answers the handshakes that begin a login.
+#include "protocol/messages/sasl_handshake.h"
 
 #include "api/common.h"
 

@@ -1,9 +1,9 @@
 // ShareAcknowledge: the work of a ShareFetch that acquires nothing, and leaves the partitions of
 // its session as they are.
-#include "protocol/share_acknowledge.h"
+#include "protocol/messages/share_acknowledge.h"
 
-#include "api/share_request.h"
-#include "api/share_turns.h"
+#include "api/share/request.h"
+#include "api/share/turns.h"
 
 namespace taffrail::handlers {
 

@@ -1,13 +1,13 @@
-// ShareFetch: the member's session (api/share_sessions.h) admits the request and names its
-// partitions. Their queues then take the acknowledgements and give records (api/share_work.h).
-#include "protocol/share_fetch.h"
+// ShareFetch: the member's session (api/share/sessions.h) admits the request and names its
+// partitions. Their queues then take the acknowledgements and give records (api/share/work.h).
+#include "protocol/messages/share_fetch.h"
 
 #include <algorithm>
 
+#include "api/access/quotas.h"
 #include "api/common.h"
-#include "api/quotas.h"
-#include "api/share_request.h"
-#include "api/share_turns.h"
+#include "api/share/request.h"
+#include "api/share/turns.h"
 
 namespace taffrail::handlers {
 

@@ -1,4 +1,4 @@
-#include "protocol/share_group_describe.h"
+#include "protocol/messages/share_group_describe.h"
 
 #include "api/group_descriptions.h"
 

@@ -1,6 +1,6 @@
-#include "protocol/share_group_heartbeat.h"
+#include "protocol/messages/share_group_heartbeat.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

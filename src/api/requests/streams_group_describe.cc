@@ -1,4 +1,4 @@
-#include "protocol/streams_group_describe.h"
+#include "protocol/messages/streams_group_describe.h"
 
 #include "api/group_descriptions.h"
 

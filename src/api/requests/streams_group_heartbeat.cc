@@ -1,10 +1,10 @@
-#include "protocol/streams_group_heartbeat.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 
 #include <fmt/core.h>
 
-#include "api/access.h"
-#include "api/groups.h"
+#include "api/access/access.h"
 #include "api/mutations.h"
+#include "api/routing/groups.h"
 #include "base/internal_topics.h"
 #include "runtime/log.h"
 

@@ -1,6 +1,6 @@
-#include "protocol/sync_group.h"
+#include "protocol/messages/sync_group.h"
 
-#include "api/groups.h"
+#include "api/routing/groups.h"
 
 namespace taffrail::handlers {
 

@@ -1,5 +1,5 @@
 // TxnOffsetCommit stages a group's offsets. They count once the transaction's marker commits them.
-#include "protocol/txn_offset_commit.h"
+#include "protocol/messages/txn_offset_commit.h"
 
 #include "api/offset_commits.h"
 

@@ -1,4 +1,4 @@
-#include "protocol/unregister_broker.h"
+#include "protocol/messages/unregister_broker.h"
 
 #include "api/quorum.h"
 

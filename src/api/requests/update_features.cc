@@ -1,4 +1,4 @@
-#include "protocol/update_features.h"
+#include "protocol/messages/update_features.h"
 
 #include "api/common.h"
 

@@ -1,11 +1,11 @@
 // WriteTxnMarkers lets an operator abort a transaction that hangs in a partition (KIP-664).
 // Coordinators have messages of their own, so no request commits anything this way.
-#include "protocol/write_txn_markers.h"
+#include "protocol/messages/write_txn_markers.h"
 
 #include "api/items.h"
-#include "api/on_partitions.h"
-#include "api/pace.h"
-#include "api/transactions.h"
+#include "api/routing/on_partitions.h"
+#include "api/routing/pace.h"
+#include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
 

@@ -8,7 +8,7 @@
 
 #include "admin/access/grants.h"
 #include "cli/with_cluster.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 #include "client/security.h"
 
 namespace taffrail::cli {

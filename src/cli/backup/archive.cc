@@ -7,9 +7,9 @@
 #include <numeric>
 
 #include "base/crc32c.h"
-#include "cli/disk_path.h"
 #include "cli/kafka/image_files.h"
-#include "cli/safeguards.h"
+#include "cli/node/disk_path.h"
+#include "cli/node/safeguards.h"
 #include "posix/output_path.h"
 
 namespace taffrail::cli {

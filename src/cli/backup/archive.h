@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/base/session.h"
-#include "node/lineage.h"
+#include "node/startup/lineage.h"
 #include "settings/node_config.h"
 
 namespace taffrail::cli {

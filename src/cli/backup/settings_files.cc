@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "cli/security/cluster_files.h"
 #include "cli/security/loader.h"
 #include "cli/security/own_certificate.h"

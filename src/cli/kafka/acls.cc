@@ -4,12 +4,12 @@
 #include <array>
 #include <set>
 
-#include "cli/input.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
+#include "cli/records/input.h"
 #include "cli/words.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 
 namespace taffrail::cli {
 namespace {

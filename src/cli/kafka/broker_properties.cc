@@ -5,7 +5,7 @@
 
 #include "cli/kafka/properties.h"
 #include "cli/words.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/setting_keys.h"
 #include "settings/node_settings.h"
 
 namespace taffrail::cli {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cli/kafka/arguments.h"
-#include "client/group_member.h"
-#include "client/producer.h"
+#include "client/consumer/group_member.h"
+#include "client/producer/producer.h"
 
 namespace taffrail::cli {
 

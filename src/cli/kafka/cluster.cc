@@ -7,9 +7,9 @@
 
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "client/cluster_admin.h"
-#include "protocol/api_versions.h"
-#include "protocol/describe_cluster.h"
+#include "client/admin/cluster_admin.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/describe_cluster.h"
 
 namespace taffrail::cli {
 namespace {

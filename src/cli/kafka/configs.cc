@@ -6,13 +6,13 @@
 #include <charconv>
 #include <set>
 
-#include "cli/given_configs.h"
+#include "cli/cluster/given_configs.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/scram_configs.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "client/config_admin.h"
-#include "client/group_admin.h"
+#include "client/admin/config_admin.h"
+#include "client/admin/group_admin.h"
 
 namespace taffrail::cli {
 namespace {

@@ -8,11 +8,11 @@
 #include "cli/kafka/formatter.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "cli/until_stopped.h"
+#include "cli/node/until_stopped.h"
 #include "cli/waiting.h"
 #include "cli/words.h"
-#include "client/consumer_member.h"
-#include "client/group_admin.h"
+#include "client/admin/group_admin.h"
+#include "client/consumer/consumer_member.h"
 
 namespace taffrail::cli {
 namespace {

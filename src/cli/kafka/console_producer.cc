@@ -6,11 +6,11 @@
 #include <array>
 #include <deque>
 
-#include "cli/input.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
+#include "cli/records/input.h"
 #include "cli/waiting.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace taffrail::cli {
 namespace {

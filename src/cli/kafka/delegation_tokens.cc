@@ -6,7 +6,7 @@
 #include "base/base64.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "client/token_admin.h"
+#include "client/admin/token_admin.h"
 
 namespace taffrail::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "cli/kafka/properties.h"
-#include "node/identity.h"
+#include "node/startup/identity.h"
 
 namespace taffrail::cli {
 namespace {

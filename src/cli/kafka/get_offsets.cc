@@ -6,7 +6,7 @@
 
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 namespace taffrail::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/kafka/tool.h"
-#include "client/group_admin.h"
+#include "client/admin/group_admin.h"
 
 namespace taffrail::cli {
 

@@ -6,7 +6,7 @@
 
 #include "cli/kafka/groups.h"
 #include "cli/words.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 namespace taffrail::cli {
 namespace {

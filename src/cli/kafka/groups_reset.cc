@@ -6,7 +6,7 @@
 #include "cli/kafka/groups.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
-#include "cli/place.h"
+#include "cli/records/place.h"
 
 namespace taffrail::cli {
 namespace {

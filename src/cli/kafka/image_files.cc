@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "cli/kafka/java_properties.h"
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 
 namespace taffrail::cli {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/directories.h"
-#include "controller/config_layers.h"
+#include "controller/configs/config_layers.h"
 
 namespace taffrail::cli {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "cli/command.h"
 #include "cli/kafka/settings.h"
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 
 namespace taffrail::cli {
 

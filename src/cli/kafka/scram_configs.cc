@@ -6,7 +6,7 @@
 
 #include "cli/kafka/text.h"
 #include "cli/words.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 #include "security/scram.h"
 
 namespace taffrail::cli {

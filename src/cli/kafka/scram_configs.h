@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/given_configs.h"
+#include "cli/cluster/given_configs.h"
 #include "cli/kafka/tool.h"
 
 namespace taffrail::cli {

@@ -3,8 +3,8 @@
 
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
-#include "cli/safeguards.h"
-#include "cli/serve.h"
+#include "cli/node/safeguards.h"
+#include "cli/node/serve.h"
 
 namespace taffrail::cli {
 namespace {

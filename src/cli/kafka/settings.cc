@@ -11,8 +11,8 @@
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
-#include "controller/config_layers.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include "cli/kafka/directories.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
-#include "cli/serve.h"
+#include "cli/node/serve.h"
 
 namespace taffrail::cli {
 namespace {

@@ -8,8 +8,8 @@
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
-#include "client/admin.h"
-#include "protocol/list_partition_reassignments.h"
+#include "client/admin/admin.h"
+#include "protocol/messages/list_partition_reassignments.h"
 
 namespace taffrail::cli {
 namespace {

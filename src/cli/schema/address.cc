@@ -13,7 +13,7 @@
 #include "cli/security/sources.h"
 #include "cli/with_cluster.h"
 #include "cli/words.h"
-#include "client/cluster_admin.h"
+#include "client/admin/cluster_admin.h"
 #include "client/security.h"
 #include "security/exposure.h"
 

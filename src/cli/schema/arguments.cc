@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "cli/input.h"
 #include "cli/kafka/text.h"
+#include "cli/records/input.h"
 #include "cli/words.h"
 
 namespace taffrail::cli {

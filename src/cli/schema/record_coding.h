@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "cli/record_format.h"
-#include "cli/record_input.h"
+#include "cli/records/record_format.h"
+#include "cli/records/record_input.h"
 #include "cli/subcommand.h"
 
 namespace taffrail::client {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "cli/node_file.h"
+#include "cli/node/node_file.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/login_modules.h"
 #include "cli/security/node_security.h"

@@ -1,7 +1,7 @@
 #include <fmt/core.h>
 
 #include "controller/command_table.h"
-#include "controller/rewinds.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail {
 

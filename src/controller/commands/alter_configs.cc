@@ -7,16 +7,16 @@
 #include <map>
 #include <set>
 
-#include "controller/balancing.h"
+#include "controller/balance/balancing.h"
+#include "controller/balance/required_moves.h"
+#include "controller/balance/retiring.h"
 #include "controller/command_table.h"
-#include "controller/config_layers.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/features.h"
+#include "controller/configs/group_configs.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/coordinator_partitions.h"
-#include "controller/features.h"
-#include "controller/group_configs.h"
-#include "controller/required_moves.h"
-#include "controller/retiring.h"
-#include "controller/rewinds.h"
-#include "controller/setting_keys.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail {
 

@@ -4,10 +4,10 @@
 #include <expected>
 #include <set>
 
-#include "controller/assignments.h"
-#include "controller/balancing.h"
+#include "controller/balance/balancing.h"
+#include "controller/balance/required_moves.h"
 #include "controller/command_table.h"
-#include "controller/required_moves.h"
+#include "controller/image/assignments.h"
 #include "controller/roles.h"
 
 namespace taffrail {

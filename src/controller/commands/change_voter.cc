@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "controller/command_table.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail {
 

@@ -4,13 +4,13 @@
 
 #include "base/check.h"
 #include "base/internal_topics.h"
-#include "controller/assignments.h"
+#include "controller/balance/new_partitions.h"
+#include "controller/balance/required_moves.h"
 #include "controller/command_table.h"
+#include "controller/configs/features.h"
 #include "controller/coordinator_partitions.h"
-#include "controller/features.h"
-#include "controller/new_partitions.h"
-#include "controller/required_moves.h"
-#include "controller/rewinds.h"
+#include "controller/image/assignments.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail {
 

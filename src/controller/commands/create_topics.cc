@@ -7,11 +7,11 @@
 #include <set>
 
 #include "base/check.h"
-#include "controller/assignments.h"
+#include "controller/balance/new_partitions.h"
 #include "controller/command_table.h"
-#include "controller/new_partitions.h"
+#include "controller/configs/setting_keys.h"
+#include "controller/image/assignments.h"
 #include "controller/roles.h"
-#include "controller/setting_keys.h"
 
 namespace taffrail {
 

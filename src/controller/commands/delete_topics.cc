@@ -6,7 +6,7 @@
 #include <map>
 
 #include "controller/command_table.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 

@@ -1,5 +1,5 @@
 #include "controller/command_table.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 

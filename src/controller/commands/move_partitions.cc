@@ -5,9 +5,9 @@
 #include <map>
 #include <set>
 
-#include "controller/assignments.h"
+#include "controller/balance/new_partitions.h"
 #include "controller/command_table.h"
-#include "controller/new_partitions.h"
+#include "controller/image/assignments.h"
 #include "controller/roles.h"
 
 namespace taffrail {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "consensus/configuration.h"
-#include "controller/assignments.h"
+#include "consensus/raft/configuration.h"
 #include "controller/command_table.h"
-#include "controller/deletion_settings.h"
-#include "controller/features.h"
+#include "controller/configs/deletion_settings.h"
+#include "controller/configs/features.h"
+#include "controller/image/assignments.h"
 #include "controller/roles.h"
 
 namespace taffrail {

@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "controller/command_table.h"
-#include "controller/features.h"
-#include "controller/rewinds.h"
+#include "controller/configs/features.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "controller/command_table.h"
-#include "controller/deletion_settings.h"
-#include "controller/setting_keys.h"
+#include "controller/configs/deletion_settings.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail {
 

@@ -3,9 +3,9 @@
 #include <set>
 
 #include "controller/command_table.h"
-#include "controller/features.h"
+#include "controller/configs/features.h"
+#include "controller/image/rewinds.h"
 #include "controller/newcomers.h"
-#include "controller/rewinds.h"
 
 namespace taffrail {
 

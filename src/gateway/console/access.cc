@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "admin/access/rules.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 #include "client/security.h"
 #include "gateway/records/brokers.h"
 

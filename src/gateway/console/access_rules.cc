@@ -8,7 +8,7 @@
 #include "admin/access/grants.h"
 #include "admin/access/rules.h"
 #include "base/ip_address.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 #include "gateway/console/access.h"
 #include "gateway/console/paging.h"
 #include "security/identity.h"

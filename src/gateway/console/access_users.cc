@@ -5,8 +5,8 @@
 #include <map>
 
 #include "admin/access/users.h"
-#include "client/access_admin.h"
-#include "client/config_admin.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/config_admin.h"
 #include "gateway/console/access.h"
 #include "gateway/console/paging.h"
 #include "security/identity.h"

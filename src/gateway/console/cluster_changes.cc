@@ -6,7 +6,7 @@
 
 #include "admin/deletion.h"
 #include "base/nearest_name.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/records/brokers.h"
 #include "partition/topic_config.h"

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <map>
 
-#include "admin/health.h"
+#include "admin/health/health.h"
 #include "admin/throughput.h"
-#include "client/access_admin.h"
+#include "client/admin/access_admin.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/records/brokers.h"
 

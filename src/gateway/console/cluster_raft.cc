@@ -1,5 +1,5 @@
 // The Raft state of a partition, and of the cluster's metadata.
-#include "admin/raft_state.h"
+#include "admin/health/raft_state.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/records/brokers.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "gateway/call.h"
-#include "protocol/list_offsets.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::gateway {
 namespace {

@@ -1,8 +1,8 @@
 #include "gateway/records/committed_offsets.h"
 
-#include "client/group_offsets.h"
+#include "client/consumer/group_offsets.h"
 #include "gateway/records/brokers.h"
-#include "protocol/offset_commit.h"
+#include "protocol/messages/offset_commit.h"
 
 namespace taffrail::gateway {
 namespace {

@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "client/group_member.h"
+#include "client/consumer/group_member.h"
 #include "gateway/records/committed_offsets.h"
 #include "gateway/records/decoder.h"
 #include "regex/regex.h"

@@ -6,7 +6,7 @@
 #include <cstring>
 
 #include "base/schema_id.h"
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/decoder.h"
 #include "query/expressions.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/handlers.h"
 

@@ -3,7 +3,7 @@
 // for which there is no memory is put back, and is read again when its turn has come.
 #include <algorithm>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "gateway/records/scan.h"
 
 namespace taffrail::gateway {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <numeric>
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 #include "gateway/records/brokers.h"
-#include "protocol/fetch.h"
+#include "protocol/messages/fetch.h"
 
 namespace taffrail::gateway {
 namespace {

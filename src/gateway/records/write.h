@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "gateway/caller.h"
 
 namespace taffrail::gateway {

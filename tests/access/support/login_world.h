@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "access/support/keys.h"
-#include "protocol/describe_cluster.h"
+#include "protocol/messages/describe_cluster.h"
 #include "security/scram.h"
 
 namespace taffrail::test {

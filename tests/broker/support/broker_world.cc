@@ -1,7 +1,7 @@
 #include "broker/support/broker_world.h"
 
 #include "base/crc32c.h"
-#include "controller/cluster_image.h"
+#include "controller/image/cluster_image.h"
 
 namespace taffrail::test {
 

@@ -2,7 +2,7 @@
 
 #include "coordinator/kinds.h"
 #include "group/service.h"
-#include "node/shard.h"
+#include "node/shard/shard.h"
 
 namespace taffrail::test {
 

@@ -5,23 +5,23 @@
 #include <string>
 #include <string_view>
 
-#include "api/leaders.h"
+#include "api/routing/leaders.h"
 #include "base/check.h"
-#include "consensus/configuration.h"
-#include "consensus/heartbeat.h"
-#include "consensus/wire.h"
-#include "controller/cluster_image.h"
+#include "consensus/raft/configuration.h"
+#include "consensus/raft/heartbeat.h"
+#include "consensus/raft/wire.h"
 #include "controller/commands.h"
+#include "controller/image/cluster_image.h"
 #include "controller/trash_messages.h"
 #include "group/table.h"
 #include "net/peer_wire.h"
-#include "node/founding.h"
-#include "node/identity.h"
+#include "node/startup/founding.h"
+#include "node/startup/identity.h"
 #include "partition/command.h"
-#include "partition/producers.h"
+#include "partition/producers/producers.h"
 #include "queue/table.h"
-#include "storage/segment.h"
-#include "storage/wal_format.h"
+#include "storage/segment/segment.h"
+#include "storage/wal/format.h"
 
 namespace taffrail {
 namespace {

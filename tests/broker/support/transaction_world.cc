@@ -1,6 +1,6 @@
 #include "broker/support/transaction_world.h"
 
-#include "client/fetched.h"
+#include "client/consumer/fetched.h"
 
 namespace taffrail::test {
 

@@ -16,7 +16,7 @@
 #include "net/server.h"
 #include "protocol/api.h"
 #include "protocol/errors.h"
-#include "protocol/fetch.h"
+#include "protocol/messages/fetch.h"
 #include "sim/world/world.h"
 
 namespace taffrail::client::test {

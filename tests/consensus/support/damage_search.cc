@@ -8,7 +8,7 @@
 #include <sstream>
 
 #include "base/random.h"
-#include "consensus/membership.h"
+#include "consensus/raft/membership.h"
 
 namespace taffrail::testing {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/invariants.h"
+#include "consensus/raft/invariants.h"
 #include "consensus/support/test_node.h"
 
 namespace taffrail::testing {

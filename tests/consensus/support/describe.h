@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "consensus/effects.h"
+#include "consensus/raft/effects.h"
 
 namespace taffrail::testing {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "consensus/invariants.h"
+#include "consensus/raft/invariants.h"
 #include "consensus/support/test_node.h"
 
 namespace taffrail::testing {

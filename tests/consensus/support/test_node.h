@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "consensus/invariants.h"
-#include "consensus/raft.h"
+#include "consensus/raft/invariants.h"
+#include "consensus/raft/raft.h"
 
 namespace taffrail::testing {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "controller/balance_step.h"
-#include "controller/features.h"
+#include "controller/balance/balance_step.h"
+#include "controller/configs/features.h"
 #include "controller/support/small_cluster.h"
 
 namespace taffrail {

@@ -1,7 +1,7 @@
 // A bench for share groups: its coordinator's orders are kept, and the test delivers them.
 #pragma once
 
-#include "group/queue_orders.h"
+#include "group/share/queue_orders.h"
 #include "group/support/consumer.h"
 
 namespace taffrail::group::test {

@@ -3,7 +3,7 @@
 
 #include <deque>
 
-#include "partition/queues.h"
+#include "partition/queues/queues.h"
 #include "partition/support/partition_world.h"
 
 namespace taffrail::test {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "partition/transactions.h"
+#include "partition/producers/transactions.h"
 #include "record/builder.h"
 #include "record/control.h"
 

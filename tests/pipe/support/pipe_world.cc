@@ -1,6 +1,6 @@
 #include "pipe/support/pipe_world.h"
 
-#include "client/group_admin.h"
+#include "client/admin/group_admin.h"
 #include "pipe/pipe.h"
 #include "sim/kafka/cluster.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "pipe/options.h"
 #include "pipe/transform.h"
 #include "sim/world/world.h"

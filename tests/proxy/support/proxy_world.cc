@@ -1,10 +1,10 @@
 #include "proxy/support/proxy_world.h"
 
-#include "client/admin.h"
-#include "client/consumer.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/producer.h"
 #include "gateway/records/committed_offsets.h"
-#include "protocol/delete_records.h"
+#include "protocol/messages/delete_records.h"
 
 namespace taffrail::test {
 namespace {

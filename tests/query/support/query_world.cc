@@ -1,6 +1,6 @@
 #include "query/support/query_world.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "query/spelling.h"
 
 namespace taffrail::test {

@@ -5,7 +5,7 @@
 
 #include <map>
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "query/database.h"
 #include "sim/kafka/cluster.h"
 

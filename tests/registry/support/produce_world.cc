@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "client/consumer.h"
-#include "protocol/list_offsets.h"
+#include "client/consumer/consumer.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::test {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
-#include "protocol/produce.h"
+#include "client/admin/admin.h"
+#include "protocol/messages/produce.h"
 #include "record/builder.h"
 #include "sim/kafka/cluster.h"
 

@@ -3,8 +3,8 @@
 
 #include <gmock/gmock.h>
 
-#include "client/admin.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 #include "gateway/support/gateway_world.h"
 #include "registry/support/registry_examples.h"
 #include "sim/kafka/cluster.h"

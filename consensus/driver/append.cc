@@ -1,0 +1,172 @@
+#include "consensus/driver/append.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "consensus/driver/state.h"
+#include "consensus/driver/throttle.h"
+#include "runtime/limit.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteThrottled("raft.throttle");
+
+// A sender waits while more than this is queued. Catching up leaves less, because heartbeats and
+// live entries have to wait for the bytes that it has queued.
+constexpr ByteCount kLiveWindow = 4_MiB;
+constexpr ByteCount kCatchUpWindow = 1_MiB;
+constexpr ByteCount kCatchUpRequestMin = 128_KiB;
+constexpr ByteCount kProbePayloadMax = 2_MiB;
+
+// Every shard may queue one request beyond the window, so the shards share the size of one.
+ByteCount request_bytes(bool live, ByteCount most, uint32_t shards) {
+  return live ? most : std::min(most, std::max(most / shards, kCatchUpRequestMin));
+}
+
+}  // namespace
+
+void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind kind) {
+  const auto [it, fresh] = senders_.try_emplace({to.node, kind});
+  Sender& sender = it->second;
+  if (fresh && !driver_.stopping)
+    driver_.runtime.spawn(driver_.scope,
+                          fmt::format("raft/{}-{}",
+                                      kind == Kind::kLive      ? "sender"
+                                      : kind == Kind::kCatchUp ? "catch-up"
+                                                               : "throttled",
+                                      to.node.value),
+                          [this, node = to.node, kind, &sender](Task& task) {
+                            run_sender(task, node, kind, sender);
+                          });
+  if (!sender.queued.insert({key, to}).second) return;
+  sender.work.push_back({key, to});
+  sender.wake.notify_one();
+}
+
+void AppendSenders::run_sender(Task& task, BrokerId node, Kind kind, Sender& sender) {
+  const ByteCount window = kind == Kind::kLive ? kLiveWindow : kCatchUpWindow;
+  while (!task.cancelled()) {
+    if (sender.work.empty()) {
+      if (!sender.wake.wait(task)) return;
+      continue;
+    }
+    const auto [key, to] = sender.work.front();
+    sender.work.pop_front();
+    sender.queued.erase({key, to});
+    // Without a link there is nobody to send to; on_link makes Raft ask again.
+    if (!driver_.peers.connected(node)) continue;
+    if (kind == Kind::kThrottled) {
+      if (!send_throttled(task, key, to)) return;
+    } else if (throttled_rate(key, to)) {
+      enqueue(key, to, Kind::kThrottled);
+      continue;
+    } else if (ByteCount budget = UINT64_MAX; send_next(task, key, to, kind, budget)) {
+      want(key, to);
+    }
+    if (!driver_.peers.await_space(task, node, window)) return;
+  }
+}
+
+std::optional<ByteCount> AppendSenders::throttled_rate(const PartitionKey& key,
+                                                       const ReplicaId& to) {
+  if (driver_.owner.throttle == nullptr) return std::nullopt;
+  const RaftGroupState* g = driver_.find(key);
+  if (g == nullptr || g->raft.configuration().is_voter(to)) return std::nullopt;
+  const auto plan = g->raft.next_append(to);
+  if (!plan || plan->first > g->raft.commit()) return std::nullopt;
+  const auto limit = driver_.owner.throttle->limit_of({key, driver_.self.node, to.node});
+  if (!limit || (limit->spares_new_entries && plan->first >= g->raft.log().configuration_index()))
+    return std::nullopt;
+  return limit->bytes_per_second;
+}
+
+// A replica that has to wait goes to the end of the queue, because the next may have other limits.
+Result<> AppendSenders::send_throttled(Task& task, const PartitionKey& key, const ReplicaId& to) {
+  const std::optional<ByteCount> rate = throttled_rate(key, to);
+  if (!rate) {
+    want(key, to);
+    return {};
+  }
+  const ReplicaThrottle::Copy copy{key, driver_.self.node, to.node};
+  if (const Duration wait = driver_.owner.throttle->charge(task, copy, 0); wait > Duration{}) {
+    driver_.runtime.note(kNoteThrottled, [&](Note& note) {
+      note.says("delays the entries of {} for n{}, which is throttled to {} bytes a second",
+                key.text(), to.node.value, *rate)
+          .about(subject::log(key.text()));
+    });
+    enqueue(key, to, Kind::kThrottled);
+    return driver_.runtime.sleep_for(task, std::min(wait, ReplicaThrottle::kPoll));
+  }
+  ByteCount bytes = *rate / 10 + 1;
+  if (send_next(task, key, to, Kind::kThrottled, bytes)) enqueue(key, to, Kind::kThrottled);
+  if (bytes > 0) (void)driver_.owner.throttle->charge(task, copy, bytes);
+  return {};
+}
+
+// One request; true if there is more. Between the plan and the request the log is read, perhaps
+// from the disk, and everything may change: make_append() checks the plan again.
+bool AppendSenders::send_next(Task& task, const PartitionKey& key, const ReplicaId& to, Kind kind,
+                              ByteCount& budget) {
+  const ByteCount allowed = std::exchange(budget, 0);
+  RaftGroupState* g = driver_.find(key);
+  if (g == nullptr || !g->quarantine.empty()) return false;
+  const uint64_t incarnation = g->incarnation;
+  const auto plan = g->raft.next_append(to);
+  if (!plan) return false;
+  std::vector<Entry> entries;
+  if (plan->last >= plan->first) {
+    // Reading old entries must not hold up the fiber that sends live ones.
+    if (kind == Kind::kLive && plan->first <= g->raft.commit()) {
+      enqueue(key, to, Kind::kCatchUp);
+      return false;
+    }
+    const ByteCount bytes = request_bytes(kind == Kind::kLive, driver_.options.append_bytes_max,
+                                          driver_.runtime.shard_count());
+    const size_t most = std::min<size_t>(driver_.options.append_entries_max,
+                                         static_cast<size_t>(plan->last - plan->first) + 1);
+    Result<std::vector<Entry>> read = [&] {
+      const GroupUse use(g->uses);
+      return g->log.read_entries(task, plan->first, std::min(bytes, allowed), most);
+    }();
+    g = driver_.find(key, incarnation);
+    if (g == nullptr || !g->quarantine.empty()) return false;
+    // Even an empty probe tells the follower what is committed, and it serves only that for
+    // repairs.
+    if (!read && read.error().code == Errc::kCorrupt && plan->probe) read = std::vector<Entry>{};
+    if (!read) {
+      if (read.error().code == Errc::kCancelled) return false;
+      // The log moved on under the plan (its start, or a truncation): Raft plans again.
+      // Raft hears of a repair's new start only once that is durable, and asks again then.
+      if (read.error().code == Errc::kOutOfRange) {
+        const auto again = g->raft.next_append(to);
+        return again && again->first >= g->log.first_index();
+      }
+      driver_.runtime.log().error("raft", "{}: cannot read entry {} for broker {}: {}",
+                                  g->log.name(), plan->first.value, to.node.value,
+                                  read.error().text());
+      return false;
+    }
+    entries = *std::move(read);
+    // A probe is repeated after a timeout, which a large entry may need for its way alone.
+    if (plan->probe && !entries.empty() &&
+        entries.front().payload.size() >
+            drawn_limit(driver_.runtime, "raft.probe", kProbePayloadMax, 0))
+      entries.clear();
+  }
+  std::vector<EntryMeta> metas;
+  metas.reserve(entries.size());
+  for (const Entry& entry : entries) metas.push_back(entry.meta);
+  const auto request = g->raft.make_append(*plan, metas, driver_.runtime.now());
+  driver_.deadlines.update(*g);
+  if (request) {
+    driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
+    driver_.outbox.send(key, to, *request, entries);
+    for (const Entry& entry : entries) budget += entry.payload.size();
+  }
+  return g->raft.next_append(to).has_value();
+}
+
+}  // namespace taffrail

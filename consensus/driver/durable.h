@@ -1,0 +1,38 @@
+// Holds back votes, acknowledgements and persist marks until the write-ahead log has synced the
+// frames that they depend on.
+#pragma once
+
+#include <deque>
+#include <variant>
+
+#include "consensus/driver/group.h"
+
+namespace taffrail {
+
+class DurableQueue {
+ public:
+  explicit DurableQueue(DriverState& driver) : driver_(driver) {}
+
+  /// Sends the message once all that the group has written so far is durable.
+  void send_once_durable(RaftGroupState& g, const effect::SendOnceDurable& message);
+  /// Has Raft::on_persisted() called once all that the group has written so far is durable.
+  void mark(RaftGroupState& g);
+  /// Carries out everything that waited for `sequence` or an earlier one.
+  void on_durable(WalSequence sequence);
+
+ private:
+  struct Pending {
+    WalSequence sequence;
+    PartitionKey key;
+    uint64_t incarnation = 0;
+    Term term;  ///< A message is dropped if this term has ended.
+    std::variant<Raft::PersistMark, effect::SendOnceDurable> what;
+  };
+  void release_if_durable();
+
+  DriverState& driver_;
+  std::deque<Pending> pending_;  ///< In the order of the write-ahead log.
+  bool releasing_ = false;       ///< on_durable() is running.
+};
+
+}  // namespace taffrail

@@ -1,0 +1,30 @@
+// Reads what is left of a damaged compacted file, so that an unclean election can merge the files
+// of all replicas.
+#pragma once
+
+#include <vector>
+
+#include "consensus/driver/driver.h"
+
+namespace taffrail {
+
+/// A part of a compacted file without damage. It is empty if the file has no further such part.
+struct IntactRun {
+  Offset clean_point;  ///< The end of the whole file.
+  /// The file has no other batch in the offsets [first, end) than those of `entries`.
+  Offset first;
+  Offset end;
+  std::vector<Entry> entries = {};
+};
+
+/// The first run from the offset `from` on. It ends with a chunk at the latest. Errors: kIo,
+/// kCancelled.
+Result<IntactRun> read_intact_run(Task& task, const CompactedFile& file, Offset from);
+
+/// The "intact" service.
+Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& body);
+/// Calls that service. Errors: as PeerChannel::call; kCorrupt if the response is invalid.
+Result<IntactRun> call_for_intact_run(Task& task, DriverState& driver, BrokerId node,
+                                      const PartitionKey& key, Offset from);
+
+}  // namespace taffrail

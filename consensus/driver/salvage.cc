@@ -1,0 +1,383 @@
+#include "consensus/driver/salvage.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/key_bytes.h"
+#include "consensus/driver/state.h"
+#include "consensus/driver/unclean.h"
+#include "record/batch.h"
+
+namespace taffrail {
+namespace {
+
+constexpr size_t kSalvagedEntriesMax = 65'536;
+constexpr Duration kSalvageTimeout = 5_s;
+
+auto may_repair(const ReplicaId& other) {
+  return fail(Errc::kBusy,
+              fmt::format("broker {} may still repair the damage, so nothing more is given up",
+                          other.node.value));
+}
+
+// A replica that is in quarantine, or not open yet, refuses with the same code.
+bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
+  return !answer && answer.error().code == Errc::kNotLeader &&
+         answer.error().message.contains("snapshot is damaged");
+}
+
+bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
+  const auto theirs =
+      g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout, LogIndex(0));
+  if (!theirs || !theirs->compacted) return false;
+  const Result<Slice> chunk = call_for_chunk(task, g.driver, g.key, *theirs, LogIndex(0));
+  return !chunk && chunk.error().code == Errc::kCorrupt;
+}
+
+bool has_damaged_entries(Task& task, RaftGroupState& g, const ReplicaId& other, LogIndex first,
+                         LogIndex end) {
+  while (first < end) {
+    const Result<Slice> answer = call_for_entries(task, g.driver, other.node, g.key, first, end);
+    if (!answer) return answer.error().code == Errc::kCorrupt;
+    const Result<std::vector<Entry>> entries = decode_entries(*answer);
+    if (!entries || entries->empty()) return false;
+    first = first + static_cast<int64_t>(entries->size());
+  }
+  return false;
+}
+
+// A replica that ends among the terms which a hole hides cannot be told what is committed. Its
+// entries count only if their term proves them to be this log's (check_same_history).
+Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const ReplicaId& other,
+                                    LogIndex first, LogIndex end) {
+  ByteWriter question;
+  write_key(question, g.key);
+  question.i64(first.value);
+  question.i64(end.value);
+  question.u8(1);
+  return g.driver.peers.call(task, other.node, "entries", {Slice(question.view())},
+                             g.driver.runtime.now() + kSalvageTimeout);
+}
+
+// The batches from `first` on that are intact in the damaged compacted file of `other`. Compaction
+// keeps a batch's index, offsets and producer. An empty batch may stand for a marker, and ends the
+// result.
+Result<std::vector<Entry>> read_compacted_copies(Task& task, RaftGroupState& g,
+                                                 const ReplicaId& other, LogIndex first,
+                                                 LogIndex end) {
+  Offset from = g.log.prefix_offset();
+  LogIndex hole = first;
+  for (const auto& [begin, after] : g.log.holes())
+    if (begin <= first && first < after) hole = begin;
+  if (const Result<EntryMeta> before = g.log.read_meta(task, hole - 1))
+    from = before->next_offset();
+  for (std::vector<Entry> copies;;) {
+    Result<IntactRun> run = call_for_intact_run(task, g.driver, other.node, g.key, from);
+    // Versions before 0.5 have no such service.
+    if (!run && run.error().code == Errc::kNotFound) return copies;
+    if (!run) return may_repair(other);
+    for (Entry& entry : run->entries) {
+      if (entry.meta.index < first) continue;
+      const Result<BatchView> batch = BatchView::parse(entry.payload);
+      if (entry.meta.index != first + std::ssize(copies) || entry.meta.index >= end || !batch ||
+          batch->record_count() == 0)
+        return copies;
+      copies.push_back(std::move(entry));
+    }
+    if (!copies.empty() || run->first == run->end) return copies;
+    from = run->end;
+  }
+}
+
+// How many of `entries` can follow `before` at the beginning of the gap. The log knows all of its
+// memberships, so a membership in the gap belongs to another history.
+size_t count_fitting(const RaftGroupState& g, const LogGap& gap, EntryMeta before,
+                     std::span<const Entry> entries) {
+  size_t count = 0;
+  for (const Entry& entry : entries) {
+    const EntryMeta& meta = entry.meta;
+    if (meta.index != before.index + 1 || meta.index >= gap.end ||
+        meta.base_offset != before.next_offset() || meta.offset_count < 0 ||
+        meta.offset_count > gap.next_offset - meta.base_offset ||
+        (meta.index + 1 == gap.end && meta.next_offset() != gap.next_offset) ||
+        meta.term < before.term || meta.term > gap.term || meta.kind == EntryKind::kConfig ||
+        g.raft.log().term_at(meta.index).value_or(meta.term) != meta.term)
+      break;
+    before = meta;
+    ++count;
+  }
+  return count;
+}
+
+}  // namespace
+
+Salvage::Salvage(RaftGroupState& group, std::vector<ReplicaId> others)
+    : g_(group), term_(group.raft.term()), others_(std::move(others)) {}
+
+Result<> Salvage::check_leads() const {
+  if (g_.driver.find(g_.key, g_.incarnation) == nullptr || g_.raft.role() != Role::kLeader ||
+      g_.raft.term() != term_)
+    return fail(Errc::kBusy, "the leader has changed; order the election again");
+  for (const ReplicaId& other : others_)
+    if (!g_.driver.peers.connected(other.node))
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} may hold the damaged data; it must be running, or be "
+                              "replaced by a node with an empty disk",
+                              other.node.value));
+  return {};
+}
+
+bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
+  return std::ranges::any_of(g_.raft.progress(), [&](const Progress& progress) {
+    return progress.replica == other && progress.match >= index;
+  });
+}
+
+// A hole is a whole chunk, but each of its entries has a checksum of its own.
+Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, LogIndex end) {
+  TRY(check_leads());
+  Result<std::vector<Entry>> own =
+      g_.log.read_entries(task, first, 1_MiB, static_cast<size_t>(end - first));
+  if (!own && end - first > 1) own = g_.log.read_entries(task, first, 1, 1);
+  if (own || own.error().code != Errc::kCorrupt) return own;
+  for (const Entry& config : g_.log.configs())
+    if (config.meta.index == first) return std::vector{config};
+  for (const ReplicaId& other : others_) {
+    Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
+    TRY(check_leads());
+    const bool stored = has_stored(other, first);
+    if (!answer && answer.error().code == Errc::kUnavailable && !stored) {
+      // A broker that is stopping gives the same error, so only the end of its log is proof.
+      const auto theirs = call_for_log_end(task, g_.driver, other.node, g_.key);
+      TRY(check_leads());
+      if (!theirs) return may_repair(other);
+      if (!*theirs || (*theirs)->last.index < first) continue;
+      answer = call_for_held_entries(task, g_, other, first, end);
+      TRY(check_leads());
+      // Versions before 0.5 refuse this request with the code that otherwise means damage.
+      if (!answer && answer.error().message.contains("request for entries is malformed"))
+        return may_repair(other);
+    }
+    const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
+                              has_damaged_compacted_file(task, g_, other);
+    if (answer || is_compacted) {
+      std::vector<Entry> entries = TRY(answer ? decode_entries(*answer)
+                                              : read_compacted_copies(task, g_, other, first, end));
+      TRY(check_leads());
+      // A later leader may have replaced only the last of its uncommitted entries.
+      while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
+        entries.pop_back();
+      if (!entries.empty()) return entries;
+      continue;
+    }
+    if (answer.error().code != Errc::kCorrupt) return may_repair(other);
+  }
+  return std::vector<Entry>{};
+}
+
+Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogIndex end) {
+  std::vector<Entry> all;
+  for (ByteCount bytes = 0; first < end && bytes < 1_MiB && all.size() < kSalvagedEntriesMax;) {
+    std::vector<Entry> entries = TRY(read_anywhere(task, first, end));
+    if (entries.empty()) break;
+    first = entries.back().meta.index + 1;
+    for (Entry& entry : entries) {
+      bytes += entry.payload.size();
+      all.push_back(std::move(entry));
+    }
+  }
+  return all;
+}
+
+// Unknown terms count as that of the next entry. With a lower one, a follower's uncommitted entry
+// of that term could pass for the replacement (I-R3).
+Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
+  Log& log = g_.log;
+  Result<EntryMeta> meta = log.read_meta(task, first);
+  if (meta)
+    return LogGap{first,      first + 1,          meta->base_offset, meta->next_offset(),
+                  meta->term, meta->max_timestamp};
+  Offset base = log.prefix_offset();
+  if (first > log.first_index()) base = TRY(log.read_meta(task, first - 1)).next_offset();
+  for (LogIndex end = first + 1; !meta && meta.error().code == Errc::kCorrupt; ++end) {
+    if (end > log.last_index()) return LogGap{first, end, base, log.next_offset(), log.last().term};
+    const std::vector<Entry> entries = TRY(read_anywhere(task, end, end + 1));
+    meta = entries.empty() ? log.read_meta(task, end) : entries.front().meta;
+    if ((end - first) % 1024 == 0) task.scheduler().yield(task);
+  }
+  const EntryMeta next = TRY(std::move(meta));
+  // A replica whose log ends with the gap recognises it by that term.
+  const Term term = g_.raft.log().term_at(next.index - 1).value_or(next.term);
+  return LogGap{first, next.index, base, next.base_offset, term, next.max_timestamp};
+}
+
+// The result is empty if that replica lacks the first entry, or cannot read it.
+Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& other, LogIndex first,
+                                              LogIndex end) {
+  const Result<Slice> answer = call_for_held_entries(task, g_, other, first, end);
+  TRY(check_leads());
+  if (answer) return decode_entries(*answer);
+  if (answer.error().code == Errc::kTimedOut) return may_repair(other);
+  return std::vector<Entry>{};
+}
+
+// Nothing proves that these entries were committed: a later leader may have replaced the last few.
+// They are taken as a survivor's are when a majority is lost, unless that log differs before them.
+Result<std::vector<Entry>> Salvage::read_unconfirmed(Task& task, const LogGap& gap) {
+  Log& log = g_.log;
+  const bool has_header = log.read_meta(task, gap.first).has_value();
+  EntryMeta before{log.prefix().index, log.prefix().term, EntryKind::kNoop, gap.base_offset};
+  if (gap.first > log.first_index()) {
+    const Result<EntryMeta> meta = log.read_meta(task, gap.first - 1);
+    // That is an earlier hole, which is filled first.
+    if (!meta && meta.error().code == Errc::kCorrupt) return std::vector<Entry>{};
+    before = TRY(meta);
+  }
+  std::vector<Entry> best;
+  for (const ReplicaId& other : others_) {
+    const std::vector<Entry> previous = TRY(read_held(task, other, before.index, gap.first));
+    if (!previous.empty() && previous.front().meta.id() != before.id()) continue;
+    std::vector<Entry> entries = TRY(read_held(task, other, gap.first, gap.end));
+    entries.resize(count_fitting(g_, gap, before, entries));
+    if (entries.empty() || (has_header && entries.front().meta.term != gap.term)) continue;
+    if (best.empty() || !reaches(best.back().meta.id(), entries.back().meta.id()))
+      best = std::move(entries);
+  }
+  return best;
+}
+
+Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
+  while (!entries.empty()) {
+    TRY(check_leads());
+    const auto holes = g_.log.holes();
+    const auto hole =
+        std::ranges::find(holes, entries.front().meta.index, &std::pair<LogIndex, LogIndex>::first);
+    if (hole == holes.end()) return fail(Errc::kBusy, "the damage is being repaired");
+    const size_t count = std::min(
+        {entries.size(), static_cast<size_t>(hole->second - hole->first), kSalvagedEntriesMax});
+    TRY(g_.log.fill_hole(task, entries.first(count)));
+    entries = entries.subspan(count);
+  }
+  if (g_.driver.find(g_.key, g_.incarnation) != nullptr) g_.driver.repairs.resume(g_);
+  return {};
+}
+
+Result<> Salvage::check_no_snapshot(Task& task) {
+  for (const ReplicaId& other : others_) {
+    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
+                                                              kSalvageTimeout, LogIndex(0));
+    TRY(check_leads());
+    const LogIndex prefix = g_.log.prefix().index;
+    if (has_damaged_snapshot(theirs)) continue;
+    if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
+               : theirs.error().code != Errc::kNotLeader)
+      return may_repair(other);
+    if (theirs) continue;
+    const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
+    TRY(check_leads());
+    if (!end || (*end && (*end)->last.index >= prefix))
+      return fail(Errc::kBusy,
+                  fmt::format("broker {} may hold the state, but its replica has stopped; restart "
+                              "it, or replace it by a node with an empty disk",
+                              other.node.value));
+  }
+  return check_leads();
+}
+
+Result<> Salvage::check_no_compacted_file(Task& task) {
+  for (const ReplicaId& other : others_) {
+    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
+                                                              kSalvageTimeout, LogIndex(0));
+    TRY(check_leads());
+    const LogIndex prefix = g_.log.prefix().index;
+    // A replica without a snapshot gives no file, unless it can first take the snapshot of this
+    // one.
+    if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
+      continue;
+    if (!theirs) return may_repair(other);
+    if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
+    if (has_damaged_compacted_file(task, g_, other)) {
+      // Only the files are merged, so the replica with the shortest file has the most to give.
+      if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
+          !has_stored(other, g_.raft.commit()))
+        continue;
+    } else if (!has_damaged_entries(task, g_, other, theirs->last.index + 1, prefix + 1)) {
+      return may_repair(other);
+    }
+    // Each replica waits for the other. That one has the entries, and so gives up less.
+    TRY(check_leads());
+    if (!g_.raft.configuration().is_voter(other)) continue;
+    g_.driver.owner.find(g_.key)->transfer_leadership(other);
+    return fail(
+        Errc::kBusy,
+        fmt::format(
+            "broker {} is damaged too, and takes over as the leader; order the election again",
+            other.node.value));
+  }
+  return check_leads();
+}
+
+// A file that is compacted less far may hold values whose tombstones this one has forgotten.
+Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
+  IntactRun best = TRY(read_intact_run(task, file, from));
+  const Offset damage_ends = best.first;
+  for (const ReplicaId& other : others_) {
+    if (best.first <= from) break;
+    Result<IntactRun> theirs = call_for_intact_run(task, g_.driver, other.node, g_.key, from);
+    TRY(check_leads());
+    // Versions before 0.5 have no such service.
+    if (!theirs && theirs.error().code == Errc::kNotFound) continue;
+    if (!theirs) return may_repair(other);
+    if (theirs->first == theirs->end || theirs->first >= best.first ||
+        theirs->clean_point < file.state().forgotten_below)
+      continue;
+    best = *std::move(theirs);
+    best.end = std::min(best.end, damage_ends);
+    std::erase_if(best.entries, [&](const Entry& entry) {
+      return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
+    });
+  }
+  return best;
+}
+
+// A voter that needs the damaged part can store nothing after it, so a majority may never hold
+// `last`. Such a voter lacks a committed entry, and cannot be elected (I-R4). If all other voters
+// hold `last`, every later leader does too, which is all that a commit guarantees.
+Result<> Salvage::check_final(Task& task, EntryId last) {
+  TRY(check_leads());
+  if (last.term != term_ || g_.raft.durable() < last.index)
+    return fail(Errc::kBusy, "the end of the log is being written");
+  if (g_.raft.commit() >= last.index) return {};
+  const LogView& view = g_.raft.log();
+  LogIndex damaged = view.known_from();
+  for (const auto& [first, end] : g_.log.holes())
+    damaged = std::max(damaged, std::min(end - 1, g_.raft.commit()));
+  const EntryId needed = view.at(damaged);
+  std::set<ReplicaId> voters;
+  for (const LogView::Membership& membership : view.memberships())
+    for (const ReplicaId& voter : membership.value.all_voters())
+      if (view.is_voter_since(g_.raft.commit(), voter)) voters.insert(voter);
+  for (const ReplicaId& voter : voters) {
+    if (voter.node == g_.driver.self.node || g_.driver.contacts.is_replaced(voter) ||
+        has_stored(voter, last.index))
+      continue;
+    const auto theirs = call_for_log_end(task, g_.driver, voter.node, g_.key);
+    TRY(check_leads());
+    if (!theirs || (*theirs && reaches((*theirs)->last, needed)))
+      return fail(Errc::kBusy, fmt::format("broker {} must be running and catch up, or be replaced "
+                                           "by a node with an empty disk",
+                                           voter.node.value));
+  }
+  return {};
+}
+
+void Salvage::commit_snapshot(EntryId last, const Configuration& members) {
+  if (g_.driver.find(g_.key, g_.incarnation) == nullptr) return;
+  Effects effects;
+  if (g_.raft.on_snapshot_installed(last, members, g_.driver.runtime.now(), effects))
+    g_.driver.carry_out(g_, effects);
+}
+
+}  // namespace taffrail

@@ -1,0 +1,62 @@
+// What a leader finds out before an unclean election gives up damaged data: which entries some
+// replica can still read, and whether another replica could repair the rest.
+#pragma once
+
+#include <vector>
+
+#include "consensus/driver/driver.h"
+#include "consensus/driver/intact.h"
+
+namespace taffrail {
+
+/// Committed entries that no replica can read.
+struct LogGap {
+  LogIndex first;
+  LogIndex end;
+  Offset base_offset;
+  Offset next_offset;
+  Term term;                   ///< The highest that they can have.
+  int64_t max_timestamp = -1;  ///< Their own, or that of the next entry.
+};
+
+/// Lives during GroupEvents::give_up(). Every call fails with kBusy if the leadership has ended, if
+/// another replica does not answer, or if an ordinary repair is possible.
+class Salvage {
+ public:
+  Salvage(RaftGroupState& group, std::vector<ReplicaId> others);
+
+  /// The entries from `first` on that this or another replica can read, up to the first that none
+  /// can, or up to `end`. Empty if a gap begins at `first`.
+  Result<std::vector<Entry>> read_intact(Task& task, LogIndex first, LogIndex end);
+  /// The gap that begins at `first`.
+  Result<LogGap> find_gap(Task& task, LogIndex first);
+  /// The first entries of `gap` as another replica holds them, if they fit there. That replica does
+  /// not know whether they were committed, and the damage hides the terms that would show it.
+  Result<std::vector<Entry>> read_unconfirmed(Task& task, const LogGap& gap);
+  /// Puts `entries` in the place of the log's first damaged entries.
+  Result<> fill(Task& task, std::span<const Entry> entries);
+  /// Checks that no other replica has a snapshot to give.
+  Result<> check_no_snapshot(Task& task);
+  /// Checks that no other replica has intact records in place of the compacted file.
+  Result<> check_no_compacted_file(Task& task);
+  /// The first part of `file` from the offset `from` on that this or another replica can read. It
+  /// is empty if there is none.
+  Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, Offset from);
+  /// Checks that every later leader will hold the log up to `last`, an entry of this term.
+  Result<> check_final(Task& task, EntryId last);
+  /// Commits the log up to such an entry, after a snapshot up to there has been installed.
+  void commit_snapshot(EntryId last, const Configuration& members);
+
+ private:
+  Result<> check_leads() const;
+  bool has_stored(const ReplicaId& other, LogIndex index) const;
+  Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
+  Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& other, LogIndex first,
+                                       LogIndex end);
+
+  RaftGroupState& g_;
+  const Term term_;
+  const std::vector<ReplicaId> others_;
+};
+
+}  // namespace taffrail

@@ -1,0 +1,477 @@
+#include "sim/kafka/drills/loss_drills.h"
+
+#include <algorithm>
+
+#include "api/trash.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/queue_admin.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/transactional_producer.h"
+#include "node/shard/shard.h"
+#include "partition/queues/queues.h"
+#include "record/builder.h"
+#include "sim/kafka/checkers/inspect.h"
+#include "sim/kafka/checkers/stored_logs.h"
+#include "sim/kafka/drills/drills.h"
+#include "sim/kafka/workloads/client_activity.h"
+#include "sim/world/sim_net.h"
+#include "storage/segment/segment.h"
+#include "storage/store.h"
+
+namespace taffrail::sim {
+namespace {
+
+class LossDrillRun final : public ClientActivity {
+ public:
+  LossDrillRun(SimCluster& cluster, LossDrill drill)
+      : ClientActivity(cluster, 1, 86'400_s),
+        drill_(drill),
+        draws_(world_.stream(StreamKind::kWorkload)) {}
+  void start() override;
+
+ private:
+  enum class Harm : uint8_t { kPayload, kOneBitOfHeader, kHeader };
+  struct Written {
+    std::string value;
+    LogIndex entry;
+    bool may_be_lost = false;
+  };
+  using Transactions = std::function<Result<>(Client&, client::TransactionalProducer&)>;
+
+  static constexpr const char* kName = "drill";
+  static constexpr const char* kUncommitted = "uncommitted";
+
+  static BrokerId id_of_broker(uint32_t i) { return BrokerId(static_cast<int32_t>(i) + 1); }
+  uint32_t any_broker() {
+    return static_cast<uint32_t>(draws_.draw(cluster_.broker_count(), "broker"));
+  }
+  /// The last entry that any running replica has.
+  LogIndex last_entry(const PartitionKey& key) const;
+  void restart_all();
+  void checkpoint();
+  void damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm);
+  /// Stops all brokers, damages the entry on each, and starts them again.
+  void damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm);
+  bool scrub_finds_damage();
+  Result<> send(Client& c, auto& producer, const std::string& value);
+  void judge_records();
+
+  // These return false once the drill has failed.
+  bool expect(bool holds, std::string_view oracle, std::string_view otherwise);
+  bool await_start();
+  bool settle(std::optional<uint32_t> without = {});
+  bool as_client(const std::function<Result<>(Client&)>& body);
+  bool transact(uint8_t version, const Transactions& body);
+  /// Without `only`, every broker gets a replica.
+  bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1");
+  bool write(size_t value_bytes = 0);
+  bool move_to(uint32_t broker);
+  bool give_up_damage();
+  bool leave_uncommitted_batch(uint32_t leader);
+
+  void only_replica();
+  void lost_marker();
+  void lost_start();
+  void lagging_copy();
+  void surviving_queue();
+  void lost_assignment();
+  void undecided_loss();
+
+  const LossDrill drill_;
+  Stream& draws_;
+  client::TopicPartition at_{kName, 0};
+  PartitionKey key_;
+  std::vector<Written> written_;
+};
+
+bool LossDrillRun::expect(bool holds, std::string_view oracle, std::string_view otherwise) {
+  blame(world_.failure());
+  if (!holds)
+    blame(violated(oracle, "in loss drill {}, {}", std::to_underlying(drill_), otherwise));
+  return !look();
+}
+
+// A broker serves before it has opened all its replicas, and before it has reported a loss.
+bool LossDrillRun::await_start() {
+  const bool all_serve = cluster_.await_serving(60_s);
+  world_.run_for(1'500_ms);
+  return expect(all_serve, "liveness", "the brokers do not start");
+}
+
+bool LossDrillRun::settle(std::optional<uint32_t> without) {
+  std::vector<NodeId> running;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (i != without) running.push_back(cluster_.broker(i));
+  const auto why = cluster_.await_settled(60_s, running);
+  return expect(!why, "liveness", why.value_or(""));
+}
+
+bool LossDrillRun::as_client(const std::function<Result<>(Client&)>& body) {
+  if (look()) return false;
+  spawn("drill/client", [this, body](Client& c) {
+    if (const Result<> done = body(c); !done)
+      expect(false, "liveness", "a client fails: " + done.error().text());
+  });
+  blame(await_clients());
+  return !look();
+}
+
+bool LossDrillRun::transact(uint8_t version, const Transactions& body) {
+  return as_client([&](Client& c) {
+    client::TransactionalProducer producer(c.view, {.id = kName, .version = version});
+    Result<> done = producer.init(c.task, c.in(30_s));
+    if (done) done = body(c, producer);
+    producer.close(c.task);
+    return done;
+  });
+}
+
+bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string& retention_ms) {
+  client::NewTopic topic{.name = kName, .configs = {{"retention.ms", retention_ms}}};
+  std::vector<BrokerId>& replicas = topic.replicas.emplace_back();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (i == only.value_or(i)) replicas.push_back(id_of_broker(i));
+  if (!as_client(
+          [&](Client& c) { return create(c, topic) ? Result<>() : fail(Errc::kUnavailable); }))
+    return false;
+  key_ = {id_of_topic(kName), 0};
+  return settle();
+}
+
+Result<> LossDrillRun::send(Client& c, auto& producer, const std::string& value) {
+  const auto sent =
+      TRY(producer.send(c.task, at_.topic, at_.partition, {"key", value}, 0, c.in(30_s)));
+  TRY(sent.wait(c.task, c.in(30_s)));
+  if (value != kUncommitted) written_.push_back({value, last_entry(key_)});
+  return {};
+}
+
+// Writes a few records, each as an entry of its own, and waits until all replicas have synced them.
+bool LossDrillRun::write(size_t value_bytes) {
+  return as_client([&](Client& c) {
+    client::Producer producer(c.view, {});
+    Result<> done;
+    for (int64_t left = draws_.draw_between(2, 5, "records"); left > 0 && done; --left)
+      done = send(c, producer, fmt::format("{:{}}", written_.size(), value_bytes + 1));
+    producer.close(c.task);
+    return done ? c.runtime.sleep_for(c.task, 200_ms) : done;
+  });
+}
+
+bool LossDrillRun::move_to(uint32_t broker) {
+  return as_client([&](Client& c) {
+    return client::Admin(c.view).move_partition(c.task, at_, std::vector{id_of_broker(broker)},
+                                                c.in(30_s));
+  });
+}
+
+LogIndex LossDrillRun::last_entry(const PartitionKey& key) const {
+  LogIndex last;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (const RaftGroup* replica = cluster_.replica(i, key))
+      last = std::max(last, replica->log().last_index());
+  return last;
+}
+
+void LossDrillRun::restart_all() {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) world_.restart(cluster_.broker(i));
+}
+
+void LossDrillRun::checkpoint() {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.serving(i))
+      inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
+        (void)cluster_.node(i)->context().store()->checkpoint(task);
+      });
+}
+
+// The header is that of the entry's frame in the write-ahead log, or of its chunk in a segment.
+void LossDrillRun::damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm) {
+  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
+  const StoredLog log = read_stored_logs(disk)[key];
+  const bool in_wal = log.ends_without(entry);
+  const uint64_t header_bytes = in_wal ? kWalFrameHeaderSize : kChunkHeaderSize;
+  for (const auto& [index, copy] : in_wal ? log.in_wal : log.in_segments) {
+    if (index != entry) continue;
+    const InodeRef file = disk.find(copy.place.path).value();
+    uint64_t from = copy.place.position;
+    if (!in_wal && harm != Harm::kPayload) from = file->read_durable(0, from + 4).rfind("TFCK");
+    uint64_t skip = in_wal ? header_bytes : 0;
+    if (harm != Harm::kPayload) skip = draws_.draw(header_bytes, "byte");
+    const uint64_t at = in_wal ? wal_advance(from, skip) : from + skip;
+    DiskImage::rot(*file, at / kPageBytes, 1, draws_, at % kPageBytes, 1,
+                   /*in_pairs=*/harm != Harm::kOneBitOfHeader);
+  }
+}
+
+void LossDrillRun::damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm) {
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    world_.kill(cluster_.broker(i));
+    damage(i, key, entry, harm);
+  }
+  restart_all();
+}
+
+bool LossDrillRun::scrub_finds_damage() {
+  bool found = false;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (cluster_.replica(i, key_) != nullptr)
+      inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
+        Log& log = cluster_.node(i)->find_partition(key_)->log();
+        (void)log.scrub(task, log.first_stored(), 1_GiB);
+        found = found || !log.holes().empty();
+      });
+  return found;
+}
+
+bool LossDrillRun::give_up_damage() {
+  if (!await_start()) return false;
+  for (int orders = 0; scrub_finds_damage(); ++orders) {
+    if (!expect(orders < 30, "unrepaired", "unclean elections leave a hole")) return false;
+    as_client([&](Client& c) {
+      (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(15_s));
+      return c.runtime.sleep_for(c.task, 1_s);
+    });
+  }
+  return settle();
+}
+
+void LossDrillRun::judge_records() {
+  std::multiset<std::string> read;
+  as_client([&](Client& c) -> Result<> {
+    const client::OffsetRange range = TRY(client::Admin(c.view).offsets(c.task, at_, c.in(30_s)));
+    client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
+    consumer.assign(at_, client::StartAt::offset(range.begin));
+    for (int polls = 0; polls < 30 && consumer.position(at_) < range.end; ++polls)
+      for (const auto& part :
+           consumer.poll(c.task, c.in(1_s)).value_or(std::vector<client::Polled>{}))
+        for (const client::ConsumedRecord& record : part.records)
+          read.insert(record.value.value_or(""));
+    consumer.close(c.task);
+    return {};
+  });
+  expect(!read.contains(kUncommitted), "G1a", "a record is delivered that was never committed");
+  for (const auto& [value, entry, may_be_lost] : written_) {
+    const std::string record = fmt::format("the record of entry {}", entry.value);
+    expect(may_be_lost || read.contains(value), "lost-write",
+           record + " was intact, and is not delivered");
+    expect(read.count(value) < 2, "duplicate", record + " is delivered twice");
+  }
+}
+
+void LossDrillRun::only_replica() {
+  if (!create_topic()) return;
+  for (int round = 0; round < 3; ++round) {
+    const size_t earlier = written_.size();
+    if (!write()) return;
+    if (draws_.hits(1, 2, "a segment")) checkpoint();
+    Written& victim = written_[earlier + draws_.draw(written_.size() - earlier, "victim")];
+    victim.may_be_lost = draws_.hits(1, 2, "in the record");
+    damage_everywhere(key_, victim.entry,
+                      victim.may_be_lost ? Harm::kPayload : Harm::kOneBitOfHeader);
+    if (!give_up_damage()) return;
+  }
+  if (draws_.hits(1, 2, "another start")) restart_all();
+  if (settle()) judge_records();
+}
+
+// In version 1 of the protocol, both transactions have the same epoch.
+void LossDrillRun::lost_marker() {
+  if (!create_topic() || !write()) return;
+  transact(1, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(send(c, producer, kUncommitted));
+    const LogIndex marker = last_entry(key_) + 1;
+    TRY(producer.abort(c.task, c.in(30_s)));
+    world_.after(500_ms, [this, marker] { damage_everywhere(key_, marker, Harm::kPayload); });
+    TRY(c.runtime.sleep_for(c.task, 1_s));
+    TRY(producer.begin());
+    TRY(send(c, producer, "committed"));
+    return producer.commit(c.task, c.in(30_s));
+  });
+  judge_records();
+}
+
+// The start moves into a batch, which therefore stays in the log.
+void LossDrillRun::lost_start() {
+  if (!create_topic()) return;
+  const LogIndex entry = last_entry(key_) + 1;
+  as_client([this](Client& c) -> Result<> {
+    BatchBuilder batch;
+    for (int i = 0; i < 4; ++i) batch.add(1, "key", "lost");
+    const Connection connection = TRY(connect(c, at_));
+    TRY(connection->call(c.task, produce_request(at_, batch.finish()), c.in(30_s), 12));
+    const Offset start(draws_.draw_between(1, 3, "start"));
+    TRY(client::ClusterAdmin(c.view).trim(c.task, at_, start, c.in(30_s)));
+    return c.runtime.sleep_for(c.task, 1_ms * draws_.draw_between(1, 600, "until the damage"));
+  });
+  damage_everywhere(key_, entry, Harm::kPayload);
+  if (give_up_damage() && write()) judge_records();
+}
+
+// The followers stop at the moment when the leader appends a transaction's batch.
+bool LossDrillRun::leave_uncommitted_batch(uint32_t leader) {
+  const LogIndex last = last_entry(key_);
+  bool is_appended = false;
+  cluster_.on_step = [&](const PartitionKey&, const RaftSent*) {
+    if (last_entry(key_) <= last || std::exchange(is_appended, true)) return;
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      world_.after(i == leader ? 100_ms : Duration{},
+                   [this, i] { world_.kill(cluster_.broker(i)); });
+  };
+  transact(2, [&](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(producer.send(c.task, at_.topic, 0, {"key", kUncommitted}, 0, c.in(30_s)));
+    while (world_.up(cluster_.broker(leader))) TRY(c.runtime.sleep_for(c.task, 50_ms));
+    return {};
+  });
+  cluster_.on_step = nullptr;
+  return !look();
+}
+
+// Without an index, the damaged chunk hides its terms, so the former leader cannot learn what was
+// committed.
+void LossDrillRun::lagging_copy() {
+  if (!create_topic() || !write()) return;
+  checkpoint();
+  const LogIndex first = last_entry(key_) + 1;
+  if (!write() || !settle()) return;
+  const uint32_t lagging = cluster_.leader_of(key_).value();
+  const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
+  if (!leave_uncommitted_batch(lagging)) return;
+  for (const uint32_t i : others) world_.restart(cluster_.broker(i));
+  const size_t copied = written_.size();
+  // The next producer of the transactional id aborts the transaction.
+  if (!settle(lagging) || !transact(2, [](auto&...) { return Result<>(); }) || !write()) return;
+  for (Written& record : std::span(written_).subspan(copied)) record.may_be_lost = true;
+  checkpoint();
+  if (!write()) return;
+  checkpoint();
+  for (const uint32_t i : others) {
+    world_.kill(cluster_.broker(i));
+    damage(i, key_, first, Harm::kHeader);
+    DiskImage& disk = world_.disk(cluster_.broker(i)).image();
+    for (const auto& [path, file] : disk.files())
+      if (path.ends_with(".idx")) (void)disk.remove(path, /*directory=*/false);
+  }
+  restart_all();
+  if (give_up_damage() && write()) judge_records();
+}
+
+// The broker keeps running, because a new leader restates its queues in any case.
+void LossDrillRun::surviving_queue() {
+  const uint32_t from = any_broker();
+  if (!create_topic(from) || !write()) return;
+  const LogIndex opening = last_entry(key_) + 1;
+  as_client([this](Client& c) {
+    return client::QueueAdmin(c.view).set_offsets(c.task, kName, {{at_, Offset(1)}}, c.in(30_s));
+  });
+  checkpoint();
+  // These records push the queue's entry out of the broker's memory.
+  if (!write(20'000)) return;
+  checkpoint();
+  damage(from, key_, opening, Harm::kPayload);
+  const uint32_t to = (from + 1) % cluster_.broker_count();
+  if (!give_up_damage() || !move_to(to) || !settle()) return;
+  judge_records();
+  const queue::Queue* kept = cluster_.node(to)->find_partition(key_)->queues().table().find(kName);
+  expect(kept != nullptr && !kept->lost, "lost-queue", "a move loses a queue that had survived");
+}
+
+void LossDrillRun::lost_assignment() {
+  const uint32_t keeper = any_broker();
+  if (!create_topic((keeper + 1) % cluster_.broker_count())) return;
+  const bool grows = draws_.hits(1, 2, "a new partition");
+  at_.partition = key_.partition = grows ? 1 : 0;
+  const auto grow = [&](Client& c) {
+    return client::Admin(c.view).grow_topic(c.task, kName, 2, c.in(30_s),
+                                            client::ReplicaLists{{id_of_broker(keeper)}});
+  };
+  const auto assign = [&] { return grows ? as_client(grow) : move_to(keeper); };
+  world_.run_for(1_s);
+  const LogIndex assignment = last_entry(kMetadataPartition) + 1;
+  if (!assign() || !settle() || !write()) return;
+  damage_everywhere(kMetadataPartition, assignment, Harm::kPayload);
+  if (!await_start()) return;
+  as_client([this](Client& c) {
+    expect(!client::Admin(c.view).describe_topic(c.task, kName, c.in(1_s)),
+           "I-A1 nothing without a right",
+           "a topic is open to everyone, although the metadata may have lost its rules");
+    return Result<>();
+  });
+  resume_retention(cluster_);
+  world_.run_for(300_ms);
+  if (!assign()) return;
+  if (draws_.hits(1, 2, "another start")) world_.restart(cluster_.broker(keeper));
+  if (!await_start()) return;
+  expect(std::ranges::count(cluster_.node(keeper)->shards().front()->trash().strays(), key_) == 1,
+         "I-M20 named deletion", "an assignment adopts or deletes an older stray");
+}
+
+// Both followers of the metadata still reach its leader, which holds the records.
+void LossDrillRun::undecided_loss() {
+  const uint32_t keeper = cluster_.leader_of(kMetadataPartition).value();
+  const uint32_t harmed = (keeper + 1) % 3;
+  const NodeId silent = cluster_.broker((keeper + 2) % 3);
+  if (!create_topic(keeper, "1")) return;
+  world_.run_for(1_s);
+  world_.kill(cluster_.broker(harmed));
+  damage(harmed, kMetadataPartition, last_entry(kMetadataPartition), Harm::kPayload);
+  world_.net().block(silent.value, cluster_.broker(harmed).value);
+  world_.restart(cluster_.broker(harmed));
+  if (!await_start() || !write()) return;
+  const auto deletes = [&] {
+    const RaftGroup* replica = cluster_.replica(keeper, key_);
+    return replica != nullptr && replica->log().start_offset() > Offset(0);
+  };
+  expect(!world_.run_until(deletes, 2_s), "early-delete",
+         "retention deletes while a loss of metadata is undecided");
+  world_.net().heal();
+  expect(world_.run_until(deletes, 60_s), "liveness", "retention does not resume");
+}
+
+void LossDrillRun::start() {
+  if (!settle()) return;
+  switch (drill_) {
+    case LossDrill::kNone:
+      return;
+    case LossDrill::kOnlyReplica:
+      return only_replica();
+    case LossDrill::kLostEnd:
+      return draws_.hits(1, 2, "a marker") ? lost_marker() : lost_start();
+    case LossDrill::kLaggingCopy:
+      return lagging_copy();
+    case LossDrill::kSurvivingQueue:
+      return surviving_queue();
+    case LossDrill::kLostAssignment:
+      return lost_assignment();
+    case LossDrill::kUndecidedLoss:
+      return undecided_loss();
+  }
+}
+
+ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
+  ClusterOptions options;
+  options.brokers = drill == LossDrill::kOnlyReplica ? 1 : 3;
+  NodeConfig& config = options.config;
+  config.storage.wal_segment_bytes = 256_KiB;
+  if (drill == LossDrill::kSurvivingQueue) config.storage.memory = 32_KiB;
+  if (draws.hits(1, 2, "snapshots")) config.snapshot_entries = 2;
+  config.transactions.partitions = 1;
+  config.groups.offsets_partitions = 1;
+  config.housekeeping_interval = 500_ms;
+  config.security.acls = security::AclMode::kEnforce;
+  config.security.allow_without_rules = true;
+  return options;
+}
+
+}  // namespace
+
+std::optional<Violation> run_loss_drill(LossDrill drill, World& world) {
+  SimCluster cluster(world, options_of_loss_drill(drill, world.stream(StreamKind::kKnobs, 1)));
+  LossDrillRun run(cluster, drill);
+  run.start();
+  return world.failure() ? world.failure() : run.look();
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,282 @@
+#include "sim/kafka/drills/trash_drill.h"
+
+#include <array>
+
+#include "admin/trash.h"
+#include "admin/undelete.h"
+#include "client/consumer/consumer.h"
+#include "client/producer/transactional_producer.h"
+#include "controller/controller.h"
+#include "node/shard/shard.h"
+#include "sim/kafka/workloads/client_activity.h"
+
+namespace taffrail::sim {
+namespace {
+
+class TrashDrill final : public ClientActivity {
+ public:
+  static constexpr uint32_t kBrokers = 4;
+
+  explicit TrashDrill(SimCluster& cluster)
+      : ClientActivity(cluster, 1, 86'400_s), draws_(world_.stream(StreamKind::kWorkload)) {}
+  void start() override;
+
+ private:
+  static constexpr int32_t kPartitions = 2;
+  enum class Ending : uint8_t { kPlain, kCommitted, kAborted, kOpen };
+
+  uint32_t any_broker() { return static_cast<uint32_t>(draws_.draw(kBrokers, "broker")); }
+  void as_client(const std::function<Result<>(Client&)>& body);
+  void settle();
+  Result<> send(Client& c, auto& producer, bool counts);
+  Result<> transact(Client& c, client::TransactionalProducer& producer, Ending ending);
+  void write(Ending ending);
+  void move();
+  void cut_power();
+  bool damage_segment(uint32_t broker);
+  uint32_t harm();
+  Result<> judge_copy(Client& c, int32_t partition, bool is_complete);
+  Result<> undelete(Client& c, bool must_be_complete);
+  size_t logs_left() const;
+  bool has_files() const;
+  void empty_trash();
+
+  Stream& draws_;
+  const std::string topic_ = "gone";
+  TopicId id_;
+  std::array<std::vector<client::Record>, kPartitions> committed_;
+  int64_t serial_ = 0;
+};
+
+void TrashDrill::as_client(const std::function<Result<>(Client&)>& body) {
+  if (look()) return;
+  spawn("trash/client", [this, body](Client& c) {
+    if (const Result<> done = body(c); !done)
+      blame(violated("liveness", "a client of the trash drill fails: {}", done.error().text()));
+  });
+  blame(await_clients());
+}
+
+void TrashDrill::settle() {
+  if (look()) return;
+  if (const auto why = cluster_.await_settled(60_s))
+    blame(violated("liveness", "the cluster of the trash drill does not settle: {}", *why));
+}
+
+Result<> TrashDrill::send(Client& c, auto& producer, bool counts) {
+  std::vector<client::Delivery> sent;
+  for (int64_t left = draws_.draw_between(2, 8, "records"); left > 0; --left) {
+    const auto partition = static_cast<int32_t>(++serial_ % kPartitions);
+    const std::string key = std::to_string(serial_);
+    client::Record record{
+        key, std::string(draws_.draw(1'500, "bytes"), 'v'), {{"of", key}}, serial_};
+    if (draws_.hits(1, 8, "a tombstone")) record.value.reset();
+    if (counts) committed_.at(static_cast<size_t>(partition)).push_back(record);
+    sent.push_back(TRY(producer.send(c.task, topic_, partition, std::move(record), 0, c.in(30_s))));
+  }
+  for (const client::Delivery& delivery : sent) TRY(delivery.wait(c.task, c.in(30_s)));
+  return {};
+}
+
+Result<> TrashDrill::transact(Client& c, client::TransactionalProducer& producer, Ending ending) {
+  TRY(producer.init(c.task, c.in(30_s)));
+  TRY(producer.begin());
+  TRY(send(c, producer, ending == Ending::kCommitted));
+  if (ending == Ending::kOpen) return {};
+  TRY(ending == Ending::kCommitted ? producer.commit(c.task, c.in(30_s))
+                                   : producer.abort(c.task, c.in(30_s)));
+  // This waits for the markers.
+  return producer.init(c.task, c.in(30_s));
+}
+
+void TrashDrill::write(Ending ending) {
+  as_client([this, ending](Client& c) {
+    client::Producer plain(c.view, {});
+    client::TransactionalProducer producer(c.view, {.id = "drill"});
+    Result<> done = ending == Ending::kPlain ? send(c, plain, true) : transact(c, producer, ending);
+    plain.close(c.task);
+    producer.close(c.task);
+    return done;
+  });
+}
+
+void TrashDrill::move() {
+  std::vector<BrokerId> to{BrokerId(1), BrokerId(2), BrokerId(3), BrokerId(4)};
+  to.erase(to.begin() + any_broker());
+  as_client([this, to](Client& c) {
+    return client::Admin(c.view).move_partition(c.task, {topic_, 0}, to, c.in(30_s));
+  });
+  settle();
+}
+
+void TrashDrill::cut_power() {
+  for (uint32_t i = 0; i < kBrokers; ++i) world_.power_cut(cluster_.broker(i));
+  for (uint32_t i = 0; i < kBrokers; ++i) {
+    if (draws_.hits(1, 4, "other shards")) cluster_.set_shards(i, 3 - cluster_.shards_of(i));
+    world_.restart(cluster_.broker(i));
+  }
+  settle();
+}
+
+bool TrashDrill::damage_segment(uint32_t broker) {
+  SimDisk& disk = world_.disk(cluster_.broker(broker));
+  for (const auto& [path, file] : disk.image().files())
+    if (path.contains(id_.text()) && path.ends_with(".log") && file->size() > 0)
+      return disk.rot_at(path, draws_.draw(file->size(), "position"), 1, 1, draws_);
+  return false;
+}
+
+// Returns the number of harms. The trash survives one, as a partition does.
+uint32_t TrashDrill::harm() {
+  const auto harms = static_cast<uint32_t>(draws_.draw(4, "harms"));
+  for (uint32_t i = 0; i < harms; ++i) {
+    const uint32_t broker = any_broker();
+    if (draws_.hits(1, 2, "damage") && damage_segment(broker)) continue;
+    as_client([this, broker](Client& c) -> Result<> {
+      TRY(connect(c, broker));
+      TRY(admin::ask_trash(c.task, c.view, BrokerId(static_cast<int32_t>(broker) + 1),
+                           {TrashRequest::Action::kPurge, {id_, 0}}, c.in(30_s)));
+      return {};
+    });
+  }
+  return harms;
+}
+
+Result<> TrashDrill::judge_copy(Client& c, int32_t partition, bool is_complete) {
+  const client::TopicPartition from{topic_, partition};
+  const Offset end = TRY(client::Admin(c.view).offsets(c.task, from, c.in(30_s))).end;
+  const std::vector<client::Record>& expected = committed_.at(static_cast<size_t>(partition));
+  if (is_complete && end.value != std::ssize(expected))
+    blame(violated("I-M21 undelete", "{} had {} committed records, and its complete copy has {}",
+                   from.text(), expected.size(), end.value));
+  client::Consumer consumer(c.view, {});
+  consumer.assign(from, client::StartAt::offset(Offset(0)));
+  auto next = expected.begin();
+  while (consumer.position(from) < end && !look() && rest(c, 1_ms))
+    for (const auto& some :
+         consumer.poll(c.task, c.in(1_s)).value_or(std::vector<client::Polled>()))
+      for (const client::ConsumedRecord& r : some.records) {
+        next = std::find(next, expected.end(),
+                         client::Record{r.key, r.value, r.headers, r.timestamp_ms});
+        if (next != expected.end())
+          ++next;
+        else
+          blame(violated(
+              "I-M21 undelete",
+              "offset {} of the copy of {} is altered, out of order or was never committed",
+              r.offset.value, from.text()));
+      }
+  consumer.close(c.task);
+  return {};
+}
+
+Result<> TrashDrill::undelete(Client& c, bool must_be_complete) {
+  auto copied = admin::undelete(c.task, c.view, {.name = topic_});
+  if (!copied && !must_be_complete) {
+    if (logs_left() == 0) return {};
+    ++reached_["partial undeletes"];
+    copied = admin::undelete(c.task, c.view, {.name = topic_, .partial = true});
+  }
+  if (!copied) {
+    blame(violated("I-M21 undelete", "the undelete fails: {}", copied.error().text()));
+    return {};
+  }
+  ++reached_["undeletes"];
+  for (int32_t p = 0; p < kPartitions; ++p)
+    TRY(judge_copy(c, p, copied->at(static_cast<size_t>(p)).incomplete.empty()));
+  return {};
+}
+
+size_t TrashDrill::logs_left() const {
+  size_t left = 0;
+  for (uint32_t i = 0; i < kBrokers && cluster_.serving(i); ++i)
+    for (BrokerShard* shard : cluster_.node(i)->shards())
+      for (const Log* log : shard->store()->logs()) left += log->key().topic == id_ ? 1 : 0;
+  return left;
+}
+
+bool TrashDrill::has_files() const {
+  for (uint32_t i = 0; i < kBrokers; ++i)
+    for (const auto& [path, file] : world_.disk(cluster_.broker(i)).image().files())
+      if (path.contains(id_.text())) return true;
+  return false;
+}
+
+void TrashDrill::empty_trash() {
+  constexpr Duration kOverADay = 90'000_s;
+  if (look()) return;
+  const size_t before = logs_left();
+  const uint32_t fast = any_broker();
+  world_.jump_clock(cluster_.broker(fast), kOverADay);
+  world_.run_for(1'500_ms);
+  if (logs_left() != before)
+    blame(violated("early-delete", "broker {} empties its trash by its own clock", fast + 1));
+  const bool by_time = draws_.hits(1, 2, "by time");
+  for (uint32_t i = 0; i < kBrokers; ++i) {
+    if (!by_time) world_.disk(cluster_.broker(i)).limit_space(64_MiB);
+    if (by_time && i != fast) world_.jump_clock(cluster_.broker(i), kOverADay);
+  }
+  if (draws_.hits(1, 2, "a power cut") &&
+      world_.run_until([&] { return logs_left() < before; }, 2_s))
+    cut_power();
+  for (int tries = 0; tries < 40 && (logs_left() > 0 || has_files()); ++tries)
+    world_.run_for(250_ms);
+  if (logs_left() > 0 || has_files())
+    blame(violated("I-M20 named deletion", "the trash keeps {} logs or their files, although {}",
+                   logs_left(), by_time ? "their time is over" : "the disks are almost full"));
+}
+
+void TrashDrill::start() {
+  client::NewTopic topic{topic_, kPartitions, 3, {{"retention.ms", "-1"}}};
+  if (draws_.hits(1, 3, "compacted"))
+    topic.configs.insert(
+        {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0"}, {"segment.ms", "1"}});
+  settle();
+  as_client([this, topic](Client& c) {
+    return create(c, topic) ? Result<>() : fail(Errc::kUnavailable);
+  });
+  settle();
+  id_ = id_of_topic(topic_);
+  for (int64_t steps = draws_.draw_between(2, 7, "steps"); steps > 0; --steps) {
+    write(static_cast<Ending>(draws_.draw(3, "ending")));
+    if (draws_.hits(1, 3, "a move")) move();
+  }
+  if (draws_.hits(1, 2, "an open transaction")) write(Ending::kOpen);
+  settle();
+  // One broker misses the last records and the deletion.
+  const NodeId away = cluster_.broker(any_broker());
+  world_.kill(away);
+  write(Ending::kPlain);
+  as_client(
+      [this](Client& c) { return client::Admin(c.view).delete_topic(c.task, topic_, c.in(30_s)); });
+  world_.restart(away);
+  settle();
+  world_.run_for(1'500_ms);
+  const uint32_t harms = harm();
+  if (draws_.hits(1, 2, "a power cut")) cut_power();
+  world_.run_for(200_ms);
+  as_client([this, harms](Client& c) { return undelete(c, harms <= 1); });
+  empty_trash();
+}
+
+}  // namespace
+
+std::optional<Violation> run_trash_drill(World& world, std::map<std::string, uint64_t>& reached) {
+  Stream& draws = world.stream(StreamKind::kKnobs, 1);
+  ClusterOptions options;
+  options.brokers = TrashDrill::kBrokers;
+  options.shards = {1, 2, 1, 1};
+  options.config.storage.wal_segment_bytes = 512_KiB;
+  options.config.storage.flush_bytes = 2_KiB;
+  options.config.storage.scale_down = draws.hits(1, 2, "data files") ? 256 : 1;
+  if (draws.hits(1, 2, "snapshots")) options.config.metadata_snapshot_entries = 3;
+  options.config.transactions.partitions = 1;
+  options.config.housekeeping_interval = 500_ms;
+  SimCluster cluster(world, options);
+  TrashDrill drill(cluster);
+  drill.start();
+  drill.count(reached);
+  return world.failure() ? world.failure() : drill.look();
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,100 @@
+#include "sim/kafka/watches/cluster_watch.h"
+
+#include <algorithm>
+
+#include "node/startup/lineage.h"
+#include "partition/partition.h"
+#include "sim/kafka/checkers/on_medium.h"
+
+namespace taffrail::sim {
+
+ClusterWatch::ClusterWatch(SimCluster& cluster) : cluster_(cluster) {
+  cluster_.world().on_warning = [this](NodeId node, std::string_view line) {
+    if (!overrun_ && line.contains("and the peer does not read them"))
+      overrun_ = violated("link-overrun", "{}: {}", cluster_.world().name(node), line);
+  };
+}
+
+ClusterWatch::~ClusterWatch() { cluster_.world().on_warning = nullptr; }
+
+std::optional<Violation> ClusterWatch::check_now() {
+  if (overrun_) return overrun_;
+  World& world = cluster_.world();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    Start& start = starts_[i];
+    if (const uint64_t life = world.incarnation(cluster_.broker(i)); life != start.incarnation)
+      start = {life, world.now(), committed_, {}};
+    if (auto wrong = check_one_cluster(i)) return wrong;
+    if (auto wrong = check_in_sync(i, start)) return wrong;
+  }
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
+    if (!cluster_.serving(i)) continue;
+    if (i < cluster_.controller_count() && !cluster_.node(i)->partitions().empty())
+      return violated("replica-on-controller",
+                      "node {} is a controller only, and has a replica of {}", i + 1,
+                      cluster_.node(i)->partitions().front()->key().text());
+    for (const Partition* partition : cluster_.node(i)->partitions())
+      if (partition->is_leader() && partition->group() != nullptr)
+        committed_[partition->key()] = partition->group()->commit();
+  }
+  return std::nullopt;
+}
+
+// A founder may lose its disk before anybody has followed it, so only brokers that serve count.
+std::optional<Violation> ClusterWatch::check_one_cluster(uint32_t broker) {
+  if (!cluster_.serving(broker)) return std::nullopt;
+  const ClusterId& its = cluster_.node(broker)->context().cluster();
+  if (id_.is_zero()) id_ = its;
+  if (are_related(its, id_)) return std::nullopt;
+  return violated("second-cluster", "broker {} serves cluster {}, and the cluster was {}",
+                  broker + 1, its.text(), id_.text());
+}
+
+std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& start) {
+  // The leader needs a round trip to learn where the replica's log ends.
+  constexpr Duration kToNotice = 1_s;
+  const Instant now = cluster_.world().now();
+  std::erase_if(start.committed, [&](const auto& needed) {
+    const RaftGroup* replica = cluster_.replica(broker, needed.first);
+    if (replica == nullptr) return false;
+    // A leader lacks the entry only after a loss, which I-R4 judges.
+    const std::optional<uint32_t> leader = cluster_.leader_of(needed.first);
+    return replica->raft().log().last().index >= needed.second ||
+           (leader && cluster_.replica(*leader, needed.first)->log().last_index() < needed.second);
+  });
+  for (const auto& [key, needed] : start.committed) {
+    if (!is_wrongly_in_sync(broker, start, key)) {
+      start.wrong_since.erase(key);
+    } else if (now > start.wrong_since.try_emplace(key, now).first->second + kToNotice) {
+      return violated("false-in-sync",
+                      "broker {} is called in sync for {}, and lacks entry {}, which was committed "
+                      "before it started",
+                      broker + 1, key.text(), needed.value)
+          .about(subject::entries(key.text(), needed.value, needed.value));
+    }
+  }
+  return std::nullopt;
+}
+
+// A leader that has not heard of the replica since its start cannot know of that start.
+bool ClusterWatch::is_wrongly_in_sync(uint32_t broker, const Start& start,
+                                      const PartitionKey& key) const {
+  const RaftGroup* replica = cluster_.replica(broker, key);
+  const std::optional<uint32_t> leader = replica ? cluster_.leader_of(key) : std::nullopt;
+  if (!leader || *leader == broker || cluster_.world().paused(cluster_.broker(*leader)))
+    return false;
+  const ReplicaId self = replica->raft().self();
+  const Partition& led = *cluster_.node(*leader)->find_partition(key);
+  if (replica->term() != led.epoch() || std::ranges::count(led.in_sync(), self.node) == 0)
+    return false;
+  // If a disk has faked the last sync, neither replica can know of the loss before the next append.
+  const bool was_lied_to =
+      !never_lied(disk_of_log(cluster_, broker, key)) && !replica->raft().in_doubt();
+  const Instant its_now = cluster_.node(*leader)->context().runtime().now();
+  return std::ranges::any_of(led.group()->members(), [&](const RaftGroup::MemberView& member) {
+    return member.replica == self && !(was_lied_to && member.match > replica->log().last_index()) &&
+           its_now - member.last_contact < (cluster_.world().now() - start.seen) / 2;
+  });
+}
+
+}  // namespace taffrail::sim

@@ -1,0 +1,141 @@
+#include "cli/node/node_draft.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "cli/kafka/directories.h"
+#include "cli/node/node_file.h"
+#include "cli/security/gateway_plan.h"
+
+namespace taffrail::cli {
+namespace {
+
+/// Adds a hint if the file was meant to be read as Kafka's.
+Error explain_node_file_error(Error error, const std::string& file, std::string_view text) {
+  if (error.message.starts_with(file) && looks_like_kafka_file(text))
+    error.message +=
+        ". If this is Kafka's configuration, rename it: only a file that ends in "
+        "\".properties\" is read as such";
+  return error;
+}
+
+Result<NodeDraft> merge_node_sources(Task& task, Host& host, const Serve& options,
+                                     const ImageFiles& mounted) {
+  NodeDraft draft;
+  std::string& file = draft.file;
+  KafkaNode& kafka = draft.kafka;
+  file = options.config_file.empty() ? mounted.properties : options.config_file;
+  bool as_kafka = file.empty() || file.ends_with(".properties") || options.script_overrides;
+  if (as_kafka)
+    kafka = TRY(node_of_kafka(task, host, file, options.script_overrides, mounted));
+  else if (std::string note = note_on_unread_variables(host); !note.empty())
+    kafka.settings.notes.push_back(std::move(note));
+  if (as_kafka && !kafka.is_whole && options.set.empty()) {
+    if (!TRY(host.path_exists(task, kInstalledFile)))
+      return fail(
+          Errc::kInvalid,
+          fmt::format("no configuration found: give a node.toml or Kafka's server.properties with "
+                      "--config FILE, set Kafka's variables (KAFKA_NODE_ID, ...), or create {}",
+                      kInstalledFile));
+    file = kInstalledFile;
+    as_kafka = false;
+  }
+  const std::string text = as_kafka ? "" : TRY(host.read_whole_file(task, file, 1_MiB));
+  const std::string name = !file.empty() ? file : kafka.is_whole ? "KAFKA_..." : "command line";
+  for (GivenSetting& each : gateway_settings_of_variables(host))
+    kafka.settings.settings.push_back(std::move(each));
+  Result<NodeConfig> parsed =
+      parse_node_file(text, name, options.set, &draft.given, kafka.settings.settings);
+  if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), name, text));
+  draft.config = *std::move(parsed);
+  // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
+  // Kafka has them where the command was typed.
+  draft.directory = as_kafka ? "" : file.substr(0, file.rfind('/') + 1);
+  for (std::string& path : draft.config.data_dirs)
+    if (!path.starts_with('/')) path.insert(0, draft.directory);
+  draft.has_default_data =
+      std::ranges::none_of(options.set,
+                           [](const auto& one) { return one.starts_with("node.data="); }) &&
+      (kafka.is_whole ? !kafka.names_directories
+                      : file == kInstalledFile &&
+                            draft.config.data_dirs == std::vector<std::string>{kImageData});
+  return draft;
+}
+
+Result<NodeDraft> draft_on_volumes(Task& task, Host& host, const Serve& options,
+                                   const Volumes& volumes, const ImageFiles& mounted) {
+  NodeDraft draft = TRY(merge_node_sources(task, host, options, mounted));
+  // Kafka's variables suggest a container too, although its image is not ours.
+  if (!volumes.is_image() && !(draft.has_default_data && draft.file.empty())) return draft;
+  std::vector<std::string>& directories = draft.config.data_dirs;
+  KafkaSettings& said = draft.kafka.settings;
+  if (std::string why = volumes.place_data(task, directories, draft.has_default_data); !why.empty())
+    said.objections.push_back(std::move(why));
+  for (const std::string& directory : directories)
+    if (volumes.is_image() && directory.starts_with('/') && !volumes.is_mounted(directory))
+      said.notes.push_back(directory + " is on no volume, so its data ends with the container");
+  if (directories != data_directories_of({})) std::erase(said.notes, kDataInTmp);
+  return draft;
+}
+
+/// `plain` is the node without the mounted files.
+Result<NodeDraft> draft_with_image_files(Task& task, Host& host, const Serve& options,
+                                         const Volumes& volumes, Result<NodeDraft> plain,
+                                         bool is_forced) {
+  const ImageFiles mounted = find_image_files(task, host, volumes, variables_define_broker(host));
+  if (!options.config_file.empty()) {
+    const auto text_in = [&](const std::string& path) {
+      return host.read_whole_file(task, path, 1_MiB).value_or("");
+    };
+    if (plain && !mounted.properties.empty() && text_in(mounted.properties) != text_in(plain->file))
+      plain->kafka.settings.objections.push_back(
+          fmt::format("{} has no effect, because --config names another file: remove one of them, "
+                      "or set {}=ignore",
+                      mounted.properties, kMountedFilesVariable));
+    else if (plain)
+      plain->follows_image_files = true;
+    return plain;
+  }
+  const bool has_data = plain && has_run(task, host, plain->config.data_dirs);
+  if (has_data && !is_forced && !mounted.paths.empty() &&
+      !follows_image_files(task, host, plain->config.data_dirs)) {
+    plain->kafka.settings.objections.push_back(
+        fmt::format("the settings in {} have no effect, because this node has so far run without "
+                    "them. Check their retention, listeners and logins, and then set {}=use",
+                    fmt::join(mounted.paths, ", "), kMountedFilesVariable));
+    return plain;
+  }
+  NodeDraft draft = TRY(draft_on_volumes(task, host, options, volumes, mounted));
+  draft.follows_image_files = true;
+  KafkaSettings& said = draft.kafka.settings;
+  said.notes.insert(said.notes.end(), mounted.notes.begin(), mounted.notes.end());
+  said.objections.insert(said.objections.end(), mounted.objections.begin(),
+                         mounted.objections.end());
+  if (has_data && !has_run(task, host, draft.config.data_dirs)) {
+    said.objections.push_back(
+        fmt::format("the node keeps its data in {}, although {} puts it in {}. Correct log.dirs in "
+                    "that file, or move the data while the node is stopped",
+                    fmt::join(plain->config.data_dirs, ", "), draft.file,
+                    fmt::join(draft.config.data_dirs, ", ")));
+    draft.config.data_dirs = plain->config.data_dirs;
+  }
+  return draft;
+}
+
+}  // namespace
+
+Result<NodeDraft> draft_node(Task& task, Host& host, const Serve& options) {
+  const Volumes volumes(task, host);
+  const std::string choice = host.environment(kMountedFilesVariable).value_or("");
+  if (!choice.empty() && choice != "use" && choice != "ignore")
+    return fail(Errc::kInvalid, fmt::format("{} must be use or ignore", kMountedFilesVariable));
+  Result<NodeDraft> plain = draft_on_volumes(task, host, options, volumes, {});
+  // Kafka's own scripts read only the file that they are given, in its images too.
+  if (options.script_overrides || choice == "ignore" || (choice.empty() && !volumes.is_image()))
+    return plain;
+  return draft_with_image_files(task, host, options, volumes, std::move(plain), choice == "use");
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,27 @@
+// Chooses and merges the sources of a node's configuration: its file, flags, Kafka's variables, and
+// the files and volumes of a container.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "cli/kafka/node.h"
+#include "cli/node/serve.h"
+
+namespace taffrail::cli {
+
+/// A configuration whose security and sizes are not planned yet.
+struct NodeDraft {
+  NodeConfig config;
+  KafkaNode kafka;                   ///< It has the notes and objections of all sources.
+  std::set<std::string> given;       ///< The keys that were set.
+  std::string file;                  ///< Empty if none was read.
+  std::string directory;             ///< Where relative paths begin.
+  bool has_default_data = false;     ///< The user did not name the data directory.
+  bool follows_image_files = false;  ///< See cli/kafka/image_files.h.
+};
+
+/// Writes and logs nothing. Errors: kInvalid with the source; those of reading a file.
+Result<NodeDraft> draft_node(Task& task, Host& host, const Serve& options);
+
+}  // namespace taffrail::cli

@@ -1,0 +1,184 @@
+#include "cli/records/record_format.h"
+
+#include <fmt/core.h>
+
+#include <nlohmann/json.hpp>
+
+#include "cli/base/out.h"
+#include "cli/words.h"
+
+namespace taffrail::cli {
+namespace {
+
+using RecordJson = nlohmann::ordered_json;
+
+std::string coded(std::string_view bytes, FormatPart::Coding coding) {
+  if (coding == FormatPart::kHex) return to_hex(bytes);
+  if (coding == FormatPart::kBase64) return to_base64(bytes);
+  return std::string(bytes);
+}
+
+std::string text_of_headers(const std::vector<client::Header>& headers, FormatPart::Coding coding) {
+  std::string out;
+  for (const client::Header& h : headers)
+    out +=
+        fmt::format("{}{}={}", out.empty() ? "" : ",", h.key, coded(h.value.value_or(""), coding));
+  return out;
+}
+
+/// Under `name` as text or null, and the bytes beside it where the text cannot show them.
+void put_bytes(RecordJson& object, const std::string& name,
+               const std::optional<std::string>& bytes) {
+  object[name] = bytes ? RecordJson(*bytes) : RecordJson();
+  if (bytes && !is_utf8(*bytes)) object[name + "_base64"] = to_base64(*bytes);
+}
+
+}  // namespace
+
+Result<RecordFormat> parse_record_format(std::string_view text) {
+  constexpr std::string_view kLetters = "kvshtpodTKVS";
+  RecordFormat format;
+  const auto literal = [&](std::string_view more) {
+    if (format.empty() || format.back().what != 0) format.emplace_back();
+    format.back().literal += more;
+  };
+  while (!text.empty()) {
+    const size_t percent = std::min(text.find('%'), text.size());
+    if (percent > 0) literal(unescaped(text.substr(0, percent)));
+    text.remove_prefix(percent);
+    if (text.empty()) break;
+    if (text.starts_with("%%")) {
+      literal("%");
+      text.remove_prefix(2);
+      continue;
+    }
+    if (text.size() < 2 || kLetters.find(text[1]) == std::string_view::npos)
+      return fail(Errc::kInvalid, fmt::format("-f: {} is not a known field; use {}",
+                                              text.substr(0, 2), kFormatWords));
+    FormatPart part;
+    part.what = text[1];
+    // kcat's words for the same.
+    if (part.what == 's') part.what = 'v';
+    if (part.what == 'S') part.what = 'V';
+    if (part.what == 'T') part.what = 'd';
+    text.remove_prefix(2);
+    if (text.starts_with('{')) {
+      const size_t end = text.find('}');
+      const std::string_view word = text.substr(1, end == std::string_view::npos ? 0 : end - 1);
+      const bool bytes = part.what == 'k' || part.what == 'v' || part.what == 'h';
+      if (bytes && word == "hex")
+        part.coding = FormatPart::kHex;
+      else if (bytes && word == "base64")
+        part.coding = FormatPart::kBase64;
+      else if (part.what == 'd' && word == "iso")
+        part.coding = FormatPart::kIso;
+      else
+        return fail(Errc::kInvalid,
+                    fmt::format("-f: %{} takes {}, not {}", part.what,
+                                bytes              ? "{hex} or {base64}"
+                                : part.what == 'd' ? "{iso}"
+                                                   : "nothing in braces",
+                                text.substr(0, std::min(end, text.size() - 1) + 1)));
+      text.remove_prefix(end + 1);
+    }
+    format.push_back(std::move(part));
+  }
+  return format;
+}
+
+void print_record(const RecordFormat& format, const client::TopicPartition& at,
+                  const client::ConsumedRecord& record, const DecodedRecord& decoded,
+                  const Host& host, std::string& out) {
+  for (const FormatPart& part : format) {
+    switch (part.what) {
+      case 0:
+        out += part.literal;
+        break;
+      case 'k':
+        out += decoded.key && part.coding == FormatPart::kPlain
+                   ? decoded.key->json
+                   : coded(record.key.value_or(""), part.coding);
+        break;
+      case 'v':
+        out += decoded.value && part.coding == FormatPart::kPlain
+                   ? decoded.value->json
+                   : coded(record.value.value_or(""), part.coding);
+        break;
+      case 'h':
+        out += text_of_headers(record.headers, part.coding);
+        break;
+      case 't':
+        out += at.topic;
+        break;
+      case 'p':
+        out += std::to_string(at.partition);
+        break;
+      case 'o':
+        out += std::to_string(record.offset.value);
+        break;
+      case 'd':
+        out += part.coding == FormatPart::kIso
+                   ? host.format_time(WallTime{record.timestamp_ms}, Zone::kUtc)
+                   : std::to_string(record.timestamp_ms);
+        break;
+      // As in kcat, null has size -1.
+      case 'K':
+        out += std::to_string(record.key ? static_cast<int64_t>(record.key->size()) : -1);
+        break;
+      case 'V':
+        out += std::to_string(record.value ? static_cast<int64_t>(record.value->size()) : -1);
+        break;
+      default:
+        break;
+    }
+  }
+}
+
+std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record,
+                           const DecodedRecord& decoded) {
+  RecordJson object;
+  object["topic"] = at.topic;
+  object["partition"] = at.partition;
+  object["offset"] = record.offset.value;
+  object["timestamp"] = record.timestamp_ms;
+  if (!decoded.key) put_bytes(object, "key", record.key);
+  if (!decoded.value) put_bytes(object, "value", record.value);
+  // One field for each name, as scripts of the first release read them; `headers` has all.
+  for (const client::Header& h : record.headers)
+    object[json_key("header." + h.key)] = h.value ? RecordJson(*h.value) : RecordJson();
+  RecordJson headers = RecordJson::array();
+  for (const client::Header& h : record.headers) {
+    RecordJson& header = headers.emplace_back(RecordJson::object());
+    put_bytes(header, "name", h.key);
+    put_bytes(header, "value", h.value);
+  }
+  object["headers"] = std::move(headers);
+  std::string line =
+      escape_json_for_terminal(object.dump(-1, ' ', false, RecordJson::error_handler_t::replace));
+  // Decoded JSON is inserted as text, so that its numbers keep all their digits.
+  const auto insert = [&line](std::string_view name, const Decoded& part) {
+    line.insert(line.size() - 1,
+                fmt::format(R"(,"{0}_schema_id":{1},"{0}":{2})", name, part.schema_id, part.json));
+  };
+  if (decoded.key) insert("key", *decoded.key);
+  if (decoded.value) insert("value", *decoded.value);
+  line += '\n';
+  return line;
+}
+
+Result<std::vector<client::Header>> parse_headers(std::string_view text) {
+  std::vector<client::Header> headers;
+  while (!text.empty()) {
+    const std::string_view pair = text.substr(0, text.find(','));
+    const size_t equals = pair.find('=');
+    if (equals == std::string_view::npos || equals == 0)
+      return fail(
+          Errc::kInvalid,
+          fmt::format("headers must be written as NAME=VALUE,NAME=VALUE, not \"{}\"", pair));
+    headers.push_back({std::string(pair.substr(0, equals)), std::string(pair.substr(equals + 1))});
+    text.remove_prefix(std::min(pair.size() + 1, text.size()));
+  }
+  return headers;
+}
+
+}  // namespace taffrail::cli

@@ -1,0 +1,98 @@
+#include "client/admin/config_admin.h"
+
+#include <charconv>
+
+#include "client/admin/admin_calls.h"
+#include "protocol/messages/list_config_resources.h"
+
+namespace taffrail::client {
+
+using calls::alteration;
+using calls::until_settled;
+using calls::verdict;
+using protocol::ConfigResourceType;
+
+Result<std::shared_ptr<KafkaConnection>> ConfigAdmin::connection_for(Task& task,
+                                                                     const ConfigResource& of,
+                                                                     Instant deadline) {
+  const bool of_broker =
+      of.type == ConfigResourceType::kBroker || of.type == ConfigResourceType::kBrokerLogger;
+  if (!of_broker || of.name.empty()) return cluster_.connect_any(task, deadline);
+  int32_t id = 0;
+  const auto [end, error] = std::from_chars(of.name.data(), of.name.data() + of.name.size(), id);
+  if (error != std::errc() || end != of.name.data() + of.name.size())
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a broker id", of.name));
+  if (!cluster_.brokers().contains(BrokerId(id))) TRY(cluster_.refresh(task, {}, deadline));
+  return cluster_.connect(task, BrokerId(id), deadline);
+}
+
+Result<std::vector<protocol::DescribeConfigsResponse::Config>> ConfigAdmin::describe(
+    Task& task, const ConfigResource& of, Instant deadline) {
+  using Configs = std::vector<protocol::DescribeConfigsResponse::Config>;
+  return until_settled(task, cluster_, deadline, [&]() -> Result<Configs> {
+    protocol::DescribeConfigsRequest request;
+    request.include_synonyms = true;
+    request.resources.push_back({of.type, of.name, std::nullopt, {}});
+    const auto connection = TRY(connection_for(task, of, deadline));
+    auto answer = TRY(connection->call(task, request, deadline));
+    if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
+    TRY(verdict(answer.results[0], of.name));
+    Configs configs = std::move(answer.results[0].configs);
+    std::sort(configs.begin(), configs.end(),
+              [](const auto& a, const auto& b) { return a.name < b.name; });
+    return configs;
+  });
+}
+
+Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
+                            const std::map<std::string, std::optional<std::string>>& changes,
+                            Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+    const auto connection = TRY(connection_for(task, of, deadline));
+    const auto answer =
+        TRY(connection->call(task, alteration(of.type, of.name, changes), deadline));
+    if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
+    return verdict(answer.responses[0], of.name);
+  });
+}
+
+Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceType type,
+                                                    Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<std::string>> {
+    protocol::ListConfigResourcesRequest request;
+    request.resource_types = {type};
+    const auto connection = TRY(cluster_.connect_any(task, deadline));
+    const auto answer = TRY(connection->call(task, request, deadline));
+    if (answer.error_code != protocol::ErrorCode::kNone)
+      return std::unexpected(kafka_error(answer.error_code, "ListConfigResources"));
+    std::vector<std::string> names;
+    for (const auto& resource : answer.config_resources)
+      if (resource.resource_type == type) names.push_back(resource.resource_name);
+    std::sort(names.begin(), names.end());
+    return names;
+  });
+}
+
+Result<std::vector<ConfigAdmin::QuotaEntry>> ConfigAdmin::quotas(Task& task,
+                                                                 const QuotaFilter& filter,
+                                                                 Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<QuotaEntry>> {
+    const auto connection = TRY(cluster_.connect_any(task, deadline));
+    auto answer = TRY(connection->call(task, filter, deadline));
+    TRY(verdict(answer, "quotas"));
+    return std::move(answer.entries).value_or(std::vector<QuotaEntry>());
+  });
+}
+
+Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<> {
+    protocol::AlterClientQuotasRequest request;
+    request.entries.push_back(change);
+    const auto connection = TRY(cluster_.connect_any(task, deadline));
+    const auto answer = TRY(connection->call(task, request, deadline));
+    if (answer.entries.size() != 1) return mismatched_response("AlterClientQuotas");
+    return verdict(answer.entries[0], "quotas");
+  });
+}
+
+}  // namespace taffrail::client

@@ -1,0 +1,61 @@
+// What an operator asks about share groups, and does to their queues. GroupAdmin lists and deletes
+// groups of every type. All calls may fail with kUnsupported if the cluster has no share groups.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/admin/group_admin.h"
+#include "protocol/messages/describe_share_group_offsets.h"
+
+namespace taffrail::client {
+
+/// A share group's state in one partition.
+struct QueueState {
+  Offset start = kNoOffset;         ///< All records below it are finished; kNoOffset: unknown.
+  std::optional<int64_t> lag = {};  ///< The unfinished records.
+  /// Only Taffrail reports the counts by state.
+  std::optional<protocol::DescribeShareGroupOffsetsResponse::Queue> counts = {};
+  std::string explanation = {};  ///< The broker's words for a stall in `counts`, or an opening.
+  /// The partition has yet to confirm an opening or a reset, so no figure is known.
+  bool is_opening = false;
+};
+using QueueStates = std::map<TopicPartition, Result<QueueState>>;
+
+class QueueAdmin {
+ public:
+  /// `cluster` outlives it.
+  explicit QueueAdmin(Cluster& cluster) : cluster_(cluster) {}
+
+  /// Errors: kNotFound, also for a group of another type; kRefused, kUnavailable, kTimedOut,
+  /// kCancelled.
+  Result<GroupDescription> describe(Task& task, const std::string& group, Instant deadline);
+  /// Every queue of the group; none if the group does not exist. Errors: as above.
+  Result<QueueStates> states(Task& task, const std::string& group, Instant deadline);
+  /// Opens or resets queues of a group without members, and creates a missing group. The queues
+  /// forget their locks and delivery counts. After an error, some may have changed. Errors: kBusy
+  /// if the group has members; kInvalid if it has another type; kNotFound for a partition; as
+  /// above.
+  Result<> set_offsets(Task& task, const std::string& group,
+                       const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+  /// Drops the group's queues in these topics. Errors: kBusy if the group has members; kNotFound
+  /// for the group, or for a topic in which it has no queue; as above.
+  Result<> forget_topics(Task& task, const std::string& group,
+                         const std::vector<std::string>& topics, Instant deadline);
+
+  // These ask one coordinator once, and return a result for each of `groups`, in order.
+
+  Result<std::vector<Result<GroupDescription>>> describe_at(Task& task, BrokerId broker,
+                                                            const std::vector<std::string>& groups,
+                                                            Instant deadline);
+  Result<std::vector<Result<QueueStates>>> states_at(Task& task, BrokerId broker,
+                                                     const std::vector<std::string>& groups,
+                                                     Instant deadline);
+
+ private:
+  Cluster& cluster_;
+};
+
+}  // namespace taffrail::client

@@ -1,0 +1,152 @@
+#include "client/consumer/fetched.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "record/batch.h"
+#include "record/records.h"
+
+namespace taffrail::client {
+namespace {
+
+constexpr int16_t kAbortMarker = 0;
+
+std::optional<std::string> text_of(const std::optional<ByteView>& bytes) {
+  if (!bytes) return std::nullopt;
+  return std::string(as_text(*bytes));
+}
+
+// Whether a control batch holds an abort marker; its key is version and type (KIP-98).
+Result<bool> aborts(const BatchView& batch) {
+  RecordWalk records = TRY(RecordWalk::open(batch));
+  const auto record = TRY(records.next());
+  if (!record || !record->key) return false;
+  ByteReader key(*record->key);
+  key.i16();
+  const int16_t type = key.i16();
+  return key.ok() && type == kAbortMarker;
+}
+
+// Returns the offset at which reading goes on. Takes the records' memory from `bytes_left`.
+Result<Offset> read_batch(const BatchView& batch, Offset from, Offset end, CodecScratch* scratch,
+                          size_t& bytes_left, std::vector<ConsumedRecord>& out) {
+  RecordWalk records = TRY(RecordWalk::open(batch, {}, scratch));
+  for (;;) {
+    // TRY would copy the record.
+    const Result<std::optional<RecordView>> next = records.next();
+    if (!next) return std::unexpected(next.error());
+    const std::optional<RecordView>& record = *next;
+    if (!record) return batch.next_offset();
+    if (record->offset < from) continue;
+    if (bytes_left == 0 || record->offset >= end) return record->offset;
+    ConsumedRecord& r = out.emplace_back();
+    r.offset = record->offset;
+    r.timestamp_ms = record->timestamp;
+    if (record->key) r.key.emplace(as_text(*record->key));
+    if (record->value) r.value.emplace(as_text(*record->value));
+    for (HeaderWalk headers = record->headers; const auto h = headers.next();)
+      r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
+    r.leader_epoch = batch.leader_epoch();
+    r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
+    bytes_left -= std::min(bytes_left, held_bytes(r));
+  }
+}
+
+// The headers have not been checked yet, so their counts are also bounded by the sizes.
+size_t expected_count(ByteView bytes, size_t held_bytes_max) {
+  size_t count = 0;
+  BatchWalk walk(bytes);
+  for (auto batch = walk.next(); batch && *batch; batch = walk.next())
+    count += static_cast<size_t>(std::max((*batch)->record_count(), 0));
+  return std::min(count, std::min(bytes.size(), held_bytes_max) / sizeof(ConsumedRecord));
+}
+
+class Reader {
+ public:
+  Reader(Offset from, Offset end, std::span<const AbortedRange> aborted, CodecScratch* scratch,
+         size_t bytes_max)
+      : from_(from),
+        end_(end),
+        not_begun_(aborted),
+        scratch_(scratch),
+        bytes_left_(std::max<size_t>(bytes_max, 1)),
+        out_{.records = {}, .next = from} {}
+
+  Result<> take(const BatchView& batch) {
+    if (!batch.check_crc()) return fail(Errc::kCorrupt, "its checksum is wrong");
+    for (; !not_begun_.empty() && not_begun_.front().first <= batch.last_offset();
+         not_begun_ = not_begun_.subspan(1))
+      aborting_.insert(not_begun_.front().producer);
+    Offset next = batch.next_offset();
+    if (batch.is_control()) {
+      if (TRY(aborts(batch))) aborting_.erase(batch.producer_id());
+    } else if (!batch.is_transactional() || !aborting_.contains(batch.producer_id())) {
+      // All of a batch or nothing: a reader that stops in the middle of a bad one would show its
+      // first records again and again.
+      const size_t count_before = out_.records.size();
+      const Result<Offset> read =
+          read_batch(batch, from_, end_, scratch_, bytes_left_, out_.records);
+      if (!read) out_.records.resize(count_before);
+      next = TRY(read);
+    }
+    out_.next = next;
+    out_.leader_epoch = batch.leader_epoch();
+    return {};
+  }
+  Fetched& out() { return out_; }
+  bool is_full() const { return bytes_left_ == 0 || out_.next >= end_; }
+
+ private:
+  Offset from_;
+  Offset end_;
+  std::span<const AbortedRange> not_begun_;
+  CodecScratch* scratch_;
+  size_t bytes_left_;
+  std::set<ProducerId> aborting_;
+  Fetched out_;
+};
+
+}  // namespace
+
+size_t held_bytes(const ConsumedRecord& record) {
+  // Fixed sizes, so that a simulated run is the same with every standard library.
+  size_t bytes = 128;
+  if (record.key) bytes += record.key->size();
+  if (record.value) bytes += record.value->size();
+  for (const Header& h : record.headers)
+    bytes += 72 + h.key.size() + (h.value ? h.value->size() : 0);
+  return bytes;
+}
+
+Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
+                             CodecScratch* scratch, size_t held_bytes_max, Offset end) {
+  // Apache Kafka lists aborted transactions in the order in which they ended.
+  std::vector<AbortedRange> sorted(aborted.begin(), aborted.end());
+  std::ranges::sort(sorted, {}, &AbortedRange::first);
+  Reader reader(from, end, sorted, scratch, held_bytes_max);
+  const size_t span = static_cast<size_t>(end.value) - static_cast<size_t>(from.value);
+  reader.out().records.reserve(std::min(expected_count(bytes, held_bytes_max), span));
+  BatchWalk walk(bytes);
+  for (;;) {
+    const auto batch = walk.next();
+    const Offset at = reader.out().next;
+    std::optional<Error> damage;
+    if (!batch) {
+      damage = batch.error();
+    } else if (!*batch) {
+      return std::move(reader.out());
+    } else if ((*batch)->next_offset() > at) {
+      const Result<> taken = reader.take(**batch);
+      if (!taken) damage = taken.error();
+    }
+    if (!damage && reader.is_full()) return std::move(reader.out());
+    if (!damage) continue;
+    if (at > from) return std::move(reader.out());
+    return std::unexpected(
+        Error{damage->code, fmt::format("the batch at offset {}: {}", at.value, damage->message)});
+  }
+}
+
+}  // namespace taffrail::client

@@ -1,0 +1,252 @@
+// The heartbeat of a streams group's member: what is refused, and what the member is told.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "group/streams/group.h"
+
+namespace taffrail::group {
+
+using protocol::ErrorCode;
+using protocol::StreamsStatusCode;
+
+namespace {
+
+/// A process id is compared for each task, and every member is told the hosts of all others.
+constexpr size_t kProcessIdBytesMax = 255;
+constexpr size_t kEndpointHostBytesMax = 255;
+
+bool has_no_text(const std::string& text) {
+  return text.find_first_not_of(" \t\r\n\f\v") == std::string::npos;
+}
+
+// Kafka 4.3 refuses the same features.
+const char* unsupported_feature(const StreamsGroup::Request& request) {
+  if (request.instance_id) return "Streams groups do not support static members.";
+  if (request.task_offsets || request.task_end_offsets)
+    return "Streams groups do not support task offsets.";
+  if (request.warmup_tasks && !request.warmup_tasks->empty())
+    return "Streams groups do not support warm-up tasks.";
+  if (request.topology)
+    for (const protocol::StreamsSubtopology& part : request.topology->subtopologies)
+      if (!part.source_topic_regex.empty())
+        return "Streams groups do not support patterns for source topics.";
+  return nullptr;
+}
+
+bool fits_a_member(const std::vector<protocol::StreamsTaskIds>& list) {
+  int64_t tasks = 0;
+  for (const protocol::StreamsTaskIds& ids : list) {
+    if (ids.subtopology_id.size() > kSubtopologyIdBytesMax) return false;
+    tasks += std::ssize(ids.partitions);
+  }
+  return tasks <= kStreamsTasksMax;
+}
+
+const char* invalid_field(const StreamsGroup::Request& request) {
+  if (has_no_text(request.member_id)) return "MemberId must not be empty.";
+  if (request.member_id.size() > StreamsGroup::kMemberIdBytesMax) return "MemberId is too long.";
+  if (request.process_id && request.process_id->size() > kProcessIdBytesMax)
+    return "ProcessId is too long.";
+  if (request.user_endpoint && request.user_endpoint->host.size() > kEndpointHostBytesMax)
+    return "The host of UserEndpoint is too long.";
+  if (has_no_text(request.group_id)) return "GroupId must not be empty.";
+  if (request.rack_id && has_no_text(*request.rack_id)) return "RackId must not be empty.";
+  if (request.member_epoch < StreamsGroup::Request::kLeave)
+    return "MemberEpoch must not be below -1.";
+  const bool reports = request.active_tasks.has_value();
+  if (request.standby_tasks.has_value() != reports || request.warmup_tasks.has_value() != reports)
+    return "The three lists of tasks must all be set, or all be null.";
+  if (reports && (!fits_a_member(*request.active_tasks) || !fits_a_member(*request.standby_tasks)))
+    return "The request names tasks that no topology can have.";
+  if (request.member_epoch != StreamsGroup::Request::kJoin)
+    return request.topology ? "Only a member that joins may send a topology." : nullptr;
+  if (request.rebalance_timeout_ms < 0) return "A member that joins must set RebalanceTimeoutMs.";
+  if (!reports || !request.active_tasks->empty() || !request.standby_tasks->empty())
+    return "A member that joins must send empty lists of tasks.";
+  if (!request.topology) return "A member that joins must send its topology.";
+  return request.topology->epoch < 0 ? "The topology's epoch must not be negative." : nullptr;
+}
+
+protocol::StreamsGroupTopologyValue stored_topology(const StreamsGroup::Request::Topology& sent) {
+  protocol::StreamsGroupTopologyValue value{sent.epoch, sent.subtopologies, {}};
+  sort_subtopologies(value.subtopologies);
+  return value;
+}
+
+}  // namespace
+
+StreamsBeatReply StreamsRefusal::reply() const {
+  StreamsBeatReply out;
+  out.error_code = code;
+  out.error_message = message;
+  return out;
+}
+
+std::optional<StreamsRefusal> StreamsGroup::check(const Request& request) {
+  for (const auto fault_of : {unsupported_feature, invalid_field})
+    if (const char* fault = fault_of(request)) return {{ErrorCode::kInvalidRequest, fault}};
+  if (request.topology)
+    if (auto fault = topology_fault(request.topology->subtopologies))
+      return {{ErrorCode::kStreamsInvalidTopology, *std::move(fault)}};
+  return std::nullopt;
+}
+
+std::optional<StreamsRefusal> StreamsGroup::check_member(
+    const Request& request, const std::optional<TaskRoles>& owned) const {
+  const bool known = state_.members.contains(request.member_id);
+  if (request.member_epoch == Request::kJoin) {
+    if (known || std::cmp_less(size(), configs().size_max)) return std::nullopt;
+    return {{ErrorCode::kGroupMaxSizeReached,
+             fmt::format("The group has reached its limit of {} members (group.streams.max.size).",
+                         configs().size_max)}};
+  }
+  if (!known || !state_.topology)
+    return {{ErrorCode::kUnknownMemberId,
+             fmt::format("{} is not a member of the group.", request.member_id)}};
+  const Current& current = current_of(request.member_id);
+  if (request.member_epoch == Request::kLeave || request.member_epoch == current.member_epoch)
+    return std::nullopt;
+  // A member that missed the response with its new epoch may go on, unless it has a task that it
+  // should not have.
+  if (request.member_epoch == current.previous_member_epoch && owned) {
+    const TaskRoles assigned = roles_in(current);
+    if (std::ranges::includes(assigned.active, owned->active) &&
+        std::ranges::includes(assigned.standby, owned->standby))
+      return std::nullopt;
+  }
+  return {{ErrorCode::kFencedMemberEpoch,
+           fmt::format("The member's epoch is {}, not {}. It must give up its tasks and rejoin.",
+                       current.member_epoch, request.member_epoch)}};
+}
+
+std::optional<StreamsRefusal> StreamsGroup::check_against_topology(
+    const Request& request, const std::optional<TaskRoles>& owned) {
+  if (!state_.topology) return std::nullopt;
+  if (request.topology && request.topology->epoch >= state_.topology->epoch &&
+      stored_topology(*request.topology) != *state_.topology)
+    return {{ErrorCode::kInvalidRequest,
+             "The topology differs from the group's, and topology updates are not supported."}};
+  if (!owned || request.member_epoch == Request::kLeave || layout().obstacle) return std::nullopt;
+  for (const TaskSet* tasks : {&owned->active, &owned->standby}) {
+    for (const StreamsTask& task : *tasks) {
+      const auto part = layout_->parts.find(task.subtopology);
+      const bool fits = part != layout_->parts.end() && task.partition >= 0 &&
+                        task.partition < part->second.tasks;
+      // A topic may have been created again with fewer partitions since the task was assigned.
+      if (fits || holders_.contains(task)) continue;
+      return {{ErrorCode::kInvalidRequest,
+               fmt::format("The topology has no task {}_{}.", task.subtopology, task.partition)}};
+    }
+  }
+  return std::nullopt;
+}
+
+// The group's epoch covers all inputs of an assignment: members, topics and configs.
+void StreamsGroup::update_member(const Beat& beat, const StreamsOptions& configs, Effects& out) {
+  const Request& request = beat.request;
+  const std::string& id = request.member_id;
+  const bool is_new = !state_.members.contains(id);
+  if (size() == 0) {
+    first_assignment_ = beat.now + configs.initial_rebalance_delay;
+    stopped_by_.reset();
+  }
+  if (!state_.topology) emit(StreamsTopologyRecord{id_, stored_topology(*request.topology)}, out);
+  Meta meta = meta_of(id);
+  meta.client_id = beat.client_id;
+  meta.client_host = beat.client_host;
+  if (request.rack_id) meta.rack_id = request.rack_id;
+  if (request.rebalance_timeout_ms >= 0) meta.rebalance_timeout_ms = request.rebalance_timeout_ms;
+  if (request.topology) meta.topology_epoch = request.topology->epoch;
+  if (request.process_id) meta.process_id = *request.process_id;
+  if (request.user_endpoint) meta.user_endpoint = request.user_endpoint;
+  if (request.client_tags) meta.client_tags = *request.client_tags;
+  const bool changed = is_new || meta != meta_of(id);
+
+  protocol::StreamsGroupMetadataValue value{.epoch = epoch()};
+  value.metadata_hash = layout().metadata_hash;
+  if (!layout().obstacle) value.validated_topology_epoch = state_.topology->epoch;
+  value.last_assignment_configs.emplace().push_back(
+      {"num.standby.replicas", std::to_string(configs.standby_replicas), {}});
+  if (changed || value != state_.epoch) {
+    ++value.epoch;
+    emit(StreamsEpochRecord{id_, std::move(value)}, out);
+  }
+  if (changed) emit(StreamsMemberRecord{id_, id, std::move(meta)}, out);
+  if (is_new) out.changes.push_back({Change::Kind::kJoined, id});
+  sessions_[id].ends = beat.now + configs.session_timeout;
+}
+
+// A response can be lost, or go to a late request on a dead connection. So an assignment is sent
+// until the member confirms it, but only a few times: a member that has it already stays silent.
+void StreamsGroup::tell_tasks(const std::string& member, bool news,
+                              const std::optional<TaskRoles>& owned, StreamsBeatReply& reply) {
+  constexpr int kSendsMax = 3;
+  int& resends = sessions_.at(member).resends;
+  if (!news && !owned && resends == 0) return;
+  const TaskRoles assigned = roles_in(current_of(member));
+  if (owned == assigned)
+    resends = 0;
+  else if (news || owned)
+    resends = kSendsMax;
+  if (!news && resends == 0) return;
+  resends = std::max(resends - 1, 0);
+  reply.active_tasks = task_list(assigned.active);
+  reply.standby_tasks = task_list(assigned.standby);
+  reply.warmup_tasks.emplace();
+}
+
+void StreamsGroup::tell_statuses(const std::string& member, std::string_view delay,
+                                 StreamsBeatReply& reply) {
+  std::vector<protocol::StreamsStatus>& statuses = reply.status.emplace();
+  if (const int32_t own = meta_of(member).topology_epoch; own < state_.topology->epoch)
+    statuses.push_back({StreamsStatusCode::kStaleTopology,
+                        fmt::format("The member's topology has epoch {}, and the group's has {}.",
+                                    own, state_.topology->epoch)});
+  if (!delay.empty())
+    statuses.push_back({StreamsStatusCode::kAssignmentDelayed,
+                        fmt::format("The assignment is delayed by {}.", delay)});
+  if (layout().obstacle) statuses.push_back(*layout().obstacle);
+  reply.missing_topics = layout().missing;
+  if (stopped_by_)
+    statuses.push_back(
+        {StreamsStatusCode::kShutdownApplication,
+         fmt::format("Member {} has asked the whole application to shut down.", *stopped_by_)});
+}
+
+void StreamsGroup::heartbeat(const Beat& beat, Effects& out) {
+  const Request& request = beat.request;
+  const std::string& id = request.member_id;
+  std::optional<TaskRoles> owned;
+  if (request.active_tasks)
+    owned = TaskRoles{tasks_in(*request.active_tasks), tasks_in(*request.standby_tasks)};
+  std::optional<StreamsRefusal> refusal = check_member(request, owned);
+  if (!refusal) refusal = check_against_topology(request, owned);
+  if (refusal) return out.replies.push_back({beat.token, refusal->reply()});
+
+  StreamsBeatReply reply;
+  reply.member_id = id;
+  const StreamsOptions set = configs();
+  const bool leaves = request.member_epoch == Request::kLeave;
+  if (!leaves) update_member(beat, set, out);
+  if (request.shutdown_application && !stopped_by_) stopped_by_ = id;
+  if (leaves) {
+    out.changes.push_back({Change::Kind::kLeft, id});
+    remove_members({id}, beat.wall, out);
+    reply.member_epoch = Request::kLeave;
+    return out.replies.push_back({beat.token, std::move(reply)});
+  }
+  const std::string_view delay = assign_if_due(beat, set, out);
+  const bool changed = reconcile(id, owned, beat.now, out);
+  reply.member_epoch = current_of(id).member_epoch;
+  reply.heartbeat_interval_ms = static_cast<int32_t>(set.heartbeat_interval.ms());
+  tell_tasks(id, changed || request.member_epoch == Request::kJoin, owned, reply);
+  tell_statuses(id, delay, reply);
+  const Endpoints& known = endpoints();
+  reply.endpoint_information_epoch = known.epoch;
+  if (known.epoch != request.endpoint_information_epoch)
+    reply.partitions_by_user_endpoint = known.list;
+  out.replies.push_back({beat.token, std::move(reply)});
+}
+
+}  // namespace taffrail::group

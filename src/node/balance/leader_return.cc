@@ -1,0 +1,168 @@
+#include "node/balance/leader_return.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "consensus/driver/driver.h"
+#include "controller/configs/setting_keys.h"
+#include "coordinator/kinds.h"
+#include "storage/store.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteReturn("node.leader_return");
+
+constexpr Duration kDiskPoll = 1_s;
+constexpr Duration kBetweenReturns = 10_ms;
+constexpr int kPromptTriesMax = 10;
+
+class LeaderReturn {
+ public:
+  LeaderReturn(BrokerContext& shard, const PeerChannel& peers, const std::function<bool()>& serving,
+               const std::function<bool(const PartitionKey&)>& has_led)
+      : shard_(shard),
+        runtime_(shard.runtime()),
+        peers_(peers),
+        serving_(serving),
+        has_led_(has_led) {}
+
+  void run(Task& task);
+
+ private:
+  bool has_sound_disk() const;
+  bool is_preferred_here(const Partition& partition) const;
+  bool could_lead(const Partition& partition) const;
+  bool is_in_sync_and_linked(const Partition& partition) const;
+  bool is_newly_preferred(const Partition& partition);
+  void take_all_back(Task& task, bool only_new);
+  bool take_back(Task& task, const PartitionKey& key, BrokerId leader);
+
+  BrokerContext& shard_;
+  Runtime& runtime_;
+  const PeerChannel& peers_;
+  const std::function<bool()>& serving_;
+  const std::function<bool(const PartitionKey&)>& has_led_;
+  /// For the partitions whose preferred replica is here: the revision, and how often the
+  /// leadership was asked for since.
+  std::map<PartitionKey, std::pair<int64_t, int>> preferred_;
+};
+
+void LeaderReturn::run(Task& task) {
+  const Duration interval = 1_s * int64_t{shard_.config().leader_return_seconds};
+  Instant due = runtime_.now() + interval;
+  // A replica that was preferred before this start waits for the interval.
+  for (const Partition* partition : shard_.partitions())
+    if (is_newly_preferred(*partition)) preferred_[partition->key()].second = kPromptTriesMax;
+  while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
+    const bool sound = has_sound_disk();
+    const bool is_due = runtime_.now() >= due;
+    if (sound) take_all_back(task, /*only_new=*/!is_due);
+    if (!sound || is_due) due = runtime_.now() + interval;
+  }
+}
+
+// A replica that has just become the preferred one does not wait for the interval. It tries until
+// it has led once, so that a later change of leader is not undone at once.
+bool LeaderReturn::is_newly_preferred(const Partition& partition) {
+  const PartitionRecord* record = shard_.controller().image().find_partition(partition.key());
+  if (record == nullptr || record->moving() || record->replicas.front().node != shard_.id())
+    return false;
+  auto& [revision, tries] = preferred_[partition.key()];
+  if (std::exchange(revision, record->revision) != record->revision) tries = 0;
+  if (partition.is_leader() || (record->founders.empty() && has_led_(partition.key())))
+    tries = kPromptTriesMax;
+  return tries < kPromptTriesMax;
+}
+
+// A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.
+bool LeaderReturn::has_sound_disk() const {
+  if (shard_.store() == nullptr) return false;
+  return !shard_.store()->wal().slow() && !shard_.store()->wal().disk_full();
+}
+
+// A broker whose metadata is stale may be preferred no longer, or be drained. It and the replica
+// that is preferred now would take the leadership from each other.
+bool LeaderReturn::is_preferred_here(const Partition& partition) const {
+  const ClusterImage& image = shard_.controller().image();
+  const PartitionRecord* record = image.find_partition(partition.key());
+  const RaftGroup* group = partition.group();
+  if (record == nullptr || group == nullptr || record->replicas.front() != group->raft().self())
+    return false;
+  const Configuration& members = group->configuration();
+  if (record->moving() || members.joint() || members.revision > record->revision) return false;
+  return shard_.controller().leader() != kNoBroker && takes_replicas(image, shard_.id());
+}
+
+// RaftGroup::trouble() covers quarantine, doubt and damaged records.
+bool LeaderReturn::could_lead(const Partition& partition) const {
+  const coordinator::Replica* coordinator = shard_.coordinators().find(partition.key());
+  return partition.group()->trouble().empty() && !partition.group()->raft().in_doubt() &&
+         (coordinator == nullptr || coordinator->trouble().empty());
+}
+
+// A replica that reaches fewer replicas than its leader would shrink the in-sync set, or depose
+// the leader and then lose the election.
+bool LeaderReturn::is_in_sync_and_linked(const Partition& partition) const {
+  const Leadership* known = shard_.leaders().find(partition.key());
+  if (known == nullptr || known->epoch != partition.group()->term() || known->leader == kNoBroker ||
+      known->leader == shard_.id() || std::ranges::count(known->in_sync, shard_.id()) == 0)
+    return false;
+  const std::vector<BrokerId> alive = shard_.alive_brokers();
+  return std::ranges::all_of(known->in_sync, [&](BrokerId id) {
+    return id == shard_.id() || (peers_.connected(id) && std::ranges::binary_search(alive, id));
+  });
+}
+
+void LeaderReturn::take_all_back(Task& task, bool only_new) {
+  std::erase_if(preferred_, [&](const auto& one) { return !shard_.find_partition(one.first); });
+  std::vector<std::pair<PartitionKey, LogIndex>> wanted;
+  for (const Partition* partition : shard_.partitions())
+    if ((is_newly_preferred(*partition) || !only_new) && !partition->is_leader() &&
+        is_preferred_here(*partition) && (!only_new || is_in_sync_and_linked(*partition)))
+      wanted.emplace_back(partition->key(), partition->group()->commit());
+  size_t returned = 0;
+  for (const auto& [key, committed] : wanted) {
+    if (!runtime_.sleep_for(task, kBetweenReturns) || !serving_() || !has_sound_disk()) break;
+    const Partition* partition = shard_.find_partition(key);
+    // A replica that is still replaying its log would keep clients waiting.
+    if (partition != nullptr && is_preferred_here(*partition) && could_lead(*partition) &&
+        is_in_sync_and_linked(*partition) && partition->applied().index >= committed &&
+        take_back(task, key, shard_.leaders().find(key)->leader))
+      ++returned;
+  }
+  if (only_new ? returned > 0 : !wanted.empty())
+    runtime_.log().info(
+        "node",
+        "{} of {} leaderships have returned to this broker, which is their preferred replica",
+        returned, wanted.size());
+}
+
+// Waits until the new leader serves, so that the next transfer does not overlap this one.
+bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leader) {
+  if (int& tries = preferred_[key].second; tries < kPromptTriesMax) ++tries;
+  const Instant deadline = runtime_.now() + shard_.config().raft.election_max * 2;
+  runtime_.note(kNoteReturn, [&](Note& note) {
+    note.says("asks n{} for the leadership of {}, because it is the preferred replica",
+              leader.value, key.text())
+        .about(subject::log(key.text()))
+        .value("to", leader.value);
+  });
+  if (!shard_.hand_over(task, key, leader, shard_.id(), deadline)) return false;
+  do {
+    const Partition* partition = shard_.find_partition(key);
+    if (partition != nullptr && partition->leads_with_all_applied()) return true;
+  } while (runtime_.now() < deadline && runtime_.sleep_for(task, kBetweenReturns));
+  return false;
+}
+
+}  // namespace
+
+void run_leader_return(Task& task, BrokerContext& shard, const PeerChannel& peers,
+                       const std::function<bool()>& serving,
+                       const std::function<bool(const PartitionKey&)>& has_led) {
+  LeaderReturn(shard, peers, serving, has_led).run(task);
+}
+
+}  // namespace taffrail

@@ -1,0 +1,376 @@
+// Makes the replicas of a shard match the cluster's metadata: opens, configures, moves and closes
+// them. The logs of closed replicas belong to the trash (trash.h).
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
+#include "coordinator/kinds.h"
+#include "node/balance/hand_over.h"
+#include "node/balance/moves.h"
+#include "node/exchange/txn_exchange.h"
+#include "node/schema_follower.h"
+#include "node/shard/queues.h"
+#include "node/shard/shard.h"
+#include "node/shard/trash.h"
+#include "partition/queues/queues.h"
+#include "runtime/limit.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteOpen("node.open_replica");
+const NoteKind kNoteClose("node.close_replica");
+const NoteKind kNoteMoved("node.finish_move");
+
+// No other replica can restore the end of this log, so the partition goes on without it.
+void report_cut_log(BrokerContext& shard, const RecoveryReport& recovery, const Log& log) {
+  if (!log.possibly_longer() || std::ranges::none_of(recovery.damage, [&](const Damage& damage) {
+        return !damage.log || *damage.log == log.key();
+      }))
+    return;
+  shard.runtime().log().error("node",
+                              "{}: the only replica was damaged. Any records from offset {} on are "
+                              "lost, and new records get their offsets",
+                              log.name(), log.next_offset().value);
+  shard.notices()["log cut"] = {
+      "damage may have cost partitions with one replica their newest records, whose offsets are "
+      "used again. "
+      "The broker's log names them with \"the only replica was damaged\". Restore a backup, or "
+      "write the records again "
+      "and check the offsets of their groups. This note ends at the next restart",
+      false};
+}
+
+// Visits the `chosen` topics, or else all, in the order of their ids. A topic that is created
+// between two turns may be left out, but its creation asks for another pass.
+void for_each_topic_in_turns(Task& task, Runtime& runtime, const ClusterView& cluster,
+                             const std::optional<std::set<TopicId>>& chosen,
+                             const std::function<void(const TopicRecord&)>& visit) {
+  constexpr size_t kPartitionsPerTurn = 1000;
+  size_t partitions = 0;
+  const auto visit_and_yield = [&](const TopicRecord& topic) {
+    visit(topic);
+    partitions += topic.partitions.size();
+    if (partitions < drawn_limit(runtime, "turns", kPartitionsPerTurn, 0)) return;
+    partitions = 0;
+    const LowPriority low_priority(task);
+    task.scheduler().yield(task);
+  };
+  if (chosen) {
+    for (const TopicId& id : *chosen)
+      if (const TopicRecord* topic = cluster.image().find_topic(id)) visit_and_yield(*topic);
+    return;
+  }
+  for (auto at = cluster.image().topics().begin(); at != cluster.image().topics().end();) {
+    const TopicId id = at->first;
+    visit_and_yield(at->second);
+    at = cluster.image().topics().upper_bound(id);
+  }
+}
+
+// `record` is the partition in this broker's metadata.
+std::string why_not_here(const PartitionRecord* record) {
+  if (record == nullptr) return "its metadata has no such partition";
+  std::string text = fmt::format("revision {} of the assignment names only", record->revision);
+  for (const ReplicaId& replica : record->everywhere())
+    text += fmt::format(" n{}", replica.node.value);
+  return text;
+}
+
+}  // namespace
+
+// Nothing more becomes durable here, so nothing more is acknowledged and other replicas lead. The
+// logs stay untouched.
+void BrokerShard::drop_all_replicas(Task& task) {
+  if (driver_) driver_->stop(task);
+  while (!partitions_.empty()) {
+    const auto it = partitions_.begin();
+    const PartitionKey key = it->first;
+    stop_replica(task, *it->second);
+    on_leadership(*it->second);
+    erase_replica(key);
+  }
+}
+
+bool BrokerShard::is_mine(const PartitionKey& key) const {
+  return shard_of(key, runtime_.shape()) == runtime_.shard();
+}
+
+TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
+  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker_configs_));
+  // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
+  if (feature_level(cluster_->image(), kFormatVersion) < 3)
+    config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
+  // Before this start's registration, the image may name a cleanup.policy that was changed since.
+  if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
+    config.allow_compaction(broker_configs_);
+  // It may also have write.caching, although that was switched off since.
+  if (!registered_) config.write_caching = false;
+  return config;
+}
+
+void BrokerShard::run_reconciler(Task& task) {
+  while (!task.cancelled()) {
+    if (!reconcile_wanted_) {
+      if (!reconcile_wake_.wait(task)) return;
+      continue;
+    }
+    reconcile_wanted_ = false;
+    send_leaders_to_new_brokers();
+    const Result<> done = reconcile(task);
+    if (done || task.cancelled()) continue;
+    runtime_.log().error("node",
+                         "cannot open a replica as the cluster's metadata requires: {}; retrying",
+                         done.error().text());
+    reconcile_wanted_ = true;
+    changed_topics_.reset();
+    if (!runtime_.sleep_for(task, 500_ms)) return;
+  }
+}
+
+// The image never goes back in time, so a topic that has disappeared from it was deleted.
+void BrokerShard::forget_deleted_topics(const TopicSelection& changed) {
+  const TopicTable& topics = cluster_->image().topics();
+  if (!changed)
+    for (const auto& [id, topic] : topics) topics_seen_.insert(id);
+  std::vector<TopicId> deleted;
+  for (const TopicId& id : changed ? *changed : topics_seen_)
+    topics.contains(id) ? void(topics_seen_.insert(id)) : deleted.push_back(id);
+  for (const TopicId& id : deleted) {
+    topics_seen_.erase(id);
+    leaders_.forget_topic(id);
+    named_leader_.erase(named_leader_.lower_bound({id, 0}),
+                        named_leader_.upper_bound({id, INT32_MAX}));
+  }
+  if (!changed || !changed->empty()) coordinators_->on_topics_changed(!deleted.empty());
+}
+
+// Whether the partition's log holds a newer assignment than the image, one that brings this replica
+// back. The log follows its own leader, not group 0, and that leader relies on its contents.
+bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition) const {
+  const PartitionRecord* record = cluster_->image().find_partition(key);
+  if (record == nullptr || partition.group() == nullptr) return false;
+  const Configuration& members = partition.group()->configuration();
+  return members.revision > record->revision && members.is_member(identity_.replica);
+}
+
+// The image may change during every wait, so the work is collected first, and each item is looked
+// up again before it is done.
+Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) {
+  std::set<PartitionKey> wanted;
+  std::vector<std::pair<TopicId, int32_t>> to_open;
+  const auto plan_topic = [&](const TopicRecord& topic) {
+    std::optional<TopicConfig> config;
+    counts_.partitions_reconciled += topic.partitions.size();
+    for (size_t p = 0; p < topic.partitions.size(); ++p) {
+      const PartitionKey key{topic.id, static_cast<int32_t>(p)};
+      if (!is_mine(key)) continue;
+      if (!is_assigned_here(topic.partitions[p])) continue;
+      wanted.insert(wanted.end(), key);
+      const auto open = partitions_.find(key);
+      if (open == partitions_.end()) {
+        // A partition without a log here may have moved away. A stale image would recreate it empty
+        // under its old identity. The image is recent enough once this start's registration is
+        // applied.
+        if (registered_ || store_->find_log(key) != nullptr)
+          to_open.push_back({topic.id, key.partition});
+      } else if (topic.partitions[p].is_newer_than(open->second->log().last().term)) {
+        wanted.erase(key);  // A snapshot has taken the image past the loss and the new partition.
+      } else {
+        if (!config) config = effective_config(topic);
+        open->second->set_config(*config);
+      }
+    }
+  };
+  for_each_topic_in_turns(task, runtime_, *cluster_, changed, plan_topic);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  // A partition that cannot be opened holds up no other. The next pass tries it again.
+  Result<> opened;
+  for (size_t count = 0; const auto& [id, partition] : to_open) {
+    if (++count % 64 == 0) runtime_.scheduler().yield(task);
+    const TopicRecord* topic = cluster_->image().find_topic(id);
+    if (topic == nullptr || trash_->is_removing({id, partition})) continue;
+    // The replica may have moved away meanwhile, and the trash may have deleted its log.
+    if (!is_assigned_here(topic->partitions[static_cast<size_t>(partition)])) continue;
+    if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
+    if (task.cancelled()) return fail(Errc::kCancelled);
+  }
+  std::vector<PartitionKey> to_close;
+  for (const auto& [key, partition] : partitions_)
+    if ((!changed || changed->contains(key.topic)) && !wanted.contains(key) &&
+        !comes_back(key, *partition))
+      to_close.push_back(key);
+  for (const PartitionKey& key : to_close) {
+    close_partition(task, key);
+    if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
+  }
+  return opened;
+}
+
+Result<> BrokerShard::reconcile(Task& task) {
+  const TopicSelection changed = std::exchange(changed_topics_, std::set<TopicId>());
+  forget_deleted_topics(changed);
+  if (!directory_failure_.empty()) {
+    drop_all_replicas(task);
+    return {};
+  }
+  if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
+  if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
+  driver_->peers_read_openings =
+      feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
+  const Result<> opened = open_and_close(task, changed);
+  if (task.cancelled()) return fail(Errc::kCancelled);
+  trash_->review(changed, registered_);
+  // An unclean election may have given up entries of a log while that was in the trash.
+  for (const auto& [key, invariant] : auto(quarantines_)) {
+    const Partition* partition = find_partition(key);
+    if (partition == nullptr || partition->group() == nullptr ||
+        partition->group()->quarantine().empty() || !trash_->is_from_trash(partition->log()))
+      continue;
+    close_partition(task, key);
+    TRY(trash_->discard_returned(task, key));
+  }
+  return opened;
+}
+
+bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
+  const std::vector<ReplicaId> everywhere = record.everywhere();
+  return std::find(everywhere.begin(), everywhere.end(), identity_.replica) != everywhere.end();
+}
+
+// Advances the reassignment of each group led here and reports completion. On a retiring broker it
+// also transfers leaderships, retrying for replicas that cannot take over yet.
+void BrokerShard::run_movers(Task& task) {
+  while (!task.cancelled()) {
+    bool under_way = false;
+    std::vector<PartitionKey> moving;
+    const bool retires = !takes_replicas(cluster_->image(), config_.id);
+    const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
+    Successors successors(*this);
+    for (const auto& [key, partition] : partitions_) {
+      const PartitionRecord* record = cluster_->image().find_partition(key);
+      if (retires && partition->is_leader() && partition->group() != nullptr) {
+        under_way = under_way || record == nullptr || record->replicas.size() > 1;
+        (void)successors.hand_over(*partition->group(), [&](BrokerId node) {
+          return takes_replicas(cluster_->image(), node) && std::ranges::binary_search(alive, node);
+        });
+      }
+      if (record == nullptr || !record->moving() || !partition->is_leader() ||
+          partition->group() == nullptr)
+        continue;
+      under_way = true;
+      moving.push_back(key);
+    }
+    const std::vector<FinishMoveCommand> there = advance_moves(task, *this, peers_, moving);
+    if (task.cancelled()) return;
+    // The command is idempotent, so it is resent if no reply comes.
+    for (const FinishMoveCommand& command : there) {
+      runtime_.note(kNoteMoved, [&](Note& note) {
+        const std::string log = PartitionKey{command.topic, command.partition}.text();
+        note.says("reports that {} has the replicas of revision {}", log, command.revision)
+            .about(subject::log(log));
+      });
+      // After a failure the checks for damage are old, so the next pass repeats them.
+      if (!cluster_->submit(task, command, runtime_.now() + 5_s)) break;
+    }
+    if (task.cancelled()) return;
+    if (under_way ? !runtime_.sleep_for(task, config_.raft.heartbeat) : !movers_wake_.wait(task))
+      return;
+  }
+}
+
+Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32_t partition) {
+  const PartitionKey key{topic.id, partition};
+  Log* log = store_->find_log(key);
+  const bool fresh = log == nullptr;
+  // The trash reports it, and asks for another pass once an operator has purged it.
+  if (!fresh && trash_->is_stray(*log)) return {};
+  // Only a topic that is older than this start can have lost its log here.
+  const bool old = !registered_ || old_topics_.contains(topic.id);
+  const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
+  const int64_t joined = record.joined_at(identity_.replica);
+  runtime_.note(kNoteOpen, [&](Note& note) {
+    note.names(key.text(), fmt::format("{}-{}", topic.name, partition))
+        .says("opens its replica of {} by revision {} of the assignment, with {}", key.text(),
+              record.revision,
+              !fresh ? "the log that it has"
+              : old  ? "a new log, although it may have had one before"
+                     : "a new log")
+        .about(subject::log(key.text()))
+        .about(subject::topic(topic.name));
+  });
+  if (fresh)
+    log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
+  if (log->hard_state().term < record.first_term)
+    (void)log->save_hard_state({record.first_term, {}});
+  log->set_name(fmt::format("{}-{}", topic.name, partition));
+  if (record.everywhere().size() == 1) report_cut_log(*this, store_->recovery(), *log);
+  Configuration bootstrap;
+  bootstrap.voters = sorted_replicas(record.first_members());
+  constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.
+  PartitionOptions options;
+  options.replica_lag_max = config_.replica_lag_max;
+  options.producer_expiration = config_.producer_expiration;
+  options.housekeeping_interval = config_.housekeeping_interval;
+  options.scrub_round = config_.scrub_round;
+  options.snapshot_entries = config_.snapshot_entries;
+  options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
+  options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
+  options.heavy = &heavy_;
+  options.clearances = &clearances_;
+  options.scans = &scans_;
+  options.schema_ids = &schemas_->cache();
+  options.check_compressed = config_.check_compressed;
+  auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
+                                          effective_config(topic), options);
+  made->on_leadership = [this](Partition& p) { on_leadership(p); };
+  Partition& opened = *made;
+  partitions_[key] = std::move(made);
+  coordinators_->open(opened);
+  opened.set_coordinators(txn_exchange_.get());
+  opened.queues().set_host(*queues_);
+  if (const Result<> started = opened.start(task, bootstrap); !started) {
+    runtime_.log().error("node", "{}-{}: cannot open the replica on this broker: {}",
+                         opened.topic_name(), partition, started.error().text());
+    stop_replica(task, opened);
+    erase_replica(key);
+    return started;
+  }
+  // The partition had a leader before, and none is known now. Announce that, so that its leader is
+  // not guessed as for a new one.
+  if (const Term term = opened.group()->term(); term > Term{} && leaders_.find(key) == nullptr)
+    announce(key, {term, kNoBroker, 0, {}});
+  // The preferred replica of a new partition campaigns without waiting for an election timeout.
+  if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&
+      takes_replicas(cluster_->image(), config_.id))
+    opened.group()->campaign_soon();
+  return {};
+}
+
+void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
+  const auto it = partitions_.find(key);
+  if (it == partitions_.end()) return;
+  runtime_.note(kNoteClose, [&](Note& note) {
+    note.says("closes its replica of {}, because {}", key.text(),
+              why_not_here(cluster_->image().find_partition(key)))
+        .about(subject::log(key.text()))
+        .about(subject::topic(it->second->topic_name()));
+  });
+  stop_replica(task, *it->second);
+  announce_.erase(key);
+  erase_replica(key);
+}
+
+void BrokerShard::stop_replica(Task& task, Partition& partition) {
+  coordinators_->stop(task, partition.key());
+  partition.stop(task);
+}
+
+void BrokerShard::erase_replica(const PartitionKey& key) {
+  partitions_.erase(key);
+  coordinators_->erase(key);
+}
+
+}  // namespace taffrail

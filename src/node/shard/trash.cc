@@ -1,0 +1,430 @@
+#include "node/shard/trash.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "consensus/raft/configuration.h"
+#include "node/balance/balancer_status.h"
+#include "storage/checkpointer.h"
+#include "storage/store.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteRemove("node.remove_replica");
+const NoteKind kNoteKeepClosed("node.keep_closed");
+const NoteKind kNoteLeaveTrash("node.leave_trash");
+
+constexpr size_t kTrashLogsMax = 10'000;
+constexpr ByteCount kTrashReadBytes = 1_MiB;
+constexpr Duration kUndeleteHold = 5_min;
+constexpr const char* kStraysFinding = "stray logs";
+
+std::optional<Configuration> newest_members(const Log& log) {
+  if (log.configs().empty()) return Configuration{};
+  Result<Configuration> members = decode_configuration(log.configs().back().payload);
+  return members ? std::optional(*std::move(members)) : std::nullopt;
+}
+
+std::string_view why_closed(Fate fate) {
+  if (fate == Fate::kStray) return "the metadata neither assigns it nor records its removal";
+  return fate == Fate::kDeleted ? "its topic was deleted" : "it has moved to other brokers";
+}
+
+}  // namespace
+
+bool ShardTrash::has_store() const {
+  return shard_.store() != nullptr && shard_.directory_failure().empty();
+}
+
+LogFate ShardTrash::fate_of_log(const Log& log) const {
+  const Configuration members = newest_members(log).value_or(Configuration{});
+  return fate_of(shard_.controller().image(),
+                 {log.key(), self_, log.joined(), members.is_member(self_) ? members.revision : 0,
+                  members.revision, log.last().term});
+}
+
+std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key) const {
+  const Log* log = has_store() ? shard_.store()->find_log(key) : nullptr;
+  if (log == nullptr || shard_.find_partition(key) != nullptr || is_removing(key))
+    return std::nullopt;
+  const ClusterImage& image = shard_.controller().image();
+  const LogFate found = fate_of_log(*log);
+  if (found.fate == Fate::kAssigned) return std::nullopt;
+  // Until the registration, the image may be older than the log. Only a deletion is final, and a
+  // broker with a full disk may need its space in order to register.
+  if (!is_registered_ && found.fate != Fate::kDeleted) return std::nullopt;
+  Item item;
+  item.fate = found.fate;
+  item.since = found.since;
+  item.size_bytes = log->payload_bytes();
+  item.uncommitted_bytes = std::min(log->uncommitted_bytes(), log->rewrite_bytes());
+  const ConfigMap* configs = nullptr;
+  if (found.topic != nullptr) {
+    item.name = found.topic->name;
+    item.number = found.topic->number;
+    item.must_erase = found.topic->is_purged;
+    configs = &found.topic->configs;
+  } else if (const TopicRecord* topic = image.find_topic(key.topic)) {
+    item.name = topic->name;
+    configs = &topic->configs;
+  }
+  if (!item.is_trash() || configs == nullptr) return item;
+  const std::optional<int64_t> kept_ms = trash_retention_ms(*configs, broker_configs_);
+  item.must_erase = item.must_erase || !kept_ms;
+  if (kept_ms && item.since) {
+    const int64_t since_ms = std::max<int64_t>(item.since->ms, 0);
+    item.until = WallTime{since_ms + std::min(*kept_ms, INT64_MAX - since_ms)};
+  }
+  return item;
+}
+
+void ShardTrash::review(const std::optional<std::set<TopicId>>& changed, bool is_registered) {
+  const bool all = std::exchange(is_registered_, is_registered) != is_registered || !changed;
+  if (!all && changed->empty()) return;
+  for (Log* log : shard_.store()->logs()) {
+    const PartitionKey key = log->key();
+    if (!all && !changed->contains(key.topic)) continue;
+    const std::optional<Item> item = judge(key);
+    if (item && items_.insert_or_assign(key, *item).second) admit(*log, *item);
+    if (!item && items_.erase(key) > 0)
+      shard_.runtime().note(kNoteLeaveTrash, [&](Note& note) {
+        note.says("uses its closed log of {} again", key.text()).about(subject::log(key.text()));
+      });
+  }
+  report_strays();
+  limits_due_ = true;
+  if (!items_.empty()) reviewed_.notify_all();
+}
+
+void ShardTrash::admit(Log& log, const Item& item) {
+  if (item.is_trash() && !item.until) return;
+  Runtime& runtime = shard_.runtime();
+  runtime.note(kNoteKeepClosed, [&](Note& note) {
+    note.says("keeps its log of {} closed, because {}", log.key().text(), why_closed(item.fate))
+        .about(subject::log(log.key().text()));
+  });
+  const std::string name = partition_name_in(shard_.controller().image(), log.key());
+  if (item.is_trash())
+    runtime.log().info("node", "{}: this broker's replica is in the trash, because {}", name,
+                       why_closed(item.fate));
+  else
+    runtime.log().error("node", "{}: this log is kept but not served, because {}", name,
+                        why_closed(item.fate));
+  // A crash would otherwise put the log in doubt.
+  log.set_caching(false);
+  // After a restart, only the entries in synced segments count as committed. The others would
+  // count towards the limit of uncommitted entries.
+  Store& store = log.store();
+  if (item.size_bytes < store.options().quiet_bytes) return;
+  store.checkpointer().want_flush_through(log.slot(), log.committed());
+  sync_at_ = std::min(sync_at_, runtime.now() + 200_ms);
+}
+
+void ShardTrash::report_strays() {
+  if (strays().empty()) {
+    shard_.notices().erase(kStraysFinding);
+    return;
+  }
+  shard_.notices()[kStraysFinding] = {
+      "the metadata neither assigns these logs nor records their removal, so they are kept but not "
+      "served, and a new replica of the same partition on this broker waits until they are purged. "
+      "`taffrail trash ls` lists them, `taffrail topic undelete NAME --id ID --partial` copies "
+      "their records into a new topic, and `taffrail trash purge ID --yes` deletes them"};
+}
+
+ByteCount ShardTrash::size_bytes() const {
+  ByteCount all = 0;
+  for (const auto& [key, item] : items_)
+    if (item.is_trash()) all += item.size_bytes;
+  return all;
+}
+
+std::vector<PartitionKey> ShardTrash::strays() const {
+  std::vector<PartitionKey> keys;
+  for (const auto& [key, item] : items_)
+    if (!item.is_trash()) keys.push_back(key);
+  return keys;
+}
+
+int64_t ShardTrash::retention_ms(const TopicId& deleted) const {
+  const DeletedTopic* topic = shard_.controller().image().removals().find(deleted);
+  if (topic == nullptr || topic->is_purged) return 0;
+  return trash_retention_ms(topic->configs, broker_configs_).value_or(0);
+}
+
+// --- The gate. ---
+
+Result<bool> ShardTrash::remove_if(Task& task, const PartitionKey& key, const Condition& condition,
+                                   std::string_view why) {
+  const Mutex::Lock lock = TRY(using_.lock(task));
+  // Nothing waits between this verdict and the entry in removing_, so the log stays closed.
+  const std::optional<Item> item = judge(key);
+  if (!item || !condition(*item)) {
+    item ? void(items_[key] = *item) : void(items_.erase(key));
+    report_strays();
+    return false;
+  }
+  Runtime& runtime = shard_.runtime();
+  runtime.log().info("node", "{}: deleting this broker's replica, because {} and {}",
+                     partition_name_in(shard_.controller().image(), key), why_closed(item->fate),
+                     why);
+  runtime.note(kNoteRemove, [&](Note& note) {
+    note.says("deletes its log of {} {} its registration, because {} and {}", key.text(),
+              is_registered_ ? "after" : "before", why_closed(item->fate), why)
+        .about(subject::log(key.text()))
+        .about(subject::entries(key.text(), INT64_MIN, INT64_MAX));
+  });
+  items_.erase(key);
+  removing_.insert(key);
+  if (!item->is_trash()) report_strays();
+  TRY(finish_removal(task, key));
+  if (item->must_erase) shard_.store()->erase_dropped_by(runtime.now() + 1_s);
+  return true;
+}
+
+bool ShardTrash::is_from_trash(const Log& log) const {
+  const ClusterImage& image = shard_.controller().image();
+  const PartitionRecord* record = image.find_partition(log.key());
+  const Departure* left = image.removals().find(log.key(), self_.node);
+  const std::optional<Configuration> members = newest_members(log);
+  if (!is_registered_ || record == nullptr || left == nullptr || !members) return false;
+  const int64_t returned = record->joined_at(self_);
+  return record->moving() && left->joined >= log.joined() && left->revision < returned &&
+         members->revision < returned &&
+         (!members->is_member(self_) || members->revision <= left->revision);
+}
+
+// The trash could have deleted the log before its return, and the replica has not voted since.
+Result<> ShardTrash::discard_returned(Task& task, const PartitionKey& key) {
+  const Mutex::Lock lock = TRY(using_.lock(task));
+  const Log* log = has_store() ? shard_.store()->find_log(key) : nullptr;
+  if (log == nullptr || shard_.find_partition(key) != nullptr || !is_from_trash(*log)) {
+    reopen_(key.topic);
+    return {};
+  }
+  shard_.runtime().log().warn(
+      "node",
+      "{}: deleting the log that has returned from the trash, because it contradicts the other "
+      "replicas; the move copies the partition again",
+      log->name());
+  shard_.runtime().note(kNoteRemove, [&](Note& note) {
+    note.says("deletes its log of {}, which has returned with another history", key.text())
+        .about(subject::log(key.text()))
+        .about(subject::entries(key.text(), INT64_MIN, INT64_MAX));
+  });
+  items_.erase(key);
+  removing_.insert(key);
+  return finish_removal(task, key);
+}
+
+// After an error the log may be half deleted. It stays in removing_, and run() tries again.
+Result<> ShardTrash::finish_removal(Task& task, PartitionKey key) {
+  const Result<> removed = shard_.store()->remove_log(task, key);
+  if (!removed) reviewed_.notify_all();
+  TRY(removed);
+  removing_.erase(key);
+  if (fate_of(shard_.controller().image(), {key, self_}).fate == Fate::kAssigned)
+    reopen_(key.topic);
+  return {};
+}
+
+// --- The exits of the trash. ---
+
+std::vector<std::pair<PartitionKey, ShardTrash::Item>> ShardTrash::select(
+    const Condition& condition) const {
+  std::vector<std::pair<PartitionKey, Item>> chosen;
+  for (const auto& [key, item] : items_)
+    if (item.is_trash() && condition(item)) chosen.emplace_back(key, item);
+  std::ranges::sort(chosen, {}, [](const auto& one) {
+    return std::tie(one.second.fate, one.second.since, one.first);
+  });
+  return chosen;
+}
+
+Result<> ShardTrash::remove_all(Task& task, const Condition& condition, std::string_view why) {
+  const Condition still = [&](const Item& item) { return item.is_trash() && condition(item); };
+  for (const auto& [key, item] : select(condition)) TRY(remove_if(task, key, still, why));
+  return {};
+}
+
+// Expiry has a fiber of its own, because a full disk cannot wait for a clearance.
+void ShardTrash::run(Task& task) {
+  shard_.run("node/trash-expiry", [this](Task& t) { repeat(t, 1_s, &ShardTrash::expire); });
+  repeat(task, 250_ms, &ShardTrash::keep_limits);
+}
+
+void ShardTrash::repeat(Task& task, Duration pause, Result<> (ShardTrash::*round)(Task&)) {
+  Runtime& runtime = shard_.runtime();
+  while (!task.cancelled() && has_store()) {
+    if (items_.empty() && removing_.empty()) {
+      (void)reviewed_.wait(task);
+    } else if (const Result<> done = (this->*round)(task); done) {
+      (void)reviewed_.wait(task, runtime.now() + pause);
+    } else if (!task.cancelled()) {
+      runtime.log().error("node", "cannot delete a log in the trash: {}; retrying",
+                          done.error().text());
+      limits_due_ = true;
+      (void)runtime.sleep_for(task, 1_s);
+    }
+  }
+}
+
+Result<> ShardTrash::keep_limits(Task& task) {
+  if (!removing_.empty()) {
+    const Mutex::Lock lock = TRY(using_.lock(task));
+    while (!removing_.empty()) TRY(finish_removal(task, *removing_.begin()));
+  }
+  TRY(make_space(task));
+  // An older image may have configs that were changed since.
+  if (!is_registered_ || !std::exchange(limits_due_, false)) return {};
+  TRY(remove_all(task, [](const Item& item) { return !item.until; }, "it bypasses the trash"));
+  const auto is_displaced = [this](const Item& item) {
+    return item.number > 0 && !shard_.controller().image().removals().is_recent(item.number);
+  };
+  TRY(remove_all(task, is_displaced, "too many topics were deleted after it"));
+
+  size_t count = 0;
+  ByteCount uncommitted = 0;
+  for (const auto& [key, item] : items_) {
+    if (!item.is_trash()) continue;
+    ++count;
+    uncommitted += item.uncommitted_bytes;
+  }
+  const ByteCount uncommitted_max = shard_.store()->options().wal_segment_bytes / 4;
+  if (count <= kTrashLogsMax && uncommitted <= uncommitted_max) return {};
+  for (const auto& [key, item] : select(&Item::is_trash)) {
+    if (count <= kTrashLogsMax && (uncommitted <= uncommitted_max || item.uncommitted_bytes == 0))
+      continue;
+    TRY(remove_if(task, key, &Item::is_trash, "the trash is full"));
+    --count;
+    uncommitted -= item.uncommitted_bytes;
+  }
+  return {};
+}
+
+Result<> ShardTrash::make_space(Task& task) {
+  Runtime& runtime = shard_.runtime();
+  Store& store = *shard_.store();
+  ByteCount excess = store.missing_bytes();
+  bool is_urgent = store.wal().disk_full();
+  if (const Result<DiskSpace> space = runtime.disk().space(task)) {
+    const ByteCount quarter = (space->total - space->reserved) / 4;
+    excess = std::max(excess, quarter - std::min(quarter, space->free));
+    is_urgent = is_urgent || space->free < quarter / 2;
+  }
+  if (store.wal().disk_full()) excess = UINT64_MAX;
+  if (excess == 0 || (!is_urgent && runtime.now() < space_shows_at_)) return {};
+  for (const auto& [key, item] : select(&Item::is_trash)) {
+    // An undelete fills the disk with its copy, and must not push out its own source.
+    if (!is_urgent && is_held(key.topic)) continue;
+    if (!TRY(remove_if(task, key, &Item::is_trash, "the disk needs space"))) continue;
+    space_shows_at_ = runtime.now() + store.options().spare_kept * 2;
+    if (item.size_bytes >= excess) break;
+    excess -= item.size_bytes;
+  }
+  return {};
+}
+
+Result<> ShardTrash::expire(Task& task) {
+  if (sync_at_ <= shard_.runtime().now()) {
+    sync_at_ = Instant::never();
+    const Result<> synced = shard_.store()->checkpointer().save_states(task);
+    if (!synced && synced.error().code == Errc::kIo)
+      shard_.store()->wal().fail_for_good(synced.error());
+  }
+  const WallTime now = shard_.runtime().wall_now();
+  const auto due = select([now](const Item& item) { return item.has_expired(now); });
+  if (due.empty()) return {};
+  const Result<Clearance> cleared = clearances_.obtain_to_delete(task);
+  if (!cleared) return {};
+  const Condition has_expired = [&](const Item& item) { return item.has_expired(cleared->time); };
+  for (const auto& [key, item] : due)
+    if (has_expired(item) && !is_held(key.topic))
+      TRY(remove_if(task, key, has_expired, "its time in the trash is over"));
+  return {};
+}
+
+// --- The operator's requests. ---
+
+void ShardTrash::hold(const TopicId& topic) {
+  std::erase_if(held_at_, [this](const auto& held) { return !is_held(held.first); });
+  held_at_[topic] = shard_.runtime().wall_now();
+}
+
+// A hold runs on the same clock as the deadlines. A clock that is set back must not prolong it.
+bool ShardTrash::is_held(const TopicId& topic) const {
+  const auto held = held_at_.find(topic);
+  return held != held_at_.end() &&
+         std::abs(shard_.runtime().wall_now().ms - held->second.ms) < kUndeleteHold.ms();
+}
+
+ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {
+  ClosedLog out{.key = log.key(),
+                .replica = self_,
+                .fate = item.fate,
+                .name = item.name,
+                .size_bytes = static_cast<int64_t>(item.size_bytes),
+                .since = item.since,
+                .until = item.until,
+                .last = log.last(),
+                .start = log.start_offset(),
+                .committed = log.committed_offset(),
+                .end = log.next_offset(),
+                .is_founder = log.joined() == 0};
+  if (const std::optional<Configuration> members = newest_members(log)) {
+    out.can_vote = !log.possibly_longer() && members->revision >= log.joined();
+    out.voters = members->voters;
+    out.old_voters = members->old_voters;
+  }
+  return out;
+}
+
+Result<TrashReply> ShardTrash::read(Task& task, const TrashRequest& request) {
+  const Mutex::Lock lock = TRY(using_.lock(task));
+  Log* log = judge(request.key) ? shard_.store()->find_log(request.key) : nullptr;
+  if (log == nullptr ||
+      (log->last() != request.last && log->term_at(request.last.index) != request.last.term))
+    return fail(Errc::kNotFound, "the log is no longer in the trash");
+  hold(request.key.topic);
+  const auto batches = log->read_batches(task, request.from, log->next_offset(), kTrashReadBytes);
+  TrashReply reply;
+  if (batches || batches.error().code != Errc::kCorrupt) {
+    for (const Slice& batch : TRY(batches)) reply.batches += as_text(batch.view());
+    return reply;
+  }
+  Offset next = request.from + 1;
+  log->for_pieces([&](const LogPiece& piece) {
+    if (piece.base_offset <= request.from) next = std::max(next, piece.next_offset);
+    return piece.next_offset <= request.from;
+  });
+  reply.damaged_until = next.value;
+  return reply;
+}
+
+Result<TrashReply> ShardTrash::serve(Task& task, const TrashRequest& request) {
+  if (request.action == TrashRequest::Action::kRead) return read(task, request);
+  const bool purges = request.action == TrashRequest::Action::kPurge;
+  const TopicId topic = request.key.topic;
+  TrashReply reply;
+  if (const DeletedTopic* deleted = shard_.controller().image().removals().find(topic))
+    reply.topics.push_back(*deleted);
+  if (!has_store()) return reply;
+  if (!is_registered_) return fail(Errc::kUnavailable, "this broker is starting");
+  for (const auto& [key, item] : items_)
+    if (const Log* log = shard_.store()->find_log(key);
+        log != nullptr && (key.topic == topic || (topic.is_zero() && !purges)))
+      reply.logs.push_back(describe(*log, item));
+  // An undelete lists its topic every minute, because it reads only one log at a time.
+  if (!purges && !topic.is_zero() && !reply.logs.empty()) hold(topic);
+  if (!purges || reply.logs.empty()) return reply;
+  for (ClosedLog& log : std::exchange(reply.logs, {}))
+    if (TRY(remove_if(task, log.key, [](const Item&) { return true; }, "an operator purges it")))
+      reply.logs.push_back(std::move(log));
+  shard_.store()->erase_dropped_by(shard_.runtime().now());
+  return reply;
+}
+
+}  // namespace taffrail

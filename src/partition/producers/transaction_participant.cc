@@ -1,0 +1,352 @@
+#include "partition/producers/transaction_participant.h"
+
+#include <fmt/core.h>
+
+#include <utility>
+
+#include "base/check.h"
+#include "partition/partition_state.h"
+#include "record/control.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteAskToJoin("partition.ask_to_join");
+const NoteKind kNoteJoined("partition.joined");
+const NoteKind kNoteMarker("partition.marker");
+const NoteKind kNoteRepeatedMarker("partition.repeated_marker");
+const NoteKind kNoteRefuseMarker("partition.refuse_marker");
+const NoteKind kNoteLostMarker("partition.lost_marker");
+
+}  // namespace
+
+void TransactionParticipant::JoiningItem::refuse(const Fault& fault) const {
+  if (then != nullptr) return then(fault);
+  batch.finish(std::unexpected(fault));
+}
+
+bool TransactionParticipant::must_wait(const BatchView& batch) const {
+  return batch.is_transactional() && batch.has_producer() &&
+         (joining_.contains(batch.producer_id()) || has_to_join(batch));
+}
+
+std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,
+                                                     IncomingBatch batch) {
+  CHECK(batch.pending != nullptr, "a queued batch has a place for its result");
+  if (!p_.has_space(joining_bytes_, batch.bytes.size()))
+    return Fault{
+        PartitionFault::kOverloaded,
+        fmt::format(
+            "{} bytes of this partition are waiting for transaction coordinators; retry later",
+            joining_bytes_),
+        {}};
+  ask_coordinator({std::move(transaction), std::move(batch), nullptr});
+  return std::nullopt;
+}
+
+void TransactionParticipant::join(const TransactionRef& transaction,
+                                  std::function<void(std::optional<Fault>)> then) {
+  if (coordinators_ == nullptr)
+    return then(
+        Fault{PartitionFault::kNoTransactions, "this broker does not serve transactions", {}});
+  if (auto refused = p_.refuse_all()) return then(std::move(refused));
+  const ProducerState* state = p_.producers.find(transaction.producer);
+  if (state != nullptr && transaction.epoch < state->epoch)
+    return then(Fault{PartitionFault::kInvalidProducerEpoch,
+                      fmt::format("producer {} has the newer epoch {}", transaction.producer.value,
+                                  state->epoch.value),
+                      {}});
+  proceed({transaction, {}, std::move(then)});
+}
+
+/// Whether this transaction may append: it already has, or its coordinator has allowed it.
+bool TransactionParticipant::takes_part(ProducerId producer, ProducerEpoch epoch) const {
+  const ProducerState* state = p_.producers.find(producer);
+  if (state != nullptr && state->has_open(epoch) && inherited_start(producer) == 0) return true;
+  const auto permission = permitted_.find(producer);
+  return permission != permitted_.end() && permission->second.epoch == epoch;
+}
+
+int64_t TransactionParticipant::inherited_start(ProducerId producer) const {
+  const ProducerState* state = p_.producers.find(producer);
+  if (state == nullptr || state->open == kNoOffset || permitted_.contains(producer)) return 0;
+  return p_.producers.start_of(producer);
+}
+
+// A sequence error is reported without asking the coordinator. A corrupt batch does not reliably
+// name its producer.
+bool TransactionParticipant::has_to_join(const BatchView& batch) const {
+  using Kind = ProducerVerdict::Kind;
+  if (takes_part(batch.producer_id(), batch.producer_epoch())) return false;
+  const Kind kind = p_.producers.check(batch).kind;
+  // While its producer's last transaction is being ended here, the coordinator makes it wait.
+  return (kind == Kind::kAppend || kind == Kind::kOtherIsOpen) && batch.check_crc();
+}
+
+std::optional<Fault> TransactionParticipant::refuse(const BatchView& batch) const {
+  if (!batch.is_transactional()) return std::nullopt;
+  const ProducerId producer = batch.producer_id();
+  // A marker was appended after the coordinator was asked.
+  if (!takes_part(producer, batch.producer_epoch()))
+    return Fault{PartitionFault::kUnverified,
+                 "the transaction must be verified with its coordinator again; retry",
+                 {}};
+  // Version 2 transactions start at sequence 0, so this batch overtook the first one.
+  const auto permission = permitted_.find(producer);
+  if (permission != permitted_.end() && permission->second.version >= 2 &&
+      p_.producers.find(producer) == nullptr && batch.base_sequence().value > 0)
+    return Fault{PartitionFault::kOutOfOrderSequence,
+                 fmt::format("the first batch of a transaction of producer {} has sequence {}",
+                             producer.value, batch.base_sequence().value),
+                 {}};
+  return std::nullopt;
+}
+
+void TransactionParticipant::proceed(JoiningItem item) {
+  const TransactionRef& transaction = item.transaction;
+  if (joining_.contains(transaction.producer) ||
+      (item.then != nullptr && !takes_part(transaction.producer, transaction.epoch)))
+    return ask_coordinator(std::move(item));
+  if (item.then != nullptr) return item.then(std::nullopt);
+  const Result<BatchView> batch = BatchView::parse(item.batch.bytes);
+  if (batch && has_to_join(*batch)) return ask_coordinator(std::move(item));
+  if (auto done = p_.append_in_turn(item.batch)) item.batch.finish(*std::move(done));
+}
+
+void TransactionParticipant::ask_coordinator(JoiningItem item) {
+  const TransactionRef asked = item.transaction;
+  CHECK(coordinators_ != nullptr, "I-T4 a transaction is joined only where somebody will end it");
+  Joining& queue = joining_[asked.producer];
+  joining_bytes_ += item.size_bytes();
+  queue.items.push_back(std::move(item));
+  if (queue.items.size() > 1) return;
+  const uint64_t question = queue.question = ++questions_;
+  p_.runtime.note(kNoteAskToJoin, [&](Note& note) {
+    note.says(
+            "asks the coordinator to add {} to the transaction of producer {} epoch {} (version "
+            "{})",
+            p_.key.text(), asked.producer.value, asked.epoch.value, asked.version)
+        .about(subject::producer(asked.producer.value, asked.epoch.value, asked.epoch.value))
+        .about(subject::transactional_id(asked.id));
+  });
+  coordinators_->join(p_.key, p_.topic_name, asked,
+                      [this, still = std::weak_ptr<char>(alive_), producer = asked.producer,
+                       question](const Joined& answer) {
+                        if (!still.expired()) on_joined(producer, question, answer);
+                      });
+}
+
+std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
+                                                      const Joined& answer) const {
+  const TransactionRef& transaction = asked.items.front().transaction;
+  const auto fault = [&](PartitionFault what, const char* why) {
+    return Fault{what, fmt::format("transactional id {} {}", escaped(transaction.id), why), {}};
+  };
+  switch (answer.verdict) {
+    case JoinVerdict::kJoined:
+      break;
+    case JoinVerdict::kNotJoined:
+      return fault(PartitionFault::kNoTransaction, "has not added this partition");
+    case JoinVerdict::kFenced:
+      return fault(PartitionFault::kInvalidProducerEpoch, "has a newer epoch");
+    case JoinVerdict::kUnknownProducer:
+      return fault(PartitionFault::kUnknownProducer, "has another producer id");
+    case JoinVerdict::kConcurrent:
+      return fault(PartitionFault::kConcurrent, "is still ending its last transaction");
+    case JoinVerdict::kNoCoordinator:
+      return fault(PartitionFault::kUnverified, "has no reachable coordinator");
+  }
+  // With version 2 the epoch identifies the transaction. With version 1 a marker written meanwhile
+  // may have ended the one we asked about.
+  const ProducerState* state = p_.producers.find(transaction.producer);
+  if ((transaction.version < 2 && asked.overtaken) ||
+      (state != nullptr && answer.coordinator < state->coordinator))
+    return fault(PartitionFault::kUnverified, "ended a transaction during the verification; retry");
+  return std::nullopt;
+}
+
+// A coordinator begins a transaction only when all markers of the last one are committed.
+std::optional<Fault> TransactionParticipant::begin(const TransactionRef& transaction,
+                                                   const Joined& answer) {
+  const ProducerId producer = transaction.producer;
+  const ProducerState* state = p_.producers.find(producer);
+  const int64_t inherited = inherited_start(producer);
+  const bool lost_marker = inherited != 0 && inherited < answer.start;
+  const bool is_open = state != nullptr && state->open != kNoOffset && !lost_marker;
+  const bool logs_start = transaction.version < 2 && !is_open && coordinators_->may_log_starts();
+  if (lost_marker || logs_start)
+    if (auto refused = p_.refuse_all()) return refused;
+  if (lost_marker) {
+    const EndMarker marker{producer, state->epoch, false,
+                           static_cast<int32_t>(answer.coordinator.value)};
+    note_lost_marker(producer);
+    if (!p_.put(make_end_marker(marker, p_.options.clearances->stamp().ms))) return p_.not_leader();
+  }
+  if (logs_start) {
+    PartitionCommand command;
+    command.kind = PartitionCommand::Kind::kBeginTransaction;
+    command.producer = producer;
+    command.transaction = answer.start;
+    if (!p_.propose(command)) return p_.not_leader();
+    p_.producers.speculate_begin(producer, {answer.start, p_.log.last_index()});
+  }
+  permitted_[producer] = {transaction.epoch, transaction.version, answer.start};
+  return std::nullopt;
+}
+
+void TransactionParticipant::on_joined(ProducerId producer, uint64_t question,
+                                       const Joined& answer) {
+  const auto it = joining_.find(producer);
+  if (it == joining_.end() || it->second.question != question) return;
+  Joining asked = std::move(it->second);
+  joining_.erase(it);
+  CHECK(!asked.items.empty(), "a question is asked for somebody");
+  const TransactionRef transaction = asked.items.front().transaction;
+  // All items are subtracted first, because an append may end the leadership, which resets
+  // the count.
+  for (const JoiningItem& item : asked.items) {
+    CHECK(joining_bytes_ >= item.size_bytes(), "every waiting item is counted");
+    joining_bytes_ -= item.size_bytes();
+  }
+  std::optional<Fault> fault = fault_of(asked, answer);
+  if (!fault) fault = begin(transaction, answer);
+  p_.runtime.note(kNoteJoined, [&](Note& note) {
+    if (fault)
+      note.says("refuses {} waiting writes of producer {} epoch {} to {}: {}", asked.items.size(),
+                producer.value, transaction.epoch.value, p_.key.text(), fault->message);
+    else
+      note.says("lets producer {} epoch {} write to {}, as the coordinator of term {} permits",
+                producer.value, transaction.epoch.value, p_.key.text(), answer.coordinator.value);
+    note.about(subject::producer(producer.value, transaction.epoch.value, transaction.epoch.value))
+        .about(subject::transactional_id(transaction.id));
+  });
+  for (JoiningItem& item : asked.items) {
+    // An item from another epoch needs its own request.
+    if (!fault || item.transaction.epoch != transaction.epoch)
+      proceed(std::move(item));
+    else
+      item.refuse(*fault);
+  }
+}
+
+void TransactionParticipant::end_leadership(const Fault& fault) {
+  permitted_.clear();
+  ended_.clear();
+  joining_bytes_ = 0;
+  for (auto& [producer, asked] : std::exchange(joining_, {}))
+    for (const JoiningItem& item : asked.items) item.refuse(fault);
+  for (auto& [producer, order] : std::exchange(marking_, {})) order.done(Marked::kNotHere);
+}
+
+// --- Markers.
+
+// An earlier transaction is still open only if the log has lost its marker. Its outcome is unknown,
+// and the ordered transaction has no batch here.
+bool TransactionParticipant::would_commit_earlier_transaction(const TransactionMark& order) const {
+  const ProducerState* state = p_.producers.find(order.producer);
+  if (!order.commit || state == nullptr || state->open == kNoOffset) return false;
+  if (order.version >= 2) return state->epoch.value < order.epoch.value - 1;
+  const int64_t inherited = inherited_start(order.producer);
+  return state->epoch < order.epoch || (inherited != 0 && inherited < order.start);
+}
+
+void TransactionParticipant::note_lost_marker(ProducerId producer) const {
+  const ProducerState& state = *p_.producers.find(producer);
+  const std::string what = fmt::format(
+      "the transaction of producer {} that began at offset {} has lost its marker, and is aborted",
+      producer.value, state.open.value);
+  p_.runtime.log().warn("partition", "{}: {}", p_.name(), what);
+  p_.runtime.note(kNoteLostMarker, [&](Note& note) {
+    note.says("finds in {} that {}", p_.key.text(), what)
+        .about(subject::producer(producer.value, state.epoch.value, state.epoch.value));
+  });
+}
+
+std::optional<EntryId> TransactionParticipant::find_marker(const TransactionMark& order) const {
+  const ProducerState* state = p_.producers.find(order.producer);
+  if (state == nullptr) return std::nullopt;
+  // Only the marker, or a later entry, can have raised the epoch this far.
+  if (order.version >= 2 ? state->epoch >= order.epoch : state->epoch > order.epoch)
+    return state->last_entry;
+  if (order.version >= 2) return std::nullopt;
+  // With version 1 the next transaction has the same epoch. This order is not about it (I-T1).
+  const auto permission = permitted_.find(order.producer);
+  if (permission != permitted_.end() && permission->second.epoch == order.epoch &&
+      permission->second.start > order.start && order.start != 0)
+    return state->last_entry;
+  // A new coordinator gets a marker of its own. Only its term in the log keeps the old one's order
+  // from ending the next transaction under a later leader of this partition.
+  if (order.coordinator > state->coordinator) return std::nullopt;
+  const auto last = ended_.find(order.producer);
+  if (last != ended_.end() && last->second.epoch == order.epoch &&
+      last->second.start == order.start && order.start != 0)
+    return last->second.marker;
+  return std::nullopt;
+}
+
+void TransactionParticipant::mark(const TransactionMark& order, std::function<void(Marked)> done) {
+  if (p_.refuse_all() || (order.leader != Term{} && order.leader != p_.term)) {
+    note_order(kNoteRefuseMarker, order, "refuses, because it cannot append in that term,", {});
+    return done(Marked::kNotHere);
+  }
+  const ProducerState* state = p_.producers.find(order.producer);
+  if (state != nullptr && order.coordinator < state->coordinator) {
+    note_order(kNoteRefuseMarker, order, "refuses, because it knows a newer coordinator,", {});
+    return done(Marked::kReplaced);
+  }
+  if (would_commit_earlier_transaction(order)) {
+    note_lost_marker(order.producer);
+    TransactionMark instead = order;
+    instead.commit = false;
+    return mark(instead, std::move(done));
+  }
+  std::optional<EntryId> marker = find_marker(order);
+  if (marker) {
+    note_order(kNoteRepeatedMarker, order, "finds no need for", marker);
+  } else {
+    // Write the marker even if no transaction is open: only a commit proves that we still lead.
+    // Neither min.insync.replicas nor any queue of batches holds it up.
+    const Result<EntryId> placed = p_.put(make_end_marker(
+        {order.producer, order.epoch, order.commit, static_cast<int32_t>(order.coordinator.value)},
+        p_.options.clearances->stamp().ms));
+    if (!placed) return done(Marked::kNotHere);
+    marker = *placed;
+    note_order(kNoteMarker, order, "appends", marker);
+    permitted_.erase(order.producer);
+    // A verification that is under way may concern the transaction that this marker ends.
+    if (const auto asked = joining_.find(order.producer); asked != joining_.end())
+      asked->second.overtaken = true;
+    if (order.version < 2) ended_[order.producer] = {order.epoch, order.start, *marker};
+  }
+  if (marker->index <= p_.applied.index) return done(Marked::kWritten);
+  marking_[order.producer] = {*marker, std::move(done)};
+}
+
+void TransactionParticipant::note_order(const NoteKind& kind, const TransactionMark& order,
+                                        const char* outcome, std::optional<EntryId> marker) const {
+  p_.runtime.note(kind, [&](Note& note) {
+    note.says(
+            "{} the {} marker of producer {} epoch {} in {}{}, ordered by the coordinator of term "
+            "{} for leader term {}",
+            outcome, order.commit ? "commit" : "abort", order.producer.value, order.epoch.value,
+            p_.key.text(), marker ? fmt::format(" at entry {}", marker->index.value) : "",
+            order.coordinator.value, order.leader.value)
+        .about(subject::producer(order.producer.value, order.epoch.value - 1, order.epoch.value));
+    if (marker)
+      note.about(subject::entries(p_.key.text(), marker->index.value, marker->index.value));
+  });
+}
+
+void TransactionParticipant::report_applied_markers() {
+  for (auto it = marking_.begin(); it != marking_.end();) {
+    if (it->second.marker.index > p_.applied.index) {
+      ++it;
+      continue;
+    }
+    const std::function<void(Marked)> done = std::move(it->second.done);
+    it = marking_.erase(it);
+    done(Marked::kWritten);
+  }
+}
+
+}  // namespace taffrail

@@ -1,0 +1,192 @@
+// The dead letters of a queue. A dying record is finished only when its letter is committed (I-Q5),
+// however long that takes, so a failover or a lost response may double a letter. The record may be
+// deleted or compacted meanwhile; its letter then has no copy, and says so.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "partition/queues/queue_leader.h"
+#include "queue/dead_letters.h"
+#include "queue/headers.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteSendLetters("queue.send_letters");
+const NoteKind kNoteLettersFailed("queue.letters_failed");
+const NoteKind kNoteNoLetters("queue.no_letters");
+
+constexpr Duration kLetterPauseMin = 100_ms;
+constexpr Duration kLetterPauseMax = 5_s;
+
+// The oldest dying records, as many as one batch can take.
+std::vector<queue::Outcome> next_dying(const queue::Queue& queue) {
+  std::vector<queue::Outcome> dying;
+  queue::Span rest = queue::kAllOffsets;
+  for (int64_t left = queue::DeadLetterBatch::kLettersMax; left > 0;) {
+    auto range = queue.dying.first_in(rest);
+    if (!range) break;
+    range->span.end = range->span.first + std::min(left, range->span.size());
+    dying.push_back({range->span, range->value});
+    left -= range->span.size();
+    rest.first = range->span.end;
+  }
+  return dying;
+}
+
+// Adds letters for the dying records in order, until all have one or the batch is full.
+class LetterWriter {
+ public:
+  LetterWriter(PartitionState& partition, std::span<const queue::Outcome> dying,
+               queue::DeadLetterBatch& letters)
+      : p_(partition), rest_(dying), next_(dying.front().span.first), letters_(letters) {}
+
+  /// Adds letters without a copy for the records below `end`.
+  void add_below(Offset end, std::string_view omitted) {
+    while (!rest_.empty() && next_ < end) step(letters_.add(next_, rest_.front().status, omitted));
+  }
+
+  /// Errors: kIo if the log cannot be read, kCancelled.
+  Result<> add_copies(Task& task) {
+    while (!rest_.empty()) {
+      const ReadView view = p_.owner.view();
+      if (next_ < view.log_start) {
+        add_below(view.log_start, queue::kOmittedDeleted);
+        continue;
+      }
+      const auto batches = p_.owner.read(task, next_, view, 1, /*at_least_one=*/true);
+      if (!batches && next_ < p_.log_start.visible()) continue;
+      const Result<BatchView> batch =
+          batches && !batches->empty() ? BatchView::parse(batches->front()) : fail(Errc::kIo);
+      if (!batch || batch->next_offset() <= next_)
+        return fail(Errc::kIo, fmt::format("this broker could not read offset {}", next_.value));
+      const Result<> copied = copy_from(task, *batch);
+      if (task.cancelled()) return fail(Errc::kCancelled);
+      add_below(batch->next_offset(), copied ? queue::kOmittedDeleted : queue::kOmittedUnreadable);
+    }
+    return {};
+  }
+
+ private:
+  void step(bool added) {
+    if (!added) return void(rest_ = {});
+    if (++next_ < rest_.front().span.end) return;
+    rest_ = rest_.subspan(1);
+    if (!rest_.empty()) next_ = rest_.front().span.first;
+  }
+
+  Result<> copy_from(Task& task, const BatchView& batch) {
+    Mutex::Lock turn;
+    if (batch.codec() != Codec::kNone && p_.options.heavy != nullptr)
+      turn = TRY(p_.options.heavy->lock(task));
+    RecordWalk records = TRY(RecordWalk::open(batch, while_others_run(task, p_.unpacked_max())));
+    while (!rest_.empty() && next_ < batch.next_offset()) {
+      const std::optional<RecordView> record = TRY(records.next());
+      if (!record) break;
+      add_below(record->offset, queue::kOmittedDeleted);
+      if (!rest_.empty() && record->offset == next_)
+        step(letters_.add_copy(*record, rest_.front().status));
+    }
+    return {};
+  }
+
+  PartitionState& p_;
+  std::span<const queue::Outcome> rest_;
+  Offset next_;
+  queue::DeadLetterBatch& letters_;
+};
+
+void about_dying(Note& note, const PartitionState& s, const LedQueue& led, queue::Span span) {
+  note.about(subject::group(led.group))
+      .about(subject::offsets(s.key.text(), span.first.value, span.end.value - 1));
+}
+
+}  // namespace
+
+void QueueLeader::begin_letters(const Led& led, Instant now) {
+  if (led->writes_letters) return;
+  if (led->decider.queue().dying.empty()) return led->letters_error.clear();
+  QueueBudget& budget = host_->budget;
+  if (led->letters_due <= now && budget.letter_writers >= budget.letter_writers_max)
+    led->letters_due = now + kLetterPauseMin;
+  if (led->letters_due > now) return wake_by(led->letters_due);
+  led->writes_letters = true;
+  ++budget.letter_writers;
+  const auto attempt = [this, self = shared_from_this(), led, &budget](Task& task) {
+    const Result<> written = write_letters(task, led);
+    --budget.letter_writers;
+    led->writes_letters = false;
+    if (led->is_closed) return;
+    if (!written) {
+      p_.runtime.note(kNoteLettersFailed, [&](Note& note) {
+        note.says("could not write dead letters of {} for {}: {}", p_.key.text(),
+                  escaped(led->group), written.error().text())
+            .about(subject::group(led->group));
+      });
+      if (led->letters_pause < kLetterPauseMax && led->letters_pause * 2 >= kLetterPauseMax)
+        p_.runtime.log().warn(
+            "partition", "{}: could not write dead letters of the share group {}: {}; retrying",
+            p_.name(), escaped(led->group), written.error().text());
+    }
+    led->letters_error = written ? "" : written.error().text();
+    led->letters_pause =
+        written ? Duration{} : std::clamp(led->letters_pause * 2, kLetterPauseMin, kLetterPauseMax);
+    // With all writers busy, the queues that poll for a place would never get one.
+    const bool yields = written && budget.letter_writers + 1 >= budget.letter_writers_max;
+    led->letters_due = p_.runtime.now() + (yields ? kLetterPauseMin : led->letters_pause);
+    follow_up(led, conditions());
+  };
+  p_.runtime.spawn(p_.scope, "partition/dead-letters", attempt);
+}
+
+// Dead letters were switched off after these records began to die. They end as they would have
+// without. This broker's metadata may be old, so that needs a clearance.
+Result<> QueueLeader::end_without_letters(Task& task, const Led& led,
+                                          std::span<const queue::Outcome> dying) {
+  TRY(p_.options.clearances->obtain_to_delete(task));
+  if (led->is_closed) return {};
+  reconfigure(led);
+  if (!led->decider.config().dead_letter_topic.empty()) return {};
+  const queue::Span all{dying.front().span.first, dying.back().span.end};
+  p_.runtime.note(kNoteNoLetters, [&](Note& note) {
+    note.says("finishes dying records of {} without letters, because {} has no dead-letter topic",
+              p_.key.text(), escaped(led->group));
+    about_dying(note, p_, *led, all);
+  });
+  for (const queue::Outcome& one : dying) led->decider.finish_dying(one.span, /*has_letter=*/false);
+  return {};
+}
+
+Result<> QueueLeader::write_letters(Task& task, const Led& led) {
+  // A fetch that is still reading may have decisions that no round lists yet.
+  follow_up(led, conditions());
+  const std::vector<queue::Outcome> dying = next_dying(led->decider.queue());
+  // A record whose death is not committed may yet be delivered, and accepted, under another leader.
+  if (!wait_for_round(task, ticket().round, Instant::never())) return fail(Errc::kNotLeader);
+  if (led->is_closed || dying.empty()) return {};
+  const queue::Config config = led->decider.config();
+  if (config.dead_letter_topic.empty()) return end_without_letters(task, led, dying);
+
+  queue::DeadLetterBatch letters({p_.topic_name, p_.key.partition, led->group,
+                                  p_.options.clearances->agreed_time().ms,
+                                  TRY(host_->dead_letter_bytes_max(config.dead_letter_topic))});
+  LetterWriter writer(p_, dying, letters);
+  if (config.copies_dead_records)
+    TRY(writer.add_copies(task));
+  else
+    writer.add_below(queue::kOffsetLimit, {});
+  if (led->is_closed) return {};
+  p_.runtime.note(kNoteSendLetters, [&](Note& note) {
+    note.says("sends dead letters of {} for {} to {}", p_.key.text(), escaped(led->group),
+              config.dead_letter_topic);
+    for (const queue::Span& span : letters.offsets()) about_dying(note, p_, *led, span);
+  });
+  const Result<> written = host_->write_dead_letters(
+      task, {led->group, config.dead_letter_topic, p_.key, letters.finish()});
+  if (written && !led->is_closed)
+    for (const queue::Span& span : letters.offsets())
+      led->decider.finish_dying(span, /*has_letter=*/true);
+  return written;
+}
+
+}  // namespace taffrail

@@ -1,0 +1,162 @@
+// StreamsGroupDescribe: streams groups, their topologies, members and tasks (KIP-1071). Kafka
+// protocol guide, "StreamsGroupDescribe".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/enums.h"
+#include "protocol/errors.h"
+#include "protocol/fields.h"
+#include "protocol/messages/streams_types.h"
+
+namespace taffrail::protocol {
+
+struct StreamsGroupDescribeResponse;
+
+struct StreamsGroupDescribeRequest {
+  static constexpr Api kApi{.key = ApiKey::kStreamsGroupDescribe,
+                            .name = "StreamsGroupDescribeRequest",
+                            .versions = {0, 0},
+                            .flexible_from = 0};
+  using Response = StreamsGroupDescribeResponse;
+
+  std::vector<std::string> group_ids = {};
+  bool include_authorized_operations = false;
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) {
+    walk("group_ids", self.group_ids);
+    walk("include_authorized_operations", self.include_authorized_operations);
+  }
+  bool operator==(const StreamsGroupDescribeRequest&) const = default;
+};
+
+struct StreamsGroupDescribeResponse {
+  static constexpr Api kApi{.key = ApiKey::kStreamsGroupDescribe,
+                            .name = "StreamsGroupDescribeResponse",
+                            .versions = {0, 0},
+                            .flexible_from = 0};
+
+  struct Subtopology {
+    std::string subtopology_id = {};
+    std::vector<std::string> source_topics = {};
+    std::vector<std::string> repartition_sink_topics = {};
+    std::vector<StreamsTopicInfo> state_changelog_topics = {};
+    std::vector<StreamsTopicInfo> repartition_source_topics = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("subtopology_id", self.subtopology_id);
+      walk("source_topics", self.source_topics);
+      walk("repartition_sink_topics", self.repartition_sink_topics);
+      walk("state_changelog_topics", self.state_changelog_topics);
+      walk("repartition_source_topics", self.repartition_source_topics);
+    }
+    bool operator==(const Subtopology&) const = default;
+  };
+
+  struct Topology {
+    int32_t epoch = 0;
+    std::optional<std::vector<Subtopology>> subtopologies = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("epoch", self.epoch);
+      walk("subtopologies", self.subtopologies);
+    }
+    bool operator==(const Topology&) const = default;
+  };
+
+  struct Assignment {
+    std::vector<StreamsTaskIds> active_tasks = {};
+    std::vector<StreamsTaskIds> standby_tasks = {};
+    std::vector<StreamsTaskIds> warmup_tasks = {};
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("active_tasks", self.active_tasks);
+      walk("standby_tasks", self.standby_tasks);
+      walk("warmup_tasks", self.warmup_tasks);
+    }
+    bool operator==(const Assignment&) const = default;
+  };
+
+  struct Member {
+    std::string member_id = {};
+    int32_t member_epoch = 0;
+    std::optional<std::string> instance_id = {};
+    std::optional<std::string> rack_id = {};
+    std::string client_id = {};
+    std::string client_host = {};
+    int32_t topology_epoch = 0;
+    std::string process_id = {};
+    std::optional<StreamsEndpoint> user_endpoint = {};
+    std::vector<StreamsKeyValue> client_tags = {};
+    std::vector<StreamsTaskOffset> task_offsets = {};
+    std::vector<StreamsTaskOffset> task_end_offsets = {};
+    Assignment assignment = {};
+    Assignment target_assignment = {};
+    bool is_classic = false;
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("member_id", self.member_id);
+      walk("member_epoch", self.member_epoch);
+      walk("instance_id", self.instance_id);
+      walk("rack_id", self.rack_id);
+      walk("client_id", self.client_id);
+      walk("client_host", self.client_host);
+      walk("topology_epoch", self.topology_epoch);
+      walk("process_id", self.process_id);
+      walk("user_endpoint", self.user_endpoint);
+      walk("client_tags", self.client_tags);
+      walk("task_offsets", self.task_offsets);
+      walk("task_end_offsets", self.task_end_offsets);
+      walk("assignment", self.assignment);
+      walk("target_assignment", self.target_assignment);
+      walk("is_classic", self.is_classic);
+    }
+    bool operator==(const Member&) const = default;
+  };
+
+  struct DescribedGroup {
+    ErrorCode error_code = ErrorCode::kNone;
+    std::optional<std::string> error_message = {};
+    std::string group_id = {};
+    std::string group_state = {};  ///< "Stable"; empty with an error.
+    int32_t group_epoch = 0;
+    int32_t assignment_epoch = 0;
+    std::optional<Topology> topology = {};
+    std::vector<Member> members = {};
+    int32_t authorized_operations = kNoAuthorizedOperations;
+    UnknownTags unknown_tags = {};
+
+    static void fields(auto& self, auto& walk) {
+      walk("error_code", self.error_code);
+      walk("error_message", self.error_message);
+      walk("group_id", self.group_id);
+      walk("group_state", self.group_state);
+      walk("group_epoch", self.group_epoch);
+      walk("assignment_epoch", self.assignment_epoch);
+      walk("topology", self.topology);
+      walk("members", self.members);
+      walk("authorized_operations", self.authorized_operations);
+    }
+    bool operator==(const DescribedGroup&) const = default;
+  };
+
+  int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
+  std::vector<DescribedGroup> groups = {};
+  UnknownTags unknown_tags = {};
+
+  static void fields(auto& self, auto& walk) {
+    walk("throttle_time_ms", self.throttle_time_ms);
+    walk("groups", self.groups);
+  }
+  bool operator==(const StreamsGroupDescribeResponse&) const = default;
+};
+
+}  // namespace taffrail::protocol

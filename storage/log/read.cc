@@ -1,0 +1,388 @@
+// Reading a log, wherever its entries lie.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/crc32c.h"
+#include "storage/compaction/compacted_file.h"
+#include "storage/log/log.h"
+#include "storage/store.h"
+
+namespace taffrail {
+
+std::shared_ptr<Segment> Log::segment_of(LogIndex index) const {
+  if (auto patch = patch_of(index)) return patch;
+  const auto after =
+      std::upper_bound(segments_.begin(), segments_.end(), index,
+                       [](LogIndex i, const auto& segment) { return i < segment->first(); });
+  if (after == segments_.begin() || index >= (*std::prev(after))->next()) return nullptr;
+  return *std::prev(after);
+}
+
+std::optional<std::pair<EntryMeta, LogIndex>> Log::run_without_batches(LogIndex index) const {
+  if (const Tail* t = tail_at(index)) {
+    if (t->meta.kind == EntryKind::kBatch) return std::nullopt;
+    const auto holds_no_offset = [offset = t->meta.base_offset](const Tail& later) {
+      return later.meta.next_offset() <= offset;
+    };
+    // Most runs are short, and most of a long tail is cold.
+    const auto from = tail_.begin() + (index - tail_.front().meta.index);
+    std::ptrdiff_t span = 4;
+    while (span < tail_.end() - from && holds_no_offset(from[span])) span *= 8;
+    const auto end =
+        std::partition_point(from, from + std::min(span, tail_.end() - from), holds_no_offset);
+    return std::pair(t->meta, index + (end - from));
+  }
+  const std::shared_ptr<Segment> segment = segment_of(index);
+  if (!segment) return std::nullopt;
+  const std::vector<ChunkRef>& chunks = segment->chunks();
+  auto chunk = std::ranges::upper_bound(chunks, index, {}, &ChunkRef::next_index);
+  if (chunk == chunks.end() || chunk->first_index > index || chunk->has_batches())
+    return std::nullopt;
+  const EntryMeta meta{index, {}, EntryKind::kCommand, chunk->base_offset};
+  // A gap between two chunks is a hole, which the read has to meet.
+  for (; chunk != chunks.end() && chunk->first_index <= index && !chunk->has_batches(); ++chunk)
+    index = chunk->next_index;
+  return std::pair(meta, index);
+}
+
+// A run of entries that are all wanted is one read. The commands between two batches lie in the
+// chunk's header, so they do not end a run of batches.
+Log::PickedRun Log::pick_run(std::span<const Envelope> envelopes, size_t from, Seek seek,
+                             const Picker& pick) {
+  PickedRun run{.end = from, .next = from};
+  while (run.next < envelopes.size()) {
+    const Envelope& envelope = envelopes[run.next++];
+    const Pick picked = pick(envelope.meta, envelope.size);
+    if (picked == Pick::kTake) run.end = run.next;
+    run.stops = picked == Pick::kStop;
+    const bool bridges =
+        seek == Seek::kBatches && envelope.meta.kind != EntryKind::kBatch && run.end > from;
+    if (run.stops || (picked == Pick::kSkip && !bridges)) break;
+  }
+  return run;
+}
+
+// Takes what `pick` wants from `from` on. Everything is looked up again after each wait: meanwhile
+// the tail may have been evicted, flushed and dropped, and segments removed.
+Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
+                           std::vector<Entry>& out) {
+  const uint64_t cuts = cuts_;
+  LogIndex index = from;
+  while (index <= last_.index) {
+    // Compaction took the entry during a wait: its records are in another file now.
+    if (compacted_ && index < first_index()) return false;
+    if (const auto run = seek == Seek::kBatches ? run_without_batches(index) : std::nullopt) {
+      if (pick(run->first, 0) == Pick::kStop) return true;
+      index = run->second;
+      continue;
+    }
+    const Tail* t = tail_at(index);
+    if (t != nullptr && (t->in_memory || t->size == 0 || index > flushed_.last.index)) {
+      const EntryMeta meta = t->meta;
+      const Pick picked = pick(meta, t->size);
+      if (picked == Pick::kStop) return true;
+      ++index;
+      if (picked == Pick::kSkip) continue;
+      if (t->in_memory || t->size == 0) {
+        out.push_back({meta, t->payload});
+        continue;
+      }
+      Result<Slice> payload = read_tail_payload(task, meta.index);
+      if (cuts_ != cuts || (compacted_ && meta.index < first_index())) return false;
+      out.push_back({meta, TRY(std::move(payload))});
+      continue;
+    }
+
+    const std::shared_ptr<Segment> segment = segment_of(index);
+    Result<std::shared_ptr<const ChunkDirectory>> directory =
+        fail(Errc::kCorrupt, fmt::format("{}: cannot read entry {} of {}: its segment is missing",
+                                         directory_, index.value, key_.text()));
+    if (segment) directory = segment->read_directory(task, index);
+    if (cuts_ != cuts) return false;
+    if (segment && !directory && directory.error().code == Errc::kCorrupt)
+      record_damage(*segment, index);
+    // Return the entries before a hole. The next read reports the hole.
+    if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
+    const auto chunk = TRY(std::move(directory));
+    const auto& envelopes = chunk->envelopes;
+    const auto first = std::ranges::lower_bound(envelopes, index, {},
+                                                [](const Envelope& e) { return e.meta.index; });
+    for (auto at = static_cast<size_t>(first - envelopes.begin()); at < envelopes.size();) {
+      const PickedRun run = pick_run(envelopes, at, seek, pick);
+      if (at < run.end) {
+        Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, at, run.end);
+        // The places of a removed segment may be freed, which is no damage.
+        if (cuts_ != cuts || (!read && segment->next() <= first_index())) return false;
+        if (!read && read.error().code == Errc::kCorrupt) record_damage(*segment, index);
+        if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
+        std::vector<Entry> entries = TRY(std::move(read));
+        for (Entry& entry : entries)
+          if (seek == Seek::kEntries || entry.meta.kind == EntryKind::kBatch)
+            out.push_back(std::move(entry));
+        if (entries.size() < run.end - at) return true;
+      }
+      if (run.stops) return true;
+      at = run.next;
+    }
+    index = chunk->next_index;
+  }
+  return true;
+}
+
+Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
+  for (;;) {
+    const Tail* t = tail_at(index);
+    if (t == nullptr) return fail(Errc::kOutOfRange, "the entry was truncated while it was read");
+    if (t->in_memory || t->size == 0) return t->payload;
+    const Tail seen = *t;
+    CHECK(seen.at.segment != 0, "what is not written yet is in memory");
+    if (index <= flushed_.last.index) {
+      // Flushed meanwhile: its segment has it.
+      const std::shared_ptr<Segment> segment = segment_of(index);
+      if (!segment) return fail(Errc::kOutOfRange, "the entry was deleted while it was read");
+      const auto chunk = TRY(segment->read_directory(task, index));
+      for (size_t i = 0; i < chunk->envelopes.size(); ++i) {
+        if (chunk->envelopes[i].meta.index != index) continue;
+        return TRY(segment->read_payloads(task, *chunk, i, i + 1)).front().payload;
+      }
+      return fail(Errc::kCorrupt,
+                  fmt::format("{} does not hold entry {}", segment->path(), index.value));
+    }
+    if (data_place(index).file != 0) return read_placed(task, seen);
+    Result<Slice> read =
+        store_.wal().read_payload(task, seen.at, key_, index, seen.sequence, seen.size, seen.crc);
+    if (!read && read.error().code == Errc::kCorrupt) {
+      // The write-ahead log is damaged. Recovery sets it aside and fetches the rest from peers.
+      store_.wal().fail_for_good(read.error());
+      return read;
+    }
+    if (read || read.error().code != Errc::kNotFound) return read;
+    // The write-ahead segment was released during the read: the entry was copied forward, or
+    // flushed.
+    t = tail_at(index);
+    if (t != nullptr && t->at == seen.at && index > flushed_.last.index)
+      return fail(Errc::kCorrupt,
+                  fmt::format("{}: entry {} is missing from the write-ahead log: {}", key_.text(),
+                              index.value, read.error().message));
+  }
+}
+
+Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCount max_bytes,
+                                             size_t max_entries) {
+  std::vector<Entry> out;
+  for (;;) {
+    if (from < first_index() || from > last_.index + 1)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
+                              first_index().value, last_.index.value, from.value));
+    out.clear();
+    ByteCount bytes = 0;
+    size_t taken = 0;
+    const bool whole = TRY(read_run(
+        task, from, Seek::kEntries,
+        [&](const EntryMeta&, uint32_t size) {
+          if (taken > 0 && (taken >= max_entries || bytes + size > max_bytes)) return Pick::kStop;
+          ++taken;
+          bytes += size;
+          return Pick::kTake;
+        },
+        out));
+    if (whole) return out;
+  }
+}
+
+LogIndex Log::find_index(Offset offset) const {
+  // The tail first: consumers mostly read near the end.
+  if (!tail_.empty() && tail_.front().meta.base_offset <= offset) {
+    const auto found = std::partition_point(
+        tail_.begin(), tail_.end(), [&](const Tail& t) { return t.meta.next_offset() <= offset; });
+    return found == tail_.end() ? last_.index + 1 : found->meta.index;
+  }
+  for (const auto& patch : patches_) {
+    if (offset < patch->base() || patch->next_offset() <= offset || patch->next() <= first_index())
+      continue;
+    const auto chunk =
+        std::partition_point(patch->chunks().begin(), patch->chunks().end(),
+                             [&](const ChunkRef& c) { return c.next_offset <= offset; });
+    return chunk->first_index;
+  }
+  const auto segment = std::partition_point(segments_.begin(), segments_.end(), [&](const auto& s) {
+    return s->next_offset() <= offset;
+  });
+  if (segment != segments_.end()) {
+    const std::vector<ChunkRef>& chunks = (*segment)->chunks();
+    const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
+    if (chunk != chunks.end() && chunk->base_offset <= offset) return chunk->first_index;
+  }
+  if (offset >= next_offset_) return last_.index + 1;
+  // The offset lies in a hole. Only the first of the lost entries is sure not to come after it. A
+  // read there reports the hole, and a log that begins there keeps the offset.
+  LogIndex first = first_index();
+  for (const auto* files : {&segments_, &patches_})
+    for (const auto& file : *files) {
+      const std::vector<ChunkRef>& chunks = file->chunks();
+      const auto after = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
+      if (after != chunks.begin()) first = std::max(first, std::prev(after)->next_index);
+    }
+  return first;
+}
+
+Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end, ByteCount max) {
+  std::vector<Entry> entries;
+  for (;;) {
+    if (from < start_offset_ || from > next_offset_)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("{} holds offsets {} to {}, but offset {} was requested", key_.text(),
+                              start_offset_.value, next_offset_.value, from.value));
+    if (compacted_ && from < prefix_offset_) return read_compacted(task, from, end, max);
+    entries.clear();
+    ByteCount bytes = 0;
+    const LogIndex begin = std::max(find_index(from), first_index());
+    const bool whole = TRY(read_run(
+        task, begin, Seek::kBatches,
+        [&](const EntryMeta& meta, uint32_t size) {
+          if (meta.kind != EntryKind::kBatch || meta.next_offset() <= from)
+            return meta.base_offset >= end ? Pick::kStop : Pick::kSkip;
+          if (meta.base_offset >= end || meta.next_offset() > end) return Pick::kStop;
+          if (bytes > 0 && bytes + size > max) return Pick::kStop;
+          bytes += size;
+          return Pick::kTake;
+        },
+        entries));
+    if (!whole) continue;
+    std::vector<Slice> batches;
+    batches.reserve(entries.size());
+    for (Entry& entry : entries) batches.push_back(std::move(entry.payload));
+    return batches;
+  }
+}
+
+Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t timestamp_ms,
+                                                           Offset end, Offset from) {
+  for (;;) {
+    const Offset least = std::max(from, start_offset_);
+    if (const auto file = compacted_; file && least < prefix_offset_) {
+      const std::vector<Entry> old = TRY(file->read_batches(task, {least, end, timestamp_ms}, 0));
+      if (!old.empty()) return BatchByTime{old.front().meta, old.front().payload};
+      from = file->state().next_offset;
+      continue;
+    }
+    // Chunks whose newest batch is older are passed by without reading them.
+    std::optional<LogIndex> begin;
+    const auto search = [&](const std::vector<std::shared_ptr<Segment>>& files) {
+      for (const auto& segment : files) {
+        if (segment->max_timestamp() < timestamp_ms || segment->next_offset() <= least) continue;
+        for (const ChunkRef& chunk : segment->chunks()) {
+          if (chunk.max_timestamp < timestamp_ms || chunk.next_offset <= least) continue;
+          begin = begin ? std::min(*begin, chunk.first_index) : chunk.first_index;
+          return;
+        }
+      }
+    };
+    search(segments_);
+    search(patches_);
+    if (!begin)
+      for (const Tail& t : tail_) {
+        if (t.meta.kind != EntryKind::kBatch || t.meta.max_timestamp < timestamp_ms ||
+            t.meta.next_offset() <= least)
+          continue;
+        begin = t.meta.index;
+        break;
+      }
+    // Lost records may have any time, so the read has to meet their hole.
+    if (!holes().empty())
+      for_pieces([&](const LogPiece& piece) {
+        const Offset first = std::max(least, piece.base_offset);
+        if (!piece.lost || first >= std::min(piece.next_offset, end)) return true;
+        begin = std::min(begin.value_or(piece.next_index), find_index(first));
+        return false;
+      });
+    if (!begin) return std::nullopt;
+    std::vector<Entry> found;
+    bool taken = false;
+    const bool whole = TRY(read_run(
+        task, std::max(*begin, first_index()), Seek::kBatches,
+        [&](const EntryMeta& meta, uint32_t) {
+          if (taken || meta.base_offset >= end) return Pick::kStop;
+          taken = meta.kind == EntryKind::kBatch && meta.max_timestamp >= timestamp_ms &&
+                  meta.next_offset() > std::max(from, start_offset_) && meta.next_offset() <= end;
+          return taken ? Pick::kTake : Pick::kSkip;
+        },
+        found));
+    if (!whole) continue;
+    if (found.empty()) return std::nullopt;
+    return BatchByTime{found.front().meta, found.front().payload};
+  }
+}
+
+// Each chunk is looked up anew: segments come and go meanwhile.
+Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
+  const Sweep sweep(task);
+  Scrubbed out{.next = std::max(from, first_stored())};
+  if (compacted_) TRY(scrub_compacted(task, out, bytes));
+  while (out.bytes < bytes) {
+    out.next = std::max(out.next, first_index());
+    std::shared_ptr<Segment> segment;
+    ChunkRef chunk;
+    const auto search = [&](const std::vector<std::shared_ptr<Segment>>& files) {
+      for (const auto& file : files) {
+        if (file->next() <= out.next) continue;
+        auto at = std::partition_point(file->chunks().begin(), file->chunks().end(),
+                                       [&](const ChunkRef& c) { return c.first_index < out.next; });
+        const auto known_bad = [&](const ChunkRef& c) {
+          return std::ranges::any_of(file->holes(), [&](const auto& hole) {
+            return hole.first <= c.first_index && c.first_index < hole.second;
+          });
+        };
+        while (at != file->chunks().end() && known_bad(*at)) ++at;
+        if (at == file->chunks().end() || (segment && at->first_index >= chunk.first_index))
+          continue;
+        segment = file;
+        chunk = *at;
+      }
+    };
+    search(segments_);
+    search(patches_);
+    if (!segment) {
+      out.next = first_stored();
+      return out;
+    }
+    const Result<ByteCount> good = segment->check_chunk(task, chunk.first_index);
+    if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
+    if (!good && segment->next() > first_index()) {
+      ++out.bad;
+      record_damage(*segment, chunk.first_index);
+    }
+    out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
+    out.payload_bytes += good.value_or(chunk.data_bytes);
+    out.next = chunk.first_index + 1;
+  }
+  return out;
+}
+
+Result<EntryMeta> Log::read_meta(Task& task, LogIndex index) {
+  for (;;) {
+    if (index < first_index() || index > last_.index)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
+                              first_index().value, last_.index.value, index.value));
+    std::optional<EntryMeta> found;
+    std::vector<Entry> none;
+    const bool whole = TRY(read_run(
+        task, index, Seek::kEntries,
+        [&](const EntryMeta& meta, uint32_t) {
+          if (meta.index == index) found = meta;
+          return Pick::kStop;
+        },
+        none));
+    if (!whole) continue;
+    if (!found)
+      return fail(Errc::kNotFound, fmt::format("entry {} of {} was removed by compaction",
+                                               index.value, key_.text()));
+    return *found;
+  }
+}
+
+}  // namespace taffrail

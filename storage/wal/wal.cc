@@ -1,0 +1,540 @@
+#include "storage/wal/wal.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/crc32c.h"
+#include "runtime/entropy.h"
+#include "storage/notes.h"
+#include "storage/read_damaged.h"
+#include "storage/wal/format.h"
+
+namespace taffrail {
+namespace {
+
+const NoteKind kNoteWalWrite("wal.write");
+const NoteKind kNoteWalSync("wal.sync");
+const NoteKind kNoteWalRoll("wal.roll");
+const NoteKind kNoteWalRelease("wal.release");
+const NoteKind kNoteDiskFull("wal.disk_full");
+const NoteKind kNoteWalFail("wal.fail");
+
+// Groups without frames are closing marks, which an idle log also writes.
+void note_group(Runtime& runtime, const NoteKind& kind, std::string_view verb, const WalFile& file,
+                const WalGroupHeader& header, std::span<const WalFrame> frames) {
+  if (frames.empty()) return;
+  runtime.note(kind, [&](Note& note) {
+    const auto first = static_cast<int64_t>(header.position);
+    note.says("{} {} at byte {}", verb, file.path, first)
+        .about(subject::file(file.path, first, first + static_cast<int64_t>(header.extent()) - 1));
+    add_frames(note, frames);
+  });
+}
+
+}  // namespace
+
+std::string wal_segment_path(std::string_view directory, uint64_t number) {
+  return fmt::format("{}/wal/{:016x}.wal", directory, number);
+}
+
+Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalSequence next,
+         uint64_t next_segment, DataFiles* data)
+    : runtime_(runtime),
+      options_(options),
+      listener_(listener),
+      data_(data),
+      directory_(options.directory),
+      seal_(std::max<uint16_t>(ByteReader(as_bytes(runtime.entropy().bytes(2))).u16(), 1)),
+      next_(next),
+      written_(next),
+      durable_(next - 1),
+      next_segment_(next_segment) {}
+
+Wal::~Wal() = default;
+
+WalSequence Wal::append(std::span<WalFrame> frames) {
+  for (WalFrame& frame : frames) {
+    idle_ = false;
+    frame.sequence = next_;
+    if (frame.original == WalSequence()) frame.original = next_;
+    ++next_;
+    queued_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
+    queue_.push_back(std::move(frame));
+  }
+  if (!frames.empty() && diverted_ == 0) work_.notify_one();
+  return last();
+}
+
+Result<> Wal::wait_durable(Task& task, WalSequence sequence) {
+  CHECK(sequence < next_, "only what was queued can become durable");
+  while (durable_ < sequence) {
+    if (failed_) return std::unexpected(*failed_);
+    if (writer_ended_) return fail(Errc::kClosed, "the write-ahead log was closed");
+    TRY(done_.wait(task));
+  }
+  return {};
+}
+
+void Wal::withhold_from(WalSequence sequence) {
+  CHECK(sequence > durable_, "W3 what was reported stays reported");
+  withheld_ = sequence;
+  if (!failed_ && std::min(synced(), withheld_ - 1) > durable_) report_durable();
+}
+
+void Wal::report_durable() {
+  durable_ = std::min(synced(), withheld_ - 1);
+  done_.notify_all();
+  listener_.on_durable(durable_);
+}
+
+// --- The writing fiber. ---
+
+void Wal::run_writer(Task& task) {
+  while (!failed_) {
+    if (leaves_segment()) mark_wanted_ = true;
+    if (diverted_ > 0 && ready_ == 0 && !mark_wanted_) {
+      if (!work_.wait(task)) break;
+      continue;
+    }
+    if (!queue_.empty() || mark_wanted_) {
+      gather(task);
+      await_refill(task);
+      const ByteCount most = keep_pace(task);
+      if (failed_) break;  // A segment lost its sync meanwhile.
+      divert_runs();
+      if (ready_ == 0 && !mark_wanted_) continue;
+      const Result<> written = write_group(task, most);
+      // Only write.caching can have acknowledged this group. Store::close() reports that loss.
+      if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
+      if (!written) fail_for_good(written.error());
+      continue;
+    }
+    if (closing_) {
+      if (marked_) break;
+      mark_wanted_ = true;
+      continue;
+    }
+    const Instant deadline =
+        marked_ ? Instant::never() : runtime_.now() + options_.wal_idle_mark_after;
+    const Result<> woken = work_.wait(task, deadline);
+    if (woken) continue;
+    if (woken.error().code == Errc::kCancelled) break;
+    // Idle: one closing mark. Without it the last group could not be distinguished from a torn one
+    // if it rots.
+    idle_ = mark_wanted_ = queue_.empty();
+  }
+  end_writer();
+}
+
+// A group costs as much processor time as a dozen requests. So a busy loop first finishes what it
+// has at hand, and what that appends shares the sync. A loop with nothing to do adds no delay.
+void Wal::gather(Task& task) {
+  constexpr size_t kBusyFrames = 8;
+  constexpr int kTurnsMax = 32;
+  if (last_group_frames_ < kBusyFrames || ready_ > 0) return;
+  const LowPriority low_priority(task);
+  // The loop looks at its sockets between two turns.
+  for (int turn = 0, quiet = 0;
+       turn < kTurnsMax && quiet < 2 && queued_bytes_ < options_.runs_bytes_min; ++turn) {
+    const size_t queued = queue_.size();
+    task.scheduler().yield(task);
+    quiet = task.scheduler().has_ready() || queue_.size() > queued ? 0 : quiet + 1;
+  }
+}
+
+// A producer with full batches sends the next one as soon as it gets a response. If each group
+// began at once, its requests in flight would split into two groups that take turns, and every
+// request would wait for two syncs. So the writer waits for the successors of the last group, for
+// at most half as long as that group took. After a timeout the next groups do not wait, so
+// that other loads are seldom delayed.
+void Wal::await_refill(Task& task) {
+  constexpr size_t kSkippedMax = 32;
+  const size_t expected = std::exchange(refill_.frames, 0);
+  const Instant until = runtime_.now() + refill_.within;
+  while (queue_.size() < expected) {
+    if (ready_ > 0 || diverted_ > 0 || mark_wanted_ || closing_ || failed_) return;
+    if (work_.wait(task, until)) continue;
+    const size_t missing = expected - std::min(expected, queue_.size());
+    refill_.skipped_groups = static_cast<uint32_t>(kSkippedMax * missing / expected);
+    return;
+  }
+}
+
+void Wal::expect_refill(size_t frames, ByteCount bytes, Duration taken) {
+  constexpr Duration kWaitMax = 2_ms;
+  if (frames == 0) return;
+  if (refill_.skipped_groups > 0) {
+    --refill_.skipped_groups;
+    return;
+  }
+  // Small batches come from producers that are not backlogged, and want a quick response. Large
+  // groups spend their time on the transfer, which a wait does not shorten.
+  if (bytes / frames < options_.run_bytes_min / 3) return;
+  if (bytes + queued_bytes_ >= options_.runs_bytes_min) return;
+  refill_.frames = frames + queue_.size();
+  refill_.within = std::min(taken / 2, kWaitMax);
+}
+
+// Returns how much the next group may take.
+ByteCount Wal::keep_pace(Task& task) {
+  const Instant began = runtime_.now();
+  for (;;) {
+    const Listener::Pace pace = listener_.pace();
+    const Instant until = began + pace.wait;
+    // Do not pace a group that a release is waiting for.
+    const bool at_once = closing_ || mark_wanted_ || releasing_ || until <= runtime_.now();
+    if (at_once || !moved_on_.wait(task, until))
+      return std::min(pace.group_max, options_.wal_group_bytes_max);
+  }
+}
+
+void Wal::end_writer() {
+  writer_ended_ = true;
+  done_.notify_all();
+}
+
+// Writes one group: what was queued for any log of this shard while the last group was syncing.
+// Until the sync returns, a crash may keep any subset of its sectors, each whole or torn. What
+// makes that harmless:
+//
+//   W1  A frame carries its sequence, length, the segment's number and a CRC-32C over all of it.
+//       Torn frames, and stale ones from before the segment was recycled, never read as good.
+//   W2  One group is in flight, and its header names what was durable before it. Whatever is bad
+//       below that mark is damage, never the trace of a crash.
+//   W3  durable_ moves only after the sync that covers it, and nothing beyond it is acknowledged.
+//   W4  A last group above every mark that has an unwritten sector was never synced, and is
+//       dropped. Whatever else does not read is damage (wal/stamps.h).
+//   W5  Every sector has a good stamp before a group is written to it. After each group lies a
+//       blank one, written with it. Where that is still blank, no later sync ever ended.
+Result<> Wal::write_group(Task& task, ByteCount most) {
+  CHECK(!in_flight_, "W2 one group at a time");
+  // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
+  std::vector<WalFrame> frames;
+  frames.reserve(ready_);
+  uint64_t frames_size = 0;
+  for (; ready_ > 0; --ready_) {
+    const uint64_t size = kWalFrameHeaderSize + queue_.front().payload.size();
+    if (!frames.empty() && frames_size + size > most) break;
+    frames_size += size;
+    CHECK(queued_bytes_ >= size, "every queued frame is counted");
+    CHECK(queue_.front().sequence == written_ + frames.size(), "W1 sequences have no gaps");
+    queued_bytes_ -= size;
+    frames.push_back(std::move(queue_.front()));
+    queue_.pop_front();
+  }
+  std::vector<PartitionKey> logs;
+  logs.reserve(frames.size());
+  for (const WalFrame& frame : frames) logs.push_back(frame.key);
+  std::ranges::sort(logs);
+  logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
+  const std::string list = encode_wal_logs(logs);
+
+  WalGroupHeader header;
+  header.stamped = true;
+  header.seal = seal_;
+  header.first = written_;
+  header.next = written_ + frames.size();
+  header.frame_count = static_cast<uint32_t>(frames.size());
+  header.log_count = static_cast<uint32_t>(logs.size());
+  header.frames_size = frames_size;
+  header.list_crc = crc32c(as_bytes(list));
+  const std::shared_ptr<WalFile> file = TRY(file_for(task, header.extent()));
+  header.segment = file->number;
+  header.position = file->end;
+  // After the wait for a segment: release_below() may have raised both meanwhile.
+  header.durable = synced();
+  header.floor = floor_;
+  mark_wanted_ = false;
+
+  ByteWriter own;
+  own.reserve(header.frames_at() +
+              frames.size() * kWalFrameHeaderSize);  // `content` points into it.
+  own.bytes(as_bytes(encode_wal_group_header(options_.owner, header)));
+  own.bytes(as_bytes(list));
+  std::vector<ByteView> content;
+  content.reserve(2 * frames.size() + 1);
+  content.push_back(own.view());
+  std::vector<WalPosition> places;
+  places.reserve(frames.size());
+  uint64_t at = own.size();
+  for (const WalFrame& frame : frames) {
+    places.push_back({file->number, header.position_of(at)});
+    at += kWalFrameHeaderSize + frame.payload.size();
+    encode_wal_frame_header(own, options_.owner, file->number, frame, seal_);
+    content.push_back(own.view().last(kWalFrameHeaderSize));
+    content.push_back(frame.payload.view());
+  }
+  CHECK(at == header.size(), "a group is as long as its header says");
+  const uint64_t end = header.position + header.extent();
+  const uint64_t unit = file->file->write_unit();
+  const uint64_t whole = std::max(
+      end, std::min(round_up_to(unit, end + kWalBlock), std::max(file->capacity, file->grown_to)));
+  const Slice sectors =
+      stamp_wal({options_.owner, file->number, header.position}, content, whole - header.position);
+  const ByteView parts[] = {sectors.view()};
+
+  note_group(runtime_, kNoteWalWrite, "writes to", *file, header, frames);
+  in_flight_ = true;
+  began_ = runtime_.now();
+  const Result<> written = write_durably(task, *file, header.position, parts);
+  if (written)
+    for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
+  in_flight_ = false;
+  if (began_ != Instant::never()) {
+    const Duration taken = runtime_.now() - std::exchange(began_, Instant::never());
+    note_time(taken);
+    expect_refill(frames.size(), frames_size, taken);
+  }
+  // How much was written is unknown. Only recovery, into fresh files, can continue.
+  if (!written) return fail(written.error(), fmt::format("{} at {}", file->path, header.position));
+
+  if (file->first == WalSequence()) file->first = header.first;
+  file->end = end;
+  allow_filling(header.extent());
+  written_ = header.next;
+  floor_durable_ = header.floor;
+  marked_ = frames.empty();
+  ++(frames.empty() ? stats_.marks : stats_.groups);
+  stats_.frames += frames.size();
+  last_group_frames_ = frames.size();
+  stats_.bytes += end - header.position;
+  note_group(runtime_, kNoteWalSync, "has synced", *file, header, frames);
+  listener_.on_synced();
+  report_durable();
+  return {};
+}
+
+// Copy-on-write file systems need space even to overwrite. On a full disk, retry the same bytes at
+// the same position: nothing else was written there, and nothing was acknowledged.
+Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
+                            std::span<const ByteView> parts) {
+  CHECK(at >= kWalBlock && at % kWalBlock == 0, "a write shares no block with a durable one");
+  CHECK(at == file.end, "a segment is written at its end");
+  for (;;) {
+    ++stats_.writes;
+    ++stats_.syncs;
+    const Result<> written = file.file->write_and_sync(task, at, parts);
+    if (written || written.error().code != Errc::kNoSpace || closing_) return written;
+    began_ = Instant::never();  // The disk is not slow, but full.
+    note_disk_full(written.error());
+    TRY(runtime_.sleep_for(task, options_.full_disk_retry));
+  }
+}
+
+Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
+  const auto fits = [size](const WalFile& file) {
+    // A group larger than a whole segment has one to itself, which then grows. After each there is
+    // space for the last mark.
+    return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
+  };
+  if (!published_ || (fits(*files_.back()) && !leaves_segment())) {
+    TRY(make_space(task, *files_.back(), size + kWalBlock));
+    return files_.back();
+  }
+  while (!spare_) {
+    prepare_.notify_one();
+    if (TRY(grow_without_spare(task, size + kWalBlock))) return files_.back();
+    if (spare_) break;
+    if (closing_ && disk_full_)
+      return fail(Errc::kNoSpace, "no space for the next write-ahead file");
+    if (failed_) return std::unexpected(*failed_);
+    ++stats_.spare_waits;
+    starved_ = true;
+    prepare_.notify_one();
+    const Result<> woken = prepared_.wait(task);
+    starved_ = false;
+    TRY(woken);
+    if (failed_) return std::unexpected(*failed_);
+  }
+  TRY(roll(task));
+  TRY(make_space(task, *files_.back(), size + kWalBlock));
+  return files_.back();
+}
+
+Result<> Wal::roll(Task& task) {
+  runtime_.note(kNoteWalRoll, [&](Note& note) {
+    const WalFile& full = *files_.back();
+    note.says("closes {} at byte {}, and continues in {}", full.path, full.end, spare_->path)
+        .about(subject::file(full.path))
+        .about(subject::file(spare_->path));
+  });
+  TRY(hand_over(task, *files_.back(), spare_->number));
+  files_.push_back(std::move(spare_));
+  spare_.reset();
+  prepare_.notify_one();
+  return {};
+}
+
+// Records the next segment's number in the full one, before anything in the next is acknowledged.
+// Otherwise losing the newest file would look like a clean end of the log.
+Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
+  CHECK(next > full.number, "segments are used in the order of their numbers");
+  const WalGroupHeader header{.segment = full.number,
+                              .position = full.end,
+                              .first = written_,
+                              .next = written_,
+                              .durable = synced(),
+                              .floor = floor_,
+                              .list_crc = crc32c(ByteView{}),
+                              .followed_by = next,
+                              .stamped = true};
+  const std::string mark = encode_wal_group_header(options_.owner, header);
+  const ByteView content[] = {as_bytes(mark)};
+  const Slice block = stamp_wal({options_.owner, full.number, full.end}, content, kWalBlock);
+  const ByteView part = block.view();
+  const Result<> written = write_durably(task, full, full.end, std::span(&part, 1));
+  if (!written) return fail(written.error(), fmt::format("{} at {}", full.path, full.end));
+  full.end += kWalBlock;
+  ++stats_.marks;
+  stats_.bytes += kWalBlock;
+  return {};
+}
+
+void Wal::note_time(Duration taken) {
+  if (taken > options_.slow_disk_after && !std::exchange(slow_, true))
+    runtime_.log().warn(
+        "storage",
+        "{}: the disk took {} ms to sync a write; transferring leaderships to other brokers",
+        directory_, taken.ms());
+  if (taken * 2 < options_.slow_disk_after) slow_ = false;
+}
+
+void Wal::note_disk_full(const Error& error) {
+  if (std::exchange(disk_full_, true)) return;
+  runtime_.note(kNoteDiskFull, [&](Note& note) {
+    note.says("finds the disk of {} full: {}", directory_, error.text());
+  });
+  runtime_.log().error("storage",
+                       "{}: the disk is full; new records are refused until space is freed: {}",
+                       directory_, error.text());
+  prepare_.notify_one();  // The preparer detects when space is back.
+}
+
+void Wal::note_space() {
+  if (std::exchange(disk_full_, false))
+    runtime_.log().info("storage", "{}: there is space again, and new records are accepted",
+                        directory_);
+}
+
+void Wal::fail_for_good(Error error) {
+  if (failed_) return;
+  failed_ = std::move(error);
+  runtime_.note(kNoteWalFail, [&](Note& note) {
+    note.says("stops writing to {}: {}", directory_, failed_->text());
+    if (!files_.empty()) note.about(subject::file(files_.back()->path));
+  });
+  done_.notify_all();
+  prepared_.notify_all();
+  work_.notify_all();
+  prepare_.notify_all();
+  listener_.on_failed(*failed_);
+}
+
+// --- Reading back, and releasing. ---
+
+Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& key, LogIndex index,
+                                WalSequence original, uint32_t size, uint32_t crc) {
+  // Held by value: while this fiber reads, the segment may be released, but then it is not
+  // recycled.
+  std::shared_ptr<WalFile> file;
+  for (const auto& held : files_)
+    if (held->number == at.segment) file = held;
+  if (!file)
+    return fail(Errc::kNotFound, fmt::format("write-ahead segment {} was released", at.segment));
+  const Slice bytes = unstamp_wal(TRY(read_damaged(task, *file->file, at.offset,
+                                                   wal_span(at.offset, kWalFrameHeaderSize + size)))
+                                      .view(),
+                                  at.offset);
+  const auto header = parse_wal_frame_header(options_.owner, at.segment, bytes.view());
+  if (!header || bytes.size() < kWalFrameHeaderSize + size || header->frame.key != key ||
+      header->frame.meta.index != index || header->frame.original != original ||
+      header->payload_size != size || header->frame.payload_crc != crc ||
+      crc32c(bytes.view().subspan(kWalFrameHeaderSize)) != crc)
+    return fail(Errc::kCorrupt, fmt::format("{} at {}: entry {} of {} is damaged", file->path,
+                                            at.offset, index.value, key.text()));
+  return bytes.sub(kWalFrameHeaderSize, size);
+}
+
+uint64_t Wal::oldest_segment() const { return files_.front()->number; }
+uint64_t Wal::current_segment() const { return files_.back()->number; }
+
+Wal::Oldest Wal::oldest(size_t count) const {
+  Oldest out{{files_.front()->number + 1, 0}, floor_, 0};
+  for (size_t i = 0; i + 1 < files_.size() && i < count; ++i) {
+    const WalFile& next = *files_[i + 1];
+    out = {{files_[i]->number + 1, 0},
+           next.first == WalSequence() ? written_ : next.first,
+           out.bytes + files_[i]->end};
+  }
+  return out;
+}
+
+Result<> Wal::release_below(Task& task, WalSequence floor) {
+  CHECK(floor <= durable_ + 1, "what is not durable is not dead");
+  floor_ = std::max(floor_, floor);
+  // The new floor has to be durable before a file goes: recovery would miss what lay in it.
+  mark_wanted_ = true;
+  work_.notify_one();
+  while (floor_durable_ < floor) {
+    if (failed_) return std::unexpected(*failed_);
+    if (writer_ended_) return fail(Errc::kClosed, "the write-ahead log was closed");
+    TRY(done_.wait(task));
+  }
+  while (files_.size() > 1 && oldest(1).floor <= floor_durable_) {
+    runtime_.note(kNoteWalRelease, [&](Note& note) {
+      const std::string& path = files_.front()->path;
+      note.says("releases {}, because the frames below {} are durably marked as dead", path,
+                floor_durable_.value)
+          .about(subject::file(path));
+    });
+    retired_.push_back(std::move(files_.front()));
+    files_.pop_front();
+  }
+  prepare_.notify_one();
+  return {};
+}
+
+void Wal::discard_files() {
+  // A recycled spare is written to in its turn, so that the numbers have no gap.
+  const bool spare_is_blank = spare_ && !spare_->recycled;
+  discarded_below_ = spare_is_blank ? spare_->number : next_segment_;
+  work_.notify_one();
+  prepare_.notify_one();
+}
+
+// Without a spare the log stays where it is, so that a full disk does not stop it.
+bool Wal::leaves_segment() const {
+  return spare_ && !closing_ && current_segment() < discarded_below_;
+}
+
+size_t Wal::discarded_segments() const {
+  if (current_segment() < discarded_below_) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      files_, [this](const auto& file) { return file->number < discarded_below_; }));
+}
+
+void Wal::set_erasable(const PartitionKey& key, bool erasable) {
+  if (erasable)
+    erasable_.insert(key);
+  else
+    erasable_.erase(key);
+}
+
+void Wal::close(Task& task) {
+  if (!started_) return;
+  closing_ = true;
+  work_.notify_all();
+  prepare_.notify_all();
+  prepared_.notify_all();
+  while (!writer_ended_ && !failed_) {
+    // Even a caller that was cancelled waits for the last group: its buffers are in use.
+    done_.wait_through(task);
+  }
+  scope_.cancel();
+  scope_.join(task);
+}
+
+}  // namespace taffrail

@@ -1,0 +1,341 @@
+// The write-ahead log of one disk and shard, under all Raft logs that live there: group commit
+// without a timer, files that are filled with blank sectors once and recycled, and failure that is
+// final.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/entry.h"
+#include "base/result.h"
+#include "base/units.h"
+#include "runtime/runtime.h"
+#include "runtime/sync.h"
+#include "storage/segment/data_format.h"
+#include "storage/types.h"
+
+namespace taffrail {
+
+class DataFiles;
+
+enum class FrameKind : uint8_t {
+  kEntry = 1,      ///< An entry of a log: appended, or copied forward under its original sequence.
+  kTruncate = 2,   ///< Entries from `meta.index` on are gone.
+  kHardState = 3,  ///< A term and a vote; payload: encode_hard_state().
+  kState = 4,      ///< All that is known of a log but its entries; payload: encode_log_state().
+  kDelete = 5,     ///< The log is gone, with all that came before.
+  kPlacedEntry = 6,  ///< As kEntry, for a batch in a data file; payload: PlacedBatch.
+};
+
+/// One change to a log, queued for the disk.
+struct WalFrame {
+  FrameKind kind = FrameKind::kEntry;
+  PartitionKey key;
+  EntryMeta meta;  ///< For an entry; for a truncation the index alone.
+  Slice payload;
+  uint32_t payload_crc = 0;
+  /// Zero means the frame's own sequence. An entry copied forward keeps its first sequence, so that
+  /// recovery recognises it.
+  WalSequence original;
+  uint32_t slot = 0;     ///< The store's number for the log, so that on_placed finds it at once.
+  WalSequence sequence;  ///< Filled by append().
+
+  static WalFrame deletion(const PartitionKey& key) {
+    WalFrame frame;
+    frame.kind = FrameKind::kDelete;
+    frame.key = key;
+    return frame;
+  }
+  /// Makes an entry's frame name its batch instead of holding it.
+  void refer_to(const DataPlace& place);
+};
+
+/// One file of the write-ahead log. Readers hold a reference: a segment in use is not recycled.
+struct WalFile {
+  uint64_t number = 0;
+  std::string path;
+  std::unique_ptr<File> file;
+  uint64_t capacity = 0;  ///< Bytes that were written once and may be overwritten cheaply.
+  uint64_t grown_to = 0;  ///< The same for a file that grew beyond the capacity in its header.
+  uint64_t end = 0;       ///< Where the next group goes.
+  WalSequence first;      ///< Sequence of its first group; 0 while it has none.
+  bool recycled = false;  ///< Behind `end` lies what it held under an earlier number.
+};
+
+/// Exact costs, for tests that count instead of measuring.
+struct WalStats {
+  uint64_t groups = 0;
+  uint64_t frames = 0;
+  uint64_t marks = 0;
+  uint64_t writes = 0;
+  uint64_t syncs = 0;
+  uint64_t bytes = 0;
+  uint64_t segments_made = 0;
+  uint64_t segments_recycled = 0;
+  uint64_t growths = 0;      ///< How often the current file was extended.
+  uint64_t spare_waits = 0;  ///< How often the writer waited for a spare file.
+};
+
+/// Appending never waits; one fiber writes. Frames that are queued while a sync runs share the next
+/// one.
+///
+///     append() --> queue --> [one group in flight: write, sync] --> synced() moves, and durable()
+///     with
+///                                      |                            it unless that is withheld
+///                                      |
+///                                      +-- error: failed() for good, on_failed called once
+///
+/// What a crash may leave of the group in flight, and how it is told from damage:
+/// docs/internals/formats.md, "Write-ahead log"; wal/scan.h reads it back.
+class Wal {
+ public:
+  /// Receives frame positions and durability updates. Called from the writing fiber; must not wait.
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    /// The frame's bytes can be read at `at` from now on. Comes before the sync that covers it.
+    virtual void on_placed(const WalFrame& frame, WalPosition at) = 0;
+    /// A group was synced.
+    virtual void on_synced() {}
+    /// Everything up to `sequence` survives a power cut, and may be reported.
+    virtual void on_durable(WalSequence sequence) = 0;
+    /// Backpressure while log segments lag: how long the next group waits and how large it may be.
+    /// Queried again after moved_on().
+    struct Pace {
+      Duration wait;
+      ByteCount group_max = UINT64_MAX;
+    };
+    virtual Pace pace() const { return {}; }
+    /// Bytes not yet in a segment, which a restart would rewrite. Polled.
+    virtual ByteCount unflushed_bytes() const { return 0; }
+    /// A checkpoint is due that releases a file, which can then be recycled.
+    virtual bool releases_soon() const { return false; }
+    /// Nothing that was not durable by now will be. Called once.
+    virtual void on_failed(const Error& error) = 0;
+  };
+
+  /// A log that continues at sequence `next` in segments numbered from `next_segment`; nothing is
+  /// written until start(). Long runs go to `data`, if there is one.
+  Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalSequence next,
+      uint64_t next_segment, DataFiles* data = nullptr);
+  ~Wal();
+
+  /// Makes the first segment and starts writing. The segment has a name that no start looks at, and
+  /// grows as it has to, until publish(). Errors: kIo, kNoSpace.
+  Result<> start(Task& task);
+  /// Called once all that a start needs was written and is durable: declares what lies below
+  /// `floor` dead, and gives the first segment its name. A crash before leaves all as it was before
+  /// start(). Errors: kIo; the failure of the log.
+  Result<> publish(Task& task, WalSequence floor);
+
+  /// Queues `frames` (moved from) in order and returns the sequence of the last one. Never waits,
+  /// never fails: after a failure the frames go nowhere, and their sequence never becomes durable.
+  WalSequence append(std::span<WalFrame> frames);
+  WalSequence append(WalFrame frame) { return append(std::span(&frame, 1)); }
+
+  /// The last sequence given out.
+  WalSequence last() const { return next_ - 1; }
+  /// Everything up to here survives a power cut.
+  WalSequence synced() const { return written_ - 1; }
+  /// The same, short of what is withheld. Only this is reported.
+  WalSequence durable() const { return durable_; }
+  static constexpr WalSequence kNothingWithheld{UINT64_MAX};
+  /// Keeps durable() below `sequence`, which it has not reached, until the next call.
+  void withhold_from(WalSequence sequence);
+  /// Returns when durable() has reached `sequence`. Errors: the failure of the log; kClosed;
+  /// kCancelled.
+  Result<> wait_durable(Task& task, WalSequence sequence);
+  bool failed() const { return failed_.has_value(); }
+  /// There is no space for the next segment, so appends may wait long. Callers refuse what work
+  /// they can, which leaves the current segment for terms, votes and the retention that frees
+  /// space. Clears by itself.
+  bool disk_full() const { return disk_full_; }
+  /// Reports that another writer found this disk full. disk_full() holds until the write-ahead log
+  /// has all the space it needs.
+  void note_disk_full(const Error& error);
+  /// Frees up to `bytes` of the space that is kept for a start. False if there is none. Errors:
+  /// kIo.
+  Result<bool> give_up_reserve(Task& task, ByteCount bytes);
+  /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
+  /// already. Ends with the first group that takes less than half of that.
+  bool slow() const {
+    return slow_ || runtime_.now() - std::min(began_, runs_began_) > options_.slow_disk_after;
+  }
+  void moved_on() { moved_on_.notify_all(); }
+  /// Groups are not paced while the oldest segment is being released.
+  void begin_release() {
+    releasing_ = true;
+    moved_on();
+  }
+  void end_release() { releasing_ = false; }
+  /// Fails the log permanently, as a failed write does. Used when a sync of a dependent file fails.
+  void fail_for_good(Error error);
+  /// Bytes queued and not yet written: the measure for backpressure.
+  ByteCount queued_bytes() const { return queued_bytes_; }
+
+  /// Reads the payload of a frame back. `crc` and `original` say which frame it has to be. The
+  /// segment is held meanwhile. Errors: kNotFound if the segment was released (look the entry up
+  /// again); kCorrupt.
+  Result<Slice> read_payload(Task& task, WalPosition at, const PartitionKey& key, LogIndex index,
+                             WalSequence original, uint32_t size, uint32_t crc);
+
+  /// Number of the oldest segment that is held, and of the one that is written to.
+  uint64_t oldest_segment() const;
+  uint64_t current_segment() const;
+  /// Nothing was written for a while, but a closing mark.
+  bool is_idle() const { return idle_; }
+  /// The size that a file must have to become the next spare.
+  ByteCount spare_bytes() const;
+  size_t segments_held() const { return files_.size(); }
+  /// The oldest segments, `count` of them, but never the one that is written to.
+  struct Oldest {
+    WalPosition end;      ///< Their frames lie before this.
+    WalSequence floor;    ///< Sequences below this are released with the segments.
+    ByteCount bytes = 0;  ///< How much has been written to them.
+  };
+  Oldest oldest(size_t count) const;
+  /// All that is written so far, as if a segment ended here.
+  Oldest written() const { return {{current_segment(), files_.back()->end}, written_}; }
+  /// The frames that a start would replay.
+  uint64_t frames_held() const { return written_.value - floor_.value; }
+
+  /// Declares what lies below `floor` dead, durably (one group if nothing else is queued), and then
+  /// lets go of the segments that hold nothing else. The caller has made the live frames durable
+  /// elsewhere.
+  Result<> release_below(Task& task, WalSequence floor);
+
+  /// Gives up every file that holds bytes written so far. Writing moves to a new file as soon as
+  /// one is ready, and the old ones are removed, not recycled, when they are released.
+  void discard_files();
+  /// How many of those files wait to be released; 0 while one of them is still written to.
+  size_t discarded_segments() const;
+  /// Whether the batches of this log stay out of data files, where they would share pages with
+  /// those of other logs and could not be removed on their own.
+  void set_erasable(const PartitionKey& key, bool erasable);
+
+  /// Writes what is queued and a closing mark, then ends the fibers. After a failure ends them
+  /// only.
+  void close(Task& task);
+
+  const WalStats& stats() const { return stats_; }
+  /// A secret of this start, and never 0. The headers of frames and chunks carry it, so that a
+  /// search behind damage can tell them from a client's record that imitates one.
+  uint16_t seal() const { return seal_; }
+
+ private:
+  void run_writer(Task& task);
+  void run_preparer(Task& task);
+  Result<> write_group(Task& task, ByteCount most);
+  ByteCount keep_pace(Task& task);
+  void gather(Task& task);
+  void await_refill(Task& task);
+  void expect_refill(size_t frames, ByteCount bytes, Duration taken);
+  void divert_runs();
+  void write_runs(Task& task, const std::vector<WalFrame*>& frames);
+  Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
+  Result<> roll(Task& task);
+  Result<bool> grow_without_spare(Task& task, uint64_t size);
+  Result<> grow(Task& task, WalFile& file, uint64_t to);
+  Result<> write_durably(Task& task, WalFile& file, uint64_t at, std::span<const ByteView> parts);
+  Result<std::shared_ptr<WalFile>> make_file(Task& task, ByteCount capacity);
+  Result<> fill_file(Task& task, WalFile& file);
+  Result<ByteCount> await_turn_to_fill(Task& task);
+  void allow_filling(ByteCount group_bytes);
+  bool awaits_release() const;
+  Result<std::shared_ptr<WalFile>> recycle(Task& task, std::shared_ptr<WalFile> old);
+  bool leaves_segment() const;
+  bool keeps_retired() const;
+  bool is_prepared() const;
+  ByteCount reserve_wanted() const;
+  Result<> prepare(Task& task);
+  Result<> reuse_retired(Task& task);
+  Result<> make_reserve(Task& task);
+  Result<> make_spare(Task& task);
+  Result<ByteCount> free_for_us(Task& task);
+  Result<> make_space(Task& task, WalFile& file, uint64_t size);
+  Result<> hand_over(Task& task, WalFile& full, uint64_t next);
+  void report_durable();
+  void note_time(Duration taken);
+  void note_space();
+  void end_writer();
+
+  Runtime& runtime_;
+  const StoreOptions& options_;
+  Listener& listener_;
+  DataFiles* data_;
+  std::string directory_;
+  uint16_t seal_;
+
+  std::deque<WalFrame> queue_;
+  size_t ready_ = 0;     ///< So many frames at its front can be written.
+  size_t diverted_ = 0;  ///< So many behind these wait for a data file.
+  Instant runs_began_ = Instant::never();
+  ByteCount queued_bytes_ = 0;
+  size_t last_group_frames_ = 0;
+  /// What the next group waits for. See await_refill().
+  struct Refill {
+    size_t frames = 0;
+    Duration within;
+    uint32_t skipped_groups = 0;  ///< So many more groups do not wait, because a wait timed out.
+  } refill_;
+  WalSequence next_;     ///< Given to the next frame.
+  WalSequence written_;  ///< Next to be written: first of the queue.
+  WalSequence durable_;
+  WalSequence withheld_ = kNothingWithheld;
+  WalSequence floor_;
+  bool published_ = false;
+  bool in_flight_ = false;
+  bool started_ = false;
+  bool writer_ended_ = false;
+  bool mark_wanted_ = false;
+  bool marked_ = true;  ///< Nothing was written since the last mark.
+  bool idle_ = false;
+  bool closing_ = false;
+  bool disk_full_ = false;
+  bool starved_ = false;  ///< The disk is full, and nothing can be written without a spare.
+  bool releasing_ = false;
+  bool slow_ = false;
+  /// When the group in flight was handed to the disk; never(): there is none.
+  Instant began_ = Instant::never();
+  WalSequence floor_durable_;
+  std::optional<Error> failed_;
+
+  std::deque<std::shared_ptr<WalFile>> files_;    ///< Oldest first; the last is written to.
+  std::shared_ptr<WalFile> spare_;                ///< Prepared, for the next rotation.
+  std::deque<std::shared_ptr<WalFile>> retired_;  ///< Released; to be recycled or removed.
+  uint64_t next_segment_;
+  uint64_t discarded_below_ = 0;  ///< See discard_files().
+  std::set<PartitionKey> erasable_;
+  /// Size of the file that keeps space for the next start, if it is as large as it was to be.
+  ByteCount reserve_ = 0;
+  /// How many bytes the preparer may write before it waits for the next group.
+  ByteCount fill_allowance_ = 0;
+  Instant last_group_at_;
+  WalStats stats_;
+
+  WaitQueue may_fill_;  ///< The preparer waits for a group to end.
+  WaitQueue work_;      ///< The writer waits for frames.
+  WaitQueue prepare_;   ///< The preparer waits for something to prepare.
+  WaitQueue prepared_;  ///< The writer waits for a spare.
+  WaitQueue done_;      ///< Waiters for durability.
+  WaitQueue moved_on_;  ///< The writer waits here for the checkpointer to catch up.
+  Scope scope_;
+};
+
+/// The path of segment `number` of the write-ahead log in `directory`.
+std::string wal_segment_path(std::string_view directory, uint64_t number);
+
+/// Call at start before any write. Removes files that an earlier start did not publish and, on a
+/// full disk, frees some of the reserve. On a small disk it lowers the segment size in `options`,
+/// to leave most space for records.
+Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options);
+
+}  // namespace taffrail

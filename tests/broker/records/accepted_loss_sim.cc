@@ -1,0 +1,717 @@
+// Goal: after damage that no replica can repair, new records are judged only by the log that
+// remains, and an unclean election ends every wait and reports the loss. Method: bits flip in the
+// files of stopped brokers, and a transactional producer and a group go on afterwards.
+#include <gmock/gmock.h>
+
+#include <ranges>
+
+#include "broker/support/transaction_world.h"
+#include "controller/controller.h"
+#include "partition/partition.h"
+#include "partition/queues/queues.h"
+#include "partition/stand_ins.h"
+#include "sim/kafka/aimed/damage.h"
+#include "storage/store.h"
+
+namespace taffrail::test {
+namespace {
+
+using testing::HasSubstr;
+constexpr auto kAccepted = protocol::ErrorCode::kNone;
+
+struct LossWorld : TransactionCluster {
+  static NodeConfig config(uint64_t snapshot_entries) {
+    NodeConfig c = transaction_config();
+    c.shards = 1;
+    c.snapshot_entries = c.metadata_snapshot_entries = snapshot_entries;
+    return c;
+  }
+  explicit LossWorld(uint32_t brokers = 1, uint64_t snapshot_entries = 10'000, int txn_version = 2)
+      : TransactionCluster(txn_version, config(snapshot_entries), {}, brokers) {}
+
+  void write(const std::string& value) {
+    run([&](Wire& wire) { EXPECT_EQ(wire.produce("t", batch_of({value})).error_code, kAccepted); },
+        leader_of("t"));
+  }
+  void transact(const std::vector<std::string>& values, bool commits) {
+    for (const std::string& value : values) EXPECT_EQ(send(0, value), kAccepted) << value;
+    EXPECT_EQ(commits ? commit() : abort(), kAccepted);
+    world.run_for(100_ms);
+  }
+  void commit_offset(int64_t at, const std::string& metadata = "", const char* group = "g") {
+    protocol::OffsetCommitRequest request;
+    request.group_id = group;
+    request.topics.emplace_back().name = "t";
+    auto& partition = request.topics[0].partitions.emplace_back();
+    partition.committed_offset = Offset(at);
+    partition.committed_metadata = metadata;
+    EXPECT_EQ(ask(group_coordinator(), request, 7).topics.at(0).partitions.at(0).error_code,
+              kAccepted);
+  }
+  void trim(int64_t start) {
+    const uint32_t leader = leader_of("t");
+    world.run_fiber(cluster.broker(leader), [&](Task& task, Runtime& runtime) {
+      EXPECT_TRUE(replica(leader, "t")->delete_records(task, Offset(start), runtime.now() + 5_s));
+    });
+  }
+  void move_to_segments() {
+    world.run_for(1_s);
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (cluster.node(i) == nullptr) continue;
+      world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+        EXPECT_TRUE(cluster.node(i)->context().store()->checkpoint(task));
+      });
+    }
+  }
+  /// The file and the position of the next chunk of `topic`, by broker.
+  using Chunks = std::map<uint32_t, std::pair<std::string, size_t>>;
+  Chunks next_chunks(const std::string& topic = "t") {
+    move_to_segments();
+    Chunks chunks;
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      if (const Partition* partition = replica(i, topic))
+        for (const auto& [path, file] : world.disk(cluster.broker(i)).image().files())
+          if (path.starts_with(partition->log().directory()) && path.ends_with(".log"))
+            chunks[i] = {path, file->size()};
+    return chunks;
+  }
+  /// The brokers keep running.
+  void rot_headers(const Chunks& chunks) {
+    for (const auto& [i, at] : chunks)
+      EXPECT_TRUE(world.disk(cluster.broker(i))
+                      .rot_at(at.first, at.second, 32, 20, world.stream(sim::StreamKind::kTest)));
+  }
+  /// Stops the broker, and flips bits `shift` bytes after `needle` in the files with `suffix`.
+  void flip(uint32_t broker, std::string_view suffix, std::string_view needle, size_t shift = 0) {
+    world.run_for(2_s);
+    if (cluster.node(broker) != nullptr) world.kill(cluster.broker(broker));
+    bool found = false;
+    for (const auto& [path, file] : world.disk(cluster.broker(broker)).image().files()) {
+      const size_t at = file->read_durable(0, file->size()).find(needle);
+      if (!path.ends_with(suffix) || at == std::string::npos) continue;
+      sim::DiskImage::rot(*file, (at + shift) / sim::kPageBytes, 1,
+                          world.stream(sim::StreamKind::kTest), (at + shift) % sim::kPageBytes, 1);
+      found = true;
+    }
+    EXPECT_TRUE(found) << needle;
+  }
+  void restart() {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (cluster.node(i) != nullptr) world.kill(cluster.broker(i));
+      world.restart(cluster.broker(i));
+    }
+    world.run_for(20_s);
+  }
+  void flip_everywhere(std::string_view suffix, std::string_view needle, size_t shift = 0) {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) flip(i, suffix, needle, shift);
+    restart();
+  }
+  /// Cuts the only log of `topic` before the record with `needle`, by damage to all later headers.
+  void lose_end(std::string_view topic, std::string_view needle) {
+    world.run_for(2_s);
+    const TopicId meant = cluster.node(0)->controller()->image().find_topic(topic)->id;
+    sim::SimDisk& disk = world.disk(cluster.broker(0));
+    const auto sites = sim::find_frames(
+        disk, cluster.node(0)->context().store()->options(), [&](const WalFrame& frame) {
+          return frame.key.topic == meant && frame.kind == FrameKind::kEntry;
+        });
+    world.kill(cluster.broker(0));
+    for (const sim::DamageSite& site : sites | std::views::reverse) {
+      disk.rot_at(site.path, site.position, 1, 1, world.stream(sim::StreamKind::kTest));
+      const sim::InodeRef file = disk.image().find(site.path).value();
+      if (file->read_durable(site.position, file->size() - site.position).contains(needle)) break;
+    }
+    restart();
+  }
+  bool is_assigned(std::string_view topic, uint32_t broker) {
+    const TopicRecord* record = cluster.node(broker)->controller()->image().find_topic(topic);
+    return record == nullptr ||
+           std::ranges::count(record->partitions.at(0).replicas,
+                              BrokerId(static_cast<int32_t>(broker + 1)), &ReplicaId::node) > 0;
+  }
+  /// Has every running replica find its damage, and returns what they report to health.
+  std::string troubles(const std::string& topic = "t") {
+    std::string all;
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+      if (!cluster.serving(i)) continue;
+      Partition* partition = replica(i, topic);
+      if (partition == nullptr && !is_assigned(topic, i)) continue;
+      if (partition == nullptr) return "not open";
+      world.run_fiber(cluster.broker(i), [&](Task& task, Runtime&) {
+        EXPECT_TRUE(partition->log().scrub(task, partition->log().first_stored(), 1_GiB));
+      });
+      all += partition->group()->trouble();
+    }
+    return all;
+  }
+  std::string elect(const std::string& topic = "t", protocol::ErrorCode expected = kAccepted) {
+    EXPECT_THAT(troubles(topic), HasSubstr("--unclean"));
+    protocol::ElectLeadersRequest request;
+    request.election_type = 1;
+    request.timeout_ms = 15'000;
+    request.topic_partitions.emplace().push_back({topic, {0}, {}});
+    const auto result = ask(0, request, 2).replica_election_results.at(0).partition_result.at(0);
+    EXPECT_EQ(result.error_code, expected) << result.error_message.value_or("");
+    world.run_for(5_s);
+    EXPECT_EQ(troubles(topic).empty(), expected == kAccepted);
+    return result.error_message.value_or("");
+  }
+  void move(const std::string& topic, const std::vector<uint32_t>& brokers) {
+    std::vector<BrokerId> ids;
+    ids.reserve(brokers.size());
+    for (const uint32_t broker : brokers) ids.emplace_back(static_cast<int32_t>(broker + 1));
+    protocol::AlterPartitionReassignmentsRequest request;
+    request.topics.push_back({topic, {{0, ids, {}}}, {}});
+    EXPECT_EQ(ask(0, request, 1).responses.at(0).partitions.at(0).error_code, kAccepted);
+    world.run_for(10_s);
+    EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
+  }
+  /// The topic "c" gets a batch for each key, and is compacted.
+  void write_compacted(const std::vector<std::string>& keys) {
+    create_topic("c", 1, static_cast<int16_t>(cluster.broker_count()),
+                 {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "3000"}});
+    for (const std::string& key : keys)
+      run(
+          [&](Wire& wire) {
+            BatchBuilder batch;
+            batch.add(wire.runtime().wall_now().ms, key, "v");
+            wire.produce("c", batch.finish());
+          },
+          leader_of("c"));
+    world.run_for(20_s);
+  }
+  std::string fetch_compacted() {
+    std::string records;
+    run([&](Wire& wire) { records = as_text(wire.fetch("c", 0).records.flat()); }, leader_of("c"));
+    return records;
+  }
+  bool has_topic(std::string_view name, uint32_t broker = 0) {
+    return cluster.serving(broker) &&
+           cluster.node(broker)->controller()->image().find_topic(name) != nullptr;
+  }
+};
+
+TEST(ShorterLog, HidesNoCommittedRecord) {
+  LossWorld w;
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.transact({"ROTS", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x", "x"}, false);
+  w.trim(1);
+  w.lose_end("t", "ROTS");
+  ASSERT_EQ(w.init(), kAccepted);
+  w.transact({"d"}, true);
+  EXPECT_EQ(w.read(0), "bcd");
+}
+
+TEST(ShorterLog, OpensAgainAfterFurtherAborts) {
+  LossWorld w;
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  ASSERT_EQ(w.send(0, "ROTS"), kAccepted);
+  w.run([](Wire& wire) { wire.produce("t", batch_of(std::vector<std::string>(100, "x"))); });
+  w.transact({}, false);
+  w.trim(1);
+  w.lose_end("t", "ROTS");
+  ASSERT_EQ(w.init(), kAccepted);
+  for (int i = 0; i < 4; ++i) w.transact({"y"}, false);
+  w.trim(2);
+  w.restart();
+  ASSERT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "c");
+}
+
+TEST(ShorterLog, DropsNoOffsetCommit) {
+  LossWorld w(1, 4);
+  for (int i = 0; i < 20; ++i) w.commit_offset(i, i == 5 ? "ROTS" : "");
+  w.lose_end("__consumer_offsets", "ROTS");
+  EXPECT_EQ(w.offset(), 4);
+  w.commit_offset(777);
+  EXPECT_EQ(w.offset(), 777);
+  w.restart();
+  EXPECT_EQ(w.offset(), 777);
+}
+
+// The follower takes the leader's snapshot. The entries after the log's start never arrive, because
+// every other replica loses them.
+TEST(ShorterLog, DeliversNoAbortedRecordAfterAnInterruptedCopy) {
+  LossWorld w(3);
+  const uint32_t copy = (w.leader_of("t") + 1) % 3;
+  w.world.kill(w.cluster.broker(copy));
+  for (int i = 0; i < 30; ++i) w.write(i == 10 ? "ROTS" : "x");
+  w.trim(10);
+  w.world.run_for(2_s);
+  w.world.restart(w.cluster.broker(copy));
+  const PartitionKey key = w.replica((copy + 1) % 3, "t")->key();
+  ASSERT_TRUE(w.world.run_until(
+      [&] {
+        const RaftGroup* group = w.cluster.replica(copy, key);
+        return group != nullptr && group->raft().log().prefix().index > LogIndex(0);
+      },
+      20_s));
+  w.world.kill(w.cluster.broker(copy));
+  for (const uint32_t other : {1U, 2U}) w.flip((copy + other) % 3, ".wal", "ROTS");
+  w.restart();
+  ASSERT_EQ(w.init(), kAccepted);
+  w.write("a");
+  ASSERT_EQ(w.send(0, "y"), kAccepted);
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.replica(copy, "t")->view().last_stable, Offset(11));
+  w.transact({}, false);
+  EXPECT_EQ(w.read(0), "a");
+}
+
+TEST(ShorterLog, OfTheMetadataGoesOnAfterItsSnapshot) {
+  LossWorld w(1, 20);
+  w.create_topic("ROTS");
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+    w.create_topic("kept" + std::to_string(i));
+  w.flip_everywhere(".wal", "ROTS");
+  ASSERT_TRUE(w.has_topic("kept0"));
+  w.create_topic("later");
+  w.restart();
+  EXPECT_TRUE(w.has_topic("later"));
+}
+
+class GivingUp : public testing::TestWithParam<uint32_t> {};
+INSTANTIATE_TEST_SUITE_P(Brokers, GivingUp, testing::Values(1, 3));
+
+TEST_P(GivingUp, ASnapshotKeepsAllRecords) {
+  LossWorld w(GetParam());
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.transact({"x"}, false);
+  w.trim(1);
+  w.flip_everywhere(w.replica(0, "t")->log().directory() + "/snapshot", "", 40);
+  EXPECT_THAT(w.elect(), HasSubstr("before offset 1 is lost"));
+  w.write("d");
+  w.restart();
+  EXPECT_EQ(w.read(0), "bcd");
+}
+
+TEST_P(GivingUp, AnOldOffsetCommitKeepsTheLaterOnes) {
+  LossWorld w(GetParam());
+  for (int i = 0; i < 10; ++i) w.commit_offset(i, i == 5 ? "ROTS" : "");
+  w.move_to_segments();
+  w.flip_everywhere(".log", "ROTS");
+  EXPECT_EQ(w.elect("__consumer_offsets"), "the records at offsets 5 to 5 are lost");
+  EXPECT_EQ(w.offset(), 9);
+  w.commit_offset(777);
+  w.restart();
+  EXPECT_EQ(w.troubles("__consumer_offsets"), "");
+  EXPECT_EQ(w.offset(), 777);
+}
+
+// The chunk's header is lost, and with it a marker. The next transaction has the same epoch.
+TEST_P(GivingUp, AMarkerKeepsTheOutcomesOfTransactions) {
+  for (const bool commits : {false, true}) {
+    LossWorld w(GetParam(), 10'000, 1);
+    ASSERT_EQ(w.send(0, "a"), kAccepted);
+    w.move_to_segments();
+    const Log& log = w.replica(0, "t")->log();
+    const std::string directory = log.directory();
+    std::vector<std::pair<std::string, size_t>> ends;
+    for (uint32_t i = 0; i < GetParam(); ++i)
+      for (const auto& [path, file] : w.world.disk(w.cluster.broker(i)).image().files())
+        if (path.starts_with(directory) && path.ends_with(".log"))
+          ends.emplace_back(path, file->size());
+    w.transact({"x", "x"}, commits);
+    w.move_to_segments();
+    w.transact({"b"}, !commits);
+    w.move_to_segments();
+    for (uint32_t i = 0; i < GetParam(); ++i)
+      w.flip(i, ends.at(i).first, "", ends.at(i).second + 20);
+    w.restart();
+    EXPECT_THAT(w.elect(), HasSubstr("offsets 1 to 3 are lost"));
+    EXPECT_EQ(w.read(0), commits ? "a" : "b");
+  }
+}
+
+TEST_P(GivingUp, AnUnappliedMarkerAbortsItsTransaction) {
+  LossWorld w(GetParam(), 10'000, 1);
+  w.commit_offset(1);
+  ASSERT_EQ(w.stage(2), kAccepted);
+  w.transact({}, false);
+  w.move_to_segments();
+  // The key of an abort marker, between the lengths of key and value.
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  EXPECT_THAT(w.elect("__consumer_offsets"), HasSubstr("is aborted"));
+  EXPECT_EQ(w.offset(), 1);
+}
+
+// The gap is one batch and a marker. The producer's next transaction commits in the same epoch.
+TEST(UncleanElection, FitsAMarkerIntoAGapOfTwoEntries) {
+  LossWorld w(1, 10'000, 1);
+  ASSERT_EQ(w.send(0, "x"), kAccepted);
+  w.move_to_segments();
+  std::pair<std::string, size_t> end;
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
+    if (path.starts_with(w.replica(0, "t")->log().directory()) && path.ends_with(".log"))
+      end = {path, file->size()};
+  w.transact({"y"}, false);
+  w.move_to_segments();
+  w.transact({"b"}, true);
+  w.flip(0, end.first, "", end.second + 20);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("is aborted"));
+  EXPECT_EQ(w.read(0), "b");
+}
+
+// With queues, a marker that is only possible leaves the last index to a kGiveUp.
+TEST(UncleanElection, PlacesACertainMarkerInAPartitionWithQueues) {
+  const LogGap gap{LogIndex(5), LogIndex(7), Offset(3), Offset(5), Term(1)};
+  LostMarkers markers;
+  markers.possible.push_back({ProducerId(1), ProducerEpoch(0), false, 0});
+  EXPECT_EQ(make_stand_ins(gap, markers).value().markers_placed, 0u);
+  markers.certain = 1;
+  EXPECT_EQ(make_stand_ins(gap, markers).value().markers_placed, 1u);
+}
+
+// The gap is an abort marker. The next transaction adds the partition, and commits without a batch.
+TEST(UncleanElection, TakesTheCommitOfALaterEpochAsProofOfALostMarker) {
+  LossWorld w(1, 10'000, 1);
+  w.commit_offset(1);
+  ASSERT_EQ(w.stage(2), kAccepted);
+  w.transact({}, false);
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(w.init(), kAccepted);
+  const protocol::AddOffsetsToTxnRequest add{w.id, w.producer.producer, w.producer.epoch, "g"};
+  ASSERT_EQ(w.ask(0, add, 3).error_code, kAccepted);
+  w.transact({}, true);
+  w.move_to_segments();
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  EXPECT_THAT(w.elect("__consumer_offsets"), HasSubstr("is aborted"));
+  EXPECT_EQ(w.offset(), 1);
+}
+
+// Two transactions are open at a gap of one entry, and both producers go on in their epochs.
+TEST(UncleanElection, GivesTheOnlyMarkerToTheTransactionThatHasEnded) {
+  LossWorld w(1, 10'000, 1);
+  ASSERT_EQ(w.stage(1), kAccepted);
+  const txn::Identity first = w.producer;
+  w.id = "other";
+  ASSERT_EQ(w.init(), kAccepted);
+  for (const bool commits : {false, true}) {
+    ASSERT_EQ(w.stage(2), kAccepted);
+    w.transact({}, commits);
+  }
+  w.id = "tx";
+  const ProducerId ended = std::exchange(w.producer, first).producer;
+  ASSERT_EQ(w.stage(3), kAccepted);
+  w.move_to_segments();
+  w.flip_everywhere(".log", std::string_view("\x08\0\0\0\0\x0c", 6));
+  EXPECT_THAT(w.elect("__consumer_offsets"),
+              HasSubstr(fmt::format("producer {} had open at offset 2 is aborted", ended.value)));
+}
+
+TEST_P(GivingUp, ACompactedBatchKeepsTheOthers) {
+  for (const char* lost : {"MIDDLE", "LAST"}) {
+    LossWorld w(GetParam());
+    w.write_compacted({"FIRST", "MIDDLE", "LAST"});
+    w.flip_everywhere(".compacted", lost);
+    EXPECT_THAT(w.elect("c"), HasSubstr(lost[0] == 'M' ? "offsets 1 to 1" : "offsets 2 to 2"));
+    w.restart();
+    EXPECT_THAT(w.fetch_compacted(), HasSubstr(lost[0] == 'M' ? "LAST" : "MIDDLE"));
+  }
+}
+
+TEST_P(GivingUp, TheMetadataEndsAtTheDamage) {
+  LossWorld w(GetParam());
+  w.write("a");
+  w.move_to_segments();
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  w.flip_everywhere(".log", "ROTS");
+  ASSERT_FALSE(w.cluster.serving(0));
+  EXPECT_THAT(w.log_lines("waits for a repair"), testing::Contains(HasSubstr("--unclean")));
+  for (uint32_t i = 0; i < GetParam(); ++i) w.cluster.set_unclean(i, true);
+  w.restart();
+  for (uint32_t i = 0; i < GetParam(); ++i) ASSERT_TRUE(w.has_topic("t", i));
+  EXPECT_FALSE(w.has_topic("ROTS"));
+  EXPECT_FALSE(w.log_lines("the changes of the metadata in entries").empty());
+  EXPECT_FALSE(w.log_lines("check users and access rules").empty());
+  EXPECT_FALSE(w.log_lines("taffrail.retention.paused").empty());
+  EXPECT_EQ(w.read(0), "a");
+  w.create_topic("later");
+}
+
+TEST_P(GivingUp, IsNotNeededForMetadataThatASnapshotCovers) {
+  LossWorld w(GetParam(), 30);
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+    w.create_topic("kept" + std::to_string(i));
+  w.flip_everywhere(".log", "ROTS");
+  ASSERT_TRUE(w.has_topic("ROTS"));
+  w.world.run_fiber(w.cluster.broker(0), [&](Task& task, Runtime&) {
+    Log& log = *w.cluster.node(0)->context().store()->find_log(kMetadataPartition);
+    EXPECT_TRUE(log.scrub(task, log.first_index(), 1_GiB));
+  });
+  w.world.run_for(5_s);
+  EXPECT_EQ(w.cluster.replica(0, kMetadataPartition)->trouble(), "");
+}
+
+TEST_P(GivingUp, TheSnapshotOfTheMetadataStartsAnEmptyCluster) {
+  LossWorld w(GetParam(), 2);
+  for (uint32_t i = 0; i < GetParam(); ++i) w.cluster.set_unclean(i, true);
+  w.flip_everywhere(kMetadataPartition.text() + "/snapshot", "", 40);
+  ASSERT_TRUE(w.cluster.await_serving(30_s));
+  EXPECT_FALSE(w.has_topic("t"));
+  w.create_topic("later");
+}
+
+TEST(UncleanElection, GivesUpNothingThatAStoppedReplicaMayHold) {
+  LossWorld w(3);
+  w.write("ROTS");
+  w.move_to_segments();
+  w.world.kill(w.cluster.broker(2));
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".log", "ROTS");
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.elect("t", protocol::ErrorCode::kEligibleLeadersNotAvailable),
+              HasSubstr("broker 3 may hold"));
+  w.world.restart(w.cluster.broker(2));
+  w.world.run_for(20_s);
+  EXPECT_EQ(w.read(0), "ROTS");
+}
+
+TEST(UncleanElection, GivesUpNoEntryThatADamagedChunkElsewhereHolds) {
+  LossWorld w(3);
+  const std::vector<std::string> values{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};
+  for (const std::string& value : values) w.write(value);
+  w.move_to_segments();
+  for (uint32_t i = 0; i < 3; ++i) w.flip(i, ".log", values[i]);
+  w.flip_everywhere(".log", "ROTS");
+  EXPECT_EQ(w.elect(), "the records at offsets 3 to 3 are lost");
+  EXPECT_EQ(w.read(0), "FIRSTSECONDTHIRDLAST");
+}
+
+// The replicas still know the three terms of the chunk when its header rots.
+TEST_P(GivingUp, AChunkOfSeveralTermsIsReplacedOnAllReplicas) {
+  LossWorld w(GetParam());
+  w.write("a");
+  const LossWorld::Chunks chunks = w.next_chunks();
+  for (int term = 0; term < 3; ++term) {
+    w.write("x");
+    if (term < 2) w.restart();
+  }
+  w.move_to_segments();
+  w.restart();
+  w.write("b");
+  w.move_to_segments();
+  w.rot_headers(chunks);
+  EXPECT_EQ(w.elect(), "the records at offsets 1 to 3 are lost");
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST(UncleanElection, KeepsASurvivingQueueThroughTheNextMove) {
+  LossWorld w(3);
+  w.create_topic("q");
+  const uint32_t first = w.leader_of("q");
+  const LossWorld::Chunks chunks = w.next_chunks("q");
+  w.world.run_fiber(w.cluster.broker(first), [&](Task& task, Runtime&) {
+    EXPECT_TRUE(w.replica(first, "q")->queues().order(task, {.group = "g", .serial = 7}));
+  });
+  w.move_to_segments();
+  // These records push the queue's entry out of the broker's memory.
+  for (int i = 0; i < 600; ++i) w.write(std::string(10'000, 'x'));
+  w.rot_headers(chunks);
+  EXPECT_THAT(w.elect("q"), HasSubstr("held no records"));
+  const uint32_t next = (first + 1) % 3;
+  w.move("q", {next});
+  const queue::Queue* queue = w.replica(next, "q")->queues().table().find("g");
+  ASSERT_NE(queue, nullptr);
+  EXPECT_FALSE(queue->lost);
+  EXPECT_EQ(queue->serial, 7);
+}
+
+TEST(UncleanElection, GivesUpNoStateThatAReplicaInQuarantineHolds) {
+  LossWorld w(3);
+  for (const char* value : {"a", "b", "c"}) w.write(value);
+  w.trim(1);
+  const std::string snapshot = w.replica(0, "t")->log().directory() + "/snapshot";
+  for (const uint32_t i : {0U, 1U}) w.flip(i, snapshot, "", 40);
+  w.world.run_fiber(w.cluster.broker(2), [&](Task&, Runtime&) {
+    w.replica(2, "t")->group()->put_in_quarantine("I-R6 match bound", "a test");
+  });
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.elect("t", protocol::ErrorCode::kEligibleLeadersNotAvailable),
+              HasSubstr("broker 3 may hold the state"));
+  w.restart();
+  EXPECT_EQ(w.troubles(), "");
+}
+
+// Only the first broker has applied the damaged entry, and a restart would lose that.
+TEST(UncleanElection, IsNotNeededWhileAVoterHasAppliedTheMetadata) {
+  LossWorld w(3);
+  const std::string metadata = w.cluster.replica(0, kMetadataPartition)->log().directory();
+  w.create_topic("ROTS");
+  w.move_to_segments();
+  w.restart();
+  w.world.kill(w.cluster.broker(2));
+  for (const auto& [path, file] : w.world.disk(w.cluster.broker(0)).image().files())
+    if (path.starts_with(metadata) && path.ends_with(".log")) w.rot_headers({{0, {path, 64}}});
+  w.flip(1, ".log", "ROTS");
+  w.world.run_fiber(w.cluster.broker(0), [&](Task& task, Runtime&) {
+    Log& log = *w.cluster.node(0)->context().store()->find_log(kMetadataPartition);
+    EXPECT_EQ(log.scrub(task, log.first_index(), 1_GiB).value().bad, 1U);
+  });
+  w.cluster.set_unclean(1, true);
+  w.world.restart(w.cluster.broker(1));
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.has_topic("ROTS", 1));
+  EXPECT_THAT(w.log_lines("the changes of the metadata in entries"), testing::IsEmpty());
+}
+
+TEST(ShorterLog, ReplacesALongerOneThatReturnsFromTheTrash) {
+  LossWorld w(3);
+  for (const char* value : {"a", "ROTS", "x"}) w.write(value);
+  w.move("t", {0, 1});
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".wal", "ROTS");
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  w.write("b");
+  w.move("t", {2});
+  EXPECT_EQ(w.troubles(), "");
+  EXPECT_EQ(w.read(0), "ab");
+}
+
+TEST_P(GivingUp, ASnapshotAndACompactedBatchKeepTheOtherRecords) {
+  LossWorld w(GetParam());
+  w.write_compacted({"FIRST", "MIDDLE", "LAST"});
+  const std::string snapshot = w.replica(0, "c")->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "MIDDLE");
+  EXPECT_THAT(w.elect("c"), HasSubstr("offsets 1 to 1"));
+  w.restart();
+  EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("FIRST"), HasSubstr("LAST")));
+}
+
+// The third replica ends inside the damaged chunk, and forgets at its start what is committed.
+TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
+  LossWorld w(3);
+  w.write("a");
+  LossWorld::Chunks chunks = w.next_chunks();
+  chunks.erase(2);
+  for (const char* value : {"b", "c"}) w.write(value);
+  w.world.run_for(100_ms);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  for (const char* value : {"x", "d"}) {
+    w.write(value);
+    w.move_to_segments();
+  }
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("the records at offsets 3 to 3 are lost"));
+  EXPECT_EQ(w.read(0), "abcd");
+  EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+}
+
+TEST(UncleanElection, TakesNoTransactionFromACopyThatMayHaveBeenReplaced) {
+  LossWorld w(3);
+  w.write("a");
+  LossWorld::Chunks chunks = w.next_chunks();
+  chunks.erase(2);
+  w.write("b");
+  ASSERT_EQ(w.send(0, "y"), kAccepted);
+  w.world.run_for(100_ms);
+  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
+  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
+  w.world.run_for(20_s);
+  w.transact({}, false);
+  for (const char* value : {"x", "d"}) {
+    w.write(value);
+    w.move_to_segments();
+  }
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("the records at offsets 2 to 4 are lost"));
+  EXPECT_EQ(w.read(0), "abd");
+}
+
+TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
+  LossWorld w(3);
+  const std::vector<std::string> keys{"FIRST", "SECOND", "THIRD", "ROTS", "LAST"};
+  w.write_compacted(keys);
+  for (uint32_t i = 0; i < 3; ++i) w.flip(i, ".compacted", keys[i]);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_EQ(w.elect("c"), "the compacted records at offsets 3 to 3 are lost");
+  w.restart();
+  const std::string records = w.fetch_compacted();
+  for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
+}
+
+// The table of groups is rebuilt from the compacted file, once that has been rewritten.
+TEST_P(GivingUp, ACoordinatorsSnapshotAndCompactedBatchKeepTheOtherOffsets) {
+  const std::string topic(kOffsetsTopic);
+  LossWorld w(GetParam());
+  protocol::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = decltype(resource.resource_type){2};
+  resource.resource_name = topic;
+  auto& config = resource.configs.emplace_back();
+  config.name = "max.compaction.lag.ms";
+  config.value = "3000";
+  ASSERT_EQ(w.ask(0, request, 1).responses.at(0).error_code, kAccepted);
+  w.commit_offset(1, "ROTS", "other");
+  w.commit_offset(7);
+  w.world.run_for(20_s);
+  const std::string snapshot = w.replica(0, topic)->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
+  w.flip_everywhere(".compacted", "ROTS");
+  EXPECT_THAT(w.elect(topic), HasSubstr("offsets 0 to 0"));
+  EXPECT_EQ(w.offset(), 7);
+}
+
+TEST(UncleanElection, IsNotNeededWhileALearnerHasTheMetadata) {
+  for (const bool in_snapshot : {true, false}) {
+    LossWorld w(2, in_snapshot ? 2 : 10'000);
+    w.create_topic("ROTS");
+    w.move_to_segments();
+    if (in_snapshot)
+      w.flip(0, kMetadataPartition.text() + "/snapshot", "", 40);
+    else
+      w.flip(0, ".log", "ROTS");
+    w.restart();
+    EXPECT_TRUE(w.has_topic("ROTS")) << in_snapshot;
+  }
+}
+
+struct SoleVoter : testing::Test {
+  SoleVoter() {
+    w.create_topic("ROTS", 1, 2);
+    w.create_topic("orders", 1, 2);
+    EXPECT_EQ(w.cluster.replica(0, kMetadataPartition)->configuration().voters.size(), 1U);
+    w.flip(0, ".wal", "ROTS");
+  }
+  LossWorld w{2};
+};
+
+TEST_F(SoleVoter, RecoversFromItsLearner) {
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(20_s);
+  ASSERT_TRUE(w.has_topic("orders"));
+  EXPECT_EQ(w.cluster.replica(1, kMetadataPartition)->trouble(), "");
+  w.create_topic("later", 1, 2);
+}
+
+TEST_F(SoleVoter, RecoversFromALearnerThatHasRestarted) {
+  w.restart();
+  EXPECT_TRUE(w.has_topic("orders"));
+}
+
+TEST_F(SoleVoter, LeavesASilentLearnerOutOnlyOnAnUncleanStart) {
+  w.world.kill(w.cluster.broker(1));
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(30_s);
+  EXPECT_FALSE(w.cluster.serving(0));
+  EXPECT_THAT(w.log_lines("waits for broker 2"), testing::Contains(HasSubstr("--unclean")));
+  w.world.kill(w.cluster.broker(0));
+  w.cluster.set_unclean(0, true);
+  w.world.restart(w.cluster.broker(0));
+  w.world.run_for(30_s);
+  EXPECT_TRUE(w.has_topic("t"));
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -18,7 +18,8 @@ HEAD = """# Clients
 These libraries, tools and applications work unchanged with Taffrail. Each was tested against a
 cluster of three brokers. A dash means that the library lacks the feature, and "as Kafka" that the
 test [also fails against Apache Kafka](#as-kafka). [Differences](differences.md) compares the
-responses to invalid requests.
+responses to invalid requests. This page is a test report; to connect a client, see
+[A first application](../../docs/start/first-application.md).
 
 ## Libraries
 
@@ -51,14 +52,15 @@ The later rows test what Taffrail's queues add. librdkafka calls its share consu
 """
 
 PIPELINES = """
-The last two rows are the [pipelines](pipelines.md#examples) in `examples/`, whose `pom.xml` files
+The last two rows are the [example pipelines](../../examples/README.md), whose `pom.xml` files
 name their versions. Each of the four runs while every broker is killed once.
 """
 
 SCHEMAS = """
 ## Clients of the schema registry
 
-`tests/conformance/schemas` tests these libraries against [the schema registry](schema-registry.md).
+`tests/conformance/schemas` tests these libraries against
+[the schema registry](../../docs/use/schema-registry.md).
 
 | client | version | formats |
 | --- | --- | --- |
@@ -67,7 +69,8 @@ SCHEMAS = """
 | franz-go's `sr` | {go} | Avro, Protobuf, JSON Schema |
 
 Each registers, evolves, normalizes and deletes schemas, also with references, and reads the records
-of the others and of [the HTTP API](http.md). Each also works without automatic registration, on a
+of the others and of [the HTTP API](../../docs/use/http.md).
+Each also works without automatic registration, on a
 topic with validation, and over TLS with a password and the rights of a producer or consumer.
 """
 

@@ -19,7 +19,7 @@ VOLUME /var/lib/taffrail
 # Health and metrics: docs/operate/monitoring.md.
 ENV TAFFRAIL_HTTP=0.0.0.0:9644
 HEALTHCHECK --start-period=60s --interval=10s CMD ["/usr/bin/taffrail", "probe"]
-# With -e TAFFRAIL_GATEWAY_BIND=0.0.0.0:8081 the node runs a gateway too: docs/operate/gateway.md.
+# With -e TAFFRAIL_GATEWAY_BIND=0.0.0.0:8081 the node runs a gateway too: docs/use/gateway.md.
 EXPOSE 8081 9092 9644
 ENTRYPOINT ["/usr/bin/taffrail"]
 # By the KAFKA_... variables of the container if there are any, else by /etc/taffrail/node.toml.

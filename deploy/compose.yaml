@@ -4,7 +4,7 @@
 #   docker compose -f deploy/compose.yaml up --wait
 #
 # Clients on the machine use 127.0.0.1:9092, and other containers of this file use taffrail-1:29092.
-# The console is at http://127.0.0.1:8081/console/. See docs/operate/install.md.
+# The console is at http://127.0.0.1:8081/console/. See docs/operate/containers.md.
 name: taffrail
 
 x-node: &node

@@ -53,7 +53,7 @@ def overwrite(file: Path, old: bytes) -> bool:
     return old in contents
 
 
-@covers("operate", "Backups", "Restore")
+@covers("backups", "Take a backup", "Restore")
 def restore(m: Machines) -> None:
     m.begin()
     saved = back_up(m)
@@ -70,7 +70,7 @@ def restore(m: Machines) -> None:
     resume_retention(m)
 
 
-@covers("operate", "Restore on other machines")
+@covers("backups", "Restore on other machines")
 def restore_elsewhere(m: Machines) -> None:
     m.begin()
     saved = back_up(m)
@@ -91,7 +91,7 @@ def restore_elsewhere(m: Machines) -> None:
     m.traffic.start(m.login())
 
 
-@covers("operate", "Two histories")
+@covers("recovery", "Two histories")
 def two_histories(m: Machines) -> None:
     """The directories of nodes 1 and 2 are put back by hand, and node 3 misses that."""
 
@@ -150,7 +150,7 @@ def undelete(m: Machines) -> None:
     require(m.values("orders") == values, "the topic has other records")
 
 
-@covers("operate", "A full disk")
+@covers("troubleshooting", "A disk is full")
 def full_disk(m: Machines) -> None:
     m.prepare()
     m.mount(m.data(3), "size=100m")
@@ -165,7 +165,7 @@ def full_disk(m: Machines) -> None:
     require(len(m.values("bulk")) == 400, "records are missing")
 
 
-@covers("operate", "A disk that is not mounted")
+@covers("troubleshooting", "A disk is not mounted")
 def unmounted_disk(m: Machines) -> None:
     m.begin()
     m.stop(3)
@@ -182,7 +182,7 @@ def unmounted_disk(m: Machines) -> None:
     m.start(3)
 
 
-@covers("operate", "A damaged journal")
+@covers("recovery", "A damaged node refuses to start")
 def damaged_journal(m: Machines) -> None:
     m.begin()
     m.kill(3)
@@ -195,8 +195,8 @@ def damaged_journal(m: Machines) -> None:
     m.start_empty(3)
 
 
-@covers("operate", "Acknowledging from memory", "The price is availability")
-@covers("operate", "Unclean elections", "A replica in doubt waits for an absent one")
+@covers("guarantees", "Acknowledging from memory")
+@covers("recovery", "Unclean elections", "A partition waits for an absent broker")
 def absent_replica(m: Machines) -> None:
     m.begin()
     m.run(f"topic alter {TOPIC} -C write.caching=true")
@@ -234,7 +234,7 @@ def damage_everywhere(m: Machines, text: str) -> None:
         require(sum(overwrite(file, text.encode()) for file in files), f"no segment holds {text}")
 
 
-@covers("operate", "No replica can repair the damage")
+@covers("recovery", "No replica can repair the damage")
 def damaged_records(m: Machines) -> None:
     begin_with_short_wal(m)
     m.run("topic create orders --partitions 1")
@@ -246,7 +246,7 @@ def damaged_records(m: Machines) -> None:
     give_up_damage(m, values)
 
 
-@covers("operate", "Damage to the only replica")
+@covers("recovery", "Damage to the only replica")
 def damaged_only_replica(m: Machines) -> None:
     """One bit flips in a record that the write-ahead log still holds."""
     m.begin(seeds=(1,))
@@ -278,7 +278,7 @@ def give_up_damage(m: Machines, values: list[str]) -> None:
     require(m.values("orders") == values, f"the loss is not the announced one: {announced}")
 
 
-@covers("operate", "The metadata is damaged on every node")
+@covers("recovery", "The metadata is damaged on every node", "After a loss of metadata")
 @covers("trash", "Strays")
 def damaged_metadata(m: Machines) -> None:
     begin_with_short_wal(m)
@@ -321,17 +321,17 @@ def lose_two_disks(m: Machines, restarts: bool) -> None:
     restart_clients(m)
 
 
-@covers("operate", "The disks of a majority are lost")
+@covers("recovery", "The disks of a majority are lost")
 def lost_majority(m: Machines) -> None:
     lose_two_disks(m, restarts=False)
 
 
-@covers("operate", "The metadata has no leader")
+@covers("recovery", "The metadata has no leader")
 def unclean_start(m: Machines) -> None:
     lose_two_disks(m, restarts=True)
 
 
-@covers("operate", "The founder has lost its metadata")
+@covers("recovery", "A damaged node refuses to start")
 def founder_without_metadata(m: Machines) -> None:
     m.prepare()
     for n in SEEDS:

@@ -30,8 +30,9 @@ def decommission(m: Machines, node: int) -> None:
     require(m.exit_status(node) == 0, "the node that has left reports a failure")
 
 
-@covers("operate", "Three machines", "Rolling restart", "Leaderships return")
-@covers("security", "Three machines", "Clients")
+@covers("install", "Start the cluster")
+@covers("logins", "Passwords")
+@covers("nodes", "Rolling restart")
 def rolling_restart(m: Machines) -> None:
     m.begin()
     m.roll()
@@ -39,7 +40,7 @@ def rolling_restart(m: Machines) -> None:
     await_preferred_leaders(m)
 
 
-@covers("operate", "Upgrade")
+@covers("upgrading", "Upgrade the nodes", "Format levels", "From a version before 0.5")
 def upgrade(m: Machines) -> None:
     old = subprocess.check_output([TREE / "tests/released/program", LAST_RELEASE], text=True)
     new, m.binary = m.binary, old.strip()
@@ -49,7 +50,7 @@ def upgrade(m: Machines) -> None:
     m.until(f"topic alter {TOPIC} --replicas 3")  # It needs the new format level.
 
 
-@covers("operate", "Replace a disk", "An empty seed listens before it founds a cluster")
+@covers("nodes", "Replace a disk")
 def replace_disks(m: Machines) -> None:
     m.begin()
     for n in SEEDS:
@@ -64,7 +65,8 @@ def replace_disks(m: Machines) -> None:
         m.traffic.flows()
 
 
-@covers("operate", "Replace a node", "When something is wrong")
+@covers("nodes", "Replace a node")
+@covers("troubleshooting", "Common findings")
 def replace_node(m: Machines) -> None:
     m.begin()
     m.kill(3)
@@ -73,8 +75,8 @@ def replace_node(m: Machines) -> None:
     join(m, 13)
 
 
-@covers("operate", "Add or remove a node")
-@covers("balancing", "Goals", "Required moves")
+@covers("nodes", "Add a node", "Remove a node")
+@covers("balancing", "Goals")
 def add_and_remove(m: Machines) -> None:
     m.begin()
     m.prepare_another(4, node=4)
@@ -88,7 +90,7 @@ def add_and_remove(m: Machines) -> None:
     require(m.holders() == {1, 2, 4}, "the replicas have not moved")
 
 
-@covers("operate", "Move a node", "Empty the old directories, and never start them again")
+@covers("nodes", "Move a node")
 def move_node(m: Machines) -> None:
     m.begin()
     m.prepare_another(13, node=3)
@@ -99,7 +101,7 @@ def move_node(m: Machines) -> None:
     m.refuses_start(3, host(13))
 
 
-@covers("balancing", "Topics that are left alone", "Throttles")
+@covers("balancing", "Place a topic manually", "Throttles")
 def steer_balancing(m: Machines) -> None:
     m.begin()
     m.run("cluster balance --stop")
@@ -139,7 +141,7 @@ def grow_from_one_node(m: Machines) -> None:
     m.start_empty(1)
 
 
-@covers("controllers", "Operation")
+@covers("controllers", "Restart or remove a controller")
 def controllers(m: Machines) -> None:
     nodes = (*SEEDS, 4, 5, 6)
     m.prepare(nodes)

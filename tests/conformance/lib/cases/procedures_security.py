@@ -1,4 +1,4 @@
-"""The procedures of security.md."""
+"""The procedures for users, access rules, certificates and secrets."""
 
 import re
 import secrets
@@ -33,7 +33,8 @@ def renew_certificates(m: Machines) -> None:
     wait_until(lambda: all(map(is_presented, SEEDS)), 20, "the new certificates are in use", 1)
 
 
-@covers("security", "Users", "Access rules", "The audit log", "Delegation tokens")
+@covers("security", "Users", "Access rules", "The audit log")
+@covers("logins", "Delegation tokens")
 def users_and_rules(m: Machines) -> None:
     m.begin()
     m.traffic.start(add_application(m))
@@ -61,7 +62,7 @@ def users_and_rules(m: Machines) -> None:
     m.run("user rm billing --yes")
 
 
-@covers("security", "Certificates")
+@covers("certificates", "Renew the certificates")
 def certificates(m: Machines) -> None:
     m.prepare(flags="--days 5")
     m.begin()
@@ -70,7 +71,7 @@ def certificates(m: Machines) -> None:
     m.finds("certificate expires", present=False)
 
 
-@covers("security", "Change the authority")
+@covers("certificates", "Change the authority")
 def change_authority(m: Machines) -> None:
     m.begin()
     m.run("secure init unused --dir new-authority")
@@ -90,7 +91,7 @@ def change_authority(m: Machines) -> None:
         shutil.copy(new / "ca.pem", folder / both.name)
 
 
-@covers("security", "The secret between nodes")
+@covers("certificates", "Change the secret between nodes")
 def change_secret(m: Machines) -> None:
     m.begin()
     old, new = (m.folder(1) / "secret").read_text().strip(), secrets.token_hex(20)
@@ -103,7 +104,7 @@ def change_secret(m: Machines) -> None:
     m.start(1)
 
 
-@covers("security", "Protecting a running cluster", "Trying rules before they are enforced")
+@covers("security", "Protecting a running cluster")
 def protect_cluster(m: Machines) -> None:
     m.prepare(flags="--port 9093")
     for n in SEEDS:

@@ -102,7 +102,7 @@ TEST(Manual, ListsTheRequestsThatAreServed) {
                                 api.advertised.min, api.advertised.max);
   }
   for (const auto& [key, row] : rows) table += row;
-  expect_table("docs/use/coming-from-kafka.md", "requests", table);
+  expect_table("docs/reference/requests.md", "requests", table);
 }
 
 TEST(Manual, ListsTheMetrics) {
@@ -110,14 +110,14 @@ TEST(Manual, ListsTheMetrics) {
   for (const http::Metric& metric : http::metrics())
     table += fmt::format("| `{}` | {} | {} | {} |\n", metric.name, metric.type, metric.labels,
                          metric.help);
-  expect_table("docs/operate/monitoring.md", "metrics", table);
+  expect_table("docs/reference/metrics.md", "metrics", table);
 }
 
 TEST(Manual, ListsTheExitStatuses) {
   std::string table = "| status | meaning |\n|---:|---|\n";
   for (const ExitMeaning& exit : exit_meanings())
     table += fmt::format("| {} | {} |\n", static_cast<int>(exit.code), exit.meaning);
-  expect_table("docs/use/command-line.md", "exit statuses", table);
+  expect_table("docs/reference/exit-statuses.md", "exit statuses", table);
 }
 
 }  // namespace

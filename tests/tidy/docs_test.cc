@@ -2,9 +2,10 @@
 // documents) must stand in its document, and what documents link to must exist.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <cctype>
+#include <filesystem>
 #include <regex>
+#include <sstream>
 
 #include "tidy/support/tree.h"
 
@@ -76,7 +77,9 @@ TEST(Docs, FaultsAreThoseThatThereAre) {
     kinds.merge(all_matches(Tree::get().sources().at(path).text,
                             std::regex(R"re(\{\w+::k\w+, "(\w+)", )re"), "::k"));
   EXPECT_GT(kinds.size(), 60u);
-  EXPECT_EQ(kinds, words_of_table("docs/reference/scenarios.md", "Faults"));
+  std::set<std::string> listed = words_of_table("docs/reference/scenarios.md", "Faults");
+  listed.merge(words_of_table("docs/internals/simulator.md", "Scripted faults"));
+  EXPECT_EQ(kinds, listed);
 }
 
 /// The names that violated() is called with, also where the word is one of two,
@@ -91,7 +94,8 @@ std::set<std::string> oracles_of(const std::string& text) {
 }
 
 TEST(Docs, OraclesAreThoseThatThereAre) {
-  const std::set<std::string> listed = words_of_table("docs/reference/scenarios.md", "Oracles");
+  std::set<std::string> listed = words_of_table("docs/reference/scenarios.md", "Oracles");
+  listed.merge(words_of_table("docs/internals/simulator.md", "Further oracles"));
   const std::set<std::string> of_history =
       oracles_of(Tree::get().sources().at("sim/kafka/checkers/history.cc").text);
   EXPECT_TRUE(of_history.contains("nonmonotonic-poll"));
@@ -100,24 +104,6 @@ TEST(Docs, OraclesAreThoseThatThereAre) {
     if (path.starts_with("sim/")) written.merge(oracles_of(file.text));
   for (const std::string& name : of_history) EXPECT_TRUE(listed.contains(name)) << name;
   for (const std::string& name : listed) EXPECT_TRUE(written.contains(name)) << name;
-}
-
-TEST(Docs, TheReadmeLeadsToEveryPage) {
-  for (const auto& [path, file] : Tree::get().papers())
-    if (path.starts_with("docs/") && path.ends_with(".md")) {
-      EXPECT_NE(paper("README.md").find("](" + path + ")"), std::string::npos) << path;
-    }
-}
-
-TEST(Docs, DocumentsThatCodeNamesExist) {
-  const std::regex named(R"(\b(docs/[\w/-]+\.md)\b)");
-  const auto look = [&](const std::string& path, const std::string& text) {
-    for (const std::string& document : all_matches(text, named, "docs/"))
-      EXPECT_TRUE(Tree::get().exists(document)) << path << " names " << document;
-  };
-  for (const auto& [path, file] : Tree::get().sources())
-    if (!path.starts_with("tests/tidy/")) look(path, file.text);
-  for (const auto& [path, file] : Tree::get().papers()) look(path, file.text);
 }
 
 TEST(Docs, NobodyRefersToADocumentThatOnlyItsAuthorHad) {
@@ -129,12 +115,16 @@ TEST(Docs, NobodyRefersToADocumentThatOnlyItsAuthorHad) {
 }
 
 /// The anchors of a page, as they are made of its headings: "Who may include whom" is
-/// "#who-may-include-whom".
+/// "#who-may-include-whom". A comment in a block of code is no heading.
 std::set<std::string> anchors(const std::string& text) {
-  std::set<std::string> out{""};
-  for (const std::string& heading : all_matches(text, std::regex(R"(^#+ ([^\n]+))"), "#")) {
+  std::set<std::string> out;
+  std::istringstream lines(text);
+  bool in_code = false;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("```")) in_code = !in_code;
+    if (in_code || !line.starts_with('#')) continue;
     std::string anchor = "#";
-    for (const char c : heading) {
+    for (const char c : line.substr(line.find(' ') + 1)) {
       if (std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '_')
         anchor.push_back(static_cast<char>(std::tolower(static_cast<unsigned char>(c))));
       else if (c == ' ')
@@ -145,19 +135,67 @@ std::set<std::string> anchors(const std::string& text) {
   return out;
 }
 
+/// The target of a link on `page`, as a path from the root with the link's anchor.
+std::string resolve_link(const std::string& page, const std::string& link) {
+  if (link.starts_with('#')) return page + link;
+  return (std::filesystem::path(page).parent_path() / link).lexically_normal().generic_string();
+}
+
+std::set<std::string> link_targets(const std::string& page) {
+  std::set<std::string> targets;
+  for (const std::string& link : all_matches(paper(page), std::regex(R"(\]\(([^)\s:]+)\))"), "]("))
+    targets.insert(resolve_link(page, link));
+  return targets;
+}
+
+/// Whether the tree has this file, and the file has the heading that an anchor names.
+bool target_exists(const std::string& target) {
+  const size_t hash = target.find('#');
+  if (hash == std::string::npos) return !target.starts_with("..") && Tree::get().exists(target);
+  const std::string page = target.substr(0, hash);
+  return Tree::get().papers().contains(page) && anchors(paper(page)).contains(target.substr(hash));
+}
+
+TEST(Docs, AnchorsAreCheckedAcrossFolders) {
+  const std::string page = "docs/use/queues.md";
+  EXPECT_TRUE(target_exists(resolve_link(page, "../reference/settings.md#group-configs")));
+  EXPECT_FALSE(target_exists(resolve_link(page, "../reference/settings.md#no-such-heading")));
+  EXPECT_FALSE(target_exists(resolve_link(page, "../settings.md")));
+  EXPECT_EQ(anchors("## A `b`, c\n```sh\n# comment\n```\n"), std::set<std::string>{"#a-b-c"});
+}
+
 TEST(Docs, LinksLeadSomewhere) {
-  const std::regex link(R"(\]\(([^)\s:]+)\))");
   for (const auto& [path, file] : Tree::get().papers()) {
     if (!path.ends_with(".md")) continue;
-    const std::string folder = path.substr(0, path.rfind('/') + 1);
-    for (const std::string& target : all_matches(file.text, link, "](")) {
-      const size_t hash = std::min(target.find('#'), target.size());
-      const std::string page = hash == 0 ? path : folder + target.substr(0, hash);
-      EXPECT_TRUE(Tree::get().exists(page)) << path << " links to " << target;
-      if (Tree::get().papers().contains(page)) {
-        EXPECT_TRUE(anchors(paper(page)).contains(target.substr(hash)))
-            << path << " links to " << target;
-      }
+    for (const std::string& target : link_targets(path))
+      EXPECT_TRUE(target_exists(target)) << path << " links to " << target;
+  }
+}
+
+TEST(Docs, PagesAndHeadingsThatCodeNamesExist) {
+  const std::regex named(R"(\b(docs/[\w/-]+\.md\b(?:#[\w-]+)?))");
+  const auto look = [&](const std::string& path, const std::string& text) {
+    for (const std::string& target : all_matches(text, named, "docs/"))
+      EXPECT_TRUE(target_exists(target)) << path << " names " << target;
+  };
+  for (const auto& [path, file] : Tree::get().sources())
+    if (!path.starts_with("tests/tidy/")) look(path, file.text);
+  for (const auto& [path, file] : Tree::get().papers()) look(path, file.text);
+}
+
+TEST(Docs, EveryPageIsListedForItsReadersWithinTwoLinksOfTheReadme) {
+  const std::set<std::string> readme = link_targets("README.md");
+  const std::set<std::string> for_users = link_targets("docs/README.md");
+  const std::set<std::string> for_contributors = link_targets("CONTRIBUTING.md");
+  EXPECT_TRUE(readme.contains("docs/README.md") && readme.contains("CONTRIBUTING.md"));
+  for (const auto& [path, file] : Tree::get().papers()) {
+    if (!path.starts_with("docs/") || !path.ends_with(".md") || path == "docs/README.md") continue;
+    if (path.starts_with("docs/internals/")) {
+      EXPECT_TRUE(for_contributors.contains(path)) << "CONTRIBUTING.md does not list " << path;
+      EXPECT_FALSE(for_users.contains(path) || readme.contains(path))
+          << path << " is listed for users";
+    } else {
+      EXPECT_TRUE(for_users.contains(path)) << "docs/README.md does not list " << path;
     }
   }
 }

@@ -1,5 +1,5 @@
-// Applying committed entries, which gives the same state on every replica, and the replay of the
-// uncommitted entries by a new leader.
+#include "partition/apply.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -68,114 +68,119 @@ void note_expiry(const PartitionState& s, ProducerId id, EntryId newest, LogInde
 
 }  // namespace
 
-// Applies committed entries in order, on leader and followers alike.
-void PartitionState::run_applier(Task& task) {
+void Applier::restore(EntryId entry) {
+  applied_ = entry;
+  applied_offset_ = std::max(applied_offset_, p_.log.prefix_offset());
+}
+
+void Applier::run(Task& task) {
+  CHECK(!p_.snapshots.is_state_missing(), "I-S20 entries are applied to the state before them");
   std::string reported;
   while (!task.cancelled()) {
-    const LogIndex end = group == nullptr ? LogIndex{} : group->commit();
+    const LogIndex end = p_.group == nullptr ? LogIndex{} : p_.group->commit();
     // A snapshot that has replaced the log's front is about to replace the state too.
-    if (applied.index >= end || applied.index < log.prefix().index) {
-      if (!apply_wake.wait(task)) return;
+    if (applied_.index >= end || applied_.index < p_.log.prefix().index) {
+      if (!wake_.wait(task)) return;
       continue;
     }
     // At a start, partitions replay their logs one at a time. That bounds the memory, and makes
     // some of them ready early.
     Result<Mutex::Lock> turn;
-    if (options.heavy != nullptr && applied.index < replays_to) turn = options.heavy->lock(task);
+    if (p_.options.heavy != nullptr && applied_.index < replays_to_)
+      turn = p_.options.heavy->lock(task);
     if (!turn) return;
     const Result<> done = apply_through(task, end);
     turn = Mutex::Lock();
     if (done) continue;
     if (done.error().code == Errc::kCancelled) return;
     std::string why =
-        fmt::format("could not apply entry {}: {}", applied.index.value + 1, done.error().text());
+        fmt::format("could not apply entry {}: {}", applied_.index.value + 1, done.error().text());
     if (why != reported) {
-      runtime.log().error("partition", "{}: {}", name(), why);
+      p_.runtime.log().error("partition", "{}: {}", p_.name(), why);
       reported = std::move(why);
     }
     // Wait for another replica to repair the damaged entries. They are committed here as they are
     // there.
-    (void)apply_wake.wait(task, runtime.now() + kReadRetry);
+    (void)wake_.wait(task, p_.runtime.now() + kReadRetry);
   }
 }
 
-Result<> PartitionState::apply_through(Task& task, LogIndex end) {
-  while (applied.index < end && applied.index >= log.prefix().index) {
-    const std::vector<Entry> entries = TRY(log.read_entries(
-        task, applied.index + 1, 1_MiB, drawn_limit(runtime, "log.reads", 1024, 1)));
+Result<> Applier::apply_through(Task& task, LogIndex end) {
+  while (applied_.index < end && applied_.index >= p_.log.prefix().index) {
+    const std::vector<Entry> entries = TRY(p_.log.read_entries(
+        task, applied_.index + 1, 1_MiB, drawn_limit(p_.runtime, "log.reads", 1024, 1)));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
-    const std::optional<Offset> open_before = producers.oldest_open();
+    const std::optional<Offset> open_before = p_.producers.oldest_open();
     bool concerns_readers = false;
     for (const Entry& entry : entries) {
       if (entry.meta.index > end) break;
       // A snapshot may have been installed during the read.
-      if (entry.meta.index != applied.index + 1) break;
-      CHECK(group == nullptr || entry.meta.index <= group->commit(),
+      if (entry.meta.index != applied_.index + 1) break;
+      CHECK(p_.group == nullptr || entry.meta.index <= p_.group->commit(),
             "I-R5 only what is committed is applied");
       bool is_of_queue = false;
       if (entry.meta.kind == EntryKind::kCommand) {
         is_of_queue = apply_command(entry);
       } else if (entry.meta.kind == EntryKind::kBatch) {
         const BatchView batch = TRY(BatchView::parse(entry.payload));
-        if (batch.is_control()) note_applied_marker(*this, batch, entry.meta.index);
-        producers.apply(batch, entry.meta.id());
-        if (machine != nullptr) machine->apply(batch, entry.meta.id());
+        if (batch.is_control()) note_applied_marker(p_, batch, entry.meta.index);
+        p_.producers.apply(batch, entry.meta.id());
+        if (p_.machine != nullptr) p_.machine->apply(batch, entry.meta.id());
       }
-      ++entries_unsaved;
-      bytes_unsaved += entry.payload.size();
-      if (owner.on_apply) owner.on_apply(entry);
+      p_.snapshots.count_applied(entry);
+      if (p_.owner.on_apply) p_.owner.on_apply(entry);
       concerns_readers =
-          concerns_readers || !is_of_queue || applied_offset != entry.meta.next_offset();
-      applied = entry.meta.id();
-      applied_offset = entry.meta.next_offset();
-      if (!is_of_queue) retention.count_growth(entry.payload.size());
+          concerns_readers || !is_of_queue || applied_offset_ != entry.meta.next_offset();
+      applied_ = entry.meta.id();
+      applied_offset_ = entry.meta.next_offset();
+      if (!is_of_queue) p_.retention.count_growth(entry.payload.size());
     }
-    if (producers.oldest_open() != open_before) note_last_stable(*this);
-    if (machine != nullptr) machine->on_applied(applied);
-    applied_moved.notify_all();
-    if (concerns_readers) wake_watches(true);
-    transactions.report_applied_markers();
-    queues.on_applied();
-    if (wants_snapshot() || log_start.is_pending()) housekeeping_wake.notify_all();
+    if (p_.producers.oldest_open() != open_before) note_last_stable(p_);
+    if (p_.machine != nullptr) p_.machine->on_applied(applied_);
+    moved_.notify_all();
+    if (concerns_readers) p_.wake_watches(true);
+    p_.transactions.report_applied_markers();
+    p_.queues.on_applied();
+    if (p_.snapshots.is_due() || p_.log_start.is_pending()) p_.housekeeping_wake.notify_all();
   }
   return {};
 }
 
-bool PartitionState::apply_command(const Entry& entry) {
-  CHECK(entry.meta.index == applied.index + 1, "I-R5 entries are applied in order");
+bool Applier::apply_command(const Entry& entry) {
+  CHECK(entry.meta.index == applied_.index + 1, "I-R5 entries are applied in order");
   const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
   if (!command) {
     // It may have changed any queue. To stop here would also stop producers and other consumers.
-    const bool loses = !queues.table().queues().empty();
-    runtime.log().error(
-        "partition", "{}: skipping entry {}, which holds an unreadable command: {}{}", name(),
+    const bool loses = !p_.queues.table().queues().empty();
+    p_.runtime.log().error(
+        "partition", "{}: skipping entry {}, which holds an unreadable command: {}{}", p_.name(),
         entry.meta.index.value, command.error().text(),
         loses ? "; this replica serves no share group of the partition until that is reset" : "");
-    if (loses) queues.lose_all();
+    if (loses) p_.queues.lose_all();
     return false;
   }
   switch (command->kind) {
     case PartitionCommand::Kind::kSetLogStart:
-      log_start.apply(*command);
+      p_.log_start.apply(*command);
       break;
     case PartitionCommand::Kind::kExpireProducers:
       for (const auto& [id, newest] : command->producers) {
-        note_expiry(*this, id, newest, entry.meta.index);
-        producers.apply_expiry(id, newest);
-        transactions.on_producer_expired(id);
+        note_expiry(p_, id, newest, entry.meta.index);
+        p_.producers.apply_expiry(id, newest);
+        p_.transactions.on_producer_expired(id);
       }
       break;
     case PartitionCommand::Kind::kForget:
-      compaction.allow_forgetting(command->start);
+      p_.compaction.allow_forgetting(command->start);
       break;
     case PartitionCommand::Kind::kQueue:
-      queues.apply(command->change, entry.meta.index);
+      p_.queues.apply(command->change, entry.meta.index);
       return true;
     case PartitionCommand::Kind::kGiveUp:
-      queues.lose_all();
+      p_.queues.lose_all();
       break;
     case PartitionCommand::Kind::kBeginTransaction:
-      producers.apply_begin(command->producer, {command->transaction, entry.meta.index});
+      p_.producers.apply_begin(command->producer, {command->transaction, entry.meta.index});
       break;
   }
   return false;
@@ -189,10 +194,11 @@ void PartitionState::run_opener(Task& task, Term opened) {
     return role == Role::kLeader && term == opened && !stopping && group != nullptr;
   };
   // Applied state first: what is committed by now. The rest of the log, to its end, is speculation.
-  while (current() && (table_missing || installing || applied.index < group->commit()))
-    if (!applied_moved.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
-  const uint64_t installs_before = installs;
-  LogIndex next = applied.index + 1;
+  while (current() && (snapshots.is_state_missing() || snapshots.is_installing() ||
+                       applier.last().index < group->commit()))
+    if (!applier.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
+  const uint64_t installs_before = snapshots.installs();
+  LogIndex next = applier.last().index + 1;
   while (current() && next <= log.last_index()) {
     // What was applied during a wait may be compacted already.
     next = std::max(next, log.first_index());
@@ -213,7 +219,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
     }
   }
   if (!current()) return;
-  if (installs != installs_before) {
+  if (snapshots.installs() != installs_before) {
     // A snapshot may have replaced the state under the speculation.
     producers.drop_speculation();
     runtime.spawn(scope, "partition/opener", [this, opened](Task& t) { run_opener(t, opened); });
@@ -225,7 +231,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
     note.says(
             "begins to serve {} in term {} from offset {}; entries up to {} are applied, and the "
             "log ends at entry {}",
-            key.text(), opened.value, log.next_offset().value, applied.index.value,
+            key.text(), opened.value, log.next_offset().value, applier.last().index.value,
             log.last_index().value)
         .about(subject::log(key.text()))
         .value("term", opened.value)

@@ -60,9 +60,9 @@ Result<> GivingUp::run() {
     writer.close(task_);
     TRY(done);
   }
-  if (p_.table_missing) {
+  if (p_.snapshots.is_state_missing()) {
     TRY(salvage_.check_no_snapshot(task_));
-    TRY(p_.restart_from(task_, {}));
+    TRY(p_.snapshots.restart_from(task_, {}));
     report(fmt::format("the state of producers, groups and queues before offset {} is lost",
                        p_.log.prefix_offset().value));
   }
@@ -71,7 +71,7 @@ Result<> GivingUp::run() {
   while (!p_.stopping) {
     if (!p_.log.holes().empty())
       TRY(fill_first_hole());
-    else if (p_.applied.index < p_.replays_to && p_.runtime.now() < end)
+    else if (p_.applier.last().index < p_.applier.replays_to() && p_.runtime.now() < end)
       TRY(p_.runtime.sleep_for(task_, 20_ms));
     else
       break;
@@ -142,7 +142,8 @@ Result<> GivingUp::fill_first_hole() {
   if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
   if (!markers) return std::unexpected(markers.error());
   const StandIns stand_ins = TRY(make_stand_ins(*gap, *markers));
-  const bool loses_queues = p_.applied.index < first && !p_.queues.table().queues().empty() &&
+  const bool loses_queues = p_.applier.last().index < first &&
+                            !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
   last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
   TRY(salvage_.fill(task_, stand_ins.entries));
@@ -211,11 +212,11 @@ Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
 // Without its marker, a transaction would share the outcome of its producer's next one. A state
 // that has applied the gap knows the outcomes. Otherwise transactions that are open there abort.
 Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
-  const bool is_applied = p_.applied.index >= gap.first;
+  const bool is_applied = p_.applier.last().index >= gap.first;
   ProducerTable before = p_.producers;
   before.drop_speculation();
   if (is_applied) before.cut(p_.log.prefix(), p_.log.prefix_offset());
-  TRY(for_batches(is_applied ? p_.log.first_index() : p_.applied.index + 1, gap.first,
+  TRY(for_batches(is_applied ? p_.log.first_index() : p_.applier.last().index + 1, gap.first,
                   [&](const BatchView& batch, EntryId entry) {
                     before.apply(batch, entry);
                     return true;
@@ -225,7 +226,7 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
     return EndMarker{id, state == nullptr ? ProducerEpoch(0) : state->epoch, commit, 0};
   };
   LostMarkers markers;
-  markers.may_have_queues = p_.applied.index + 1 < gap.first || !p_.queues.table().empty();
+  markers.may_have_queues = p_.applier.last().index + 1 < gap.first || !p_.queues.table().empty();
   std::set<ProducerId> aborted;
   for (const AbortedRange& range : p_.producers.aborted().all()) {
     if (range.marker < gap.base_offset) continue;
@@ -284,7 +285,7 @@ Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   GivingUp giving_up(task, *this, salvage);
   const Result<> done = giving_up.run();
   // A replica that replays the replacements loses its queues, although they have survived here.
-  if (const auto last = giving_up.last_replaced(); last && *last <= applied.index)
+  if (const auto last = giving_up.last_replaced(); last && *last <= applier.last().index)
     queues.restate_all();
   std::string losses = giving_up.losses();
   if (done) return losses;

@@ -39,6 +39,13 @@ void PartitionState::begin_in_sync() {
 // A new leader's commit index may be far behind what its predecessor had committed.
 LogIndex PartitionState::needed_in_sync() const { return std::max(group->commit(), inherited); }
 
+// As in Kafka a topic with fewer replicas than min.insync.replicas has to have them all in sync.
+size_t PartitionState::copies_needed() const {
+  const size_t replicas = group->configuration().voters.size();
+  return std::clamp<size_t>(static_cast<size_t>(config.min_insync_replicas), 1,
+                            std::max<size_t>(replicas, 1));
+}
+
 bool PartitionState::has_too_few_in_sync() const {
   return in_sync.size() < copies_needed() && runtime.now() - elected_at > kOpeningGrace;
 }
@@ -71,9 +78,9 @@ std::vector<BrokerId> PartitionState::in_sync_among(
 }
 
 void PartitionState::on_progress() {
-  progress.notify_all();
+  acknowledger.on_progress();
   if (role != Role::kLeader || group == nullptr) return;
-  if (config.write_caching) wake_held();
+  if (config.write_caching) acknowledger.wake_held();
   const Instant now = runtime.now();
   const LogIndex needed = needed_in_sync();
   const std::vector<RaftGroup::MemberView> members = group->members();

@@ -35,6 +35,13 @@ Partition::~Partition() = default;
 
 std::string PartitionState::name() const { return fmt::format("{}-{}", topic_name, key.partition); }
 
+Fault PartitionState::not_leader() const {
+  return {PartitionFault::kNotLeader,
+          leader == kNoBroker ? "this broker knows no leader of the partition"
+                              : fmt::format("the leader is broker {}", leader.value),
+          {}};
+}
+
 void PartitionState::configure_log() {
   log.limit_segments(static_cast<ByteCount>(std::max<int64_t>(config.segment_bytes, 1)),
                      config.compacted ? std::min(config.segment_ms, config.max_compaction_lag_ms)
@@ -63,8 +70,9 @@ Result<> PartitionState::propose(const PartitionCommand& command) {
 }
 
 void PartitionState::begin_applying() {
-  if (machine == nullptr) log.set_note_source([this](size_t max) { return make_note(max); });
-  runtime.spawn(scope, "partition/applier", [this](Task& t) { run_applier(t); });
+  if (machine == nullptr)
+    log.set_note_source([this](size_t max) { return snapshots.make_note(max); });
+  runtime.spawn(scope, "partition/applier", [this](Task& t) { applier.run(t); });
   runtime.spawn(scope, "partition/housekeeping", [this](Task& t) { run_housekeeping(t); });
   compaction.wake();
 }
@@ -89,24 +97,23 @@ Result<> Partition::start(Task& task, const Configuration& bootstrap) {
   s.configure_log();
   s.prefetch_schema_ids();
   s.idle_producers.start(s.runtime.now());
-  s.applied = s.log.prefix();
-  s.applied_offset = s.log.prefix_offset();
-  TRY(s.load_table(task, bootstrap));
+  s.applier.restore(s.log.prefix());
+  TRY(s.snapshots.load(task, bootstrap));
   // The applier replays the entries known to be committed, and the rest as Raft commits them. A
   // leader waits for all before it serves; a follower need not.
-  s.committed.raise(s.log.committed());
+  s.acknowledger.on_commit(s.log.committed());
   s.committed_offset = s.log.committed_offset();
-  s.replays_to = s.log.committed();
+  s.applier.set_replays_to(s.log.committed());
   s.group = TRY(s.driver.add(task, s.key, s.log, bootstrap, s));
   s.group->set_caching(s.config.caching_age_max());
-  if (!s.table_missing) {
+  if (!s.snapshots.is_state_missing()) {
     s.retention.stand_by_for_time();
     s.begin_applying();
     return {};
   }
   s.group->stand_by(s.group->configuration().all_voters().size() > 1);
   s.runtime.spawn(s.scope, "partition/standby",
-                  [&s, bootstrap](Task& t) { s.run_standby(t, bootstrap); });
+                  [&s, bootstrap](Task& t) { s.snapshots.run_standby(t, bootstrap); });
   return {};
 }
 
@@ -121,17 +128,14 @@ void Partition::stop(Task& task) {
   s.serving = Term{};
   s.transactions.end_leadership({PartitionFault::kDeleted, {}, {}});
   s.queues.end_leadership();
-  s.committed.fail_all();
-  s.durable.fail_all();
-  s.held.fail_all();
-  s.progress.notify_all();
+  s.acknowledger.fail_all();
   s.wake_watches();
   s.log.set_note_source(nullptr);
   s.log.store().wal().set_erasable(s.key, false);
   if (s.machine != nullptr) s.machine->on_leadership();
   s.scope.cancel();
   s.scope.join(task);
-  CHECK(s.waiting.empty() && !s.transactions.has_waiters(),
+  CHECK(!s.appender.has_waiters() && !s.transactions.has_waiters(),
         "I-N4 whoever waited for a stopped partition has been answered");
   while (s.uses > 0) s.unused.wait_through(task);
   s.driver.remove(task, s.key);
@@ -160,7 +164,7 @@ void Partition::set_config(const TopicConfig& config) {
   state_->config = config;
   state_->configure_log();
   if (state_->group != nullptr) state_->group->set_caching(config.caching_age_max());
-  state_->wake_held();
+  state_->acknowledger.wake_held();
   state_->prefetch_schema_ids();
   state_->retention.check_soon();
   state_->compaction.on_config_change();
@@ -177,9 +181,9 @@ RaftGroup* Partition::group() const { return state_->group; }
 Log& Partition::log() const { return state_->log; }
 const ProducerTable& Partition::producer_table() const { return state_->producers; }
 Slice Partition::encoded_state() const { return encode_state(*state_, Offset(0)); }
-bool Partition::awaits_producer_table() const { return state_->table_missing; }
-uint64_t Partition::entries_unsaved() const { return state_->entries_unsaved; }
-EntryId Partition::applied() const { return state_->applied; }
+bool Partition::awaits_producer_table() const { return state_->snapshots.is_state_missing(); }
+uint64_t Partition::entries_unsaved() const { return state_->snapshots.entries_unsaved(); }
+EntryId Partition::applied() const { return state_->applier.last(); }
 
 ReadView Partition::view() const {
   const State& s = *state_;
@@ -215,7 +219,7 @@ bool Partition::high_watermark_is_current() const {
 }
 
 bool Partition::log_start_is_current() const {
-  return high_watermark_is_current() && state_->applied.index >= state_->group->opened_at();
+  return high_watermark_is_current() && state_->applier.last().index >= state_->group->opened_at();
 }
 
 std::optional<Fault> Partition::confirm_leads(Task& task, Instant deadline) {
@@ -243,7 +247,7 @@ std::optional<Fault> PartitionState::confirm_leads(Task& task, Instant asked, In
 // Once an entry of this epoch is committed, so is all before it.
 bool Partition::leads_with_all_applied() const {
   return is_leader() && high_watermark_is_current() &&
-         state_->applied.index >= state_->group->commit();
+         state_->applier.last().index >= state_->group->commit();
 }
 
 void Partition::watch(FetchWatch& watch) { state_->watches.push_back(&watch); }
@@ -282,20 +286,15 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
       queues.end_leadership();
       retention.end_leadership();
       paces.clear();
-      first_batches.clear();
+      appender.end_leadership();
       in_sync.clear();
-      committed.fail_all();
-      durable.fail_all();
-      held.fail_all();
-      held.lower(LogIndex{});
-      last_cached = LogIndex{};
-      progress.notify_all();
+      acknowledger.end_leadership();
     }
   }
   term = new_term;
   if (role == Role::kLeader && !stopping) {
     begin_in_sync();
-    if (!log.disk_slow() && !log.disk_full()) handed_over.reset();
+    appender.begin_leadership();
     runtime.spawn(scope, "partition/opener",
                   [this, opened = new_term](Task& task) { run_opener(task, opened); });
     return;  // Announced once the tail is replayed.
@@ -306,8 +305,8 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
 void PartitionState::on_commit(LogIndex index, Offset next_offset) {
   const Offset before = std::exchange(committed_offset, next_offset);
   // A repair reports the same entry again, and a term's first commit makes the watermark current.
-  const bool concerns_readers = before != next_offset || index <= committed.reached() ||
-                                group == nullptr || group->opened_at() > committed.reached();
+  const bool concerns_readers = before != next_offset || index <= acknowledger.committed() ||
+                                group == nullptr || group->opened_at() > acknowledger.committed();
   if (before < next_offset)
     runtime.note(kNoteHighWatermark, [&](Note& note) {
       note.says("moves the high watermark of {} to offset {} (entry {})", key.text(),
@@ -315,17 +314,11 @@ void PartitionState::on_commit(LogIndex index, Offset next_offset) {
           .about(subject::offsets(key.text(), before.value, next_offset.value - 1))
           .value("high_watermark", next_offset.value);
     });
-  committed.raise(index);
-  apply_wake.notify_all();
+  acknowledger.on_commit(index);
+  applier.wake();
   // The last stable offset advances on apply.
   if (concerns_readers) wake_watches(false);
   log_start.wake_waiters();
 }
-
-void PartitionState::on_durable(LogIndex index) { durable.raise(index); }
-
-void PartitionState::on_truncate(LogIndex from) { durable.lower(from - 1); }
-
-void PartitionState::on_appended(LogIndex) {}
 
 }  // namespace taffrail

@@ -15,6 +15,42 @@ Fault storage_fault(const Error& error) {
   return {PartitionFault::kStorage, "this broker could not read the stored records", {}};
 }
 
+// Decompressed records take memory, so only one fiber of the shard searches them at a time.
+template <typename Find>
+Result<std::optional<TimestampedOffset>> search_batch(Task& task, const PartitionState& s,
+                                                      const BatchView& batch, Find find) {
+  const LowPriority low_priority(task);
+  Result<Mutex::Lock> turn;
+  if (batch.codec() != Codec::kNone && s.options.heavy != nullptr)
+    turn = TRY(s.options.heavy->lock(task));
+  return find(while_others_run(task, s.unpacked_max()));
+}
+
+/// What a search by time found in one batch.
+struct TimedBatch {
+  Offset next;  ///< Where the search goes on.
+  Partition::TimedOffset record;
+};
+
+/// Runs `find` on the first batch of [`from`, `end`) whose maximum timestamp is at least `least`;
+/// nothing if there is none.
+template <typename Find>
+Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionState& s, int64_t least,
+                                                 Offset from, Offset end, Find find) {
+  const auto found = s.log.find_batch_by_time(task, least, end, from);
+  if (!found) return std::unexpected(storage_fault(found.error()));
+  if (!found->has_value()) return std::nullopt;
+  const EntryMeta& meta = (*found)->meta;
+  const Result<BatchView> batch = BatchView::parse((*found)->batch);
+  if (!batch) return std::unexpected(storage_fault(batch.error()));
+  const auto record = search_batch(task, s, *batch,
+                                   [&](const CodecLimits& limits) { return find(*batch, limits); });
+  if (!record) return std::unexpected(storage_fault(record.error()));
+  TimedBatch seen{.next = meta.next_offset(), .record = {}};
+  if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};
+  return seen;
+}
+
 }  // namespace
 
 Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadView& view,
@@ -66,8 +102,8 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
 Offset PartitionState::last_stable(Offset high_watermark) const {
   Offset stable = high_watermark;
   // A committed but unapplied entry may open a transaction (I-T2).
-  if (group != nullptr && applied.index < group->commit())
-    stable = std::min(stable, applied_offset);
+  if (group != nullptr && applier.last().index < group->commit())
+    stable = std::min(stable, applier.next_offset());
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
   CHECK(log_start.visible() <= high_watermark, "I-D3 reading starts at what is committed");
   return std::max(stable, log_start.visible());
@@ -131,45 +167,16 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
   return answer;
 }
 
-// Decompressed records take memory, so only one fiber of the shard searches them at a time.
-template <typename Find>
-Result<std::optional<TimestampedOffset>> PartitionState::search_batch(Task& task,
-                                                                      const BatchView& batch,
-                                                                      Find find) const {
-  const LowPriority low_priority(task);
-  Result<Mutex::Lock> turn;
-  if (batch.codec() != Codec::kNone && options.heavy != nullptr)
-    turn = TRY(options.heavy->lock(task));
-  return find(while_others_run(task, unpacked_max()));
-}
-
-template <typename Find>
-Faulty<std::optional<PartitionState::TimedBatch>> PartitionState::search_by_time(
-    Task& task, int64_t least, Offset from, Offset end, Find find) const {
-  const auto found = log.find_batch_by_time(task, least, end, from);
-  if (!found) return std::unexpected(storage_fault(found.error()));
-  if (!found->has_value()) return std::nullopt;
-  const EntryMeta& meta = (*found)->meta;
-  const Result<BatchView> batch = BatchView::parse((*found)->batch);
-  if (!batch) return std::unexpected(storage_fault(batch.error()));
-  const auto record =
-      search_batch(task, *batch, [&](const CodecLimits& limits) { return find(*batch, limits); });
-  if (!record) return std::unexpected(storage_fault(record.error()));
-  TimedBatch seen{.next = meta.next_offset(), .record = {}};
-  if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};
-  return seen;
-}
-
 Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t timestamp) {
   State& s = *state_;
   const State::Use use(s);
   const ReadView now = view();
   for (Offset from = now.log_start;;) {
     const auto seen =
-        s.search_by_time(task, timestamp, from, now.high_watermark,
-                         [&](const BatchView& batch, const CodecLimits& limits) {
-                           return find_by_timestamp(batch, timestamp, now.log_start, limits);
-                         });
+        search_by_time(task, s, timestamp, from, now.high_watermark,
+                       [&](const BatchView& batch, const CodecLimits& limits) {
+                         return find_by_timestamp(batch, timestamp, now.log_start, limits);
+                       });
     if (!seen) return std::unexpected(seen.error());
     if (!seen->has_value() || (*seen)->record.offset != kNoOffset)
       return seen->has_value() ? (*seen)->record : TimedOffset{};
@@ -193,10 +200,10 @@ Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task) {
   for (int64_t least : {newest, int64_t{0}}) {
     least = std::max(least, best.timestamp + 1);
     for (Offset from = now.log_start;;) {
-      const auto seen = s.search_by_time(task, least, from, now.high_watermark,
-                                         [](const BatchView& batch, const CodecLimits& limits) {
-                                           return taffrail::find_max_timestamp(batch, limits);
-                                         });
+      const auto seen = search_by_time(task, s, least, from, now.high_watermark,
+                                       [](const BatchView& batch, const CodecLimits& limits) {
+                                         return taffrail::find_max_timestamp(batch, limits);
+                                       });
       if (!seen) return std::unexpected(seen.error());
       if (!seen->has_value()) break;
       if ((*seen)->record.timestamp >= least) {

@@ -51,8 +51,8 @@ Slice encode_state(const PartitionState& replica, Offset begins) {
   ByteWriter out;
   const uint16_t format = snapshot_format_of(replica);
   out.u16(format);
-  out.i64(replica.applied.index.value);
-  out.i64(replica.applied.term.value);
+  out.i64(replica.applier.last().index.value);
+  out.i64(replica.applier.last().term.value);
   out.i64(begins.value);
   // The table may be large, and is copied only once.
   const Slice table = replica.producers.encode();

@@ -1,5 +1,5 @@
-// The snapshot of a replica: its producer table, queues, requested log start and state machine.
-// This file saves and loads it, replaces a damaged one, and exchanges it with other replicas.
+#include "partition/snapshot.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ const NoteKind kNoteLoadProducers("partition.load_producers");
 void note_table(const NoteKind& kind, const PartitionState& s, const char* verb) {
   s.runtime.note(kind, [&](Note& note) {
     const std::optional<Offset> open = s.producers.oldest_open();
-    const int64_t entry = s.applied.index.value;
+    const int64_t entry = s.applier.last().index.value;
     note.says("{} a snapshot of {} up to entry {}: {} producers, {} aborted transactions, {}", verb,
               s.key.text(), entry, s.producers.size(), s.producers.aborted().size(),
               open ? fmt::format("a transaction open from offset {}", open->value) : "none open")
@@ -52,74 +52,6 @@ bool fits_log(const PartitionState& s, const SavedState& state) {
          state.aborted_from <= std::max(s.log.prefix_offset(), s.log.start_offset());
 }
 
-Result<> load_machine(PartitionState& s, const SavedState& state) {
-  if (s.machine == nullptr) return {};
-  TRY(s.machine->load(state.machine.value_or(s.empty_machine)));
-  for (const Entry& entry : state.machine_batches)
-    s.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
-  return {};
-}
-
-// Only one chunk of the file is in memory at a time.
-Result<> rebuild_machine(Task& task, PartitionState& s) {
-  const std::shared_ptr<CompactedFile> file = s.log.compacted();
-  TRY(s.machine->load(s.empty_machine));
-  for (LogIndex next; file != nullptr;) {
-    const std::vector<Entry> entries = TRY(file->read_entries(task, next));
-    if (entries.empty()) break;
-    for (const Entry& entry : entries)
-      if (entry.meta.kind == EntryKind::kBatch)
-        s.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
-    next = entries.back().meta.index + 1;
-  }
-  return {};
-}
-
-// Cuts `state`, and rebuilds the state machine from the compacted records. If some of those are
-// deleted or unreadable, the machine takes the state's table, and replayed records replace its
-// rows. Nothing uses the machine meanwhile, because the replica has no state that reaches its log.
-Result<> cut_and_rebuild(Task& task, PartitionState& s, SavedState& state, const LogFront& front) {
-  s.runtime.note(kNoteCutState, [&](Note& note) {
-    note.says("takes a state of {} back from entry {} of term {} to entry {}", s.key.text(),
-              state.last.index.value, state.last.term.value, front.prefix.index.value)
-        .about(subject::entries(s.key.text(), front.prefix.index.value, state.last.index.value));
-  });
-  cut(state, front);
-  if (s.machine == nullptr || (state.machine && front.start > Offset(0)))
-    return load_machine(s, state);
-  s.installing = true;
-  const Result<> rebuilt = rebuild_machine(task, s);
-  s.installing = false;
-  return rebuilt || !state.machine ? rebuilt : load_machine(s, state);
-}
-
-// Takes all of `state` but the state machine's table.
-void adopt_tables(PartitionState& s, SavedState state) {
-  CHECK(holds_entry(s.log, state.last), "I-S20 a state ends at an entry of its log");
-  s.producers = std::move(state.producers);
-  s.queues.restore(std::move(state.queues), std::move(state.openings));
-  s.compaction.restore(state.forget_below, state.aborted_from);
-  s.log_start.restore(state.requested_start);
-  s.applied = state.last;
-  s.applied_offset = std::max(s.applied_offset, s.log.prefix_offset());
-  s.log.set_committed(state.last.index);
-  s.table_missing = false;
-  s.apply_wake.notify_all();
-  note_table(kNoteLoadProducers, s, "loads");
-}
-
-Result<> adopt_state(PartitionState& s, SavedState state) {
-  TRY(load_machine(s, state));
-  adopt_tables(s, std::move(state));
-  return {};
-}
-
-// The next snapshot replaces the file whatever its index, and the log start cannot move before.
-void outdate_snapshot(PartitionState& s) {
-  s.log.outdate_snapshot();
-  s.snapshot_damaged = true;
-}
-
 Result<SavedState> read_own_snapshot(Task& task, Log& log) {
   if (!log.snapshot_id()) return SavedState{};
   return SavedState::decode(TRY(log.read_snapshot(task)).state);
@@ -143,55 +75,126 @@ Result<std::optional<SavedState>> read_fitting_note(Task& task, PartitionState& 
 
 }  // namespace
 
-Result<> PartitionState::load_table(Task& task, const Configuration& bootstrap) {
-  if (machine != nullptr) empty_machine = machine->save();
-  Result<SavedState> saved = read_own_snapshot(task, log);
+Result<> Snapshots::load_machine(const SavedState& state) {
+  if (p_.machine == nullptr) return {};
+  TRY(p_.machine->load(state.machine.value_or(empty_machine_)));
+  for (const Entry& entry : state.machine_batches)
+    p_.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+  return {};
+}
+
+// Only one chunk of the file is in memory at a time.
+Result<> Snapshots::rebuild_machine(Task& task) {
+  const std::shared_ptr<CompactedFile> file = p_.log.compacted();
+  TRY(p_.machine->load(empty_machine_));
+  for (LogIndex next; file != nullptr;) {
+    const std::vector<Entry> entries = TRY(file->read_entries(task, next));
+    if (entries.empty()) break;
+    for (const Entry& entry : entries)
+      if (entry.meta.kind == EntryKind::kBatch)
+        p_.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+    next = entries.back().meta.index + 1;
+  }
+  return {};
+}
+
+// Cuts `state`, and rebuilds the state machine from the compacted records. If some of those are
+// deleted or unreadable, the machine takes the state's table, and replayed records replace its
+// rows. Nothing uses the machine meanwhile, because the replica has no state that reaches its log.
+Result<> Snapshots::cut_and_rebuild(Task& task, SavedState& state, const LogFront& front) {
+  CHECK(!installing_, "only one replacement of the state runs at a time");
+  p_.runtime.note(kNoteCutState, [&](Note& note) {
+    note.says("takes a state of {} back from entry {} of term {} to entry {}", p_.key.text(),
+              state.last.index.value, state.last.term.value, front.prefix.index.value)
+        .about(subject::entries(p_.key.text(), front.prefix.index.value, state.last.index.value));
+  });
+  cut(state, front);
+  if (p_.machine == nullptr || (state.machine && front.start > Offset(0)))
+    return load_machine(state);
+  installing_ = true;
+  const Result<> rebuilt = rebuild_machine(task);
+  installing_ = false;
+  return rebuilt || !state.machine ? rebuilt : load_machine(state);
+}
+
+// Takes all of `state` but the state machine's table.
+void Snapshots::adopt_tables(SavedState state) {
+  CHECK(holds_entry(p_.log, state.last), "I-S20 a state ends at an entry of its log");
+  p_.producers = std::move(state.producers);
+  p_.queues.restore(std::move(state.queues), std::move(state.openings));
+  p_.compaction.restore(state.forget_below, state.aborted_from);
+  p_.log_start.restore(state.requested_start);
+  p_.applier.restore(state.last);
+  p_.log.set_committed(state.last.index);
+  state_missing_ = false;
+  p_.applier.wake();
+  note_table(kNoteLoadProducers, p_, "loads");
+}
+
+Result<> Snapshots::adopt_state(SavedState state) {
+  TRY(load_machine(state));
+  adopt_tables(std::move(state));
+  return {};
+}
+
+// The next snapshot replaces the file whatever its index, and the log start cannot move before.
+void Snapshots::outdate_snapshot() {
+  p_.log.outdate_snapshot();
+  outdated_ = true;
+}
+
+Result<> Snapshots::load(Task& task, const Configuration& bootstrap) {
+  CHECK(p_.group == nullptr, "the state is loaded before Raft can commit or install anything");
+  if (p_.machine != nullptr) empty_machine_ = p_.machine->save();
+  Result<SavedState> saved = read_own_snapshot(task, p_.log);
   if (!saved && saved.error().code != Errc::kCorrupt) return std::unexpected(saved.error());
-  std::optional<SavedState> noted = TRY(read_fitting_note(task, *this));
-  const bool fits = saved && fits_log(*this, *saved);
-  if (!fits && log.snapshot_id()) outdate_snapshot(*this);
+  std::optional<SavedState> noted = TRY(read_fitting_note(task, p_));
+  const bool fits = saved && fits_log(p_, *saved);
+  if (!fits && p_.log.snapshot_id()) outdate_snapshot();
   std::string remedy = "the log is replayed from its start";
   if (noted && (!fits || saved->last.index <= noted->last.index)) {
-    TRY(adopt_state(*this, *std::move(noted)));
+    TRY(adopt_state(*std::move(noted)));
     remedy = "the state stored with the newest segment is used instead";
   } else if (fits) {
-    return adopt_state(*this, *std::move(saved));
-  } else if (saved && log.snapshot_id()) {
-    table_missing = true;
+    return adopt_state(*std::move(saved));
+  } else if (saved && p_.log.snapshot_id()) {
+    state_missing_ = true;
     return restart_from(task, *std::move(saved));
-  } else if (!saved && log.prefix().index > LogIndex(0)) {
+  } else if (!saved && p_.log.prefix().index > LogIndex(0)) {
     // Only the snapshot covered the deleted entries here, so another replica must supply it.
-    table_missing = true;
-    const Result<> fetched = fetch_table(task, bootstrap);
+    state_missing_ = true;
+    const Result<> fetched = fetch(task, bootstrap);
     if (task.cancelled()) return fail(Errc::kCancelled);
     // An only replica's compacted records give a machine its state back. Producers that wrote
     // nothing since count as expired, and queues are lost.
     if (fetched)
       remedy = "the snapshot was replaced by a copy from the leader";
-    else if (fetched.error().code != Errc::kNotFound || !log.compacted() || !restart_from(task, {}))
+    else if (fetched.error().code != Errc::kNotFound || !p_.log.compacted() ||
+             !restart_from(task, {}))
       remedy = fmt::format(
           "this replica stands by until another replica sends a snapshot, or until an unclean "
           "election: {}",
           fetched.error().text());
   }
-  if (!saved) runtime.log().error("partition", "{}: {}; {}", name(), saved.error().text(), remedy);
+  if (!saved)
+    p_.runtime.log().error("partition", "{}: {}; {}", p_.name(), saved.error().text(), remedy);
   return {};
 }
 
-Result<> PartitionState::restart_from(Task& task, SavedState state) {
-  if (!table_missing || installing)
+Result<> Snapshots::restart_from(Task& task, SavedState state) {
+  if (!state_missing_ || installing_)
     return fail(Errc::kBusy, "another replica has sent its snapshot");
-  TRY(cut_and_rebuild(task, *this, state, front_of(log)));
-  adopt_tables(*this, std::move(state));
+  TRY(cut_and_rebuild(task, state, front_of(p_.log)));
+  adopt_tables(std::move(state));
   return {};
 }
 
-Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap) {
-  const auto [prefix, bytes] = TRY(driver.ask_for_snapshot(task, key, log, bootstrap));
+Result<> Snapshots::fetch(Task& task, const Configuration& bootstrap) {
+  const auto [prefix, bytes] = TRY(p_.driver.ask_for_snapshot(task, p_.key, p_.log, bootstrap));
   SavedState theirs = TRY(SavedState::decode(bytes));
   // A replica that an unclean election left out may have another history. If its log begins before
   // this one, the state's last entry proves the same history (I-R3).
-  if (!holds_entry(log, prefix.index < log.prefix().index ? theirs.last : prefix))
+  if (!holds_entry(p_.log, prefix.index < p_.log.prefix().index ? theirs.last : prefix))
     return fail(Errc::kUnavailable,
                 fmt::format("the other replica's log begins after entry {} of term {}, which this "
                             "replica does not have",
@@ -199,109 +202,106 @@ Result<> PartitionState::fetch_table(Task& task, const Configuration& bootstrap)
   return restart_from(task, std::move(theirs));
 }
 
-void PartitionState::run_standby(Task& task, const Configuration& bootstrap) {
+void Snapshots::run_standby(Task& task, const Configuration& bootstrap) {
   constexpr Duration kOthersElectWithin = 10_s;
-  Instant campaigns_at = runtime.now() + kOthersElectWithin;
+  Instant campaigns_at = p_.runtime.now() + kOthersElectWithin;
   // Raft may install a snapshot meanwhile, which serves as well.
-  while (table_missing) {
-    if (fetch_table(task, bootstrap))
-      runtime.log().info("partition",
-                         "{}: the damaged snapshot was replaced by a copy from the leader", name());
-    else if (!runtime.sleep_for(task, 200_ms))
+  while (state_missing_) {
+    if (fetch(task, bootstrap))
+      p_.runtime.log().info("partition",
+                            "{}: the damaged snapshot was replaced by a copy from the leader",
+                            p_.name());
+    else if (!p_.runtime.sleep_for(task, 200_ms))
       return;
-    if (group->raft().leader()) campaigns_at = runtime.now() + kOthersElectWithin;
-    if (runtime.now() < campaigns_at || stopping) continue;
+    if (p_.group->raft().leader()) campaigns_at = p_.runtime.now() + kOthersElectWithin;
+    if (p_.runtime.now() < campaigns_at || p_.stopping) continue;
     // The others may have nothing to give until a leader commits, and this log may be the only one
     // that can win. As the leader it serves no client before it has the table.
-    group->stand_by(false);
+    p_.group->stand_by(false);
     campaigns_at = Instant::never();
   }
-  if (stopping) return;
-  group->stand_by(false);
-  begin_applying();
+  if (p_.stopping) return;
+  p_.group->stand_by(false);
+  p_.begin_applying();
 }
 
 // I-S5: the producers cannot be replayed once the entries are gone, so a readable snapshot must
 // cover them.
-Result<> PartitionState::save_table_through(Task& task, LogIndex last) {
-  CHECK(last <= applied.index, "only what is applied is compacted");
-  const std::optional<EntryId> saved = log.snapshot_id();
-  if (saved && saved->index >= last && !log.snapshot_damaged() && log.check_snapshot(task))
+Result<> Snapshots::save_through(Task& task, LogIndex last) {
+  CHECK(last <= p_.applier.last().index, "only what is applied is compacted");
+  const std::optional<EntryId> saved = p_.log.snapshot_id();
+  if (saved && saved->index >= last && !p_.log.snapshot_damaged() && p_.log.check_snapshot(task))
     return {};
-  TRY(save_table(task));
-  return log.check_snapshot(task);
+  TRY(save(task));
+  return p_.log.check_snapshot(task);
 }
 
 // A snapshot costs as much as the table is large. So a large table is saved only after as many
 // bytes were written, and the share of each write does not grow with it.
-bool PartitionState::wants_snapshot() const {
+bool Snapshots::is_due() const {
   constexpr ByteCount kSmallTable = 64_KiB;
-  const bool due =
-      entries_unsaved >= options.snapshot_entries || bytes_unsaved >= options.snapshot_bytes;
-  return snapshot_damaged || (due && snapshot_bytes_min() <= bytes_unsaved + kSmallTable);
+  const bool due = entries_unsaved_ >= p_.options.snapshot_entries ||
+                   bytes_unsaved_ >= p_.options.snapshot_bytes;
+  return outdated_ || (due && snapshot_bytes_min() <= bytes_unsaved_ + kSmallTable);
 }
 
-ByteCount PartitionState::snapshot_bytes_min() const {
-  return producers.encoded_bytes() + queues.table().encoded_bytes_min();
+ByteCount Snapshots::snapshot_bytes_min() const {
+  return p_.producers.encoded_bytes() + p_.queues.table().encoded_bytes_min();
 }
 
-Result<> PartitionState::save_table(Task& task) {
-  snapshot_damaged = false;
-  entries_unsaved = 0;
-  bytes_unsaved = 0;
-  note_table(kNoteSaveProducers, *this, "saves");
-  Snapshot snapshot{applied, log.start_offset(), encode_state(*this, log.start_offset())};
+Result<> Snapshots::save(Task& task) {
+  CHECK(!state_missing_, "a missing state is never saved as an empty one");
+  outdated_ = false;
+  entries_unsaved_ = 0;
+  bytes_unsaved_ = 0;
+  note_table(kNoteSaveProducers, p_, "saves");
+  Snapshot snapshot{p_.applier.last(), p_.log.start_offset(),
+                    encode_state(p_, p_.log.start_offset())};
   // A power cut would otherwise leave a snapshot without its entry, and cause a full replay.
-  if (log.durable_index() < applied.index)
-    TRY(log.store().wal().wait_durable(task, log.last_sequence()));
-  return log.save_snapshot(task, std::move(snapshot));
+  if (p_.log.durable_index() < p_.applier.last().index)
+    TRY(p_.log.store().wal().wait_durable(task, p_.log.last_sequence()));
+  return p_.log.save_snapshot(task, std::move(snapshot));
 }
 
-Slice PartitionState::make_note(size_t max) const {
+Slice Snapshots::make_note(size_t max) const {
   if (snapshot_bytes_min() > max) return {};
-  Slice now = encode_state(*this, log.start_offset());
+  Slice now = encode_state(p_, p_.log.start_offset());
   return now.size() <= max ? now : Slice();
 }
 
 // A member whose log ends before this log's start needs that start and the state, which it cuts.
 // The remaining entries are replicated as usual.
-Result<std::pair<EntryId, Slice>> PartitionState::make_snapshot(Task& task) {
-  if (table_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
+Result<std::pair<EntryId, Slice>> Snapshots::make_for_member(Task& task) {
+  if (state_missing_) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
   for (;;) {
-    const EntryId prefix = log.prefix();
-    if (applied.index < prefix.index)
+    const EntryId prefix = p_.log.prefix();
+    if (p_.applier.last().index < prefix.index)
       return fail(Errc::kUnavailable, "this replica is installing a snapshot");
-    if (log.compacted()) return std::pair{prefix, encode_state(*this, log.prefix_offset())};
+    if (p_.log.compacted()) return std::pair{prefix, encode_state(p_, p_.log.prefix_offset())};
     // The start that clients see may lie further on, in the middle of what is still here:
     // DeleteRecords names any offset.
-    Offset begins = log.next_offset();
-    if (log.first_index() <= log.last_index())
-      begins = TRY(log.read_meta(task, log.first_index())).base_offset;
-    if (log.prefix() == prefix) return std::pair{prefix, encode_state(*this, begins)};
+    Offset begins = p_.log.next_offset();
+    if (p_.log.first_index() <= p_.log.last_index())
+      begins = TRY(p_.log.read_meta(task, p_.log.first_index())).base_offset;
+    if (p_.log.prefix() == prefix) return std::pair{prefix, encode_state(p_, begins)};
   }
 }
 
-Result<> PartitionState::on_snapshot(Task& task, EntryId last, const Configuration& members,
-                                     Slice state) {
-  return on_compacted_snapshot(task, last, members, std::move(state), {});
-}
-
-Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
-                                               const Configuration& members, Slice state,
-                                               CompactedCopy records) {
+Result<> Snapshots::install(Task& task, EntryId last, const Configuration& members, Slice state,
+                            CompactedCopy records) {
   SavedState theirs = TRY(SavedState::decode(state));
   const Offset begins = theirs.begins;
   if (records.file && records.file->state().next_offset != begins)
     return fail(Errc::kCorrupt,
                 "a partition's snapshot does not end where its compacted file does");
   const Offset start = records.file ? records.start : begins;
-  const auto needs_state = [&] { return table_missing || applied.index < last.index; };
-  if (installing) return fail(Errc::kBusy, "this replica is rebuilding its state");
+  const auto needs_state = [&] { return state_missing_ || p_.applier.last().index < last.index; };
+  if (installing_) return fail(Errc::kBusy, "this replica is rebuilding its state");
   if (!needs_state()) {
     // A repair needs the records only, and a leader has decided on top of its own table.
-    state = encode_state(*this, begins);
-  } else if (owner.is_leader()) {
-    hand_over("holds damaged records");
+    state = encode_state(p_, begins);
+  } else if (p_.owner.is_leader()) {
+    p_.appender.hand_over("holds damaged records");
     return fail(
         Errc::kUnavailable,
         "this replica is the leader, and has not yet applied the entries that the snapshot covers");
@@ -312,21 +312,21 @@ Result<> PartitionState::on_compacted_snapshot(Task& task, EntryId last,
   membership.meta.term = last.term;
   membership.meta.base_offset = begins;
   membership.payload = encode_configuration(members);
-  installing = true;
-  ++installs;
-  Result<> installed = log.install_snapshot(task, Snapshot{last, begins, std::move(state)}, start,
-                                            membership, std::move(records.file));
-  installing = false;
+  installing_ = true;
+  ++installs_;
+  Result<> installed = p_.log.install_snapshot(task, Snapshot{last, begins, std::move(state)},
+                                               start, membership, std::move(records.file));
+  installing_ = false;
   // The state follows the log, which may have its new beginning even after an error.
-  if (needs_state() && log.prefix() == last) {
-    TRY(cut_and_rebuild(task, *this, theirs, {last, begins, start}));
-    adopt_tables(*this, std::move(theirs));
-    outdate_snapshot(*this);
-    compaction.wake();
+  if (needs_state() && p_.log.prefix() == last) {
+    TRY(cut_and_rebuild(task, theirs, {last, begins, start}));
+    adopt_tables(std::move(theirs));
+    outdate_snapshot();
+    p_.compaction.wake();
   }
-  compaction.erase_dropped();
-  log_start.resume();
-  housekeeping_wake.notify_all();
+  p_.compaction.erase_dropped();
+  p_.log_start.resume();
+  p_.housekeeping_wake.notify_all();
   return installed;
 }
 

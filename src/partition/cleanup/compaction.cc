@@ -61,7 +61,7 @@ bool Compaction::has_work() const { return p_.config.compacts() || wanted_; }
 // Most partitions are never compacted, and have no fiber for it.
 void Compaction::wake() {
   wake_.notify_all();
-  if (p_.stopping || p_.group == nullptr || p_.table_missing || !has_work()) return;
+  if (p_.stopping || p_.group == nullptr || p_.snapshots.is_state_missing() || !has_work()) return;
   if (!std::exchange(running_, true))
     p_.runtime.spawn(p_.scope, "partition/compactor", [this](Task& task) { run(task); });
 }
@@ -96,7 +96,7 @@ void Compaction::run(Task& task) {
 }
 
 LogIndex Compaction::last_compactable() const {
-  return std::min({p_.applied.index, p_.group->commit(), p_.group->raft().durable()});
+  return std::min({p_.applier.last().index, p_.group->commit(), p_.group->raft().durable()});
 }
 
 Offset Compaction::first_undecided() const {
@@ -262,7 +262,7 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
-  TRY(p_.save_table_through(task, pass.last.index));
+  TRY(p_.snapshots.save_through(task, pass.last.index));
   if (beginning() != before) return fail(Errc::kBusy);
 
   const ByteCount size_before = p_.log.size_bytes();

@@ -14,8 +14,8 @@ void PartitionState::run_housekeeping(Task& task) {
       if (moved) continue;
       if (moved.error().code == Errc::kCancelled) return;
     }
-    if (wants_snapshot()) {
-      const Result<> saved = save_table(task);
+    if (snapshots.is_due()) {
+      const Result<> saved = snapshots.save(task);
       if (saved) continue;
       if (saved.error().code == Errc::kCancelled) return;
       // The previous snapshot is still valid; a restart only replays more.
@@ -41,7 +41,7 @@ void PartitionState::run_housekeeping(Task& task) {
 
 void PartitionState::run_housekeeping_round(Task& task) {
   if (role == Role::kLeader && in_sync != compute_in_sync()) on_progress();
-  first_batches.forget_before(runtime.now() - 10_min);
+  appender.forget_first_batches(runtime.now() - 10_min);
   idle_producers.sample_progress();
   if (owner.is_leader()) {
     retention.check_soon();

@@ -71,7 +71,7 @@ Result<> LogStart::try_move(Task& task) {
   CHECK(pending_ && pending_->first <= p_.log.committed() + 1,
         "I-R12 only what is committed leaves a log");
   const PartitionCommand command = *pending_;
-  TRY(p_.save_table(task));
+  TRY(p_.snapshots.save(task));
   retry_.reset();
   if (pending_ && pending_->start == command.start && pending_->first == command.first)
     pending_.reset();

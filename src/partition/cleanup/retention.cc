@@ -104,7 +104,7 @@ std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
     p_.log.for_pieces([&](const LogPiece& piece) {
       // A new leader may not have replayed an entry yet, and then knows nothing of its transaction.
-      to_the_end = piece.next_offset <= open && piece.next_index - 1 <= p_.applied.index;
+      to_the_end = piece.next_offset <= open && piece.next_index - 1 <= p_.applier.last().index;
       if (!to_the_end) return false;
       int64_t time_ms = piece.max_timestamp;
       // Lost records do not expire while another replica may have them. Otherwise they age as

@@ -43,7 +43,7 @@ void Scrubber::scrub_due(Task& task) {
 void Scrubber::scrub_snapshot(Task& task) {
   const Result<> good = p_.log.check_snapshot(task);
   if (good || good.error().code != Errc::kCorrupt) return;
-  const Result<> saved = p_.save_table(task);
+  const Result<> saved = p_.snapshots.save(task);
   p_.runtime.log().error(
       "partition", "{}: {}; {}", p_.name(), good.error().text(),
       saved ? std::string("the snapshot was written again from memory")

@@ -32,12 +32,12 @@ void IdleProducers::sample_progress() {
     samples_.erase(samples_.begin());
   }
   const LogIndex sampled = samples_.empty() ? idle_through_ : samples_.back().first;
-  if (p_.producers.size() == 0 || p_.applied.index <= sampled) return;
+  if (p_.producers.size() == 0 || p_.applier.last().index <= sampled) return;
   // The entries of a dropped sample count as applied at the next sample, which is later.
   const int64_t spacing_ms = expiration_in(p_.options).ms() / kSamplesPerExpiration;
   if (samples_.size() >= 2 && (now - samples_[samples_.size() - 2].second).ms() < spacing_ms)
     samples_.pop_back();
-  samples_.emplace_back(p_.applied.index, now);
+  samples_.emplace_back(p_.applier.last().index, now);
 }
 
 bool IdleProducers::is_idle_by_date(const ProducerState& producer, WallTime time) const {
@@ -47,7 +47,7 @@ bool IdleProducers::is_idle_by_date(const ProducerState& producer, WallTime time
   if (p_.retention.arrivals() && p_.retention.arrivals()->of(last, INT64_MAX) < horizon_ms)
     return true;
   const ProducerBatch* newest = producer.newest();
-  return last < p_.log.first_index() && last <= p_.replays_to && newest != nullptr &&
+  return last < p_.log.first_index() && last <= p_.applier.replays_to() && newest != nullptr &&
          newest->entry.index == last && newest->timestamp >= 0 && newest->timestamp < horizon_ms &&
          (p_.runtime.now() - started_at_).ms() > expiration_ms / kQuietPerExpiration;
 }

@@ -33,7 +33,7 @@ bool TransactionParticipant::must_wait(const BatchView& batch) const {
 std::optional<Fault> TransactionParticipant::enqueue(TransactionRef transaction,
                                                      IncomingBatch batch) {
   CHECK(batch.pending != nullptr, "a queued batch has a place for its result");
-  if (!p_.has_space(joining_bytes_, batch.bytes.size()))
+  if (!p_.appender.has_space(joining_bytes_, batch.bytes.size()))
     return Fault{
         PartitionFault::kOverloaded,
         fmt::format(
@@ -49,7 +49,7 @@ void TransactionParticipant::join(const TransactionRef& transaction,
   if (coordinators_ == nullptr)
     return then(
         Fault{PartitionFault::kNoTransactions, "this broker does not serve transactions", {}});
-  if (auto refused = p_.refuse_all()) return then(std::move(refused));
+  if (auto refused = p_.appender.refuse_all()) return then(std::move(refused));
   const ProducerState* state = p_.producers.find(transaction.producer);
   if (state != nullptr && transaction.epoch < state->epoch)
     return then(Fault{PartitionFault::kInvalidProducerEpoch,
@@ -110,7 +110,7 @@ void TransactionParticipant::proceed(JoiningItem item) {
   if (item.then != nullptr) return item.then(std::nullopt);
   const Result<BatchView> batch = BatchView::parse(item.batch.bytes);
   if (batch && has_to_join(*batch)) return ask_coordinator(std::move(item));
-  if (auto done = p_.append_in_turn(item.batch)) item.batch.finish(*std::move(done));
+  if (auto done = p_.appender.append_in_turn(item.batch)) item.batch.finish(*std::move(done));
 }
 
 void TransactionParticipant::ask_coordinator(JoiningItem item) {
@@ -175,12 +175,13 @@ std::optional<Fault> TransactionParticipant::begin(const TransactionRef& transac
   const bool is_open = state != nullptr && state->open != kNoOffset && !lost_marker;
   const bool logs_start = transaction.version < 2 && !is_open && coordinators_->may_log_starts();
   if (lost_marker || logs_start)
-    if (auto refused = p_.refuse_all()) return refused;
+    if (auto refused = p_.appender.refuse_all()) return refused;
   if (lost_marker) {
     const EndMarker marker{producer, state->epoch, false,
                            static_cast<int32_t>(answer.coordinator.value)};
     note_lost_marker(producer);
-    if (!p_.put(make_end_marker(marker, p_.options.clearances->stamp().ms))) return p_.not_leader();
+    if (!p_.appender.put(make_end_marker(marker, p_.options.clearances->stamp().ms)))
+      return p_.not_leader();
   }
   if (logs_start) {
     PartitionCommand command;
@@ -285,7 +286,7 @@ std::optional<EntryId> TransactionParticipant::find_marker(const TransactionMark
 }
 
 void TransactionParticipant::mark(const TransactionMark& order, std::function<void(Marked)> done) {
-  if (p_.refuse_all() || (order.leader != Term{} && order.leader != p_.term)) {
+  if (p_.appender.refuse_all() || (order.leader != Term{} && order.leader != p_.term)) {
     note_order(kNoteRefuseMarker, order, "refuses, because it cannot append in that term,", {});
     return done(Marked::kNotHere);
   }
@@ -306,7 +307,7 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
   } else {
     // Write the marker even if no transaction is open: only a commit proves that we still lead.
     // Neither min.insync.replicas nor any queue of batches holds it up.
-    const Result<EntryId> placed = p_.put(make_end_marker(
+    const Result<EntryId> placed = p_.appender.put(make_end_marker(
         {order.producer, order.epoch, order.commit, static_cast<int32_t>(order.coordinator.value)},
         p_.options.clearances->stamp().ms));
     if (!placed) return done(Marked::kNotHere);
@@ -318,7 +319,7 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
       asked->second.overtaken = true;
     if (order.version < 2) ended_[order.producer] = {order.epoch, order.start, *marker};
   }
-  if (marker->index <= p_.applied.index) return done(Marked::kWritten);
+  if (marker->index <= p_.applier.last().index) return done(Marked::kWritten);
   marking_[order.producer] = {*marker, std::move(done)};
 }
 
@@ -339,7 +340,7 @@ void TransactionParticipant::note_order(const NoteKind& kind, const TransactionM
 
 void TransactionParticipant::report_applied_markers() {
   for (auto it = marking_.begin(); it != marking_.end();) {
-    if (it->second.marker.index > p_.applied.index) {
+    if (it->second.marker.index > p_.applier.last().index) {
       ++it;
       continue;
     }

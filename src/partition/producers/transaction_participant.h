@@ -13,7 +13,7 @@
 #include <memory>
 #include <optional>
 
-#include "partition/incoming_batch.h"
+#include "partition/append.h"
 #include "partition/producers/transactions.h"
 
 namespace taffrail {

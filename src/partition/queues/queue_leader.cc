@@ -70,7 +70,7 @@ Instant pass_markers(Task& task, PartitionState& s, QueueLeader& leader, LedQueu
   for (queue::Selection selection{{.records = 1}}; !selection.is_done;) {
     const queue::Queue& queue = led.decider.queue();
     const auto wanted = led.decider.wanted(selection, leader.conditions());
-    if (!wanted || queue.first_unfinished() < queue.next || s.refuse_all()) break;
+    if (!wanted || queue.first_unfinished() < queue.next || s.appender.refuse_all()) break;
     const Faulty<QueueReader::Read> read = led.reader.read(task, *wanted, led.decider);
     if (!read || led.is_closed || task.cancelled()) return s.runtime.now() + kIdleReadRetry;
     if (!std::ranges::all_of(read->facts->runs, is_for_nobody)) {
@@ -114,7 +114,7 @@ IdlePosition poll_idle(Task& task, PartitionState& s, QueueLeader& leader,
 void QueueLeader::start(const queue::Table& table) {
   p_.runtime.note(kNoteLeadQueues, [&](Note& note) {
     note.says("begins to lead {} queues of {} in term {}, after entry {}", table.queues().size(),
-              p_.key.text(), term_.value, p_.applied.index.value)
+              p_.key.text(), term_.value, p_.applier.last().index.value)
         .about(subject::log(p_.key.text()));
     for (const auto& [group, queue] : table.queues()) note.about(subject::group(group));
   });
@@ -359,7 +359,8 @@ void QueueLeader::run(Task& task) {
 // round's.
 void QueueLeader::on_applied() {
   const queue::Conditions at = conditions();
-  for (; !appended_.empty() && appended_.front().last <= p_.applied.index; appended_.pop_front()) {
+  for (; !appended_.empty() && appended_.front().last <= p_.applier.last().index;
+       appended_.pop_front()) {
     const Round& round = appended_.front();
     for (const Led& led : round.queues) {
       led->decider.on_committed(round.number, at.now);

@@ -113,7 +113,8 @@ std::optional<QueueError> Queues::refuse_reading() const {
 }
 
 Queued<std::shared_ptr<QueueLeader>> Queues::appending_leader() {
-  if (auto fault = p_.refuse_all()) return std::unexpected(queue_error_of(*std::move(fault)));
+  if (auto fault = p_.appender.refuse_all())
+    return std::unexpected(queue_error_of(*std::move(fault)));
   if (auto refused = refuse_reading()) return std::unexpected(*std::move(refused));
   return leader_;
 }

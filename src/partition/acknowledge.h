@@ -1,0 +1,76 @@
+// When an appended batch counts as acknowledged: once it is durable here or committed, as its acks
+// ask, and only if its entry is still in the log after the wait (I-D1). With write.caching, copies
+// in memory count too; consensus/raft/held.cc has that promise and its argument.
+#pragma once
+
+#include <algorithm>
+#include <map>
+
+#include "partition/partition.h"
+
+namespace taffrail {
+
+struct PartitionState;
+
+/// Fibers waiting for a number to be reached, the lowest first.
+class IndexGate {
+ public:
+  /// True when `reached` has come to `index`; false if the gate was failed meanwhile. Errors:
+  /// kTimedOut, kCancelled.
+  Result<bool> wait(Task& task, LogIndex index, Instant deadline);
+  void raise(LogIndex reached);
+  /// Lowers the gate after a truncation.
+  void lower(LogIndex reached) { reached_ = std::min(reached_, reached); }
+  LogIndex reached() const { return reached_; }
+  /// Every present waiter gets false.
+  void fail_all();
+
+ private:
+  struct Waiter {
+    WaitQueue queue;
+    bool done = false;
+    bool failed = false;
+  };
+  LogIndex reached_;
+  std::multimap<LogIndex, Waiter*> waiters_;
+};
+
+class Acknowledger {
+ public:
+  explicit Acknowledger(const PartitionState& partition) : p_(partition) {}
+
+  /// See Partition::wait_acknowledged(). The caller holds a PartitionState::Use.
+  std::optional<Fault> wait(Task& task, const Appended& appended, Acks acks, Instant deadline);
+  LogIndex committed() const { return committed_.reached(); }
+  /// The last entry that this leadership has acknowledged from memory.
+  LogIndex last_cached() const { return last_cached_; }
+
+  void on_commit(LogIndex index) { committed_.raise(index); }
+  void on_durable(LogIndex index) { durable_.raise(index); }
+  void on_truncate(LogIndex from) { durable_.lower(from - 1); }
+  void on_progress() { progress_.notify_all(); }
+  /// Wakes the fibers that wait for copies in memory, if their outcome is known.
+  void wake_held();
+  /// Interrupts every present wait.
+  void fail_all();
+  void end_leadership();
+
+ private:
+  std::optional<Fault> wait_for_copies(Task& task, const Appended& appended, Acks acks,
+                                       Instant deadline);
+  /// True if the batch may be acknowledged because enough replicas hold it, at least in memory.
+  /// After false, wait_for_copies() decides.
+  bool wait_until_held(Task& task, const Appended& appended, Acks acks, Instant deadline);
+  bool is_held(const Appended& appended, Acks acks) const;
+  bool is_still_ours(const Appended& appended) const;
+  size_t copies_of(LogIndex index) const;
+
+  const PartitionState& p_;
+  IndexGate committed_;
+  IndexGate durable_;
+  IndexGate held_;  ///< Leader, this term: Raft::held() for min.insync.replicas.
+  LogIndex last_cached_;
+  WaitQueue progress_;  ///< A replica's durable position moved.
+};
+
+}  // namespace taffrail

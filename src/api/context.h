@@ -35,6 +35,7 @@ class FetchSessions;
 class Jobs;
 class Logins;
 class MemoryBudget;
+class ProducerIds;
 class Quotas;
 class RaftDriver;
 class RequestMeter;
@@ -93,8 +94,7 @@ class BrokerContext {
   virtual std::vector<BrokerId> alive_brokers() = 0;
   /// alive_brokers(), and the brokers that were alive a few seconds ago.
   virtual std::vector<BrokerId> recent_brokers() = 0;
-  /// A producer id that was never given out before (I-T8). Errors: as Controller::submit.
-  virtual Result<ProducerId> new_producer_id(Task& task, Instant deadline) = 0;
+  virtual ProducerIds& producer_ids() = 0;
   /// Asks the broker that leads a partition to hand it to its replica on `to`, and waits until it
   /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
   virtual Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,

@@ -12,7 +12,9 @@
 #include "node/exchange/queue_messages.h"
 #include "node/node_state.h"
 #include "node/schema_follower.h"
+#include "node/shard/announcer.h"
 #include "node/shard/applied_entry.h"
+#include "node/shard/reconciler.h"
 #include "node/startup/node_checks.h"
 #include "security/credentials.h"
 
@@ -53,7 +55,7 @@ void Node::observe(RaftLook observer) { state_->observer_ = std::move(observer);
 BrokerContext& Node::context() { return state_->shard_; }
 Endpoint Node::internal() const { return state_->peers_.local(); }
 Endpoint Node::listener(std::string_view name) const {
-  return state_->shard_.listener(std::string(name));
+  return state_->shard_.listeners().endpoint(std::string(name));
 }
 
 const Controller* Node::controller() const { return state_->controller_.get(); }
@@ -95,7 +97,7 @@ RaftGroup* Node::find_group(const PartitionKey& key) {
 std::vector<std::pair<PartitionKey, std::string>> Node::quarantines() {
   std::vector<std::pair<PartitionKey, std::string>> out;
   for (BrokerShard* shard : shards())
-    out.insert(out.end(), shard->quarantines().begin(), shard->quarantines().end());
+    std::ranges::copy(shard->reconciler().quarantines(), std::back_inserter(out));
   return out;
 }
 
@@ -363,7 +365,7 @@ void Node::State::on_link(BrokerId node, bool up) {
                        route = peers_.lane_route(node)](SecondaryShard& secondary) {
     secondary.on_link(node, up, shape, route);
   });
-  if (up) shard_.send_first_leaders(node);
+  if (up) shard_.announcer().send_first_leaders(node);
 }
 
 void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice body) {
@@ -372,11 +374,11 @@ void Node::State::on_peer_message(const PeerIdentity& from, PeerKind kind, Slice
                         error.text());
   };
   if (kind == PeerKind::kLeaders) {
-    const auto updates = shard_.receive_leaders(from.replica.node, body);
+    const auto updates = shard_.announcer().receive_leaders(from.replica.node, body);
     if (!updates) return dropped(updates.error());
     if (alone()) return;
     return post_to_secondaries([updates = *updates](SecondaryShard& secondary) {
-      secondary.shard().learn_leaders(updates);
+      secondary.shard().announcer().learn_leaders(updates);
     });
   }
   if (kind == PeerKind::kTxn) {

@@ -17,6 +17,7 @@
 #include "node/foreign_brokers.h"
 #include "node/format_survey.h"
 #include "node/node.h"
+#include "node/shard/listeners.h"
 #include "node/shard/secondary_shard.h"
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
@@ -141,7 +142,7 @@ struct Node::State {
   /// The identity named a cluster before this start: group 0 was here.
   bool known_cluster_ = false;
   bool was_upgraded_ = false;  ///< predates_settings() has held for this disk.
-  std::optional<BrokerShard::Endpoints> bound_;
+  std::optional<Listeners::Endpoints> bound_;
   bool metadata_loaded_ = false;
   bool twin_checked_ = true;         ///< False if no seed could say where this node is registered.
   bool joined_ = false;              ///< The other shards have an image and receive its changes.

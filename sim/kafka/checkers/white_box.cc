@@ -8,6 +8,7 @@
 
 #include "consensus/driver/driver.h"
 #include "controller/controller.h"
+#include "node/shard/listeners.h"
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
 #include "record/batch.h"
@@ -682,7 +683,7 @@ std::optional<Violation> WhiteBox::check_left_behind() {
       ByteCount held = 0;
       if (taffrail::Node* node = cluster_.serving(i) ? cluster_.node(i) : nullptr)
         for (BrokerShard* shard : node->shards()) {
-          open += shard->connection_count();
+          open += shard->listeners().connection_count();
           held += shard->memory().used();
         }
       if (open > 0 || held > 0)

@@ -1,6 +1,7 @@
 #include "protocol/messages/init_producer_id.h"
 
 #include "api/common.h"
+#include "api/producer_ids.h"
 #include "api/routing/transactions.h"
 
 namespace taffrail::handlers {
@@ -35,7 +36,7 @@ Outcome<protocol::InitProducerIdResponse> init_producer_id(
   }
   return Outcome<protocol::InitProducerIdResponse>::later([&broker = request.broker](Task& task) {
     protocol::InitProducerIdResponse out;
-    const Result<ProducerId> id = broker.new_producer_id(task, broker.runtime().now() + 10_s);
+    const Result<ProducerId> id = broker.producer_ids().next(task, broker.runtime().now() + 10_s);
     if (!id) {
       out.error_code = id.error().code == Errc::kTimedOut ? ErrorCode::kRequestTimedOut
                                                           : ErrorCode::kCoordinatorLoadInProgress;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <vector>
 
+#include "api/producer_ids.h"
 #include "node/exchange/exchange.h"
 #include "txn/messages.h"
 #include "txn/service.h"
@@ -32,7 +33,7 @@ class TxnExchange final : public Exchange<txn::Envelope, TxnWaiter>,
                         std::function<void()> done) override;
   void cancel(uint64_t ticket) override { take(ticket); }
   Result<ProducerId> new_producer_id(Task& task, Instant deadline) override {
-    return broker_.new_producer_id(task, deadline);
+    return broker_.producer_ids().next(task, deadline);
   }
   ProducerId first_producer_after_restore() override;
 

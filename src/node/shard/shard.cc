@@ -6,7 +6,7 @@
 
 #include "api/access/audit.h"
 #include "api/access/logins.h"
-#include "api/dispatch.h"
+#include "api/producer_ids.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/image/rewinds.h"
 #include "coordinator/kinds.h"
@@ -15,9 +15,12 @@
 #include "node/exchange/raft_gate.h"
 #include "node/exchange/txn_exchange.h"
 #include "node/schema_follower.h"
+#include "node/shard/announcer.h"
 #include "node/shard/assignment.h"
 #include "node/shard/coordinator_kinds.h"
+#include "node/shard/listeners.h"
 #include "node/shard/queues.h"
+#include "node/shard/reconciler.h"
 #include "node/shard/trash.h"
 #include "node/startup/shard_count.h"
 #include "node/token_upkeep.h"
@@ -46,15 +49,38 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       coordinators_(std::make_unique<coordinator::Registry>(coordinator_kinds(
           {runtime, config, image_topics_, *txn_exchange_, queues_->exchange()}))),
       request_memory_(runtime, config.server.memory / runtime.shard_count()),
+      listeners_(std::make_unique<Listeners>(
+          *this, *admission_,
+          [this](ShardId to, MovingConnection connection) {
+            shards_[to.value].post(runtime_,
+                                   [moving = std::move(connection)](BrokerShard& there) mutable {
+                                     there.listeners_->adopt(std::move(moving));
+                                   });
+          })),
+      announcer_(std::make_unique<LeaderAnnouncer>(
+          runtime, config.id, peers,
+          [this](ShardId to, auto what) {
+            shards_[to.value].post(runtime_, [what = std::move(what)](BrokerShard& s) mutable {
+              what(*s.announcer_);
+            });
+          },
+          [this] { on_routes_changed(); })),
       jobs_(runtime),
       fetch_sessions_(runtime.random(),
                       {.sessions = std::max<size_t>(1, 1000 / runtime.shard_count())}),
       audit_(std::make_unique<Audit>(*this)),
       trash_(std::make_unique<ShardTrash>(*this, identity_.replica, broker_configs_, clearances_,
-                                          [this](const TopicId& topic) { on_applied({topic}); })) {}
+                                          [this](const TopicId& topic) { on_applied({topic}); })) {
+  reconciler_ = std::make_unique<Reconciler>(
+      runtime, config,
+      Reconciler::Needs{identity_.replica, broker_configs_, *announcer_, *trash_, *coordinators_,
+                        *txn_exchange_, *queues_, clearances_, schemas_->cache(), notices_,
+                        [this](Partition& partition) { on_leadership(partition); }});
+}
 BrokerShard::~BrokerShard() = default;
 
 Trash& BrokerShard::trash() { return *trash_; }
+const Leaders& BrokerShard::leaders() const { return announcer_->leaders(); }
 
 Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook observer) {
   identity_ = identity;
@@ -82,13 +108,9 @@ Result<> BrokerShard::open(Task& task, const NodeIdentity& identity, RaftLook ob
   raft.unclean = config_.unclean;
   raft.append_entries_max = config_.raft.append_entries_max;
   driver_ = std::make_unique<RaftDriver>(runtime_, *store_, peers_, identity_.replica, raft);
-  driver_->on_quarantine = [this](const PartitionKey& key, const std::string& invariant) {
-    quarantines_.push_back({key, invariant});
-    reconcile_wanted_ = true;
-    reconcile_wake_.notify_all();
-  };
+  driver_->on_quarantine = std::bind_front(&Reconciler::on_quarantine, reconciler_.get());
   driver_->assignment_of = [this](const PartitionKey& key) {
-    return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders_, key);
+    return cluster_ == nullptr ? Assignment{} : assignment_of(cluster_->image(), leaders(), key);
   };
   driver_->on_step = std::move(observer);
   driver_->start();
@@ -100,8 +122,9 @@ void BrokerShard::go_without_directory(const Error& why) {
   directory_failure_ = why.text();
   runtime_.note(kNoteDirectoryFailed, [&](Note& note) {
     note.says("gives up data directory {} and its {} replicas: {}", runtime_.directory() + 1,
-              partitions_.size(), directory_failure_);
-    for (const auto& [key, partition] : partitions_) note.about(subject::log(key.text()));
+              reconciler_->replicas().size(), directory_failure_);
+    for (const auto& [key, partition] : reconciler_->replicas())
+      note.about(subject::log(key.text()));
   });
   runtime_.log().error(
       "node",
@@ -111,8 +134,7 @@ void BrokerShard::go_without_directory(const Error& why) {
       runtime_.directory() < config_.data_dirs.size() ? config_.data_dirs[runtime_.directory()]
                                                       : std::string(),
       directory_failure_);
-  reconcile_wanted_ = true;
-  reconcile_wake_.notify_all();
+  reconciler_->on_directory_failed();
 }
 
 void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
@@ -125,55 +147,24 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
   read_brokers();
   alive_ = std::move(alive);
   shards_ = std::move(shards);
-  for (const auto& [id, broker] : cluster.image().brokers()) brokers_seen_.insert(id);
+  producer_ids_ = std::make_unique<ProducerIds>(cluster, config_.id);
+  announcer_->join(cluster);
+  reconciler_->join(cluster, store_.get(), driver_.get());
   start_clearances();
   start_balancing();
-  runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { run_reconciler(t); });
+  runtime_.spawn(scope_, "node/reconciler", [this](Task& t) { reconciler_->run(t); });
   runtime_.spawn(scope_, "node/trash", [this](Task& t) { trash_->run(t); });
-  runtime_.spawn(scope_, "node/announcer", [this](Task& t) { run_announcer(t); });
+  runtime_.spawn(scope_, "node/announcer", [this](Task& t) { announcer_->run(t); });
   runtime_.spawn(scope_, "node/movers", [this](Task& t) { run_movers(t); });
   runtime_.spawn(scope_, "txn/exchange", [this](Task& t) { txn_exchange_->run(t); });
   runtime_.spawn(scope_, "queue/exchange", [this](Task& t) { queues_->exchange().run(t); });
   queues_->on_applied();
 }
 
-Result<BrokerShard::Endpoints> BrokerShard::bind(Task& task, const Endpoints& bound) {
-  handler_ = make_request_handler(*this);
-  Endpoints got;
-  const uint32_t shards = runtime_.shard_count();
-  ServerOptions options;
-  options.frame_size_max = static_cast<uint32_t>(config_.server.request_bytes_max);
-  options.connections_max = (config_.server.connections_max + shards - 1) / shards;
-  options.idle_max = config_.server.idle_max;
-  options.memory = &request_memory_;
-  options.admission = admission_.get();
-  options.move_after = config_.server.move_after;
-  options.move = [this](ShardId to, MovingConnection connection) {
-    shards_[to.value].post(runtime_, [moving = std::move(connection)](BrokerShard& there) mutable {
-      const auto server = there.servers_.find(moving.info.listener);
-      if (server != there.servers_.end()) server->second->adopt(std::move(moving));
-    });
-  };
-  for (const auto& [name, listener] : config_.listeners) {
-    options.needs_login = security::has_sasl(listener.security.protocol);
-    options.tls = nullptr;
-    // The node accepts no credentials that lack the context of a listener.
-    if (security::has_tls(listener.security.protocol))
-      options.tls = [this, its_name = name] { return credentials_->listeners.at(its_name); };
-    auto server = std::make_unique<Server>(runtime_, name, *handler_, options);
-    Endpoint at = listener.bind;
-    if (const auto known = bound.find(name); known != bound.end()) at.port = known->second.port;
-    TRY(server->bind(task, at));
-    got[name] = server->local();
-    servers_[name] = std::move(server);
-  }
-  return got;
-}
-
 void BrokerShard::set_registered() {
-  registered_ = true;
+  announcer_->set_registered();
+  reconciler_->set_registered();
   clearances_.learn_time();
-  for (const auto& [id, topic] : cluster_->image().topics()) old_topics_.insert(id);
   on_applied();
 }
 
@@ -184,19 +175,18 @@ void BrokerShard::accept_clients() {
     (void)clearances_.time_tried().wait(task, runtime_.now() + 3_s);
     // After a restart of all brokers, clients still use those that this one has not heard yet.
     for (const auto& [id, record] : cluster_->image().brokers()) last_alive_[id] = runtime_.now();
-    for (auto& [name, server] : servers_) server->accept_clients();
+    listeners_->accept_clients();
     schemas_->on_accepting_clients();
     if (config_.leader_return)
       run_leader_return(
           task, *this, peers_, [this] { return returns_leaders_; },
-          [this](const PartitionKey& key) { return leader_versions_.contains(key); });
+          [this](const PartitionKey& key) { return announcer_->has_led(key); });
   });
 }
 
 void BrokerShard::stop_serving(Task& task) {
   end_leader_return();
-  for (auto& [name, server] : servers_) server->stop(task);
-  servers_.clear();
+  listeners_->stop(task);
 }
 
 void BrokerShard::stop_partitions(Task& task) {
@@ -205,10 +195,7 @@ void BrokerShard::stop_partitions(Task& task) {
   scope_.cancel();
   scope_.join(task);
   if (survey_) survey_->stop(task);
-  coordinators_->stop_all(task);
-  for (auto& [key, partition] : partitions_) partition->stop(task);
-  partitions_.clear();
-  coordinators_->clear();
+  reconciler_->stop(task);
 }
 
 void BrokerShard::stop_raft(Task& task) {
@@ -217,7 +204,6 @@ void BrokerShard::stop_raft(Task& task) {
 
 void BrokerShard::close(Task& task) {
   driver_.reset();
-  handler_.reset();
   if (store_) store_->close(task);
   store_.reset();
 }
@@ -231,24 +217,21 @@ void BrokerShard::read_brokers() {
 
 void BrokerShard::on_applied() {
   if (cluster_ != nullptr) read_brokers();
-  changed_topics_.reset();
+  reconciler_->examine_all();
   on_applied({});
 }
 
 void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
-  if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
   image_topics_.on_applied();
   if (cluster_ != nullptr) queues_->on_applied();
-  configs_given_ = false;
   if (survey_) survey_->on_applied();
-  reconcile_wanted_ = true;
-  reconcile_wake_.notify_all();
+  reconciler_->on_applied(topics);
   movers_wake_.notify_all();
 }
 
 void BrokerShard::on_link(BrokerId node, bool up) {
   if (!up)
-    for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
+    for (const auto& [key, partition] : reconciler_->replicas()) partition->on_link_broken(node);
   if (driver_) driver_->on_link(node, up);
   on_routes_changed();
 }
@@ -295,7 +278,7 @@ Result<Slice> BrokerShard::ask_node(Task& task, BrokerId node, std::string_view 
 
 void BrokerShard::on_sender_gone(BrokerId node) {
   if (driver_) remember_alive();
-  for (const auto& [key, partition] : partitions_) partition->on_link_broken(node);
+  for (const auto& [key, partition] : reconciler_->replicas()) partition->on_link_broken(node);
   if (driver_) driver_->on_sender_gone(node);
 }
 
@@ -323,25 +306,14 @@ void BrokerShard::deliver(BrokerId from, QueueEnvelope envelope) {
   queues_->exchange().receive(from, std::move(envelope));
 }
 
-Endpoint BrokerShard::listener(const std::string& name) const {
-  const auto it = servers_.find(name);
-  return it == servers_.end() ? Endpoint{} : it->second->local();
-}
-
 std::vector<BrokerId> BrokerShard::plain_links() const {
   const auto* gate = dynamic_cast<const RaftGate*>(&peers_);
   return gate == nullptr ? std::vector<BrokerId>() : gate->links().plain_links();
 }
 
-size_t BrokerShard::connection_count() const {
-  size_t count = 0;
-  for (const auto& [name, server] : servers_) count += server->connection_count();
-  return count;
-}
-
 std::vector<Partition*> BrokerShard::partitions() const {
   std::vector<Partition*> out;
-  for (const auto& [key, partition] : partitions_) out.push_back(partition.get());
+  for (const auto& [key, partition] : reconciler_->replicas()) out.push_back(partition.get());
   return out;
 }
 
@@ -350,23 +322,8 @@ void BrokerShard::run(std::string name, std::function<void(Task&)> body) {
 }
 
 Partition* BrokerShard::find_partition(const PartitionKey& key) {
-  const auto it = partitions_.find(key);
-  return it == partitions_.end() ? nullptr : it->second.get();
-}
-
-Result<ProducerId> BrokerShard::new_producer_id(Task& task, Instant deadline) {
-  const Mutex::Lock held = TRY(producer_ids_.lock(task, deadline));
-  if (producer_ids_left_ == 0 ||
-      next_producer_id_ < cluster_->image().rewound().first_producer_id) {
-    const ControllerReply reply =
-        TRY(cluster_->submit(task, AllocateProducerIdsCommand{config_.id}, deadline));
-    if (reply.producer_id_count <= 0)
-      return fail(Errc::kUnavailable, "the controller allocated no producer ids");
-    next_producer_id_ = reply.first_producer_id;
-    producer_ids_left_ = reply.producer_id_count;
-  }
-  --producer_ids_left_;
-  return ProducerId(next_producer_id_++);
+  const auto it = reconciler_->replicas().find(key);
+  return it == reconciler_->replicas().end() ? nullptr : it->second.get();
 }
 
 Result<> BrokerShard::hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,

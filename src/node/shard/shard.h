@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,12 +20,11 @@
 #include "api/share/sessions.h"
 #include "api/topic_checks.h"
 #include "consensus/driver/driver.h"
+#include "net/memory_budget.h"
 #include "net/peer_channel.h"
-#include "net/server.h"
 #include "node/shard/clearances.h"
 #include "node/shard/image_topics.h"
 #include "node/startup/identity.h"
-#include "partition/cleanup/scan_budget.h"
 #include "runtime/remote.h"
 #include "runtime/sync.h"
 #include "storage/store.h"
@@ -35,6 +33,9 @@
 namespace taffrail {
 
 class Balancer;
+class LeaderAnnouncer;
+class Listeners;
+class Reconciler;
 class SchemaFollower;
 class ShardQueues;
 class ShardThrottle;
@@ -44,8 +45,6 @@ struct QueueEnvelope;
 
 class BrokerShard final : public BrokerContext {
  public:
-  using Endpoints = std::map<std::string, Endpoint>;
-
   /// All references outlive it.
   BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel& peers);
   ~BrokerShard() override;
@@ -67,7 +66,7 @@ class BrokerShard final : public BrokerContext {
   const ClusterId& cluster() const override { return identity_.cluster; }
   std::string cluster_for_clients() const override { return identity_.id_for_clients(); }
   ClusterView& controller() override { return *cluster_; }
-  const Leaders& leaders() const override { return leaders_; }
+  const Leaders& leaders() const override;
   MemoryBudget& memory() override { return request_memory_; }
   Logins& logins() override { return *logins_; }
   RequestMeter& requests() override { return requests_; }
@@ -78,7 +77,7 @@ class BrokerShard final : public BrokerContext {
   std::vector<BrokerId> recent_brokers() override;
   Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
                          Instant deadline) override;
-  Result<ProducerId> new_producer_id(Task& task, Instant deadline) override;
+  ProducerIds& producer_ids() override { return *producer_ids_; }
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                      Instant deadline) override;
   Result<std::string> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
@@ -114,9 +113,6 @@ class BrokerShard final : public BrokerContext {
   /// this node, by number.
   void join(const NodeIdentity& node, ClusterView& cluster,
             std::function<std::vector<BrokerId>()> alive, std::vector<Remote<BrokerShard>> shards);
-  /// Binds every listener of the configuration, at shard 0's endpoint if `bound` names it. Returns
-  /// what was bound. Errors: as Net::listen.
-  Result<Endpoints> bind(Task& task, const Endpoints& bound);
   /// This start's registration is applied: the image is not older than this disk's logs.
   void set_registered();
   /// Clients are not told of a broker while it is registered at its address in `apart`, where a
@@ -151,28 +147,13 @@ class BrokerShard final : public BrokerContext {
   /// Takes an envelope for any shard of this broker.
   void deliver(BrokerId from, txn::Envelope envelope);
   void deliver(BrokerId from, QueueEnvelope envelope);
-  void learn_leaders(std::span<const Leaders::Update> updates);
-  /// On shard 0: takes a kLeaders message, and returns its updates. Errors: as Leaders::decode.
-  Result<std::vector<Leaders::Update>> receive_leaders(BrokerId from, ByteView body);
-  /// On shard 0: sends the leaderships with which a new link to `to` begins.
-  void send_first_leaders(BrokerId to);
 
-  Endpoint listener(const std::string& name) const;
-  /// Client connections on all listeners of this shard.
-  size_t connection_count() const;
-  const std::vector<std::pair<PartitionKey, std::string>>& quarantines() const {
-    return quarantines_;
-  }
   /// For checkers: called with each Raft message from another broker, before Raft receives it.
   std::function<void(const Slice& body)> on_raft_arrival;
-  /// The work since the start, for tests that assert how it grows with the cluster.
-  struct Counts {
-    uint64_t leader_messages_sent = 0;
-    uint64_t leader_bytes_sent = 0;
-    uint64_t leader_bytes_received = 0;
-    uint64_t partitions_reconciled = 0;  ///< Records of the image that reconcile() has examined.
-  };
-  const Counts& counts() const { return counts_; }
+
+  LeaderAnnouncer& announcer() { return *announcer_; }
+  Listeners& listeners() { return *listeners_; }
+  const Reconciler& reconciler() const { return *reconciler_; }
   SchemaFollower& schemas() { return *schemas_; }
   /// Null on all shards but the first, and before join().
   Balancer* balancer() { return balancer_.get(); }
@@ -185,46 +166,21 @@ class BrokerShard final : public BrokerContext {
   void on_routes_changed();
   /// Computes what depends on the registrations and on the configs of brokers.
   void read_brokers();
-  // Reconciling with group 0's metadata (shard/replicas.cc).
-  bool is_mine(const PartitionKey& key) const;
-  bool is_assigned_here(const PartitionRecord& record) const;
-  bool comes_back(const PartitionKey& key, const Partition& partition) const;
-  void run_reconciler(Task& task);
-  Result<> reconcile(Task& task);
-  void run_movers(Task& task);
-  void drop_all_replicas(Task& task);
-  /// Nothing stands for all topics.
-  using TopicSelection = std::optional<std::set<TopicId>>;
-  void forget_deleted_topics(const TopicSelection& changed);
-  Result<> open_and_close(Task& task, const TopicSelection& changed);
-  Result<> open_partition(Task& task, const TopicRecord& topic, int32_t partition);
-  void close_partition(Task& task, const PartitionKey& key);
-  /// Stops a replica, and before it the coordinator that lives on it.
-  void stop_replica(Task& task, Partition& partition);
-  void erase_replica(const PartitionKey& key);
-  TopicConfig effective_config(const TopicRecord& topic) const;
 
   // Clearances (shard/survey.cc).
   void start_clearances();
   Result<std::optional<MajorityTime>> survey(Task& task, bool and_apply);
   Result<std::set<TopicId>> find_deleted(Task& task, const std::set<TopicId>& topics);
-  void give_configs();
 
-  // The balancer and the throttles (shard/balancing.cc).
+  // The balancer, the throttles and moves (shard/balancing.cc).
   void start_balancing();
+  void run_movers(Task& task);
+  void on_leadership(Partition& partition);
 
   // Requests to a replica on any broker.
   Result<std::string> ask_replica(Task& task, const char* service, const PartitionKey& key,
                                   BrokerId on, const Slice& body, Instant deadline);
   void serve_replica(const char* service, Slice body, Question<Result<Chain>>::Answer answer);
-
-  // Announcing leaders (shard/leaders.cc).
-  void on_leadership(Partition& partition);
-  void announce(const PartitionKey& key, Leadership leadership);
-  bool must_report(const PartitionKey& key, const Leadership& known, BrokerId to) const;
-  void send_leaders(BrokerId to, const Slice& body);
-  void send_leaders_to_new_brokers();
-  void run_announcer(Task& task);
 
   Runtime& runtime_;
   const NodeConfig& config_;
@@ -241,49 +197,29 @@ class BrokerShard final : public BrokerContext {
   std::unique_ptr<Store> store_;
   std::shared_ptr<ShardThrottle> throttle_;
   std::unique_ptr<RaftDriver> driver_;
-  Mutex heavy_;                            ///< PartitionOptions::heavy.
   std::unique_ptr<ClusterSurvey> survey_;  ///< On shard 0.
   std::shared_ptr<Balancer> balancer_;     ///< On shard 0.
   ShardClearances clearances_{runtime_, [this](Task& t, bool apply) { return survey(t, apply); }};
   TopicChecks topic_checks_{*this, std::bind_front(&BrokerShard::find_deleted, this)};
-  bool owes_rewind_ = false;    ///< Controller::owes_rewind, at the last survey.
-  bool configs_given_ = false;  ///< The partitions have the configs of the present image.
+  bool owes_rewind_ = false;  ///< Controller::owes_rewind, at the last survey.
   bool knows_loss_ = false;
   bool image_has_loss_ = false;  ///< has_unconfirmed_loss().
   ConfigMap broker_configs_;     ///< keeping_configs() of this broker.
-  ScanBudget scans_{runtime_};
   const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<TxnExchange> txn_exchange_;
   const std::unique_ptr<ShardQueues> queues_;
-  std::map<PartitionKey, std::unique_ptr<Partition>> partitions_;
+  std::unique_ptr<Reconciler> reconciler_;  ///< Its replicas outlive their coordinators.
   const std::unique_ptr<Logins> logins_;
   ImageTopics image_topics_;
   const std::unique_ptr<coordinator::Registry> coordinators_;
-  std::unique_ptr<RequestHandler> handler_;
   MemoryBudget request_memory_;
   RequestMeter requests_;
-  std::map<std::string, std::unique_ptr<Server>> servers_;
-  Leaders leaders_;  ///< Leaders of all partitions, wherever they live.
-  std::map<PartitionKey, uint64_t> leader_versions_;
-  /// The partitions of which any broker may believe that this broker leads them.
-  std::set<PartitionKey> named_leader_;
-  std::set<PartitionKey> announce_;
-  WaitQueue announce_wake_;
-  WaitQueue reconcile_wake_;
+  const std::unique_ptr<Listeners> listeners_;
+  const std::unique_ptr<LeaderAnnouncer> announcer_;
   WaitQueue movers_wake_;
   bool stopping_ = false;
   bool returns_leaders_ = true;
-  bool reconcile_wanted_ = true;
-  TopicSelection changed_topics_;    ///< The next reconciliation examines these.
-  std::set<TopicId> topics_seen_;    ///< The image's topics at the last reconciliation.
-  std::set<BrokerId> brokers_seen_;  ///< Registered brokers that were sent our leaderships.
-  /// Topics in the image when this start's registration was applied.
-  std::set<TopicId> old_topics_;
-  bool registered_ = false;
-  std::vector<std::pair<PartitionKey, std::string>> quarantines_;
-  Mutex producer_ids_;  ///< Serialises requests for producer id blocks.
-  int64_t next_producer_id_ = 0;
-  int64_t producer_ids_left_ = 0;
+  std::unique_ptr<ProducerIds> producer_ids_;  ///< Null before join().
   std::set<std::string> topics_underway_;
   Notices notices_;
   Jobs jobs_;
@@ -293,7 +229,6 @@ class BrokerShard final : public BrokerContext {
   const std::unique_ptr<Audit> audit_;
   const std::unique_ptr<ShardTrash> trash_;
   uint64_t next_job_ = 0;
-  Counts counts_;
   Anchor<BrokerShard> anchor_{*this};
   Scope scope_;
 };

@@ -5,6 +5,7 @@
 #include "controller/newcomers.h"
 #include "node/exchange/raft_gate.h"
 #include "node/shard/orphaned_transactions.h"
+#include "node/shard/reconciler.h"
 #include "node/shard/shard.h"
 
 namespace taffrail {
@@ -52,7 +53,7 @@ Result<std::optional<MajorityTime>> BrokerShard::survey(Task& task, bool and_app
   const auto [answer, owes_rewind] = TRY(question.wait(task, runtime_.now() + 3_s));
   owes_rewind_ = owes_rewind;
   // The reconciler may be busy with a partition that is slow to open.
-  if (answer && and_apply) give_configs();
+  if (answer && and_apply) reconciler_->give_configs();
   return answer;
 }
 
@@ -65,19 +66,6 @@ Result<std::set<TopicId>> BrokerShard::find_deleted(Task& task, const std::set<T
     });
   });
   return TRY(question.wait(task, runtime_.now() + 3_s));
-}
-
-void BrokerShard::give_configs() {
-  if (std::exchange(configs_given_, true)) return;
-  const TopicRecord* topic = nullptr;
-  TopicConfig config;
-  for (const auto& [key, partition] : partitions_) {
-    if (topic == nullptr || topic->id != key.topic) {
-      topic = cluster_->image().find_topic(key.topic);
-      if (topic != nullptr) config = effective_config(*topic);
-    }
-    if (topic != nullptr) partition->set_config(config);
-  }
 }
 
 }  // namespace taffrail

@@ -11,6 +11,7 @@
 #include "controller/newcomers.h"
 #include "controller/roles.h"
 #include "node/node_state.h"
+#include "node/shard/announcer.h"
 #include "node/startup/founding.h"
 #include "node/startup/lone_founder.h"
 #include "node/startup/node_checks.h"
@@ -328,7 +329,7 @@ Result<> Node::State::await_twin_check(Task& task) {
   gate_.set_open(true);
   for (const BrokerId node : addresses_.linked()) {
     shard_.on_link(node, true);
-    shard_.send_first_leaders(node);
+    shard_.announcer().send_first_leaders(node);
   }
   return {};
 }
@@ -336,9 +337,9 @@ Result<> Node::State::await_twin_check(Task& task) {
 // No client is served before accept_clients().
 Result<> Node::State::bind_listeners(Task& task) {
   if (bound_) return {};
-  bound_ = TRY(shard_.bind(task, {}));
+  bound_ = TRY(shard_.listeners().bind(task, {}));
   return on_secondaries(task, [bound = *bound_](Task& t, SecondaryShard& secondary) -> Result<> {
-    TRY(secondary.shard().bind(t, bound));
+    TRY(secondary.shard().listeners().bind(t, bound));
     return {};
   });
 }
@@ -467,7 +468,7 @@ void Node::State::accept_clients() {
                         config_.id.value);
   for (const auto& [name, listener] : config_.listeners)
     runtime_.log().info("node", "broker {} serves {} on {}", config_.id.value, name,
-                        shard_.listener(name).text());
+                        shard_.listeners().endpoint(name).text());
 }
 
 }  // namespace taffrail

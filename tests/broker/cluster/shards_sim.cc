@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/support/broker_world.h"
+#include "node/shard/listeners.h"
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
 #include "sim/kafka/workloads/workload.h"
@@ -112,7 +113,7 @@ TEST(Shards, EveryConnectionReachesThePartitionsOfEveryShard) {
         EXPECT_EQ(partition.leader_id, BrokerId(1));
       EXPECT_EQ(known.brokers.size(), 1u);
     }
-    for (BrokerShard* shard : shards) EXPECT_GE(shard->connection_count(), 2u);
+    for (BrokerShard* shard : shards) EXPECT_GE(shard->listeners().connection_count(), 2u);
   });
 }
 

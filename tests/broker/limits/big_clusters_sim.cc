@@ -9,6 +9,8 @@
 
 #include "broker/support/broker_world.h"
 #include "consensus/driver/counts.h"
+#include "node/shard/announcer.h"
+#include "node/shard/reconciler.h"
 #include "node/shard/shard.h"
 
 namespace taffrail::test {
@@ -41,7 +43,9 @@ NodeConfig config_with_default_timeouts(uint32_t shards = 1) {
   return config;
 }
 
-struct ClusterCounts : DriverCounts, BrokerShard::Counts {};
+struct ClusterCounts : DriverCounts, LeaderAnnouncer::Counts {
+  uint64_t partitions_reconciled = 0;
+};
 
 class BigCluster : public BrokerWorld {
  public:
@@ -113,9 +117,9 @@ class BigCluster : public BrokerWorld {
       sum.heartbeat_bytes += factor * raft.heartbeat_bytes;
       sum.listings += factor * raft.listings;
       sum.differences += factor * raft.differences;
-      sum.leader_messages_sent += factor * shard->counts().leader_messages_sent;
-      sum.leader_bytes_sent += factor * shard->counts().leader_bytes_sent;
-      sum.partitions_reconciled += factor * shard->counts().partitions_reconciled;
+      sum.leader_messages_sent += factor * shard->announcer().counts().leader_messages_sent;
+      sum.leader_bytes_sent += factor * shard->announcer().counts().leader_bytes_sent;
+      sum.partitions_reconciled += factor * shard->reconciler().partitions_reconciled();
     }
   }
 };
@@ -179,7 +183,8 @@ TEST(BigClusters, AFailoverTakesUnder300MsAndARestartAtMostFiveTables) {
       ASSERT_TRUE(c.cluster.await_serving(10_s));
       ASSERT_EQ(c.cluster.await_settled(10_s), std::nullopt);
       c.world.run_for(1_s);
-      const BrokerShard::Counts& counts = c.cluster.node(victim)->shards().front()->counts();
+      const LeaderAnnouncer::Counts& counts =
+          c.cluster.node(victim)->shards().front()->announcer().counts();
       const uint64_t table = c.partitions * kLeadershipBytes;
       EXPECT_GE(counts.leader_bytes_received, table);
       EXPECT_LE(counts.leader_bytes_received + counts.leader_bytes_sent, 5 * table) << size;

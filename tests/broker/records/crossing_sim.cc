@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/support/broker_world.h"
+#include "node/shard/listeners.h"
 #include "node/shard/shard.h"
 
 namespace taffrail::test {
@@ -29,7 +30,8 @@ class Crossing : public testing::Test {
     });
   }
   ShardId connected_shard() {
-    return ShardId(brokers.cluster.node(0)->shards()[0]->connection_count() == 1 ? 0 : 1);
+    return ShardId(brokers.cluster.node(0)->shards()[0]->listeners().connection_count() == 1 ? 0
+                                                                                             : 1);
   }
   /// Messages and wake-ups since the last call.
   std::pair<int, int> mail() {
@@ -102,15 +104,15 @@ TEST_F(Crossing, AConnectionThatWritesToBothOrHasASessionStays) {
 
 TEST_F(Crossing, ACrowdedShardSendsAConnectionBackOnce) {
   run([&](Wire& wire, int32_t, int32_t other) {
-    const BrokerShard& crowded = *brokers.cluster.node(0)->shards()[1 - connected_shard().value];
+    BrokerShard& crowded = *brokers.cluster.node(0)->shards()[1 - connected_shard().value];
     std::vector<Wire> crowd;
-    while (crowded.connection_count() < 10) {
+    while (crowded.listeners().connection_count() < 10) {
       crowd.push_back(brokers.connect(wire));
       ASSERT_TRUE(wire.runtime().sleep_for(wire.task(), 10_ms));
     }
     (void)mail();
     pipeline(wire, other, 500);
-    EXPECT_EQ(crowded.connection_count(), 10u);
+    EXPECT_EQ(crowded.listeners().connection_count(), 10u);
     EXPECT_EQ(mail().first, 2 * 500 + 2);
   });
 }

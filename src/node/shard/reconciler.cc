@@ -1,40 +1,37 @@
-// Makes the replicas of a shard match the cluster's metadata: opens, configures, moves and closes
-// them. The logs of closed replicas belong to the trash (trash.h).
+#include "node/shard/reconciler.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "coordinator/kinds.h"
-#include "node/balance/hand_over.h"
-#include "node/balance/moves.h"
-#include "node/exchange/txn_exchange.h"
-#include "node/schema_follower.h"
-#include "node/shard/queues.h"
-#include "node/shard/shard.h"
+#include "node/shard/announcer.h"
 #include "node/shard/trash.h"
 #include "partition/queues/queues.h"
 #include "runtime/limit.h"
+#include "storage/store.h"
 
 namespace taffrail {
 namespace {
 
 const NoteKind kNoteOpen("node.open_replica");
 const NoteKind kNoteClose("node.close_replica");
-const NoteKind kNoteMoved("node.finish_move");
 
 // No other replica can restore the end of this log, so the partition goes on without it.
-void report_cut_log(BrokerContext& shard, const RecoveryReport& recovery, const Log& log) {
+void report_cut_log(Runtime& runtime, Notices& notices, const RecoveryReport& recovery,
+                    const Log& log) {
   if (!log.possibly_longer() || std::ranges::none_of(recovery.damage, [&](const Damage& damage) {
         return !damage.log || *damage.log == log.key();
       }))
     return;
-  shard.runtime().log().error("node",
-                              "{}: the only replica was damaged. Any records from offset {} on are "
-                              "lost, and new records get their offsets",
-                              log.name(), log.next_offset().value);
-  shard.notices()["log cut"] = {
+  runtime.log().error("node",
+                      "{}: the only replica was damaged. Any records from offset {} on are "
+                      "lost, and new records get their offsets",
+                      log.name(), log.next_offset().value);
+  notices["log cut"] = {
       "damage may have cost partitions with one replica their newest records, whose offsets are "
       "used again. "
       "The broker's log names them with \"the only replica was damaged\". Restore a backup, or "
@@ -81,57 +78,107 @@ std::string why_not_here(const PartitionRecord* record) {
 
 }  // namespace
 
+void Reconciler::join(const ClusterView& cluster, Store* store, RaftDriver* driver) {
+  CHECK(directory_failed_ || (store != nullptr && driver != nullptr), "a shard opens, then joins");
+  cluster_ = &cluster;
+  store_ = store;
+  driver_ = driver;
+}
+
+void Reconciler::stop(Task& task) {
+  shard_.coordinators.stop_all(task);
+  for (auto& [key, partition] : partitions_) partition->stop(task);
+  partitions_.clear();
+  shard_.coordinators.clear();
+}
+
+void Reconciler::set_registered() {
+  registered_ = true;
+  for (const auto& [id, topic] : cluster_->image().topics()) old_topics_.insert(id);
+}
+
+void Reconciler::on_applied(const std::vector<TopicId>& topics) {
+  if (changed_topics_) changed_topics_->insert(topics.begin(), topics.end());
+  configs_given_ = false;
+  wake();
+}
+
+void Reconciler::on_quarantine(const PartitionKey& key, const std::string& invariant) {
+  quarantines_.push_back({key, invariant});
+  wake();
+}
+
+void Reconciler::on_directory_failed() {
+  directory_failed_ = true;
+  wake();
+}
+
+void Reconciler::wake() {
+  pass_wanted_ = true;
+  wake_.notify_all();
+}
+
+void Reconciler::give_configs() {
+  if (std::exchange(configs_given_, true)) return;
+  const TopicRecord* topic = nullptr;
+  TopicConfig config;
+  for (const auto& [key, partition] : partitions_) {
+    if (topic == nullptr || topic->id != key.topic) {
+      topic = cluster_->image().find_topic(key.topic);
+      if (topic != nullptr) config = effective_config(*topic);
+    }
+    if (topic != nullptr) partition->set_config(config);
+  }
+}
+
 // Nothing more becomes durable here, so nothing more is acknowledged and other replicas lead. The
 // logs stay untouched.
-void BrokerShard::drop_all_replicas(Task& task) {
+void Reconciler::drop_all_replicas(Task& task) {
   if (driver_) driver_->stop(task);
   while (!partitions_.empty()) {
     const auto it = partitions_.begin();
     const PartitionKey key = it->first;
     stop_replica(task, *it->second);
-    on_leadership(*it->second);
+    shard_.on_leadership(*it->second);
     erase_replica(key);
   }
 }
 
-bool BrokerShard::is_mine(const PartitionKey& key) const {
-  return shard_of(key, runtime_.shape()) == runtime_.shard();
-}
-
-TopicConfig BrokerShard::effective_config(const TopicRecord& topic) const {
-  TopicConfig config = TopicConfig::from(with_cluster_defaults(topic.configs, broker_configs_));
+TopicConfig Reconciler::effective_config(const TopicRecord& topic) const {
+  TopicConfig config =
+      TopicConfig::from(with_cluster_defaults(topic.configs, shard_.broker_configs));
   // An entry reaches a broker of an earlier release in one message, and its link queues 64 MiB.
   if (feature_level(cluster_->image(), kFormatVersion) < 3)
     config.max_message_bytes = std::min(config.max_message_bytes, 56 << 20);
   // Before this start's registration, the image may name a cleanup.policy that was changed since.
   if (registered_ && feature_level(cluster_->image(), kFormatVersion) >= 1)
-    config.allow_compaction(broker_configs_);
+    config.allow_compaction(shard_.broker_configs);
   // It may also have write.caching, although that was switched off since.
   if (!registered_) config.write_caching = false;
   return config;
 }
 
-void BrokerShard::run_reconciler(Task& task) {
+void Reconciler::run(Task& task) {
   while (!task.cancelled()) {
-    if (!reconcile_wanted_) {
-      if (!reconcile_wake_.wait(task)) return;
+    if (!pass_wanted_) {
+      if (!wake_.wait(task)) return;
       continue;
     }
-    reconcile_wanted_ = false;
-    send_leaders_to_new_brokers();
+    pass_wanted_ = false;
+    shard_.announcer.send_leaders_to_new_brokers();
     const Result<> done = reconcile(task);
     if (done || task.cancelled()) continue;
     runtime_.log().error("node",
                          "cannot open a replica as the cluster's metadata requires: {}; retrying",
                          done.error().text());
-    reconcile_wanted_ = true;
+    pass_wanted_ = true;
     changed_topics_.reset();
     if (!runtime_.sleep_for(task, 500_ms)) return;
   }
 }
 
 // The image never goes back in time, so a topic that has disappeared from it was deleted.
-void BrokerShard::forget_deleted_topics(const TopicSelection& changed) {
+void Reconciler::forget_deleted_topics(const TopicSelection& changed) {
   const TopicTable& topics = cluster_->image().topics();
   if (!changed)
     for (const auto& [id, topic] : topics) topics_seen_.insert(id);
@@ -140,33 +187,31 @@ void BrokerShard::forget_deleted_topics(const TopicSelection& changed) {
     topics.contains(id) ? void(topics_seen_.insert(id)) : deleted.push_back(id);
   for (const TopicId& id : deleted) {
     topics_seen_.erase(id);
-    leaders_.forget_topic(id);
-    named_leader_.erase(named_leader_.lower_bound({id, 0}),
-                        named_leader_.upper_bound({id, INT32_MAX}));
+    shard_.announcer.forget_topic(id);
   }
-  if (!changed || !changed->empty()) coordinators_->on_topics_changed(!deleted.empty());
+  if (!changed || !changed->empty()) shard_.coordinators.on_topics_changed(!deleted.empty());
 }
 
 // Whether the partition's log holds a newer assignment than the image, one that brings this replica
 // back. The log follows its own leader, not group 0, and that leader relies on its contents.
-bool BrokerShard::comes_back(const PartitionKey& key, const Partition& partition) const {
+bool Reconciler::comes_back(const PartitionKey& key, const Partition& partition) const {
   const PartitionRecord* record = cluster_->image().find_partition(key);
   if (record == nullptr || partition.group() == nullptr) return false;
   const Configuration& members = partition.group()->configuration();
-  return members.revision > record->revision && members.is_member(identity_.replica);
+  return members.revision > record->revision && members.is_member(shard_.self);
 }
 
 // The image may change during every wait, so the work is collected first, and each item is looked
 // up again before it is done.
-Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) {
+Result<> Reconciler::open_and_close(Task& task, const TopicSelection& changed) {
   std::set<PartitionKey> wanted;
   std::vector<std::pair<TopicId, int32_t>> to_open;
   const auto plan_topic = [&](const TopicRecord& topic) {
     std::optional<TopicConfig> config;
-    counts_.partitions_reconciled += topic.partitions.size();
+    partitions_reconciled_ += topic.partitions.size();
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
       const PartitionKey key{topic.id, static_cast<int32_t>(p)};
-      if (!is_mine(key)) continue;
+      if (shard_of(key, runtime_.shape()) != runtime_.shard()) continue;
       if (!is_assigned_here(topic.partitions[p])) continue;
       wanted.insert(wanted.end(), key);
       const auto open = partitions_.find(key);
@@ -191,7 +236,7 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
   for (size_t count = 0; const auto& [id, partition] : to_open) {
     if (++count % 64 == 0) runtime_.scheduler().yield(task);
     const TopicRecord* topic = cluster_->image().find_topic(id);
-    if (topic == nullptr || trash_->is_removing({id, partition})) continue;
+    if (topic == nullptr || shard_.trash.is_removing({id, partition})) continue;
     // The replica may have moved away meanwhile, and the trash may have deleted its log.
     if (!is_assigned_here(topic->partitions[static_cast<size_t>(partition)])) continue;
     if (Result<> one = open_partition(task, *topic, partition); !one) opened = std::move(one);
@@ -204,15 +249,16 @@ Result<> BrokerShard::open_and_close(Task& task, const TopicSelection& changed) 
       to_close.push_back(key);
   for (const PartitionKey& key : to_close) {
     close_partition(task, key);
-    if (cluster_->image().find_topic(key.topic) == nullptr) leaders_.forget_topic(key.topic);
+    if (cluster_->image().find_topic(key.topic) == nullptr)
+      shard_.announcer.forget_leaders(key.topic);
   }
   return opened;
 }
 
-Result<> BrokerShard::reconcile(Task& task) {
+Result<> Reconciler::reconcile(Task& task) {
   const TopicSelection changed = std::exchange(changed_topics_, std::set<TopicId>());
   forget_deleted_topics(changed);
-  if (!directory_failure_.empty()) {
+  if (directory_failed_) {
     drop_all_replicas(task);
     return {};
   }
@@ -222,75 +268,53 @@ Result<> BrokerShard::reconcile(Task& task) {
       feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);
-  trash_->review(changed, registered_);
+  shard_.trash.review(changed, registered_);
   // An unclean election may have given up entries of a log while that was in the trash.
   for (const auto& [key, invariant] : auto(quarantines_)) {
-    const Partition* partition = find_partition(key);
+    const Partition* partition = partitions_.contains(key) ? partitions_.at(key).get() : nullptr;
     if (partition == nullptr || partition->group() == nullptr ||
-        partition->group()->quarantine().empty() || !trash_->is_from_trash(partition->log()))
+        partition->group()->quarantine().empty() || !shard_.trash.is_from_trash(partition->log()))
       continue;
     close_partition(task, key);
-    TRY(trash_->discard_returned(task, key));
+    TRY(shard_.trash.discard_returned(task, key));
   }
   return opened;
 }
 
-bool BrokerShard::is_assigned_here(const PartitionRecord& record) const {
+bool Reconciler::is_assigned_here(const PartitionRecord& record) const {
   const std::vector<ReplicaId> everywhere = record.everywhere();
-  return std::find(everywhere.begin(), everywhere.end(), identity_.replica) != everywhere.end();
+  return std::find(everywhere.begin(), everywhere.end(), shard_.self) != everywhere.end();
 }
 
-// Advances the reassignment of each group led here and reports completion. On a retiring broker it
-// also transfers leaderships, retrying for replicas that cannot take over yet.
-void BrokerShard::run_movers(Task& task) {
-  while (!task.cancelled()) {
-    bool under_way = false;
-    std::vector<PartitionKey> moving;
-    const bool retires = !takes_replicas(cluster_->image(), config_.id);
-    const std::vector<BrokerId> alive = retires ? alive_() : std::vector<BrokerId>();
-    Successors successors(*this);
-    for (const auto& [key, partition] : partitions_) {
-      const PartitionRecord* record = cluster_->image().find_partition(key);
-      if (retires && partition->is_leader() && partition->group() != nullptr) {
-        under_way = under_way || record == nullptr || record->replicas.size() > 1;
-        (void)successors.hand_over(*partition->group(), [&](BrokerId node) {
-          return takes_replicas(cluster_->image(), node) && std::ranges::binary_search(alive, node);
-        });
-      }
-      if (record == nullptr || !record->moving() || !partition->is_leader() ||
-          partition->group() == nullptr)
-        continue;
-      under_way = true;
-      moving.push_back(key);
-    }
-    const std::vector<FinishMoveCommand> there = advance_moves(task, *this, peers_, moving);
-    if (task.cancelled()) return;
-    // The command is idempotent, so it is resent if no reply comes.
-    for (const FinishMoveCommand& command : there) {
-      runtime_.note(kNoteMoved, [&](Note& note) {
-        const std::string log = PartitionKey{command.topic, command.partition}.text();
-        note.says("reports that {} has the replicas of revision {}", log, command.revision)
-            .about(subject::log(log));
-      });
-      // After a failure the checks for damage are old, so the next pass repeats them.
-      if (!cluster_->submit(task, command, runtime_.now() + 5_s)) break;
-    }
-    if (task.cancelled()) return;
-    if (under_way ? !runtime_.sleep_for(task, config_.raft.heartbeat) : !movers_wake_.wait(task))
-      return;
-  }
+PartitionOptions Reconciler::partition_options() {
+  constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.
+  PartitionOptions options;
+  options.replica_lag_max = config_.replica_lag_max;
+  options.producer_expiration = config_.producer_expiration;
+  options.housekeeping_interval = config_.housekeeping_interval;
+  options.scrub_round = config_.scrub_round;
+  options.snapshot_entries = config_.snapshot_entries;
+  options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
+  options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
+  options.heavy = &heavy_;
+  options.clearances = &shard_.clearances;
+  options.scans = &scans_;
+  options.schema_ids = &shard_.schema_ids;
+  options.check_compressed = config_.check_compressed;
+  return options;
 }
 
-Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32_t partition) {
+Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_t partition) {
   const PartitionKey key{topic.id, partition};
+  CHECK(!partitions_.contains(key), "a shard has one replica of a partition");
   Log* log = store_->find_log(key);
   const bool fresh = log == nullptr;
   // The trash reports it, and asks for another pass once an operator has purged it.
-  if (!fresh && trash_->is_stray(*log)) return {};
+  if (!fresh && shard_.trash.is_stray(*log)) return {};
   // Only a topic that is older than this start can have lost its log here.
   const bool old = !registered_ || old_topics_.contains(topic.id);
   const PartitionRecord record = topic.partitions[static_cast<size_t>(partition)];
-  const int64_t joined = record.joined_at(identity_.replica);
+  const int64_t joined = record.joined_at(shard_.self);
   runtime_.note(kNoteOpen, [&](Note& note) {
     note.names(key.text(), fmt::format("{}-{}", topic.name, partition))
         .says("opens its replica of {} by revision {} of the assignment, with {}", key.text(),
@@ -306,31 +330,18 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   if (log->hard_state().term < record.first_term)
     (void)log->save_hard_state({record.first_term, {}});
   log->set_name(fmt::format("{}-{}", topic.name, partition));
-  if (record.everywhere().size() == 1) report_cut_log(*this, store_->recovery(), *log);
+  if (record.everywhere().size() == 1)
+    report_cut_log(runtime_, shard_.notices, store_->recovery(), *log);
   Configuration bootstrap;
   bootstrap.voters = sorted_replicas(record.first_members());
-  constexpr uint32_t kQueueScaleMax = 256;  // The queue shrinks as that of a link does.
-  PartitionOptions options;
-  options.replica_lag_max = config_.replica_lag_max;
-  options.producer_expiration = config_.producer_expiration;
-  options.housekeeping_interval = config_.housekeeping_interval;
-  options.scrub_round = config_.scrub_round;
-  options.snapshot_entries = config_.snapshot_entries;
-  options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
-  options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
-  options.heavy = &heavy_;
-  options.clearances = &clearances_;
-  options.scans = &scans_;
-  options.schema_ids = &schemas_->cache();
-  options.check_compressed = config_.check_compressed;
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
-                                          effective_config(topic), options);
-  made->on_leadership = [this](Partition& p) { on_leadership(p); };
+                                          effective_config(topic), partition_options());
+  made->on_leadership = shard_.on_leadership;
   Partition& opened = *made;
   partitions_[key] = std::move(made);
-  coordinators_->open(opened);
-  opened.set_coordinators(txn_exchange_.get());
-  opened.queues().set_host(*queues_);
+  shard_.coordinators.open(opened);
+  opened.set_coordinators(&shard_.transactions);
+  opened.queues().set_host(shard_.queues);
   if (const Result<> started = opened.start(task, bootstrap); !started) {
     runtime_.log().error("node", "{}-{}: cannot open the replica on this broker: {}",
                          opened.topic_name(), partition, started.error().text());
@@ -340,16 +351,17 @@ Result<> BrokerShard::open_partition(Task& task, const TopicRecord& topic, int32
   }
   // The partition had a leader before, and none is known now. Announce that, so that its leader is
   // not guessed as for a new one.
-  if (const Term term = opened.group()->term(); term > Term{} && leaders_.find(key) == nullptr)
-    announce(key, {term, kNoBroker, 0, {}});
+  if (const Term term = opened.group()->term();
+      term > Term{} && shard_.announcer.leaders().find(key) == nullptr)
+    shard_.announcer.announce(key, {term, kNoBroker, 0, {}});
   // The preferred replica of a new partition campaigns without waiting for an election timeout.
-  if (fresh && joined == 0 && record.replicas.front() == identity_.replica &&
+  if (fresh && joined == 0 && record.replicas.front() == shard_.self &&
       takes_replicas(cluster_->image(), config_.id))
     opened.group()->campaign_soon();
   return {};
 }
 
-void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
+void Reconciler::close_partition(Task& task, const PartitionKey& key) {
   const auto it = partitions_.find(key);
   if (it == partitions_.end()) return;
   runtime_.note(kNoteClose, [&](Note& note) {
@@ -359,18 +371,18 @@ void BrokerShard::close_partition(Task& task, const PartitionKey& key) {
         .about(subject::topic(it->second->topic_name()));
   });
   stop_replica(task, *it->second);
-  announce_.erase(key);
+  shard_.announcer.on_closed(key);
   erase_replica(key);
 }
 
-void BrokerShard::stop_replica(Task& task, Partition& partition) {
-  coordinators_->stop(task, partition.key());
+void Reconciler::stop_replica(Task& task, Partition& partition) {
+  shard_.coordinators.stop(task, partition.key());
   partition.stop(task);
 }
 
-void BrokerShard::erase_replica(const PartitionKey& key) {
+void Reconciler::erase_replica(const PartitionKey& key) {
   partitions_.erase(key);
-  coordinators_->erase(key);
+  shard_.coordinators.erase(key);
 }
 
 }  // namespace taffrail

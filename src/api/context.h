@@ -35,13 +35,13 @@ class FetchSessions;
 class Jobs;
 class Logins;
 class MemoryBudget;
+class PeerChannel;
 class ProducerIds;
 class Quotas;
 class RaftDriver;
 class RequestMeter;
 class ShareSessions;
 class Store;
-struct LaneCounts;
 class TopicChecks;
 class Trash;
 
@@ -70,8 +70,8 @@ class BrokerContext {
   virtual const Admission& admission() const = 0;
   /// The brokers to which or from which a link without TLS is up. Only shard 0 has any.
   virtual std::vector<BrokerId> plain_links() const = 0;
-  /// The lanes that this shard dials (net/peer_channel.h).
-  virtual LaneCounts lanes() const = 0;
+  /// This shard's way to other brokers.
+  virtual PeerChannel& channel() const = 0;
   virtual BrokerId id() const = 0;
   virtual const ClusterId& cluster() const = 0;
   /// The cluster's id as clients know it: the one that it was founded with, or else cluster().
@@ -99,9 +99,6 @@ class BrokerContext {
   /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
   virtual Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                              Instant deadline) = 0;
-  /// Calls a service of another node that takes no question. Errors: as PeerChannel::call.
-  virtual Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
-                                 Instant deadline) = 0;
   /// Operator override: tells the replica on a broker to accept the loss of entries that are in
   /// doubt or unreadable. Returns what was lost, if that is known. Errors: as
   /// RaftDriver::give_up_question and PeerChannel::call.
@@ -126,8 +123,6 @@ class BrokerContext {
   virtual void run(std::string name, std::function<void(Task&)> body) = 0;
   /// The jobs that other shards have sent here.
   virtual Jobs& jobs() = 0;
-  /// A fresh id for a job sent to another shard.
-  virtual uint64_t next_job() = 0;
   /// Fetch sessions of this shard's connections.
   virtual FetchSessions& fetch_sessions() = 0;
   /// The share sessions that live on this shard (api/share/sessions.h).

@@ -6,6 +6,7 @@
 #include "consensus/driver/driver.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/roles.h"
+#include "net/peer_channel.h"
 #include "protocol/codec.h"
 #include "storage/store.h"
 
@@ -18,8 +19,9 @@ constexpr int16_t kControllerReportVersion = 2;
 constexpr Duration kControllerReportTimeout = 500_ms;
 
 void add_report(Task& task, BrokerContext& broker, ControllerReport::Controller& to) {
-  const Result<Slice> answer = broker.ask_node(task, to.node_id, kControllerReportService,
-                                               broker.runtime().now() + kControllerReportTimeout);
+  const Result<Slice> answer =
+      broker.channel().call(task, to.node_id, kControllerReportService, {},
+                            broker.runtime().now() + kControllerReportTimeout);
   if (!answer) return;
   auto report = protocol::decode<ControllerReport>(*answer, kControllerReportVersion);
   if (!report || report->controllers.size() != 1) return;

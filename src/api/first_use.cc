@@ -61,7 +61,7 @@ void create_on_first_use(BrokerContext& broker, const std::vector<std::string>& 
   for (const std::string& name : names)
     if (underway.size() < kUnderwayMax && underway.insert(name).second) fresh.push_back(name);
   if (fresh.empty()) return;
-  const JobId job{broker.runtime().shard(), broker.next_job()};
+  const JobId job = broker.jobs().next_id();
   if (!broker.jobs().admit(job)) return;
   broker.jobs().run(job, "broker/first-use",
                     [&broker, &underway, fresh = std::move(fresh)](Task& task) {

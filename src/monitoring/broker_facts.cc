@@ -105,7 +105,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.client_memory = shard.memory().used();
   out.admissions = shard.admission().counts;
   out.audit = shard.audit().counts();
-  out.lanes = shard.lanes();
+  out.lanes = shard.channel().lanes();
   out.share_sessions = shard.share_sessions().size();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();

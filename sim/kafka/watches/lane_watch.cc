@@ -112,7 +112,7 @@ std::optional<Violation> LaneWatch::find_lane_down() const {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.serving(i))
       for (BrokerShard* shard : cluster_.node(i)->shards())
-        if (const uint64_t down = shard->lanes().down; down > 0)
+        if (const uint64_t down = shard->channel().lanes().down; down > 0)
           return violated("I-N7 lanes return",
                           "shard {} of broker {} still lacks {} of its lanes in a healed cluster",
                           shard->runtime().shard().value, i + 1, down);

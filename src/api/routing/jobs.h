@@ -26,6 +26,8 @@ class Jobs {
  public:
   explicit Jobs(Runtime& runtime) : runtime_(runtime) {}
 
+  /// A fresh id for a job that this shard sends to another.
+  JobId next_id() { return {runtime_.shard(), next_id_++}; }
   /// Registers a job under a new id, before its fiber starts. Returns false after stop().
   bool admit(const JobId& id);
   /// The nudge of a registered job. It is valid until the job is done.
@@ -51,6 +53,7 @@ class Jobs {
   void sweep();
 
   Runtime& runtime_;
+  uint64_t next_id_ = 0;
   bool stopped_ = false;
   std::map<JobId, std::unique_ptr<Job>> jobs_;
   std::vector<JobId> ended_;  // A fiber cannot take away the scope that it runs in.

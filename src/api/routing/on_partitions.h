@@ -235,7 +235,7 @@ template <class Message>
 void Pieces<Message>::send(const Request& request, ShardId shard, Message message,
                            std::vector<Place> places, Handler<Message> handler) {
   const ShardId here = broker_.runtime().shard();
-  const JobId id{here, broker_.next_job()};
+  const JobId id = broker_.jobs().next_id();
   const size_t which = away_.size();
   away_.push_back({shard, id, std::move(places), {}});
   ++missing_;

@@ -60,7 +60,7 @@ Forwarded::Forwarded(const Request& request, ShardId to, ShardCallPtr call)
     : broker_(request.broker),
       connection_(request.connection),
       to_(to),
-      job_(broker_.runtime().shard(), broker_.next_job()) {
+      job_(broker_.jobs().next_id()) {
   auto reply = [anchor = anchor_.from(job_.first)](Runtime& there, ShardCallPtr finished) {
     anchor.post(there, [finished = std::move(finished)](Forwarded& f) mutable {
       CHECK(!f.finished_, "a shard answers a request once");

@@ -85,7 +85,7 @@ Result<ShareTurn> take_share_turn(Task& task, BrokerContext& broker, ConnectionI
   if (step.epoch > 0 && home == runtime.shard())
     return broker.share_sessions().begin(std::move(step));
   if (step.epoch == protocol::kOpenShareSession) {
-    if (!connection.lasting_id) connection.lasting_id = {runtime.shard(), broker.next_job()};
+    if (!connection.lasting_id) connection.lasting_id = broker.jobs().next_id();
     step.connection = *connection.lasting_id;
   }
   Question<ShareTurn> question(runtime);

@@ -253,7 +253,7 @@ void ShareRounds::divide(ShareItems items, uint64_t rotation) {
 }
 
 void ShareRounds::send(Piece& piece, std::optional<ShareLimits> limits, bool passes_limits_on) {
-  const JobId job{here_, broker_.next_job()};
+  const JobId job = broker_.jobs().next_id();
   piece.visit = std::make_shared<ShareVisit>(job);
   auto errand = std::make_shared<ShareErrand>(
       piece.visit, job, member_, std::exchange(piece.items, {}), limits, passes_limits_on);
@@ -349,7 +349,7 @@ Result<> ShareRounds::wait_for_records(Task& task) {
     }
     if (piece.shard == here_) own = std::move(keys);
     if (piece.shard == here_ || keys.empty()) continue;
-    const JobId job = jobs.emplace_back(piece.shard, JobId{here_, broker_.next_job()}).second;
+    const JobId job = jobs.emplace_back(piece.shard, broker_.jobs().next_id()).second;
     broker_.post(piece.shard, std::bind_front(watch_for_other_shard,
                                               ShareWatch{job, member_, std::move(keys), woken}));
   }

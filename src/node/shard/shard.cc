@@ -271,11 +271,6 @@ std::vector<BrokerId> BrokerShard::recent_brokers() {
   return without_apart(std::move(recent));
 }
 
-Result<Slice> BrokerShard::ask_node(Task& task, BrokerId node, std::string_view service,
-                                    Instant deadline) {
-  return peers_.call(task, node, service, {}, deadline);
-}
-
 void BrokerShard::on_sender_gone(BrokerId node) {
   if (driver_) remember_alive();
   for (const auto& [key, partition] : reconciler_->replicas()) partition->on_link_broken(node);

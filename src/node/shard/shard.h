@@ -60,8 +60,7 @@ class BrokerShard final : public BrokerContext {
   }
   const Admission& admission() const override { return *admission_; }
   std::vector<BrokerId> plain_links() const override;
-  PeerChannel& channel() const { return peers_; }
-  LaneCounts lanes() const override { return peers_.lanes(); }
+  PeerChannel& channel() const override { return peers_; }
   BrokerId id() const override { return config_.id; }
   const ClusterId& cluster() const override { return identity_.cluster; }
   std::string cluster_for_clients() const override { return identity_.id_for_clients(); }
@@ -75,8 +74,6 @@ class BrokerShard final : public BrokerContext {
   const coordinator::Registry& coordinators() const override { return *coordinators_; }
   std::vector<BrokerId> alive_brokers() override;
   std::vector<BrokerId> recent_brokers() override;
-  Result<Slice> ask_node(Task& task, BrokerId node, std::string_view service,
-                         Instant deadline) override;
   ProducerIds& producer_ids() override { return *producer_ids_; }
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
                      Instant deadline) override;
@@ -92,7 +89,6 @@ class BrokerShard final : public BrokerContext {
   }
   void run(std::string name, std::function<void(Task&)> body) override;
   Jobs& jobs() override { return jobs_; }
-  uint64_t next_job() override { return next_job_++; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
   ShareSessions& share_sessions() override { return share_sessions_; }
   Quotas& quotas() override { return quotas_; }
@@ -228,7 +224,6 @@ class BrokerShard final : public BrokerContext {
   Quotas quotas_;
   const std::unique_ptr<Audit> audit_;
   const std::unique_ptr<ShardTrash> trash_;
-  uint64_t next_job_ = 0;
   Anchor<BrokerShard> anchor_{*this};
   Scope scope_;
 };

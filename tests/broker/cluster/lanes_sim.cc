@@ -107,10 +107,10 @@ class Lanes : public testing::Test {
     LaneCounts all;
     for (uint32_t i = 0; i < 3; ++i)
       for (const BrokerShard* shard : cluster().node(i)->shards()) {
-        all.up += shard->lanes().up;
-        all.down += shard->lanes().down;
-        all.breaks += shard->lanes().breaks;
-        all.sent_bytes += shard->lanes().sent_bytes;
+        all.up += shard->channel().lanes().up;
+        all.down += shard->channel().lanes().down;
+        all.breaks += shard->channel().lanes().breaks;
+        all.sent_bytes += shard->channel().lanes().sent_bytes;
       }
     return all;
   }
@@ -303,7 +303,7 @@ TEST_F(Lanes, ConnectBrokersThatDifferInShardsAndFollowTheirRestarts) {
   // Two followers have no lane between them unless they have exchanged votes.
   for (uint32_t i = 0; i < 3; ++i)
     for (const BrokerShard* shard : cluster().node(i)->shards() | std::views::drop(1))
-      EXPECT_GE(shard->lanes().up, 1u) << i;
+      EXPECT_GE(shard->channel().lanes().up, 1u) << i;
   EXPECT_EQ(lanes().down, 0u);
   EXPECT_GT(lanes().sent_bytes, before + 100_KiB);
   expect_delay_only_on(0, kUndisturbed);

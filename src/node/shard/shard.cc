@@ -16,7 +16,6 @@
 #include "node/exchange/txn_exchange.h"
 #include "node/schema_follower.h"
 #include "node/shard/announcer.h"
-#include "node/shard/assignment.h"
 #include "node/shard/coordinator_kinds.h"
 #include "node/shard/listeners.h"
 #include "node/shard/queues.h"
@@ -30,6 +29,23 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteDirectoryFailed("node.directory_failed");
+
+// What group 0 knows of a partition's replicas, in the form in which Raft takes it. The result has
+// no revision if the image does not have the partition.
+Assignment assignment_of(const ClusterImage& image, const Leaders& leaders,
+                         const PartitionKey& key) {
+  const PartitionRecord* record = image.find_partition(key);
+  if (record == nullptr) return {};
+  Assignment assignment{.revision = record->revision,
+                        .finished = record->moving() ? record->original : record->replicas};
+  if (record->moving()) assignment.moving = record->everywhere();
+  for (const ReplicaId& replica : record->everywhere()) {
+    const BrokerRecord* broker = image.find_broker(replica.node);
+    if (broker == nullptr || broker->replica_of(key) != replica) assignment.lost.push_back(replica);
+  }
+  if (const Leadership* known = leaders.find(key)) assignment.led_in = known->epoch;
+  return assignment;
+}
 
 }  // namespace
 

@@ -1,7 +1,5 @@
 #include "api/common.h"
 
-#include <algorithm>
-
 #include "controller/configs/features.h"
 
 namespace taffrail::handlers {

@@ -1,6 +1,5 @@
 // The table of metrics, and what fills it. Names follow Prometheus: a unit last, "_total" after
 // what only grows, seconds and bytes.
-#include <fmt/core.h>
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "controller/balance/required_moves.h"
 #include "controller/broker_list.h"

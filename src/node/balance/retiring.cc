@@ -1,7 +1,5 @@
 #include "node/balance/retiring.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "controller/configs/deletion_settings.h"

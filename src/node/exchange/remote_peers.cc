@@ -1,7 +1,5 @@
 #include "node/exchange/remote_peers.h"
 
-#include <fmt/core.h>
-
 #include "base/check.h"
 #include "net/lane_dialler.h"
 #include "net/peer_stream.h"

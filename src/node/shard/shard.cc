@@ -1,7 +1,5 @@
 #include "node/shard/shard.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "api/access/audit.h"

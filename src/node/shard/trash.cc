@@ -1,7 +1,5 @@
 #include "node/shard/trash.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <cstdlib>
 

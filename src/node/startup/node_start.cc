@@ -2,8 +2,6 @@
 // then its clients.
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "api/controller_reports.h"
 #include "base/check.h"
 #include "controller/configs/deletion_settings.h"

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "base/check.h"
 #include "partition/partition_state.h"
 #include "storage/compaction/compactor.h"

@@ -1,7 +1,5 @@
 #include "partition/cleanup/retention.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "base/check.h"

@@ -2,9 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
-#include "base/check.h"
 #include "partition/command.h"
 
 namespace taffrail {

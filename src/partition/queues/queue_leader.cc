@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "base/check.h"
-
 namespace taffrail {
 namespace {
 

@@ -9,6 +9,7 @@
 #include "runtime/limit.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 
 namespace taffrail {
@@ -50,7 +51,7 @@ size_t Checkpointer::segments_max() const {
   return std::max<size_t>(limit_, 2 * store_.options().wal_segments_kept);
 }
 
-bool Checkpointer::holds_too_many() const { return store_.wal().segments_held() > limit_; }
+bool Checkpointer::holds_too_many() const { return store_.wal().files().held().size() > limit_; }
 
 // Segments are kept so that each log collects whole chunks before a release flushes it, and so that
 // uncommitted entries and the states of idle logs are seldom copied forward. Few logs need few
@@ -66,7 +67,8 @@ size_t Checkpointer::segments_worth_keeping() const {
     // A batch in a data file is not copied, and rewrite_bytes() leaves it out.
     wanted += 3 * std::min(log->uncommitted_bytes(), log->rewrite_bytes());
   }
-  return std::min<size_t>(1 + wanted / store_.wal().spare_bytes(), options.wal_segments_kept);
+  return std::min<size_t>(1 + wanted / store_.wal().files().spare_bytes(),
+                          options.wal_segments_kept);
 }
 
 // A release writes a state for each log, and copies what is not committed. Both limits grow with
@@ -125,7 +127,7 @@ void Checkpointer::run_removal(Task& task) {
 
 bool Checkpointer::has_work() const {
   if (!flush_.empty() || !flush_through_.empty() || is_start_long() || holds_too_many() ||
-      store_.wal().discarded_segments() > 0)
+      store_.wal().files().discarded() > 0)
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
     const Log* log = store_.slots()[slot];
@@ -138,7 +140,7 @@ void Checkpointer::run(Task& task) {
   while (!task.cancelled() && !store_.wal().failed()) {
     if (erase_at_ <= runtime_.now()) {
       erase_at_ = Instant::never();
-      store_.wal().discard_files();
+      store_.wal().files().discard();
     }
     if (!has_work()) {
       if (!work_.wait(task, erase_at_) && task.cancelled()) return;
@@ -159,7 +161,7 @@ void Checkpointer::run(Task& task) {
     }
     // Nothing is lost: what did not fit is still in the write-ahead log. Refuse new records, or a
     // restart would lack the space to rewrite it.
-    store_.wal().note_disk_full(done.error());
+    store_.wal().files().note_disk_full(done.error());
     if (!std::exchange(full, true))
       runtime_.log().warn("storage",
                           "the disk is full, so records stay in the write-ahead log until segments "
@@ -172,7 +174,7 @@ void Checkpointer::run(Task& task) {
 Result<> Checkpointer::round(Task& task) {
   // Flush each log once, because under load some log always has more. Skip the flushes if the
   // write-ahead log is so long that its release is more urgent.
-  const bool is_long = store_.wal().segments_held() > segments_max();
+  const bool is_long = store_.wal().files().held().size() > segments_max();
   const std::set<uint32_t> flush_now = is_long ? std::set<uint32_t>{} : flush_;
   for (const uint32_t slot : flush_now) {
     TRY(flush(task, slot, std::nullopt));
@@ -192,7 +194,7 @@ Result<> Checkpointer::round(Task& task) {
   }
   for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
   if (!is_long && is_start_long()) TRY(release_all(task));
-  if (const size_t discarded = store_.wal().discarded_segments(); discarded > 0) {
+  if (const size_t discarded = store_.wal().files().discarded(); discarded > 0) {
     copied_bytes_ = 0;
     TRY(release(task, store_.wal().oldest(discarded)));
     store_.wal().moved_on();
@@ -205,13 +207,14 @@ Result<> Checkpointer::round(Task& task) {
     copied_bytes_ = 0;
     // Release all excess segments at once: a group may be longer than a segment, and each release
     // admits another group.
-    const size_t too_many = is_long ? store_.wal().segments_held() - segments_max() : 1;
+    const size_t too_many = is_long ? store_.wal().files().held().size() - segments_max() : 1;
     const Wal::Oldest oldest = store_.wal().oldest(too_many);
     TRY(release(task, oldest));
     // Compare bytes, not segment counts: new segments arrived during the release. A group takes
     // whole blocks, and so does its mark.
-    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes ? kept_
-                                                                 : store_.wal().segments_held() + 1;
+    limit_ = 2 * (copied_bytes_ + 4 * kWalBlock) <= oldest.bytes
+                 ? kept_
+                 : store_.wal().files().held().size() + 1;
   }
   return {};
 }
@@ -248,11 +251,11 @@ Result<> Checkpointer::release_all(Task& task) {
 Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
   runtime_.note(kNoteCheckpoint, [&](Note& note) {
     const std::string path =
-        wal_segment_path(store_.options().directory, store_.wal().oldest_segment());
+        wal_segment_path(store_.options().directory, store_.wal().files().held().front()->number);
     note.says(
             "begins a checkpoint to release the frames below {}; it holds {} write-ahead files "
             "from {} on",
-            oldest.floor.value, store_.wal().segments_held(), path)
+            oldest.floor.value, store_.wal().files().held().size(), path)
         .about(subject::file(path));
   });
   const size_t slots = store_.slots().size();
@@ -313,8 +316,9 @@ Result<> Checkpointer::checkpoint(Task& task) {
   const size_t slots = store_.slots().size();
   for (uint32_t slot = 0; slot < slots; ++slot) TRY(flush(task, slot, LogIndex(INT64_MAX)));
   TRY(save_states(task));
-  const uint64_t current = store_.wal().current_segment();
-  while (store_.wal().oldest_segment() < current) TRY(release(task, store_.wal().oldest(1)));
+  const uint64_t current = store_.wal().files().current().number;
+  while (store_.wal().files().held().front()->number < current)
+    TRY(release(task, store_.wal().oldest(1)));
   return {};
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "storage/read_damaged.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 namespace {
@@ -205,7 +206,7 @@ Result<uint32_t> Promises::grow(Task& task, uint32_t needed) {
     grown = allocate(std::clamp<uint64_t>(there / kPromiseSector, needed, ample));
     if (grown || grown.error().code != Errc::kNoSpace) break;
     // The deletions that would free space may be waiting for this very batch.
-    if (!TRY(wal_.give_up_reserve(task, 2 * needed * kPromiseSector)))
+    if (!TRY(wal_.files().give_up_reserve(task, 2 * needed * kPromiseSector)))
       TRY(await_space(task, grown.error()));
   }
   return grown;
@@ -220,7 +221,7 @@ Result<> Promises::write_copy(Task& task, size_t copy, uint32_t at, std::string_
     if (written) return {};
     if (written.error().code != Errc::kNoSpace)
       return fail(written.error(), in_shard(options_, kPromiseFiles[copy]));
-    if (running_ || !TRY(wal_.give_up_reserve(task, bytes.size())))
+    if (running_ || !TRY(wal_.files().give_up_reserve(task, bytes.size())))
       TRY(await_space(task, written.error()));
   }
 }
@@ -228,7 +229,7 @@ Result<> Promises::write_copy(Task& task, size_t copy, uint32_t at, std::string_
 // A start and a stop do not wait for space.
 Result<> Promises::await_space(Task& task, const Error& full) {
   if (closing_ || !running_) return std::unexpected(full);
-  wal_.note_disk_full(full);
+  wal_.files().note_disk_full(full);
   return runtime_.sleep_for(task, options_.full_disk_retry);
 }
 

@@ -8,6 +8,7 @@
 #include "storage/promises.h"
 #include "storage/recovery/recovery.h"
 #include "storage/segment/reclaimer.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 namespace {
@@ -154,7 +155,7 @@ void Store::on_synced() { promises_->on_synced(); }
 void Store::on_durable(WalSequence sequence) {
   cache_->evict();
   if (checkpointer_->wants_unlink() || checkpointer_->holds_too_many() ||
-      checkpointer_->is_start_long() || wal_->discarded_segments() > 0)
+      checkpointer_->is_start_long() || wal_->files().discarded() > 0)
     checkpointer_->poke();
   if (durable_hook_) durable_hook_(sequence);
 }
@@ -165,7 +166,7 @@ Wal::Listener::Pace Store::pace() const {
   // Throttle, so that the write-ahead backlog cannot fill the disk. Allow one extra segment for a
   // release in progress.
   constexpr Duration kWaitWhileLong = 200_ms;
-  if (wal_->segments_held() > checkpointer_->segments_max() + 1)
+  if (wal_->files().held().size() > checkpointer_->segments_max() + 1)
     return {kWaitWhileLong, options_.wal_segment_bytes / 8};
   constexpr Duration kWaitForFlush = 20_ms;
   // A start verifies all that went to data files since the last checkpoint.

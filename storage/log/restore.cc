@@ -3,6 +3,7 @@
 #include "storage/log/log.h"
 #include "storage/promise_format.h"
 #include "storage/store.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 
 namespace taffrail {
@@ -49,7 +50,7 @@ Result<> Log::restore_to_segments(Task& task, bool damaged) {
     const Result<> flushed = flush_chunk(task, last_.index);
     // The reserve is kept for rewriting these entries, which a chunk makes needless.
     if (!flushed && flushed.error().code == Errc::kNoSpace &&
-        TRY(store_.wal().give_up_reserve(task, 64_KiB)))
+        TRY(store_.wal().files().give_up_reserve(task, 64_KiB)))
       continue;
     TRY(flushed);
     if (damaged) segments_.back()->add_hole_at(flushed_.last.index);

@@ -13,6 +13,7 @@
 #include "storage/compaction/compacted_file.h"
 #include "storage/notes.h"
 #include "storage/read_damaged.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 
 namespace taffrail {

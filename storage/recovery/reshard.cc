@@ -16,6 +16,7 @@
 #include "storage/recovery/merge_data.h"
 #include "storage/recovery/recovery.h"
 #include "storage/store.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 #include "storage/wal/wal.h"
 
@@ -206,7 +207,7 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
   size_t logs = 0;
   bool logs_lost = false;
   for (const auto& store : old_shards) {
-    first_segment = std::max(first_segment, store->wal().current_segment() + 1);
+    first_segment = std::max(first_segment, store->wal().files().current().number + 1);
     logs += store->logs().size();
     logs_lost = logs_lost || TRY(logs_were_lost(task, runtime.disk(), store->options().directory));
     for (const Damage& damage : store->recovery().damage)

@@ -1,5 +1,5 @@
-// The files of the write-ahead log: creating, growing and reusing them, and the space that is
-// reserved for the next start.
+#include "storage/wal/files.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -8,11 +8,11 @@
 #include "base/check.h"
 #include "storage/recovery/recovery.h"
 #include "storage/wal/format.h"
-#include "storage/wal/wal.h"
 
 namespace taffrail {
 namespace {
 
+const NoteKind kNoteDiskFull("wal.disk_full");
 const NoteKind kNoteWalReuse("wal.reuse");
 const NoteKind kNoteWalGrow("wal.grow");
 const NoteKind kNoteWalPublish("wal.publish");
@@ -91,23 +91,19 @@ Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options) {
   return {};
 }
 
-Result<> Wal::start(Task& task) {
-  CHECK(!started_ && files_.empty(), "a log starts once");
+Result<> WalFiles::make_first(Task& task) {
+  CHECK(files_.empty(), "a log starts once");
   Result<std::shared_ptr<WalFile>> first = make_file(task, options_.wal_first_segment_bytes);
   while (
       !first && first.error().code == Errc::kNoSpace &&
       TRY(take_from_reserve(task, runtime_.disk(), directory_, options_.wal_first_segment_bytes)))
     first = make_file(task, options_.wal_first_segment_bytes);
   files_.push_back(TRY(std::move(first)));
-  started_ = true;
-  runtime_.spawn(scope_, "storage/wal", [this](Task& t) { run_writer(t); });
   return {};
 }
 
-Result<> Wal::publish(Task& task, WalSequence floor) {
+Result<> WalFiles::publish(Task& task) {
   CHECK(!published_ && files_.size() == 1, "a log is published once, in one segment");
-  // This marks even an empty log, so that it is not mistaken for a lost one.
-  TRY(release_below(task, floor));
   WalFile& file = *files_.front();
   const uint64_t first = wal_round_up(options_.wal_first_segment_bytes);
   if (file.capacity < file.end + first / 2) {
@@ -133,17 +129,108 @@ Result<> Wal::publish(Task& task, WalSequence floor) {
   TRY(runtime_.disk().sync_directory(task, directory_ + "/wal"));
   file.path = path;
   published_ = true;
-  runtime_.spawn(scope_, "storage/wal-prepare", [this](Task& t) { run_preparer(t); });
   return {};
 }
 
-Result<bool> Wal::give_up_reserve(Task& task, ByteCount bytes) {
+Result<bool> WalFiles::give_up_reserve(Task& task, ByteCount bytes) {
   reserve_ = 0;
   return take_from_reserve(task, runtime_.disk(), directory_, bytes);
 }
 
+Result<const WalFile*> WalFiles::make_room(Task& task, uint64_t size) {
+  const auto fits = [size](const WalFile& file) {
+    // A group larger than a whole segment has one to itself, which then grows. After each there is
+    // space for the last mark.
+    return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
+  };
+  if (!published_ || (fits(current()) && !leaves_segment())) {
+    TRY(make_space(task, current(), size + kWalBlock));
+    return nullptr;
+  }
+  while (!spare_) {
+    prepare_.notify_one();
+    if (TRY(grow_without_spare(task, size + kWalBlock))) return nullptr;
+    if (spare_) break;
+    if (closing_ && disk_full_)
+      return fail(Errc::kNoSpace, "no space for the next write-ahead file");
+    if (failed_) return std::unexpected(*failed_);
+    ++stats_.spare_waits;
+    starved_ = true;
+    prepare_.notify_one();
+    const Result<> woken = prepared_.wait(task);
+    starved_ = false;
+    TRY(woken);
+    if (failed_) return std::unexpected(*failed_);
+  }
+  return spare_.get();
+}
+
+Result<> WalFiles::roll(Task& task, uint64_t size) {
+  CHECK(spare_ && spare_->number > current().number,
+        "files are used in the order of their numbers");
+  files_.push_back(std::move(spare_));
+  prepare_.notify_one();
+  return make_space(task, current(), size + kWalBlock);
+}
+
+void WalFiles::retire(size_t count) {
+  CHECK(count < files_.size(), "the current file stays");
+  for (; count > 0; --count) {
+    retired_.push_back(std::move(files_.front()));
+    files_.pop_front();
+  }
+  prepare_.notify_one();
+}
+
+void WalFiles::discard() {
+  // A recycled spare is written to in its turn, so that the numbers have no gap.
+  const bool spare_is_blank = spare_ && !spare_->recycled;
+  discarded_below_ = spare_is_blank ? spare_->number : next_segment_;
+  writer_.notify_one();
+  prepare_.notify_one();
+}
+
+// Without a spare the log stays where it is, so that a full disk does not stop it.
+bool WalFiles::leaves_segment() const {
+  return spare_ && !closing_ && current().number < discarded_below_;
+}
+
+size_t WalFiles::discarded() const {
+  if (current().number < discarded_below_) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      files_, [this](const auto& file) { return file->number < discarded_below_; }));
+}
+
+void WalFiles::note_disk_full(const Error& error) {
+  if (std::exchange(disk_full_, true)) return;
+  runtime_.note(kNoteDiskFull, [&](Note& note) {
+    note.says("finds the disk of {} full: {}", directory_, error.text());
+  });
+  runtime_.log().error("storage",
+                       "{}: the disk is full; new records are refused until space is freed: {}",
+                       directory_, error.text());
+  prepare_.notify_one();  // The preparer detects when space is back.
+}
+
+void WalFiles::set_in_flight(bool in_flight) {
+  CHECK(in_flight != in_flight_, "W2 one group at a time");
+  in_flight_ = in_flight;
+}
+
+void WalFiles::on_closing() {
+  closing_ = true;
+  prepare_.notify_all();
+  prepared_.notify_all();
+}
+
+void WalFiles::on_failed(const Error& error) {
+  failed_ = error;
+  prepared_.notify_all();
+  prepare_.notify_all();
+}
+
 // Makes sure that `size` bytes fit after the file's end, and waits for disk space if it must.
-Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
+Result<> WalFiles::make_space(Task& task, WalFile& file, uint64_t size) {
   while (file.end + size > std::max(file.capacity, file.grown_to)) {
     // No start looks at a file that is not published, so it needs no blank sectors.
     const Result<> made =
@@ -159,8 +246,8 @@ Result<> Wal::make_space(Task& task, WalFile& file, uint64_t size) {
 
 // Makes `size` more bytes fit into the current file, which is full while the spare is not ready.
 // Returns false if the disk has no space for that, or if the file has grown too much.
-Result<bool> Wal::grow_without_spare(Task& task, uint64_t size) {
-  WalFile& file = *files_.back();
+Result<bool> WalFiles::grow_without_spare(Task& task, uint64_t size) {
+  WalFile& file = current();
   if (file.end + size <= file.grown_to) return true;
   if (disk_full_) return false;
   // The preparer may be stuck, for example without a file descriptor. It then does not enlarge the
@@ -176,7 +263,7 @@ Result<bool> Wal::grow_without_spare(Task& task, uint64_t size) {
 
 // W5: the new sectors are blank, durably, before a group is written to them. The write of a group
 // makes only its own bytes durable, so the sync here is needed.
-Result<> Wal::grow(Task& task, WalFile& file, uint64_t to) {
+Result<> WalFiles::grow(Task& task, WalFile& file, uint64_t to) {
   const uint64_t from = std::max(file.capacity, file.grown_to);
   runtime_.note(kNoteWalGrow, [&](Note& note) {
     note.says("extends {} from {} to {} bytes", file.path, from, to)
@@ -196,46 +283,45 @@ Result<> Wal::grow(Task& task, WalFile& file, uint64_t to) {
 // double the writes. The checkpointer releases in bursts, so keep a few and remove the rest.
 constexpr size_t kFilesPerKept = 2;
 
-bool Wal::keeps_retired() const {
+bool WalFiles::keeps_retired() const {
   if (!retired_.empty() && retired_.front()->number < discarded_below_) return false;
   return files_.size() + retired_.size() <= kFilesPerKept * options_.wal_segments_kept;
 }
 
-bool Wal::is_prepared() const {
+bool WalFiles::is_prepared() const {
   return !disk_full_ && (spare_ || awaits_release()) && reserve_ >= reserve_wanted() &&
          (retired_.empty() || keeps_retired());
 }
 
 // A file that is about to be released saves filling a new one. The wait for it ends when the
 // current file is half full.
-bool Wal::awaits_release() const {
-  const WalFile& current = *files_.back();
-  return retired_.empty() && current.end <= current.capacity / 2 && !starved_ &&
-         current.number >= discarded_below_ && listener_.releases_soon();
+bool WalFiles::awaits_release() const {
+  return retired_.empty() && current().end <= current().capacity / 2 && !starved_ &&
+         current().number >= discarded_below_ && listener_.releases_soon();
 }
 
 // Every byte of a new file is written once more than the log needs, so files stay small while two
 // of them are enough.
-ByteCount Wal::spare_bytes() const {
+ByteCount WalFiles::spare_bytes() const {
   ByteCount size = options_.wal_small_segment_bytes;
-  while (size < files_.back()->capacity) size *= 2;
+  while (size < current().capacity) size *= 2;
   return std::min(files_.size() > 2 ? 2 * size : size, options_.wal_segment_bytes);
 }
 
 // Called after each group. The spare is filled four times as fast as the current file, so that it
 // is ready in time.
-void Wal::allow_filling(ByteCount group_bytes) {
+void WalFiles::allow_filling(ByteCount group_bytes) {
   constexpr ByteCount kLeast = 32_KiB;
   last_group_at_ = runtime_.now();
   if (spare_) return;
   fill_allowance_ = std::max(fill_allowance_ + 4 * group_bytes, kLeast);
   may_fill_.notify_one();
-  if (files_.back()->end > files_.back()->capacity / 2) prepare_.notify_one();
+  if (current().end > current().capacity / 2) prepare_.notify_one();
 }
 
 // A sync also waits for the blank sectors that the disk has received, so they are written in small
 // pieces between groups. Returns the size of the next piece, at least a page.
-Result<ByteCount> Wal::await_turn_to_fill(Task& task) {
+Result<ByteCount> WalFiles::await_turn_to_fill(Task& task) {
   constexpr Duration kIdleAfter = 2_ms;
   constexpr Duration kWaitMax = 100_ms;
   const Instant latest = runtime_.now() + kWaitMax;
@@ -249,29 +335,30 @@ Result<ByteCount> Wal::await_turn_to_fill(Task& task) {
   return piece;
 }
 
-void Wal::run_preparer(Task& task) {
+Result<> WalFiles::run_preparer(Task& task) {
   // Delay the first spare: filling it would queue ahead of the first records. The writer wakes us
   // early if the first segment gets half full.
   (void)prepare_.wait(task, runtime_.now() + kFirstSpareAfter);
   while (!failed_ && !task.cancelled()) {
     if (is_prepared()) {
-      if (!prepare_.wait(task)) return;
+      if (!prepare_.wait(task)) break;
       continue;
     }
     const Result<> prepared = prepare(task);
-    if (leaves_segment()) work_.notify_one();
+    if (leaves_segment()) writer_.notify_one();
     if (prepared) continue;
-    if (prepared.error().code == Errc::kCancelled) return;
-    if (prepared.error().code != Errc::kNoSpace) return fail_for_good(prepared.error());
+    if (prepared.error().code == Errc::kCancelled) break;
+    if (prepared.error().code != Errc::kNoSpace) return prepared;
     // Nothing is lost: appends queue up, and callers that see disk_full() refuse more.
     note_disk_full(prepared.error());
     if (closing_) prepared_.notify_all();  // Closing does not wait for space.
-    if (!runtime_.sleep_for(task, options_.full_disk_retry)) return;
+    if (!runtime_.sleep_for(task, options_.full_disk_retry)) break;
   }
+  return {};
 }
 
 // One thing at a time, what matters most first.
-Result<> Wal::prepare(Task& task) {
+Result<> WalFiles::prepare(Task& task) {
   if (!retired_.empty() && (!spare_ || disk_full_ || !keeps_retired())) return reuse_retired(task);
   if (starved_ && !spare_) return make_spare(task);
   if (reserve_ < reserve_wanted()) return make_reserve(task);
@@ -279,11 +366,13 @@ Result<> Wal::prepare(Task& task) {
   if (!disk_full_) return {};
   if (TRY(free_for_us(task)) == 0)
     return fail(Errc::kNoSpace, "the remaining space is reserved for segments and for deletions");
-  note_space();
+  disk_full_ = false;
+  runtime_.log().info("storage", "{}: there is space again, and new records are accepted",
+                      directory_);
   return {};
 }
 
-Result<> Wal::reuse_retired(Task& task) {
+Result<> WalFiles::reuse_retired(Task& task) {
   CHECK(!retired_.empty(), "a segment was released");
   const std::shared_ptr<WalFile> old = std::move(retired_.front());
   retired_.pop_front();
@@ -310,7 +399,7 @@ Result<> Wal::reuse_retired(Task& task) {
 
 // How much the log may take. It leaves some to others, and to segments of logs: retention and
 // deletions, which give space back, need a little first.
-Result<ByteCount> Wal::free_for_us(Task& task) {
+Result<ByteCount> WalFiles::free_for_us(Task& task) {
   const ByteCount margin = options_.wal_segment_bytes / 4;
   const Result<DiskSpace> space = runtime_.disk().space(task);
   if (!space && space.error().code == Errc::kCancelled) return std::unexpected(space.error());
@@ -320,18 +409,17 @@ Result<ByteCount> Wal::free_for_us(Task& task) {
 
 // A restart rewrites all unflushed entries. The reserve covers the current entries, and those that
 // may arrive before the next call.
-ByteCount Wal::reserve_wanted() const {
+ByteCount WalFiles::reserve_wanted() const {
   // A smaller step keeps an empty node small. It is enough only if the rest of the file is smaller.
   const ByteCount small =
       std::min(4 * options_.wal_first_segment_bytes, options_.wal_segment_bytes);
-  const WalFile& current = *files_.back();
-  const bool begins = files_.size() == 1 && current.capacity <= current.end + small / 2;
+  const bool begins = files_.size() == 1 && current().capacity <= current().end + small / 2;
   const ByteCount step = begins ? small : options_.wal_segment_bytes;
   const ByteCount grain = step / 4;
   return (listener_.unflushed_bytes() + step + grain) / grain * grain;
 }
 
-Result<> Wal::make_reserve(Task& task) {
+Result<> WalFiles::make_reserve(Task& task) {
   const ByteCount wanted = reserve_wanted();
   const auto file =
       TRY(runtime_.disk().open(task, reserve_path(directory_), OpenMode::kOpenOrCreate));
@@ -349,7 +437,7 @@ Result<> Wal::make_reserve(Task& task) {
 }
 
 // Makes a small segment if space is short: the writes that wait for it may free space.
-Result<> Wal::make_spare(Task& task) {
+Result<> WalFiles::make_spare(Task& task) {
   CHECK(spare_ == nullptr, "one spare segment at a time");
   const ByteCount free = TRY(free_for_us(task));
   ByteCount size = spare_bytes();
@@ -366,7 +454,7 @@ Result<> Wal::make_spare(Task& task) {
   return {};
 }
 
-Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) {
+Result<std::shared_ptr<WalFile>> WalFiles::make_file(Task& task, ByteCount capacity) {
   auto made = std::make_shared<WalFile>();
   made->number = next_segment_;
   made->path = published_ ? wal_segment_path(directory_, made->number)
@@ -385,7 +473,7 @@ Result<std::shared_ptr<WalFile>> Wal::make_file(Task& task, ByteCount capacity) 
   return made;
 }
 
-Result<> Wal::fill_file(Task& task, WalFile& file) {
+Result<> WalFiles::fill_file(Task& task, WalFile& file) {
   // Allocating first detects a full disk before any write.
   TRY(file.file->allocate(task, file.capacity));
   // Blank sectors are written (W5). That also saves the file system a journal entry for each block
@@ -409,7 +497,7 @@ Result<> Wal::fill_file(Task& task, WalFile& file) {
 
 // The old content stays where it is: its headers and frames carry the old number, and so do its
 // stamps.
-Result<std::shared_ptr<WalFile>> Wal::recycle(Task& task, std::shared_ptr<WalFile> old) {
+Result<std::shared_ptr<WalFile>> WalFiles::recycle(Task& task, std::shared_ptr<WalFile> old) {
   CHECK(old->number < files_.front()->number, "only a released segment is written again");
   const uint64_t number = next_segment_++;
   const std::string path = wal_segment_path(directory_, number);

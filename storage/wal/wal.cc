@@ -10,6 +10,7 @@
 #include "runtime/entropy.h"
 #include "storage/notes.h"
 #include "storage/read_damaged.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 
 namespace taffrail {
@@ -19,7 +20,6 @@ const NoteKind kNoteWalWrite("wal.write");
 const NoteKind kNoteWalSync("wal.sync");
 const NoteKind kNoteWalRoll("wal.roll");
 const NoteKind kNoteWalRelease("wal.release");
-const NoteKind kNoteDiskFull("wal.disk_full");
 const NoteKind kNoteWalFail("wal.fail");
 
 // Groups without frames are closing marks, which an idle log also writes.
@@ -46,14 +46,31 @@ Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalS
       options_(options),
       listener_(listener),
       data_(data),
-      directory_(options.directory),
       seal_(std::max<uint16_t>(ByteReader(as_bytes(runtime.entropy().bytes(2))).u16(), 1)),
       next_(next),
       written_(next),
       durable_(next - 1),
-      next_segment_(next_segment) {}
+      files_(std::make_unique<WalFiles>(runtime, options, listener, work_, stats_, next_segment)) {}
 
 Wal::~Wal() = default;
+
+Result<> Wal::start(Task& task) {
+  TRY(files_->make_first(task));
+  runtime_.spawn(scope_, "storage/wal", [this](Task& t) { run_writer(t); });
+  return {};
+}
+
+Result<> Wal::publish(Task& task, WalSequence floor) {
+  // This marks even an empty log, so that it is not mistaken for a lost one.
+  TRY(release_below(task, floor));
+  TRY(files_->publish(task));
+  runtime_.spawn(scope_, "storage/wal-prepare", [this](Task& t) {
+    if (const Result<> ran = files_->run_preparer(t); !ran) fail_for_good(ran.error());
+  });
+  return {};
+}
+
+bool Wal::disk_full() const { return files_->disk_full(); }
 
 WalSequence Wal::append(std::span<WalFrame> frames) {
   for (WalFrame& frame : frames) {
@@ -70,12 +87,14 @@ WalSequence Wal::append(std::span<WalFrame> frames) {
 
 Result<> Wal::wait_durable(Task& task, WalSequence sequence) {
   CHECK(sequence < next_, "only what was queued can become durable");
-  while (durable_ < sequence) {
-    if (failed_) return std::unexpected(*failed_);
-    if (writer_ended_) return fail(Errc::kClosed, "the write-ahead log was closed");
-    TRY(done_.wait(task));
-  }
+  while (durable_ < sequence) TRY(await_progress(task));
   return {};
+}
+
+Result<> Wal::await_progress(Task& task) {
+  if (failed_) return std::unexpected(*failed_);
+  if (writer_ended_) return fail(Errc::kClosed, "the write-ahead log was closed");
+  return done_.wait(task);
 }
 
 void Wal::withhold_from(WalSequence sequence) {
@@ -94,7 +113,7 @@ void Wal::report_durable() {
 
 void Wal::run_writer(Task& task) {
   while (!failed_) {
-    if (leaves_segment()) mark_wanted_ = true;
+    if (files_->leaves_segment()) mark_wanted_ = true;
     if (diverted_ > 0 && ready_ == 0 && !mark_wanted_) {
       if (!work_.wait(task)) break;
       continue;
@@ -126,7 +145,8 @@ void Wal::run_writer(Task& task) {
     // if it rots.
     idle_ = mark_wanted_ = queue_.empty();
   }
-  end_writer();
+  writer_ended_ = true;
+  done_.notify_all();
 }
 
 // A group costs as much processor time as a dozen requests. So a busy loop first finishes what it
@@ -191,11 +211,6 @@ ByteCount Wal::keep_pace(Task& task) {
   }
 }
 
-void Wal::end_writer() {
-  writer_ended_ = true;
-  done_.notify_all();
-}
-
 // Writes one group: what was queued for any log of this shard while the last group was syncing.
 // Until the sync returns, a crash may keep any subset of its sectors, each whole or torn. What
 // makes that harmless:
@@ -210,7 +225,6 @@ void Wal::end_writer() {
 //   W5  Every sector has a good stamp before a group is written to it. After each group lies a
 //       blank one, written with it. Where that is still blank, no later sync ever ended.
 Result<> Wal::write_group(Task& task, ByteCount most) {
-  CHECK(!in_flight_, "W2 one group at a time");
   // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
   std::vector<WalFrame> frames;
   frames.reserve(ready_);
@@ -277,12 +291,12 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   const ByteView parts[] = {sectors.view()};
 
   note_group(runtime_, kNoteWalWrite, "writes to", *file, header, frames);
-  in_flight_ = true;
+  files_->set_in_flight(true);
   began_ = runtime_.now();
   const Result<> written = write_durably(task, *file, header.position, parts);
   if (written)
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
-  in_flight_ = false;
+  files_->set_in_flight(false);
   if (began_ != Instant::never()) {
     const Duration taken = runtime_.now() - std::exchange(began_, Instant::never());
     note_time(taken);
@@ -293,7 +307,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
 
   if (file->first == WalSequence()) file->first = header.first;
   file->end = end;
-  allow_filling(header.extent());
+  files_->allow_filling(header.extent());
   written_ = header.next;
   floor_durable_ = header.floor;
   marked_ = frames.empty();
@@ -319,53 +333,23 @@ Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
     const Result<> written = file.file->write_and_sync(task, at, parts);
     if (written || written.error().code != Errc::kNoSpace || closing_) return written;
     began_ = Instant::never();  // The disk is not slow, but full.
-    note_disk_full(written.error());
+    files_->note_disk_full(written.error());
     TRY(runtime_.sleep_for(task, options_.full_disk_retry));
   }
 }
 
 Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
-  const auto fits = [size](const WalFile& file) {
-    // A group larger than a whole segment has one to itself, which then grows. After each there is
-    // space for the last mark.
-    return file.end + size + kWalBlock <= file.capacity || file.end == kWalBlock;
-  };
-  if (!published_ || (fits(*files_.back()) && !leaves_segment())) {
-    TRY(make_space(task, *files_.back(), size + kWalBlock));
-    return files_.back();
-  }
-  while (!spare_) {
-    prepare_.notify_one();
-    if (TRY(grow_without_spare(task, size + kWalBlock))) return files_.back();
-    if (spare_) break;
-    if (closing_ && disk_full_)
-      return fail(Errc::kNoSpace, "no space for the next write-ahead file");
-    if (failed_) return std::unexpected(*failed_);
-    ++stats_.spare_waits;
-    starved_ = true;
-    prepare_.notify_one();
-    const Result<> woken = prepared_.wait(task);
-    starved_ = false;
-    TRY(woken);
-    if (failed_) return std::unexpected(*failed_);
-  }
-  TRY(roll(task));
-  TRY(make_space(task, *files_.back(), size + kWalBlock));
-  return files_.back();
-}
-
-Result<> Wal::roll(Task& task) {
+  const WalFile* next = TRY(files_->make_room(task, size));
+  if (next == nullptr) return files_->held().back();
+  WalFile& full = files_->current();
   runtime_.note(kNoteWalRoll, [&](Note& note) {
-    const WalFile& full = *files_.back();
-    note.says("closes {} at byte {}, and continues in {}", full.path, full.end, spare_->path)
+    note.says("closes {} at byte {}, and continues in {}", full.path, full.end, next->path)
         .about(subject::file(full.path))
-        .about(subject::file(spare_->path));
+        .about(subject::file(next->path));
   });
-  TRY(hand_over(task, *files_.back(), spare_->number));
-  files_.push_back(std::move(spare_));
-  spare_.reset();
-  prepare_.notify_one();
-  return {};
+  TRY(hand_over(task, full, next->number));
+  TRY(files_->roll(task, size));
+  return files_->held().back();
 }
 
 // Records the next segment's number in the full one, before anything in the next is acknowledged.
@@ -398,38 +382,20 @@ void Wal::note_time(Duration taken) {
     runtime_.log().warn(
         "storage",
         "{}: the disk took {} ms to sync a write; transferring leaderships to other brokers",
-        directory_, taken.ms());
+        options_.directory, taken.ms());
   if (taken * 2 < options_.slow_disk_after) slow_ = false;
-}
-
-void Wal::note_disk_full(const Error& error) {
-  if (std::exchange(disk_full_, true)) return;
-  runtime_.note(kNoteDiskFull, [&](Note& note) {
-    note.says("finds the disk of {} full: {}", directory_, error.text());
-  });
-  runtime_.log().error("storage",
-                       "{}: the disk is full; new records are refused until space is freed: {}",
-                       directory_, error.text());
-  prepare_.notify_one();  // The preparer detects when space is back.
-}
-
-void Wal::note_space() {
-  if (std::exchange(disk_full_, false))
-    runtime_.log().info("storage", "{}: there is space again, and new records are accepted",
-                        directory_);
 }
 
 void Wal::fail_for_good(Error error) {
   if (failed_) return;
   failed_ = std::move(error);
   runtime_.note(kNoteWalFail, [&](Note& note) {
-    note.says("stops writing to {}: {}", directory_, failed_->text());
-    if (!files_.empty()) note.about(subject::file(files_.back()->path));
+    note.says("stops writing to {}: {}", options_.directory, failed_->text());
+    if (!files_->held().empty()) note.about(subject::file(files_->held().back()->path));
   });
   done_.notify_all();
-  prepared_.notify_all();
   work_.notify_all();
-  prepare_.notify_all();
+  files_->on_failed(*failed_);
   listener_.on_failed(*failed_);
 }
 
@@ -440,7 +406,7 @@ Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& 
   // Held by value: while this fiber reads, the segment may be released, but then it is not
   // recycled.
   std::shared_ptr<WalFile> file;
-  for (const auto& held : files_)
+  for (const auto& held : files_->held())
     if (held->number == at.segment) file = held;
   if (!file)
     return fail(Errc::kNotFound, fmt::format("write-ahead segment {} was released", at.segment));
@@ -458,16 +424,17 @@ Result<Slice> Wal::read_payload(Task& task, WalPosition at, const PartitionKey& 
   return bytes.sub(kWalFrameHeaderSize, size);
 }
 
-uint64_t Wal::oldest_segment() const { return files_.front()->number; }
-uint64_t Wal::current_segment() const { return files_.back()->number; }
+Wal::Oldest Wal::written() const {
+  return {{files_->current().number, files_->current().end}, written_};
+}
 
 Wal::Oldest Wal::oldest(size_t count) const {
-  Oldest out{{files_.front()->number + 1, 0}, floor_, 0};
-  for (size_t i = 0; i + 1 < files_.size() && i < count; ++i) {
-    const WalFile& next = *files_[i + 1];
-    out = {{files_[i]->number + 1, 0},
+  Oldest out{{files_->held().front()->number + 1, 0}, floor_, 0};
+  for (size_t i = 0; i + 1 < files_->held().size() && i < count; ++i) {
+    const WalFile& next = *files_->held()[i + 1];
+    out = {{files_->held()[i]->number + 1, 0},
            next.first == WalSequence() ? written_ : next.first,
-           out.bytes + files_[i]->end};
+           out.bytes + files_->held()[i]->end};
   }
   return out;
 }
@@ -478,42 +445,18 @@ Result<> Wal::release_below(Task& task, WalSequence floor) {
   // The new floor has to be durable before a file goes: recovery would miss what lay in it.
   mark_wanted_ = true;
   work_.notify_one();
-  while (floor_durable_ < floor) {
-    if (failed_) return std::unexpected(*failed_);
-    if (writer_ended_) return fail(Errc::kClosed, "the write-ahead log was closed");
-    TRY(done_.wait(task));
-  }
-  while (files_.size() > 1 && oldest(1).floor <= floor_durable_) {
+  while (floor_durable_ < floor) TRY(await_progress(task));
+  size_t dead = 0;
+  for (; dead + 1 < files_->held().size() && oldest(dead + 1).floor <= floor_durable_; ++dead) {
     runtime_.note(kNoteWalRelease, [&](Note& note) {
-      const std::string& path = files_.front()->path;
+      const std::string& path = files_->held()[dead]->path;
       note.says("releases {}, because the frames below {} are durably marked as dead", path,
                 floor_durable_.value)
           .about(subject::file(path));
     });
-    retired_.push_back(std::move(files_.front()));
-    files_.pop_front();
   }
-  prepare_.notify_one();
+  files_->retire(dead);
   return {};
-}
-
-void Wal::discard_files() {
-  // A recycled spare is written to in its turn, so that the numbers have no gap.
-  const bool spare_is_blank = spare_ && !spare_->recycled;
-  discarded_below_ = spare_is_blank ? spare_->number : next_segment_;
-  work_.notify_one();
-  prepare_.notify_one();
-}
-
-// Without a spare the log stays where it is, so that a full disk does not stop it.
-bool Wal::leaves_segment() const {
-  return spare_ && !closing_ && current_segment() < discarded_below_;
-}
-
-size_t Wal::discarded_segments() const {
-  if (current_segment() < discarded_below_) return 0;
-  return static_cast<size_t>(std::ranges::count_if(
-      files_, [this](const auto& file) { return file->number < discarded_below_; }));
 }
 
 void Wal::set_erasable(const PartitionKey& key, bool erasable) {
@@ -524,11 +467,10 @@ void Wal::set_erasable(const PartitionKey& key, bool erasable) {
 }
 
 void Wal::close(Task& task) {
-  if (!started_) return;
+  if (files_->held().empty()) return;
   closing_ = true;
   work_.notify_all();
-  prepare_.notify_all();
-  prepared_.notify_all();
+  files_->on_closing();
   while (!writer_ended_ && !failed_) {
     // Even a caller that was cancelled waits for the last group: its buffers are in use.
     done_.wait_through(task);

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -19,12 +18,14 @@
 #include "base/units.h"
 #include "runtime/runtime.h"
 #include "runtime/sync.h"
-#include "storage/segment/data_format.h"
 #include "storage/types.h"
 
 namespace taffrail {
 
 class DataFiles;
+class WalFiles;
+struct DataPlace;
+struct WalFile;
 
 enum class FrameKind : uint8_t {
   kEntry = 1,      ///< An entry of a log: appended, or copied forward under its original sequence.
@@ -56,18 +57,6 @@ struct WalFrame {
   }
   /// Makes an entry's frame name its batch instead of holding it.
   void refer_to(const DataPlace& place);
-};
-
-/// One file of the write-ahead log. Readers hold a reference: a segment in use is not recycled.
-struct WalFile {
-  uint64_t number = 0;
-  std::string path;
-  std::unique_ptr<File> file;
-  uint64_t capacity = 0;  ///< Bytes that were written once and may be overwritten cheaply.
-  uint64_t grown_to = 0;  ///< The same for a file that grew beyond the capacity in its header.
-  uint64_t end = 0;       ///< Where the next group goes.
-  WalSequence first;      ///< Sequence of its first group; 0 while it has none.
-  bool recycled = false;  ///< Behind `end` lies what it held under an earlier number.
 };
 
 /// Exact costs, for tests that count instead of measuring.
@@ -157,13 +146,7 @@ class Wal {
   /// There is no space for the next segment, so appends may wait long. Callers refuse what work
   /// they can, which leaves the current segment for terms, votes and the retention that frees
   /// space. Clears by itself.
-  bool disk_full() const { return disk_full_; }
-  /// Reports that another writer found this disk full. disk_full() holds until the write-ahead log
-  /// has all the space it needs.
-  void note_disk_full(const Error& error);
-  /// Frees up to `bytes` of the space that is kept for a start. False if there is none. Errors:
-  /// kIo.
-  Result<bool> give_up_reserve(Task& task, ByteCount bytes);
+  bool disk_full() const;
   /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
   /// already. Ends with the first group that takes less than half of that.
   bool slow() const {
@@ -187,14 +170,9 @@ class Wal {
   Result<Slice> read_payload(Task& task, WalPosition at, const PartitionKey& key, LogIndex index,
                              WalSequence original, uint32_t size, uint32_t crc);
 
-  /// Number of the oldest segment that is held, and of the one that is written to.
-  uint64_t oldest_segment() const;
-  uint64_t current_segment() const;
+  WalFiles& files() const { return *files_; }
   /// Nothing was written for a while, but a closing mark.
   bool is_idle() const { return idle_; }
-  /// The size that a file must have to become the next spare.
-  ByteCount spare_bytes() const;
-  size_t segments_held() const { return files_.size(); }
   /// The oldest segments, `count` of them, but never the one that is written to.
   struct Oldest {
     WalPosition end;      ///< Their frames lie before this.
@@ -203,7 +181,7 @@ class Wal {
   };
   Oldest oldest(size_t count) const;
   /// All that is written so far, as if a segment ended here.
-  Oldest written() const { return {{current_segment(), files_.back()->end}, written_}; }
+  Oldest written() const;
   /// The frames that a start would replay.
   uint64_t frames_held() const { return written_.value - floor_.value; }
 
@@ -212,11 +190,6 @@ class Wal {
   /// elsewhere.
   Result<> release_below(Task& task, WalSequence floor);
 
-  /// Gives up every file that holds bytes written so far. Writing moves to a new file as soon as
-  /// one is ready, and the old ones are removed, not recycled, when they are released.
-  void discard_files();
-  /// How many of those files wait to be released; 0 while one of them is still written to.
-  size_t discarded_segments() const;
   /// Whether the batches of this log stay out of data files, where they would share pages with
   /// those of other logs and could not be removed on their own.
   void set_erasable(const PartitionKey& key, bool erasable);
@@ -232,7 +205,6 @@ class Wal {
 
  private:
   void run_writer(Task& task);
-  void run_preparer(Task& task);
   Result<> write_group(Task& task, ByteCount most);
   ByteCount keep_pace(Task& task);
   void gather(Task& task);
@@ -241,37 +213,16 @@ class Wal {
   void divert_runs();
   void write_runs(Task& task, const std::vector<WalFrame*>& frames);
   Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
-  Result<> roll(Task& task);
-  Result<bool> grow_without_spare(Task& task, uint64_t size);
-  Result<> grow(Task& task, WalFile& file, uint64_t to);
   Result<> write_durably(Task& task, WalFile& file, uint64_t at, std::span<const ByteView> parts);
-  Result<std::shared_ptr<WalFile>> make_file(Task& task, ByteCount capacity);
-  Result<> fill_file(Task& task, WalFile& file);
-  Result<ByteCount> await_turn_to_fill(Task& task);
-  void allow_filling(ByteCount group_bytes);
-  bool awaits_release() const;
-  Result<std::shared_ptr<WalFile>> recycle(Task& task, std::shared_ptr<WalFile> old);
-  bool leaves_segment() const;
-  bool keeps_retired() const;
-  bool is_prepared() const;
-  ByteCount reserve_wanted() const;
-  Result<> prepare(Task& task);
-  Result<> reuse_retired(Task& task);
-  Result<> make_reserve(Task& task);
-  Result<> make_spare(Task& task);
-  Result<ByteCount> free_for_us(Task& task);
-  Result<> make_space(Task& task, WalFile& file, uint64_t size);
   Result<> hand_over(Task& task, WalFile& full, uint64_t next);
   void report_durable();
   void note_time(Duration taken);
-  void note_space();
-  void end_writer();
+  Result<> await_progress(Task& task);
 
   Runtime& runtime_;
   const StoreOptions& options_;
   Listener& listener_;
   DataFiles* data_;
-  std::string directory_;
   uint16_t seal_;
 
   std::deque<WalFrame> queue_;
@@ -291,16 +242,11 @@ class Wal {
   WalSequence durable_;
   WalSequence withheld_ = kNothingWithheld;
   WalSequence floor_;
-  bool published_ = false;
-  bool in_flight_ = false;
-  bool started_ = false;
   bool writer_ended_ = false;
   bool mark_wanted_ = false;
   bool marked_ = true;  ///< Nothing was written since the last mark.
   bool idle_ = false;
   bool closing_ = false;
-  bool disk_full_ = false;
-  bool starved_ = false;  ///< The disk is full, and nothing can be written without a spare.
   bool releasing_ = false;
   bool slow_ = false;
   /// When the group in flight was handed to the disk; never(): there is none.
@@ -308,34 +254,17 @@ class Wal {
   WalSequence floor_durable_;
   std::optional<Error> failed_;
 
-  std::deque<std::shared_ptr<WalFile>> files_;    ///< Oldest first; the last is written to.
-  std::shared_ptr<WalFile> spare_;                ///< Prepared, for the next rotation.
-  std::deque<std::shared_ptr<WalFile>> retired_;  ///< Released; to be recycled or removed.
-  uint64_t next_segment_;
-  uint64_t discarded_below_ = 0;  ///< See discard_files().
   std::set<PartitionKey> erasable_;
-  /// Size of the file that keeps space for the next start, if it is as large as it was to be.
-  ByteCount reserve_ = 0;
-  /// How many bytes the preparer may write before it waits for the next group.
-  ByteCount fill_allowance_ = 0;
-  Instant last_group_at_;
   WalStats stats_;
 
-  WaitQueue may_fill_;  ///< The preparer waits for a group to end.
   WaitQueue work_;      ///< The writer waits for frames.
-  WaitQueue prepare_;   ///< The preparer waits for something to prepare.
-  WaitQueue prepared_;  ///< The writer waits for a spare.
   WaitQueue done_;      ///< Waiters for durability.
   WaitQueue moved_on_;  ///< The writer waits here for the checkpointer to catch up.
+  std::unique_ptr<WalFiles> files_;
   Scope scope_;
 };
 
 /// The path of segment `number` of the write-ahead log in `directory`.
 std::string wal_segment_path(std::string_view directory, uint64_t number);
-
-/// Call at start before any write. Removes files that an earlier start did not publish and, on a
-/// full disk, frees some of the reserve. On a small disk it lowers the segment size in `options`,
-/// to leave most space for records.
-Result<> make_space_for_start(Task& task, Disk& disk, StoreOptions& options);
 
 }  // namespace taffrail

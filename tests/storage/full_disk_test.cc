@@ -6,6 +6,7 @@
 #include "sim/world/world.h"
 #include "storage/store.h"
 #include "storage/support/test_world.h"
+#include "storage/wal/files.h"
 #include "storage/wal/format.h"
 
 namespace taffrail {
@@ -312,14 +313,14 @@ TEST(FullDisk, TheReserveCoversTheRestOfASmallFile) {
     ASSERT_TRUE(store.has_value()) << store.error().text();
     Wal& wal = (*store)->wal();
     Log* log = *(*store)->create_log(test_key(0));
-    while (wal.oldest_segment() == 1) {
+    while (wal.files().held().front()->number == 1) {
       ASSERT_TRUE(wal.wait_durable(task, append_batches(*log, Term(1), 1, 2000)));
       log->set_committed(log->last_index());
     }
     (void)runtime.sleep_for(task, 2_s);
-    ASSERT_EQ(wal.segments_held(), 1u);
-    ASSERT_TRUE(wal.give_up_reserve(task, 1_GiB));
-    wal.note_disk_full(fail(Errc::kNoSpace, "a deletion needed the reserve").error());
+    ASSERT_EQ(wal.files().held().size(), 1u);
+    ASSERT_TRUE(wal.files().give_up_reserve(task, 1_GiB));
+    wal.files().note_disk_full(fail(Errc::kNoSpace, "a deletion needed the reserve").error());
     (void)runtime.sleep_for(task, 2_s);
     ASSERT_FALSE(wal.disk_full());
     machine.disk().limit_space(0);
@@ -345,7 +346,7 @@ TEST(FullDisk, AStartReclaimsAHalfZeroedSegment) {
     ASSERT_TRUE(store.has_value()) << store.error().text();
     Log* log = *(*store)->create_log(test_key(0));
     ASSERT_TRUE((*store)->wal().wait_durable(task, append_batches(*log, Term(1), 10, 2000)));
-    const uint64_t next = (*store)->wal().current_segment() + 10;
+    const uint64_t next = (*store)->wal().files().current().number + 10;
     (*store)->close(task);
     Disk& disk = runtime.disk();
     (void)disk.remove(task, "shard-0/wal/reserve");

@@ -6,6 +6,7 @@
 
 #include "storage/log/tail_cache.h"
 #include "storage/support/test_world.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 namespace {
@@ -83,15 +84,15 @@ TEST(Store, TheWriteAheadLogWaitsForSegmentsThatAreBehind) {
   // Memory holds seven of them.
   EXPECT_GE(groups(20), 20_ms * 12);
   groups(70);
-  ASSERT_GT(world.store->wal().segments_held(), 5u);
+  ASSERT_GT(world.store->wal().files().held().size(), 5u);
   EXPECT_GE(groups(10), 200_ms * 10);
   world.disk.release_segments();
   world.pass(1_s);
-  for (int i = 0; i < 30 && world.store->wal().segments_held() > 4; ++i) {
+  for (int i = 0; i < 30 && world.store->wal().files().held().size() > 4; ++i) {
     EXPECT_LE(groups(1), 20_ms);
     world.pass(1_s);
   }
-  EXPECT_LE(world.store->wal().segments_held(), 4u);
+  EXPECT_LE(world.store->wal().files().held().size(), 4u);
 }
 
 // A follower that catches up is given more at a time than a segment holds, and each turn of the
@@ -113,13 +114,13 @@ TEST(Store, AWriteAheadLogThatIsTooLongGrowsSlowly) {
       log->set_committed(log->last_index());
       return world.runtime().now() - begin;
     };
-    while (wal.segments_held() < 8) write(1);
+    while (wal.files().held().size() < 8) write(1);
     EXPECT_GE(write(300), 10_s) << "an eighth of a segment at a time";
     EXPECT_LE(write(1), 200_ms) << "and what is small goes as before";
   }));
   world.disk.release_segments();
   world.pass(1_s);
-  EXPECT_LE(world.store->wal().segments_held(), 5u)
+  EXPECT_LE(world.store->wal().files().held().size(), 5u)
       << "all that is too much goes, not one with each group";
 }
 
@@ -137,7 +138,7 @@ TEST(Store, TheWriteAheadLogIsLetGoUnderLoad) {
       for (Log* log : logs) append_batches(*log, Term(1), 2, 1000);
       ASSERT_TRUE(world.store->wal().wait_durable(task, world.store->wal().last()));
       for (Log* log : logs) log->set_committed(log->last_index());
-      most = std::max(most, world.store->wal().segments_held());
+      most = std::max(most, world.store->wal().files().held().size());
     }
   }));
   // 83 were written.
@@ -334,7 +335,7 @@ TEST(Store, CommittedEntriesMoveToSegmentsAndTheWriteAheadLogStaysSmall) {
     }));
   }
   world.pass(1_s);
-  EXPECT_LE(world.store->wal().segments_held(), 3u);
+  EXPECT_LE(world.store->wal().files().held().size(), 3u);
   // Zeros are written once, not again for every segment that is begun.
   EXPECT_LE(world.store->wal().stats().segments_made, 6u);
   EXPECT_GT(world.store->wal().stats().segments_recycled, 10u);

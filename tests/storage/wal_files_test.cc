@@ -7,6 +7,7 @@
 
 #include "sim/world/world.h"
 #include "storage/support/test_world.h"
+#include "storage/wal/files.h"
 #include "storage/wal/stamps.h"
 
 namespace taffrail {
@@ -63,7 +64,7 @@ std::pair<WalStats, ByteCount> after_writing_to(int count, int idle_logs = 0) {
       ASSERT_TRUE(store.wal().wait_durable(task, append_batches(log, Term(1), 1, 8'000)));
       log.set_committed(log.last_index());
     }
-    result = {store.wal().stats(), store.wal().spare_bytes()};
+    result = {store.wal().stats(), store.wal().files().spare_bytes()};
   });
   return result;
 }
@@ -89,7 +90,7 @@ TEST(WalFiles, AFileOfUncommittedEntriesIsNotCopiedForwardEarly) {
     for (int i = 0; i < 1300; ++i)
       ASSERT_TRUE(store.wal().wait_durable(task, append_batches(log, Term(1), 1, 16'000)));
     // The entries of the first file, which has 1 MiB, are copied. A file of 8 MiB holds about 500.
-    EXPECT_EQ(store.wal().segments_held(), 3u);
+    EXPECT_EQ(store.wal().files().held().size(), 3u);
     EXPECT_LT(store.wal().stats().frames, 1500u);
   });
 }

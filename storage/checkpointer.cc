@@ -7,6 +7,7 @@
 
 #include "runtime/at_once.h"
 #include "runtime/limit.h"
+#include "storage/log/parts.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
 #include "storage/wal/files.h"
@@ -60,12 +61,11 @@ size_t Checkpointer::segments_worth_keeping() const {
   const StoreOptions& options = store_.options();
   if (options.wal_segment_bytes < options.wal_small_segment_bytes) return options.wal_segments_kept;
   ByteCount wanted = 0;
-  for (const Log* log : store_.slots()) {
+  for (const LogParts* log : store_.slots()) {
     if (log == nullptr) continue;
-    const bool collecting = log->last_index() > log->flushed_index();
+    const bool collecting = log->outline.last().index > log->segments.flushed_index();
     wanted += collecting ? options.chunk_bytes * 3 / 2 : options.chunk_bytes / 32;
-    // A batch in a data file is not copied, and rewrite_bytes() leaves it out.
-    wanted += 3 * std::min(log->uncommitted_bytes(), log->rewrite_bytes());
+    wanted += 3 * log->log.uncommitted_wal_bytes();
   }
   return std::min<size_t>(1 + wanted / store_.wal().files().spare_bytes(),
                           options.wal_segments_kept);
@@ -130,8 +130,8 @@ bool Checkpointer::has_work() const {
       store_.wal().files().discarded() > 0)
     return true;
   return std::any_of(unlink_.begin(), unlink_.end(), [&](uint32_t slot) {
-    const Log* log = store_.slots()[slot];
-    return log == nullptr || log->start_is_durable();
+    const LogParts* log = store_.slots()[slot];
+    return log == nullptr || log->segments.start_is_durable();
   });
 }
 
@@ -178,18 +178,18 @@ Result<> Checkpointer::round(Task& task) {
   const std::set<uint32_t> flush_now = is_long ? std::set<uint32_t>{} : flush_;
   for (const uint32_t slot : flush_now) {
     TRY(flush(task, slot, std::nullopt));
-    const Log* log = store_.slots()[slot];
-    if (log == nullptr || !log->has_whole_chunk()) flush_.erase(slot);
+    const LogParts* log = store_.slots()[slot];
+    if (log == nullptr || !log->tail.has_whole_chunk()) flush_.erase(slot);
   }
   const std::set<uint32_t> unlink = unlink_;
   for (const uint32_t slot : unlink) {
     const auto lock = TRY(lock_files(task));
-    Log* log = store_.slots()[slot];
+    LogParts* log = store_.slots()[slot];
     // The log start may have moved during the wait for the lock.
-    if (log != nullptr && !log->start_is_durable()) continue;
-    if (log != nullptr) TRY(log->unlink_below_start(task));
+    if (log != nullptr && !log->segments.start_is_durable()) continue;
+    if (log != nullptr) TRY(log->segments.unlink_below_start(task));
     // The log start may have moved again meanwhile.
-    if (store_.slots()[slot] == nullptr || !store_.slots()[slot]->has_unlinkable())
+    if (store_.slots()[slot] == nullptr || !store_.slots()[slot]->segments.has_unlinkable())
       unlink_.erase(slot);
   }
   for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
@@ -225,12 +225,12 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
   std::optional<LogIndex> goal = up_to;
   for (;;) {
     const auto lock = TRY(lock_files(task));
-    Log* log = store_.slots()[slot];
+    LogParts* log = store_.slots()[slot];
     if (log == nullptr) return {};
-    if (!goal) goal = log->committed();
-    if (std::min(*goal, log->committed()) <= log->flushed_index()) return {};
-    if (!up_to && !log->has_whole_chunk()) return {};
-    TRY(log->flush_chunk(task, up_to.value_or(LogIndex{})));
+    if (!goal) goal = log->outline.committed();
+    if (std::min(*goal, log->outline.committed()) <= log->segments.flushed_index()) return {};
+    if (!up_to && !log->tail.has_whole_chunk()) return {};
+    TRY(log->tail.flush_chunk(task, up_to.value_or(LogIndex{})));
     store_.wal().moved_on();
     limit_ = kept_;
   }
@@ -261,9 +261,9 @@ Result<> Checkpointer::release(Task& task, const Wal::Oldest& oldest) {
   const size_t slots = store_.slots().size();
 
   for (uint32_t slot = 0; slot < slots; ++slot) {
-    const Log* log = store_.slots()[slot];
+    const LogParts* log = store_.slots()[slot];
     if (log == nullptr) continue;
-    if (const auto last = log->flush_due_before(oldest.end)) TRY(flush(task, slot, last));
+    if (const auto last = log->tail.flush_due_before(oldest.end)) TRY(flush(task, slot, last));
   }
   const auto lock = TRY(lock_files(task));
   const uint64_t checkpoint = store_.data_files().begin_checkpoint();
@@ -280,19 +280,20 @@ Result<> Checkpointer::sync_all(Task& task) {
   constexpr size_t kAtOnce = 16;
   std::vector<uint32_t> slots;
   for (uint32_t slot = 0; slot < store_.slots().size(); ++slot)
-    if (const Log* log = store_.slots()[slot]; log != nullptr && log->unsynced())
+    if (const LogParts* log = store_.slots()[slot]; log != nullptr && log->segments.unsynced())
       slots.push_back(slot);
   return for_each_at_once(task, runtime_, "storage/sync", std::span(slots), kAtOnce,
                           [this](Task& one, uint32_t slot) {
-                            Log* log = store_.slots()[slot];
-                            return log == nullptr ? Result<>() : log->sync_segments(one);
+                            LogParts* log = store_.slots()[slot];
+                            return log == nullptr ? Result<>() : log->segments.sync(one);
                           });
 }
 
 Result<> Checkpointer::release_below(Task& task, const Wal::Oldest& oldest) {
   const size_t slots = store_.slots().size();
   for (uint32_t slot = 0; slot < slots; ++slot)
-    if (Log* log = store_.slots()[slot]) TRY(log->copy_forward(task, oldest.end, copied_bytes_));
+    if (LogParts* log = store_.slots()[slot])
+      TRY(log->frames.copy_forward(task, log->tail, oldest.end, copied_bytes_));
   TRY(store_.wal().wait_durable(task, store_.wal().last()));
   return store_.wal().release_below(task, oldest.floor);
 }
@@ -303,8 +304,8 @@ Result<> Checkpointer::save_states(Task& task) {
     const auto lock = TRY(lock_files(task));
     checkpoint = store_.data_files().begin_checkpoint();
     TRY(sync_all(task));
-    for (Log* log : store_.slots())
-      if (log != nullptr) log->queue_state_if_synced();
+    for (LogParts* log : store_.slots())
+      if (log != nullptr) log->frames.queue_state_if_synced();
   }
   // Without the lock: on a full disk this waits for removals, which need it.
   TRY(store_.wal().wait_durable(task, store_.wal().last()));

@@ -17,7 +17,6 @@
 
 namespace taffrail {
 
-class Log;
 class Segment;
 class Store;
 

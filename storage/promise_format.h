@@ -20,11 +20,11 @@ inline constexpr uint64_t kPromiseSector = 512;
 /// What a replica must still know when damage has taken its log.
 struct Promise {
   LogHardState hard;
-  int64_t joined = 0;     ///< Log::joined().
-  bool doubtful = false;  ///< Log::hard_state_doubtful().
+  int64_t joined = 0;     ///< LogPromise::joined().
+  bool doubtful = false;  ///< LogPromise::hard_state_doubtful().
   /// Frames of this partition below it belong to an earlier log, which was deleted.
   WalSequence born;
-  std::optional<Entry> config;  ///< Log::promised_config().
+  std::optional<Entry> config;  ///< LogPromise::config().
 };
 
 struct PromiseRecord {

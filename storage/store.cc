@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "storage/checkpointer.h"
+#include "storage/log/parts.h"
 #include "storage/log/tail_cache.h"
 #include "storage/promises.h"
 #include "storage/recovery/recovery.h"
@@ -34,7 +35,7 @@ Result<> remove_log_directory(Task& task, Disk& disk, const std::string& directo
 Store::Store(Runtime& runtime, StoreOptions options)
     : runtime_(runtime),
       options_(std::move(options)),
-      cache_(std::make_unique<TailCache>(slots_, options_.arena_bytes)) {}
+      cache_(std::make_unique<TailCache>(options_.arena_bytes)) {}
 
 Store::~Store() = default;
 
@@ -61,7 +62,7 @@ Result<std::unique_ptr<Store>> Store::open(Task& task, Runtime& runtime, StoreOp
 void Store::allow_data_files() {
   if (data_.allowed() || options_.data_file_bytes == 0) return;
   data_.allow();
-  for (Log* log : logs()) log->queue_state();
+  for (Log* log : logs()) parts_of(*log).frames.queue_state();
 }
 
 void Store::create_writers(WalSequence next, uint64_t next_segment) {
@@ -71,30 +72,33 @@ void Store::create_writers(WalSequence next, uint64_t next_segment) {
   promises_ = std::make_unique<Promises>(runtime_, options_, *wal_);
 }
 
-Log& Store::add_log(const PartitionKey& key) {
+LogParts& Store::add_log(const PartitionKey& key) {
   CHECK(!logs_.contains(key), "a partition has one log");
   const auto slot = static_cast<uint32_t>(slots_.size());
-  auto log = std::make_unique<Log>(*this, key, slot);
+  auto log = std::make_unique<LogParts>(*this, key, slot);
   slots_.push_back(log.get());
+  cache_->attach(log->tail);
   return *logs_.emplace(key, std::move(log)).first->second;
 }
 
 Result<Log*> Store::create_log(const PartitionKey& key, Past past, int64_t joined) {
   if (logs_.contains(key)) return fail(Errc::kExists, fmt::format("log {}", key.text()));
-  Log& log = add_log(key);
-  log.queue_creation(joined, past == Past::kPossible && logs_lost_);
-  return &log;
+  LogParts& parts = add_log(key);
+  const bool in_doubt = past == Past::kPossible && logs_lost_;
+  parts.promise.begin({{}, joined, in_doubt, {}, {}}, in_doubt, /*end_is_news=*/false);
+  parts.frames.queue_creation();
+  return &parts.log;
 }
 
 Log* Store::find_log(const PartitionKey& key) {
   const auto found = logs_.find(key);
-  return found == logs_.end() ? nullptr : found->second.get();
+  return found == logs_.end() ? nullptr : &found->second->log;
 }
 
 std::vector<Log*> Store::logs() {
   std::vector<Log*> all;
   all.reserve(logs_.size());
-  for (const auto& [key, log] : logs_) all.push_back(log.get());
+  for (const auto& [key, parts] : logs_) all.push_back(&parts->log);
   return all;
 }
 
@@ -104,21 +108,30 @@ Result<> Store::remove_log(Task& task, const PartitionKey& key) {
   const auto lock = TRY(checkpointer_->lock_files(task));
   const auto found = logs_.find(key);
   if (found == logs_.end()) return fail(Errc::kNotFound, fmt::format("log {}", key.text()));
-  Log& log = *found->second;
-  const Result<> marked = mark_for_removal(task, runtime_.disk(), log.directory());
+  LogParts& log = *found->second;
+  const Result<> marked = mark_for_removal(task, runtime_.disk(), log.home.directory());
   // A short log has no directory. A full disk must not prevent the removal, and without the marker
   // a crash at worst leaves files in damaged/.
   if (!marked && marked.error().code != Errc::kNotFound && marked.error().code != Errc::kNoSpace)
     return marked;
-  TRY(wal_->wait_durable(task, log.queue_deletion()));
-  TRY(log.remove_files(task));
-  slots_[log.slot()] = nullptr;
+  TRY(wal_->wait_durable(task, log.frames.queue_deletion()));
+  log.tail.drop_through(log.outline.last().index);
+  log.outline.forget_entries();
+  // Some file systems keep a removed file under another name while it is open.
+  log.segments.close();
+  TRY(log.home.remove_directory(task));
+  slots_[log.home.slot()] = nullptr;
+  cache_->detach(log.home.slot());
   logs_.erase(key);
   return {};
 }
 
 void Store::report_hole(const PartitionKey& key) {
   if (hole_hook_) hole_hook_(key);
+}
+
+void Store::flush_committed(const Log& log) {
+  checkpointer_->want_flush_through(parts_of(log).home.slot(), log.committed());
 }
 
 void Store::erase_dropped_by(Instant time) { checkpointer_->want_erasure(time); }
@@ -129,7 +142,7 @@ void Store::close(Task& task) {
   reclaimer_->stop(task);
   checkpointer_->stop(task);
   std::vector<Log*> cached = logs();
-  std::erase_if(cached, [](const Log* log) { return !log->caching(); });
+  std::erase_if(cached, [](const Log* log) { return !log->promise().caching(); });
   for (Log* log : cached) log->set_caching(false);
   wal_->close(task);
   promises_->close(task);
@@ -146,8 +159,10 @@ void Store::close(Task& task) {
 // --- Callbacks from the write-ahead log. ---
 
 void Store::on_placed(const WalFrame& frame, WalPosition at) {
-  Log* log = frame.slot < slots_.size() ? slots_[frame.slot] : nullptr;
-  if (log != nullptr && log->key() == frame.key) log->on_placed(frame, at);
+  LogParts* log = frame.slot < slots_.size() ? slots_[frame.slot] : nullptr;
+  if (log == nullptr || log->home.key() != frame.key) return;
+  log->frames.on_placed(frame, at);
+  log->tail.on_placed(frame, at);
 }
 
 void Store::on_synced() { promises_->on_synced(); }
@@ -177,8 +192,8 @@ Wal::Listener::Pace Store::pace() const {
 
 ByteCount Store::unflushed_bytes() const {
   ByteCount all = 0;
-  for (const Log* log : slots_)
-    if (log != nullptr) all += log->rewrite_bytes();
+  for (const LogParts* log : slots_)
+    if (log != nullptr) all += log->tail.rewrite_bytes();
   return all;
 }
 

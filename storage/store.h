@@ -11,7 +11,6 @@
 #include "runtime/runtime.h"
 #include "storage/log/log.h"
 #include "storage/segment/data_files.h"
-#include "storage/segment/segment.h"
 #include "storage/types.h"
 #include "storage/wal/wal.h"
 
@@ -52,7 +51,7 @@ class Store final : private Wal::Listener {
   /// An empty log. If it may have existed, and damage took logs before the directory had a journal
   /// of promises, what it promised is not known: it begins possibly_longer() and with a doubtful
   /// hard state. Errors: kExists. Survives once wal().wait_durable(log.last_sequence()) returned.
-  /// `joined`: Log::joined().
+  /// `joined`: LogPromise::joined().
   Result<Log*> create_log(const PartitionKey& key, Past past = Past::kNone, int64_t joined = 0);
   /// Null if it does not exist. The log lives until remove_log() or the store ends.
   Log* find_log(const PartitionKey& key);
@@ -69,6 +68,8 @@ class Store final : private Wal::Listener {
   void allow_data_files();
   /// Hold this during a pass of compaction: the shard has memory for one map of keys.
   Result<Mutex::Lock> lock_compaction(Task& task) { return compaction_.lock(task); }
+  /// Has the log's committed entries moved to segments, even if they are few. Does not wait.
+  void flush_committed(const Log& log);
   /// Asks that the entries which logs have durably dropped leave the files of the write-ahead log.
   /// That begins at `time` at the latest, and calls before then share the work. Does not wait.
   void erase_dropped_by(Instant time);
@@ -104,8 +105,9 @@ class Store final : private Wal::Listener {
   TailCache& cache() { return *cache_; }
   Checkpointer& checkpointer() { return *checkpointer_; }
   Promises& promises() { return *promises_; }
-  /// The logs by Log::slot(); null where a log was removed.
-  const std::vector<Log*>& slots() const { return slots_; }
+  /// The logs by LogHome::slot(); null where a log was removed.
+  const std::vector<LogParts*>& slots() const { return slots_; }
+  LogParts& parts_of(const Log& log) { return *logs_.at(log.key()); }
   size_t log_count() const { return logs_.size(); }
   /// Calls the hook of on_hole().
   void report_hole(const PartitionKey& key);
@@ -115,7 +117,7 @@ class Store final : private Wal::Listener {
   /// Creates the write-ahead log and the journal of promises, and starts neither.
   void create_writers(WalSequence next, uint64_t next_segment);
   /// Adds an empty log, and writes nothing.
-  Log& add_log(const PartitionKey& key);
+  LogParts& add_log(const PartitionKey& key);
 
  private:
   Store(Runtime& runtime, StoreOptions options);
@@ -132,9 +134,9 @@ class Store final : private Wal::Listener {
   StoreOptions options_;
   RecoveryReport recovery_;
   DataFiles data_{runtime_, options_};
-  std::map<PartitionKey, std::unique_ptr<Log>> logs_;
-  std::vector<Log*> slots_;  ///< By slot; null where a log was removed.
-  bool logs_lost_ = false;   ///< Damage may have taken logs that no journal lists.
+  std::map<PartitionKey, std::unique_ptr<LogParts>> logs_;
+  std::vector<LogParts*> slots_;  ///< By slot; null where a log was removed.
+  bool logs_lost_ = false;        ///< Damage may have taken logs that no journal lists.
   std::unique_ptr<TailCache> cache_;
   std::move_only_function<void(WalSequence)> durable_hook_;
   std::move_only_function<void(const Error&)> failed_hook_;

@@ -105,7 +105,7 @@ struct LogRecovery {
   /// This replica may have acknowledged more than it still holds: it neither leads nor votes for a
   /// log that may be shorter. Stays set, across restarts too, until Log::settle().
   bool possibly_longer = false;
-  /// See Log::hard_state_doubtful().
+  /// See LogPromise::hard_state_doubtful().
   bool hard_state_doubtful = false;
   /// Entries behind a hole that are still on the disk (in the files set aside), the last of them.
   std::optional<EntryId> known_last;

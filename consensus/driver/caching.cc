@@ -11,7 +11,7 @@ void CachingLimits::set(Log& log, Duration age_max) {
   if (on != (age_max_ > Duration{})) {
     queued_ = {};
     // A replica that is reopened finds the flag set, and perhaps unsynced entries of unknown age.
-    if (on && log.caching()) queued_.push_back({log.last_sequence(), Instant{}});
+    if (on && log.promise().caching()) queued_.push_back({log.last_sequence(), Instant{}});
   }
   age_max_ = age_max;
   log.set_caching(on);

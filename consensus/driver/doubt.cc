@@ -48,20 +48,20 @@ void RaftDoubts::begin(RaftGroupState& g, std::optional<StoredMembers> stored, E
       "raft",
       "{}: {}; this replica does not lead until it has compared its log with the other replicas",
       g.log.name(),
-      g.log.doubts_only_unsynced()
+      g.log.promise().doubts_only_unsynced()
           ? "the broker stopped uncleanly with write.caching enabled, so records that it "
             "acknowledged from memory may be missing"
           : "the end of the log may have been lost in a crash or to damage");
   driver_.runtime.note(kNoteDoubt, [&](Note& note) {
     note.says("is in doubt about {} in term {}: its log ends at {}, and may have been longer{}",
               g.key.text(), g.raft.term().value, entry_text(g.log.last()),
-              g.log.hard_state_doubtful() ? "; its term and vote may be lost too" : "")
+              g.log.promise().hard_state_doubtful() ? "; its term and vote may be lost too" : "")
         .about(subject::log(g.key.text()))
         .about(subject::entries(g.key.text(), g.log.last_index().value + 1, INT64_MAX));
   });
   update_assignment(g);
-  g.raft.begin_doubt(std::move(stored), g.log.hard_state_doubtful(), driver_.runtime.now(),
-                     effects);
+  g.raft.begin_doubt(std::move(stored), g.log.promise().hard_state_doubtful(),
+                     driver_.runtime.now(), effects);
 }
 
 void RaftDoubts::end(RaftGroupState& g) {
@@ -88,7 +88,7 @@ std::string RaftDoubts::trouble(RaftGroupState& g) {
   }
   if (!g.raft.in_doubt()) return {};
   const std::string_view lost =
-      g.log.doubts_only_unsynced()
+      g.log.promise().doubts_only_unsynced()
           ? "its broker stopped uncleanly with write.caching enabled, so records that it "
             "acknowledged from memory may be missing"
           : "the end of its log may have been lost in a crash or to damage";

@@ -90,8 +90,8 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   if (key != kMetadataPartition && bootstrap.voters == std::vector{d.self})
     log.promise_first_config(encode_configuration(bootstrap));
   std::optional<StoredMembers> stored;
-  if (const std::optional<Entry>& promised = log.promised_config();
-      promised && log.possibly_longer())
+  if (const std::optional<Entry>& promised = log.promise().config();
+      promised && log.promise().possibly_longer())
     stored = StoredMembers{promised->meta.id(), TRY(decode_configuration(promised->payload))};
   Offset commit_offset = std::max(log.committed_offset(), log.start_offset());
   std::deque<EntryMeta> uncommitted;
@@ -108,9 +108,9 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   options.election_timeout_min = d.options.election_timeout_min;
   options.election_timeout_max = d.options.election_timeout_max;
   options.append_timeout = d.options.election_timeout_max;
-  options.joined = log.joined();
+  options.joined = log.promise().joined();
   const uint64_t seed = d.runtime.random().next();
-  Raft raft(options, log.hard_state(), std::move(view),
+  Raft raft(options, log.promise().hard_state(), std::move(view),
             std::max(log.committed(), log.prefix().index), seed, now);
   // A replica removed and re-added within one process may still have writes in flight.
   const bool durable = log.durable_index() >= log.last_index();
@@ -129,7 +129,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   d.histories.restore_quarantine(g);
   d.heartbeats.on_group_added(g);
   Effects effects;
-  if (log.possibly_longer() || log.hard_state_doubtful())
+  if (log.promise().possibly_longer() || log.promise().hard_state_doubtful())
     d.doubts.begin(g, std::move(stored), effects);
   if (log.last_index() > LogIndex{}) g.raft.skip_to_term(least_term, now, effects);
   d.carry_out(g, effects);

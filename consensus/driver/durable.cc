@@ -12,7 +12,7 @@ void DurableQueue::send_once_durable(RaftGroupState& g, const effect::SendOnceDu
 void DurableQueue::mark(RaftGroupState& g) {
   if (g.log.last_sequence() == g.marked) return;
   g.marked = g.log.last_sequence();
-  if (g.log.caching()) g.caching.on_queued(g.log, driver_.runtime.now());
+  if (g.log.promise().caching()) g.caching.on_queued(g.log, driver_.runtime.now());
   pending_.push_back({g.marked, g.key, g.incarnation, g.raft.term(), g.raft.persist_mark()});
   release_if_durable();
 }

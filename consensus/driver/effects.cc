@@ -188,7 +188,7 @@ void save_term(RaftGroupState& g, const HardState& state) {
   g.driver.runtime.note(kNoteTerm, [&](Note& note) {
     note.says("stores term {} of {} with {}; it had stored term {}", state.term.value, g.key.text(),
               state.vote ? "its vote for " + node_text(*state.vote) : "no vote",
-              g.log.hard_state().term.value)
+              g.log.promise().hard_state().term.value)
         .about(subject::log(g.key.text()))
         .value("term", state.term.value);
   });

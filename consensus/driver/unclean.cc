@@ -103,7 +103,7 @@ std::string handle_damaged_metadata(Task& task, DriverState& driver, RaftGroupSt
 bool has_left_group(DriverState& driver, const Log& log) {
   if (driver.find(log.key()) != nullptr || !driver.owner.assignment_of) return false;
   const Assignment known = driver.owner.assignment_of(log.key());
-  int64_t revision = std::max<int64_t>(log.joined(), 1);
+  int64_t revision = std::max<int64_t>(log.promise().joined(), 1);
   if (!log.configs().empty())
     if (const auto members = decode_configuration(log.configs().back().payload))
       revision = std::max(revision, members->revision);

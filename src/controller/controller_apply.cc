@@ -67,7 +67,7 @@ bool has_others(const Log& log, const Configuration& voters, const ReplicaId& se
 }  // namespace
 
 Result<> Controller::State::load(Task& task, const Configuration& voters) {
-  const std::optional<EntryId> saved = log.snapshot_id();
+  const std::optional<EntryId> saved = log.snapshot().id();
   const bool whole = log.prefix().index == LogIndex(0);
   if (!saved && whole) return {};
   Result<Snapshot> snapshot =
@@ -75,7 +75,7 @@ Result<> Controller::State::load(Task& task, const Configuration& voters) {
            fmt::format(
                "the metadata log begins after entry {}, and no snapshot covers the earlier entries",
                log.prefix().index.value));
-  if (saved && saved->index >= log.prefix().index) snapshot = log.read_snapshot(task);
+  if (saved && saved->index >= log.prefix().index) snapshot = log.snapshot().read(task);
   Result<StateSnapshot> state =
       snapshot ? decode_snapshot(snapshot->state) : std::unexpected(snapshot.error());
   if (state) {
@@ -227,7 +227,7 @@ Result<> Controller::State::apply_committed(Task& task) {
       changed.notify_all();
       if (self.on_applied) self.on_applied(&entry);
     }
-    const LogIndex saved = log.snapshot_id() ? log.snapshot_id()->index : LogIndex(0);
+    const LogIndex saved = log.snapshot().id() ? log.snapshot().id()->index : LogIndex(0);
     if (static_cast<uint64_t>(applied.index - saved) < options.snapshot_every) continue;
     if (const Result<> taken = take_snapshot(task); !taken) {
       if (taken.error().code == Errc::kCancelled) return taken;
@@ -309,8 +309,8 @@ Result<> Controller::State::take_snapshot(Task& task) {
   // Held while it is written: the log takes one at a time.
   const Mutex::Lock lock = TRY(snapshotting.lock(task));
   if (group == nullptr) return fail(Errc::kUnavailable);
-  const std::optional<EntryId> before = log.snapshot_id();
-  if (before && before->index >= applied.index && !log.snapshot_damaged()) return {};
+  const std::optional<EntryId> before = log.snapshot().id();
+  if (before && before->index >= applied.index && !log.snapshot().damaged()) return {};
   const EntryId last = applied;
   const Slice state = encode_snapshot(group->raft().log().configuration_at(last.index), image);
   TRY(log.save_snapshot(task, Snapshot{last, log.start_offset(), state}));
@@ -329,7 +329,7 @@ Result<> Controller::State::take_snapshot(Task& task) {
 // A damaged snapshot can be rewritten from the image in memory.
 void Controller::State::run_scrub(Task& task) {
   while (runtime.sleep_for(task, options.scrub_round)) {
-    const Result<> good = log.check_snapshot(task);
+    const Result<> good = log.snapshot().check(task);
     if (good || good.error().code != Errc::kCorrupt || image_missing) continue;
     const Result<> taken = take_snapshot(task);
     runtime.log().error(
@@ -346,14 +346,14 @@ Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
   if (image_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
   // A follower is asked only for a repair, which its saved snapshot may be too old for.
-  if (!log.snapshot_id() || group->role() != Role::kLeader) TRY(take_snapshot(task));
-  Result<Snapshot> snapshot = log.read_snapshot(task);
+  if (!log.snapshot().id() || group->role() != Role::kLeader) TRY(take_snapshot(task));
+  Result<Snapshot> snapshot = log.snapshot().read(task);
   if (!snapshot && snapshot.error().code == Errc::kCorrupt) {
     // The snapshot is unusable, but its content is in memory: write a new one.
     runtime.log().error("controller", "{}; writing a new snapshot from memory",
                         snapshot.error().text());
     TRY(take_snapshot(task));
-    snapshot = log.read_snapshot(task);
+    snapshot = log.snapshot().read(task);
     if (!snapshot && group != nullptr)
       return std::pair{applied,
                        encode_snapshot(group->raft().log().configuration_at(applied.index), image)};

@@ -53,8 +53,8 @@ bool fits_log(const PartitionState& s, const SavedState& state) {
 }
 
 Result<SavedState> read_own_snapshot(Task& task, Log& log) {
-  if (!log.snapshot_id()) return SavedState{};
-  return SavedState::decode(TRY(log.read_snapshot(task)).state);
+  if (!log.snapshot().id()) return SavedState{};
+  return SavedState::decode(TRY(log.snapshot().read(task)).state);
 }
 
 // Producers and queues are saved with segment chunks, so a restart replays only later entries. A
@@ -139,7 +139,7 @@ Result<> Snapshots::adopt_state(SavedState state) {
 
 // The next snapshot replaces the file whatever its index, and the log start cannot move before.
 void Snapshots::outdate_snapshot() {
-  p_.log.outdate_snapshot();
+  p_.log.snapshot().outdate();
   outdated_ = true;
 }
 
@@ -150,14 +150,14 @@ Result<> Snapshots::load(Task& task, const Configuration& bootstrap) {
   if (!saved && saved.error().code != Errc::kCorrupt) return std::unexpected(saved.error());
   std::optional<SavedState> noted = TRY(read_fitting_note(task, p_));
   const bool fits = saved && fits_log(p_, *saved);
-  if (!fits && p_.log.snapshot_id()) outdate_snapshot();
+  if (!fits && p_.log.snapshot().id()) outdate_snapshot();
   std::string remedy = "the log is replayed from its start";
   if (noted && (!fits || saved->last.index <= noted->last.index)) {
     TRY(adopt_state(*std::move(noted)));
     remedy = "the state stored with the newest segment is used instead";
   } else if (fits) {
     return adopt_state(*std::move(saved));
-  } else if (saved && p_.log.snapshot_id()) {
+  } else if (saved && p_.log.snapshot().id()) {
     state_missing_ = true;
     return restart_from(task, *std::move(saved));
   } else if (!saved && p_.log.prefix().index > LogIndex(0)) {
@@ -229,11 +229,12 @@ void Snapshots::run_standby(Task& task, const Configuration& bootstrap) {
 // cover them.
 Result<> Snapshots::save_through(Task& task, LogIndex last) {
   CHECK(last <= p_.applier.last().index, "only what is applied is compacted");
-  const std::optional<EntryId> saved = p_.log.snapshot_id();
-  if (saved && saved->index >= last && !p_.log.snapshot_damaged() && p_.log.check_snapshot(task))
+  const std::optional<EntryId> saved = p_.log.snapshot().id();
+  if (saved && saved->index >= last && !p_.log.snapshot().damaged() &&
+      p_.log.snapshot().check(task))
     return {};
   TRY(save(task));
-  return p_.log.check_snapshot(task);
+  return p_.log.snapshot().check(task);
 }
 
 // A snapshot costs as much as the table is large. So a large table is saved only after as many

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "storage/checkpointer.h"
+#include "storage/log/parts.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -121,6 +122,9 @@ Result<> CompactedFile::check_chunk(Task& task, const ChunkRef& chunk) {
 
 // --- Writing. ---
 
+CompactedWriter::CompactedWriter(Log& log)
+    : log_(log), segments_(log.store().parts_of(log).segments) {}
+
 Result<> CompactedWriter::open(Task& task, ByteCount expected_bytes) {
   CHECK(!segment_, "a writer makes one file");
   Disk& disk = log_.store().runtime().disk();
@@ -131,7 +135,7 @@ Result<> CompactedWriter::open(Task& task, ByteCount expected_bytes) {
     return fail(Errc::kNoSpace, fmt::format("a compacted file needs {} bytes, and {} are free",
                                             expected_bytes, free));
   }
-  segment_ = TRY(log_.create_compacted_file(task));
+  segment_ = TRY(segments_.create_compacted_file(task));
   return {};
 }
 
@@ -142,7 +146,7 @@ bool CompactedWriter::ends_chunk(const Entry& next) const {
   // Retention lets go of whole chunks: old records must not wait for much newer ones.
   const bool too_long = next.meta.kind == EntryKind::kBatch && chunk_began_ms_ >= 0 &&
                         next.meta.max_timestamp > chunk_began_ms_ &&
-                        next.meta.max_timestamp - chunk_began_ms_ > log_.chunk_span_ms();
+                        next.meta.max_timestamp - chunk_began_ms_ > segments_.chunk_span_ms();
   return too_wide || too_long || chunk_.size() >= kChunkEntriesMax ||
          chunk_bytes_ + next.payload.size() > log_.store().options().chunk_bytes;
 }

@@ -20,6 +20,7 @@
 namespace taffrail {
 
 class Log;
+class SegmentSet;
 
 /// A reader holds the file across its waits: the log may replace it meanwhile.
 class CompactedFile {
@@ -82,7 +83,7 @@ class CompactedFile {
 /// any other. The log must be alive during each call.
 class CompactedWriter {
  public:
-  explicit CompactedWriter(Log& log) : log_(log) {}
+  explicit CompactedWriter(Log& log);
 
   /// Makes the file. It may take three quarters of the disk's free space, so that producers are not
   /// refused because of it. Errors: kNoSpace, also if `expected_bytes` are more than that; kIo.
@@ -100,6 +101,7 @@ class CompactedWriter {
   Result<> sync(Task& task);
 
   Log& log_;
+  SegmentSet& segments_;
   std::shared_ptr<Segment> segment_;
   std::shared_ptr<CompactedFile> finished_;
   ByteCount allowed_bytes_ = 0;

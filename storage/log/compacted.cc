@@ -4,68 +4,44 @@
 
 #include "base/check.h"
 #include "storage/compaction/compacted_file.h"
-#include "storage/log/log.h"
+#include "storage/log/parts.h"
 #include "storage/notes.h"
-#include "storage/store.h"
 
 namespace taffrail {
 namespace {
 
 const NoteKind kNoteCompactionSwap("compaction.swap");
-const NoteKind kNoteCompactedDamage("compaction.damage");
 
 }  // namespace
 
-// The old file stays on the disk until a state frame without it is durable (unlink_below_start).
-void Log::set_compacted(std::shared_ptr<CompactedFile> file) {
-  if (compacted_ && compacted_->segment()) replaced_.push_back(compacted_->segment());
-  compacted_ = std::move(file);
-  if (!compacted_) return;
-  compacted_number_ = std::max(compacted_number_, compacted_->state().number);
-  compacted_->mark_installed([&store = store_, key = key_] {
-    store.runtime().note(kNoteCompactedDamage, [&](Note& note) {
-      note.says("finds damage in the compacted file of {}", key.text())
-          .about(subject::log(key.text()));
-    });
-    store.report_hole(key);
-  });
-}
-
-Result<std::unique_ptr<Segment>> Log::create_compacted_file(Task& task) {
-  TRY(make_own_directory(task));
-  return Segment::create(task, store_.runtime().disk(), key_, directory_,
-                         LogIndex(++compacted_number_), Offset(0), Segment::Kind::kCompacted,
-                         nullptr, store_.wal().seal());
-}
-
 WalSequence Log::install_compacted(EntryId last, std::shared_ptr<CompactedFile> file,
                                    Offset start) {
-  CHECK(last.index >= prefix_.index, "the clean point never falls");
+  CHECK(last.index >= prefix().index, "the clean point never falls");
   const Offset next_offset = file->state().next_offset;
   store_.runtime().note(kNoteCompactionSwap, [&](Note& note) {
     note.says("replaces the records of {} below offset {}, up to {}, with compacted file {}",
               key_.text(), next_offset.value, entry_text(last), file->state().number)
-        .about(subject::entries(key_.text(), prefix_.index.value, last.index.value));
-    about_offsets(note, key_, start_offset_, next_offset);
+        .about(subject::entries(key_.text(), prefix().index.value, last.index.value));
+    about_offsets(note, key_, start_offset(), next_offset);
     if (file->segment()) note.about(subject::file(file->segment()->path()));
   });
-  set_compacted(std::move(file));
+  segments_.set_compacted(std::move(file));
   move_beginning(start, last, next_offset);
   return state_beginning(/*reset=*/false);
 }
 
 std::vector<Log::TermRun> Log::epochs() const {
   std::vector<TermRun> runs;
-  if (compacted_ && compacted_->segment())
-    for (const Segment::TermStart& run : compacted_->segment()->terms())
+  if (compacted() && compacted()->segment())
+    for (const Segment::TermStart& run : compacted()->segment()->terms())
       runs.push_back({run.first, run.term, run.start});
-  for (const TermRun& run : terms_)
+  for (const TermRun& run : term_runs())
     if (runs.empty() || runs.back().term < run.term) runs.push_back(run);
   return runs;
 }
 
 Result<std::vector<Slice>> Log::read_compacted(Task& task, Offset from, Offset end, ByteCount max) {
-  const std::shared_ptr<CompactedFile> file = compacted_;
+  const std::shared_ptr<CompactedFile> file = compacted();
   std::vector<Entry> entries = TRY(file->read_batches(task, {from, end}, max));
   std::vector<Slice> batches;
   ByteCount bytes = 0;
@@ -74,7 +50,7 @@ Result<std::vector<Slice>> Log::read_compacted(Task& task, Offset from, Offset e
     from = entry.meta.next_offset();
     batches.push_back(std::move(entry.payload));
   }
-  if (compacted_ != file || from < prefix_offset_ || bytes >= max) return batches;
+  if (compacted() != file || from < prefix_offset() || bytes >= max) return batches;
   // The next read meets whatever goes wrong here.
   const Result<std::vector<Slice>> more = read_batches(task, from, end, max - bytes);
   if (more && !more->empty() && more->front().size() <= max - bytes)
@@ -84,7 +60,7 @@ Result<std::vector<Slice>> Log::read_compacted(Task& task, Offset from, Offset e
 
 // Goes on from `progress.next` until `bytes` are read or the file ends.
 Result<> Log::scrub_compacted(Task& task, Scrubbed& progress, ByteCount bytes) {
-  const std::shared_ptr<CompactedFile> file = compacted_;
+  const std::shared_ptr<CompactedFile> file = compacted();
   const std::span<const ChunkRef> chunks = file->chunks();
   auto chunk = std::ranges::lower_bound(chunks, progress.next, {}, &ChunkRef::first_index);
   for (; chunk != chunks.end() && progress.bytes < bytes && !file->damaged(); ++chunk) {

@@ -2,8 +2,7 @@
 #include <algorithm>
 
 #include "storage/compaction/compacted_file.h"
-#include "storage/log/log.h"
-#include "storage/store.h"
+#include "storage/log/parts.h"
 
 namespace taffrail {
 namespace {
@@ -29,12 +28,12 @@ std::vector<ChunkRef> Log::patched_chunks() const {
   std::vector<ChunkRef> parts;
   LogIndex at;  // Entries below it are accounted for, and so are offsets below `offset`.
   Offset offset;
-  for (const auto& patch : patches_) {
+  for (const auto& patch : segments_.patches()) {
     for (const ChunkRef& chunk : patch->chunks()) {
       at = std::max(at, chunk.first_index);
       offset = std::max(offset, chunk.base_offset);
       while (at < chunk.next_index) {
-        const ChunkRef* known = chunk_from(segments_, at);
+        const ChunkRef* known = chunk_from(segments_.all(), at);
         if (known != nullptr && known->first_index <= at) {
           at = known->next_index;
           offset = known->next_offset;
@@ -58,10 +57,10 @@ std::vector<ChunkRef> Log::patched_chunks() const {
 }
 
 ByteCount Log::size_bytes() const {
-  ByteCount size = unflushed_batch_bytes_;
-  if (compacted_) size += compacted_->size_bytes(start_offset_);
+  ByteCount size = tail_.unflushed_batch_bytes();
+  if (compacted()) size += compacted()->size_bytes(start_offset());
   for (const ChunkRef& chunk : patched_chunks()) size += chunk.data_bytes;
-  for (const auto& segment : segments_) {
+  for (const auto& segment : segments_.all()) {
     if (segment->next() <= first_index()) continue;
     size += segment->batch_bytes();
     // The file that holds the log start also holds earlier data. Retention must not count it, or it
@@ -75,9 +74,20 @@ ByteCount Log::size_bytes() const {
   return size;
 }
 
+ByteCount Log::committed_size_bytes() const {
+  return size_bytes() - tail_.uncommitted_batch_bytes();
+}
+ByteCount Log::uncommitted_bytes() const { return tail_.uncommitted_bytes(); }
+ByteCount Log::segment_bytes() const { return segments_.segment_bytes(); }
+
+// A batch in a data file is not copied, and rewrite_bytes() leaves it out.
+ByteCount Log::uncommitted_wal_bytes() const {
+  return std::min(uncommitted_bytes(), tail_.rewrite_bytes());
+}
+
 ByteCount Log::payload_bytes() const {
-  ByteCount others = uncommitted_bytes_ + committed_unflushed_bytes_ - unflushed_batch_bytes_;
-  for (const auto& segment : segments_)
+  ByteCount others = tail_.unflushed_bytes() - tail_.unflushed_batch_bytes();
+  for (const auto& segment : segments_.all())
     if (segment->next() > first_index())
       others += segment->payload_bytes() - segment->batch_bytes();
   return size_bytes() + others;
@@ -85,8 +95,8 @@ ByteCount Log::payload_bytes() const {
 
 std::vector<SegmentInfo> Log::segments() const {
   std::vector<SegmentInfo> infos;
-  infos.reserve(segments_.size());
-  for (const auto& s : segments_)
+  infos.reserve(segments_.all().size());
+  for (const auto& s : segments_.all())
     infos.push_back({.first_index = s->first(),
                      .next_index = s->next(),
                      .base_offset = s->base(),
@@ -97,7 +107,7 @@ std::vector<SegmentInfo> Log::segments() const {
 }
 
 void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
-  Offset next_offset = start_offset_;
+  Offset next_offset = start_offset();
   const auto visit_chunk = [&](const ChunkRef& chunk) {
     next_offset = std::max(next_offset, chunk.next_offset);
     return visit({.next_index = chunk.next_index,
@@ -113,27 +123,27 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
     return visit(
         {.next_index = index, .base_offset = next_offset, .next_offset = offset, .lost = true});
   };
-  if (compacted_) {
-    const std::span<const ChunkRef> chunks = compacted_->chunks();
+  if (compacted()) {
+    const std::span<const ChunkRef> chunks = compacted()->chunks();
     const auto follows_loss = [&](size_t i) {
-      return compacted_->damaged() && !compacted_->check_nothing_lost_before(i);
+      return compacted()->damaged() && !compacted()->check_nothing_lost_before(i);
     };
-    for (size_t i = chunks.size() - compacted_->chunks(start_offset_).size(); i < chunks.size();
+    for (size_t i = chunks.size() - compacted()->chunks(start_offset()).size(); i < chunks.size();
          ++i) {
       if (follows_loss(i) && !visit_lost_below(chunks[i].first_index, chunks[i].base_offset))
         return;
       if (!visit_chunk(chunks[i])) return;
     }
-    if (follows_loss(chunks.size()) && !visit_lost_below(first_index(), prefix_offset_)) return;
+    if (follows_loss(chunks.size()) && !visit_lost_below(first_index(), prefix_offset())) return;
   }
   // From here on offsets have no gaps.
-  next_offset = std::max(next_offset, prefix_offset_);
+  next_offset = std::max(next_offset, prefix_offset());
   const auto visit_next = [&](const ChunkRef& chunk) {
     return visit_lost_below(chunk.first_index, chunk.base_offset) && visit_chunk(chunk);
   };
   const std::vector<ChunkRef> patched = patched_chunks();
   auto patch = patched.begin();
-  for (const auto& segment : segments_) {
+  for (const auto& segment : segments_.all()) {
     const std::vector<ChunkRef>& chunks = segment->chunks();
     auto chunk = std::ranges::upper_bound(chunks, first_index(), {}, &ChunkRef::next_index);
     for (; chunk != chunks.end(); ++chunk) {
@@ -143,9 +153,10 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
     }
   }
   if (!std::all_of(patch, patched.end(), visit_next)) return;
-  if (!visit_lost_below(flushed_.last.index + 1, flushed_.next_offset)) return;
-  for (LogIndex i = std::max(flushed_.last, prefix_).index + 1; i <= committed_; ++i) {
-    const Tail& t = *tail_at(i);
+  if (!visit_lost_below(segments_.flushed().last.index + 1, segments_.flushed().next_offset))
+    return;
+  for (LogIndex i = segments_.flushed_index() + 1; i <= committed(); ++i) {
+    const TailEntry& t = *tail_.at(i);
     if (!visit({.next_index = i + 1,
                 .base_offset = t.meta.base_offset,
                 .next_offset = t.meta.next_offset(),
@@ -157,18 +168,13 @@ void Log::for_pieces(const std::function<bool(const LogPiece&)>& visit) const {
 }
 
 LogIndex Log::first_needed(Offset start) const {
-  if (compacted_ && start < prefix_offset_) {
+  if (compacted() && start < prefix_offset()) {
     // Other replicas go by the answer too, and may hold these records as entries still.
-    const std::span<const ChunkRef> chunks = compacted_->chunks();
+    const std::span<const ChunkRef> chunks = compacted()->chunks();
     const auto after = std::ranges::upper_bound(chunks, start, {}, &ChunkRef::base_offset);
     return after == chunks.begin() ? first_stored() : std::prev(after)->first_index;
   }
-  return std::min(std::max(find_index(start), first_index()), committed_ + 1);
-}
-
-void Log::limit_segments(ByteCount size_bytes, int64_t span_ms) {
-  segment_bytes_ = std::min(size_bytes, store_.options().segment_bytes);
-  segment_span_ms_ = span_ms;
+  return std::min(std::max(find_index(start), first_index()), committed() + 1);
 }
 
 }  // namespace taffrail

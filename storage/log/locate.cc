@@ -4,24 +4,23 @@
 
 #include "base/check.h"
 #include "runtime/at_once.h"
-#include "storage/log/log.h"
-#include "storage/store.h"
+#include "storage/log/parts.h"
 
 namespace taffrail {
 
 LocatedBatches Log::locate_batches(Task& task, Offset from, Offset end, ByteCount max) {
   const ByteCount least = store_.options().send_bytes_min;
-  if (least == 0 || max < least || from < std::max(start_offset_, prefix_offset_) ||
-      from >= flushed_.next_offset)
+  if (least == 0 || max < least || from < std::max(start_offset(), prefix_offset()) ||
+      from >= segments_.flushed().next_offset)
     return {};
   const LogIndex index = std::max(find_index(from), first_index());
-  if (const Tail* t = tail_at(index); t != nullptr && t->in_memory) return {};
-  const std::shared_ptr<Segment> segment = segment_of(index);
-  if (!segment || !segment->holes().empty() || patch_of(index)) return {};
-  const uint64_t cuts = cuts_;
+  if (const TailEntry* t = tail_.at(index); t != nullptr && t->in_memory) return {};
+  const std::shared_ptr<Segment> segment = segments_.segment_of(index);
+  if (!segment || !segment->holes().empty() || segments_.patch_of(index)) return {};
+  const uint64_t cuts = outline_.cuts();
   Result<LocatedBatches> found = locate_in(task, *segment, from, end, max);
   // Batches that died during a wait may be freed already. From here on the ranges hold their files.
-  if (!found || cuts_ != cuts || index < first_index()) return {};
+  if (!found || outline_.cuts() != cuts || index < first_index()) return {};
 
   return *std::move(found);
 }
@@ -43,7 +42,7 @@ Result<LocatedBatches> Log::locate_in(Task& task, Segment& segment, Offset from,
       if (e.meta.kind != EntryKind::kBatch || e.meta.next_offset() <= from) continue;
       complete = e.meta.next_offset() > end || bytes + e.size > max;
       // I-S15: a start cuts the chunks that no state vouches for, and writes others there.
-      more = !complete && (e.data_file != 0 || e.meta.index <= stated_.index);
+      more = !complete && (e.data_file != 0 || e.meta.index <= frames_.stated().index);
       if (!more) break;
       std::shared_ptr<File> file = segment.file();
       if (e.data_file != 0) file = TRY(store_.data_files().lend(task, e.data_file));

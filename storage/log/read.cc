@@ -3,38 +3,26 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-#include "base/crc32c.h"
 #include "storage/compaction/compacted_file.h"
-#include "storage/log/log.h"
-#include "storage/store.h"
+#include "storage/log/parts.h"
 
 namespace taffrail {
 
-std::shared_ptr<Segment> Log::segment_of(LogIndex index) const {
-  if (auto patch = patch_of(index)) return patch;
-  const auto after =
-      std::upper_bound(segments_.begin(), segments_.end(), index,
-                       [](LogIndex i, const auto& segment) { return i < segment->first(); });
-  if (after == segments_.begin() || index >= (*std::prev(after))->next()) return nullptr;
-  return *std::prev(after);
-}
-
 std::optional<std::pair<EntryMeta, LogIndex>> Log::run_without_batches(LogIndex index) const {
-  if (const Tail* t = tail_at(index)) {
+  if (const TailEntry* t = tail_.at(index)) {
     if (t->meta.kind == EntryKind::kBatch) return std::nullopt;
-    const auto holds_no_offset = [offset = t->meta.base_offset](const Tail& later) {
+    const auto holds_no_offset = [offset = t->meta.base_offset](const TailEntry& later) {
       return later.meta.next_offset() <= offset;
     };
     // Most runs are short, and most of a long tail is cold.
-    const auto from = tail_.begin() + (index - tail_.front().meta.index);
+    const auto from = tail_.entries().begin() + (index - tail_.entries().front().meta.index);
     std::ptrdiff_t span = 4;
-    while (span < tail_.end() - from && holds_no_offset(from[span])) span *= 8;
-    const auto end =
-        std::partition_point(from, from + std::min(span, tail_.end() - from), holds_no_offset);
+    while (span < tail_.entries().end() - from && holds_no_offset(from[span])) span *= 8;
+    const auto end = std::partition_point(from, from + std::min(span, tail_.entries().end() - from),
+                                          holds_no_offset);
     return std::pair(t->meta, index + (end - from));
   }
-  const std::shared_ptr<Segment> segment = segment_of(index);
+  const std::shared_ptr<Segment> segment = segments_.segment_of(index);
   if (!segment) return std::nullopt;
   const std::vector<ChunkRef>& chunks = segment->chunks();
   auto chunk = std::ranges::upper_bound(chunks, index, {}, &ChunkRef::next_index);
@@ -68,18 +56,18 @@ Log::PickedRun Log::pick_run(std::span<const Envelope> envelopes, size_t from, S
 // the tail may have been evicted, flushed and dropped, and segments removed.
 Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
                            std::vector<Entry>& out) {
-  const uint64_t cuts = cuts_;
+  const uint64_t cuts = outline_.cuts();
   LogIndex index = from;
-  while (index <= last_.index) {
+  while (index <= last_index()) {
     // Compaction took the entry during a wait: its records are in another file now.
-    if (compacted_ && index < first_index()) return false;
+    if (compacted() && index < first_index()) return false;
     if (const auto run = seek == Seek::kBatches ? run_without_batches(index) : std::nullopt) {
       if (pick(run->first, 0) == Pick::kStop) return true;
       index = run->second;
       continue;
     }
-    const Tail* t = tail_at(index);
-    if (t != nullptr && (t->in_memory || t->size == 0 || index > flushed_.last.index)) {
+    const TailEntry* t = tail_.at(index);
+    if (t != nullptr && (t->in_memory || t->size == 0 || index > segments_.flushed().last.index)) {
       const EntryMeta meta = t->meta;
       const Pick picked = pick(meta, t->size);
       if (picked == Pick::kStop) return true;
@@ -89,20 +77,20 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
         out.push_back({meta, t->payload});
         continue;
       }
-      Result<Slice> payload = read_tail_payload(task, meta.index);
-      if (cuts_ != cuts || (compacted_ && meta.index < first_index())) return false;
+      Result<Slice> payload = tail_.read_payload(task, meta.index);
+      if (outline_.cuts() != cuts || (compacted() && meta.index < first_index())) return false;
       out.push_back({meta, TRY(std::move(payload))});
       continue;
     }
 
-    const std::shared_ptr<Segment> segment = segment_of(index);
+    const std::shared_ptr<Segment> segment = segments_.segment_of(index);
     Result<std::shared_ptr<const ChunkDirectory>> directory =
         fail(Errc::kCorrupt, fmt::format("{}: cannot read entry {} of {}: its segment is missing",
-                                         directory_, index.value, key_.text()));
+                                         home_.directory(), index.value, key_.text()));
     if (segment) directory = segment->read_directory(task, index);
-    if (cuts_ != cuts) return false;
+    if (outline_.cuts() != cuts) return false;
     if (segment && !directory && directory.error().code == Errc::kCorrupt)
-      record_damage(*segment, index);
+      segments_.record_damage(*segment, index);
     // Return the entries before a hole. The next read reports the hole.
     if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
     const auto chunk = TRY(std::move(directory));
@@ -114,8 +102,8 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
       if (at < run.end) {
         Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, at, run.end);
         // The places of a removed segment may be freed, which is no damage.
-        if (cuts_ != cuts || (!read && segment->next() <= first_index())) return false;
-        if (!read && read.error().code == Errc::kCorrupt) record_damage(*segment, index);
+        if (outline_.cuts() != cuts || (!read && segment->next() <= first_index())) return false;
+        if (!read && read.error().code == Errc::kCorrupt) segments_.record_damage(*segment, index);
         if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
         std::vector<Entry> entries = TRY(std::move(read));
         for (Entry& entry : entries)
@@ -131,52 +119,14 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
   return true;
 }
 
-Result<Slice> Log::read_tail_payload(Task& task, LogIndex index) {
-  for (;;) {
-    const Tail* t = tail_at(index);
-    if (t == nullptr) return fail(Errc::kOutOfRange, "the entry was truncated while it was read");
-    if (t->in_memory || t->size == 0) return t->payload;
-    const Tail seen = *t;
-    CHECK(seen.at.segment != 0, "what is not written yet is in memory");
-    if (index <= flushed_.last.index) {
-      // Flushed meanwhile: its segment has it.
-      const std::shared_ptr<Segment> segment = segment_of(index);
-      if (!segment) return fail(Errc::kOutOfRange, "the entry was deleted while it was read");
-      const auto chunk = TRY(segment->read_directory(task, index));
-      for (size_t i = 0; i < chunk->envelopes.size(); ++i) {
-        if (chunk->envelopes[i].meta.index != index) continue;
-        return TRY(segment->read_payloads(task, *chunk, i, i + 1)).front().payload;
-      }
-      return fail(Errc::kCorrupt,
-                  fmt::format("{} does not hold entry {}", segment->path(), index.value));
-    }
-    if (data_place(index).file != 0) return read_placed(task, seen);
-    Result<Slice> read =
-        store_.wal().read_payload(task, seen.at, key_, index, seen.sequence, seen.size, seen.crc);
-    if (!read && read.error().code == Errc::kCorrupt) {
-      // The write-ahead log is damaged. Recovery sets it aside and fetches the rest from peers.
-      store_.wal().fail_for_good(read.error());
-      return read;
-    }
-    if (read || read.error().code != Errc::kNotFound) return read;
-    // The write-ahead segment was released during the read: the entry was copied forward, or
-    // flushed.
-    t = tail_at(index);
-    if (t != nullptr && t->at == seen.at && index > flushed_.last.index)
-      return fail(Errc::kCorrupt,
-                  fmt::format("{}: entry {} is missing from the write-ahead log: {}", key_.text(),
-                              index.value, read.error().message));
-  }
-}
-
 Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCount max_bytes,
                                              size_t max_entries) {
   std::vector<Entry> out;
   for (;;) {
-    if (from < first_index() || from > last_.index + 1)
+    if (from < first_index() || from > last_index() + 1)
       return fail(Errc::kOutOfRange,
                   fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
-                              first_index().value, last_.index.value, from.value));
+                              first_index().value, last_index().value, from.value));
     out.clear();
     ByteCount bytes = 0;
     size_t taken = 0;
@@ -195,12 +145,12 @@ Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCoun
 
 LogIndex Log::find_index(Offset offset) const {
   // The tail first: consumers mostly read near the end.
-  if (!tail_.empty() && tail_.front().meta.base_offset <= offset) {
-    const auto found = std::partition_point(
-        tail_.begin(), tail_.end(), [&](const Tail& t) { return t.meta.next_offset() <= offset; });
-    return found == tail_.end() ? last_.index + 1 : found->meta.index;
+  if (!tail_.entries().empty() && tail_.entries().front().meta.base_offset <= offset) {
+    const auto found = std::ranges::partition_point(
+        tail_.entries(), [&](const TailEntry& t) { return t.meta.next_offset() <= offset; });
+    return found == tail_.entries().end() ? last_index() + 1 : found->meta.index;
   }
-  for (const auto& patch : patches_) {
+  for (const auto& patch : segments_.patches()) {
     if (offset < patch->base() || patch->next_offset() <= offset || patch->next() <= first_index())
       continue;
     const auto chunk =
@@ -208,19 +158,18 @@ LogIndex Log::find_index(Offset offset) const {
                              [&](const ChunkRef& c) { return c.next_offset <= offset; });
     return chunk->first_index;
   }
-  const auto segment = std::partition_point(segments_.begin(), segments_.end(), [&](const auto& s) {
-    return s->next_offset() <= offset;
-  });
-  if (segment != segments_.end()) {
+  const auto segment = std::ranges::partition_point(
+      segments_.all(), [&](const auto& s) { return s->next_offset() <= offset; });
+  if (segment != segments_.all().end()) {
     const std::vector<ChunkRef>& chunks = (*segment)->chunks();
     const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
     if (chunk != chunks.end() && chunk->base_offset <= offset) return chunk->first_index;
   }
-  if (offset >= next_offset_) return last_.index + 1;
+  if (offset >= next_offset()) return last_index() + 1;
   // The offset lies in a hole. Only the first of the lost entries is sure not to come after it. A
   // read there reports the hole, and a log that begins there keeps the offset.
   LogIndex first = first_index();
-  for (const auto* files : {&segments_, &patches_})
+  for (const auto* files : {&segments_.all(), &segments_.patches()})
     for (const auto& file : *files) {
       const std::vector<ChunkRef>& chunks = file->chunks();
       const auto after = std::ranges::upper_bound(chunks, offset, {}, &ChunkRef::next_offset);
@@ -232,11 +181,11 @@ LogIndex Log::find_index(Offset offset) const {
 Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end, ByteCount max) {
   std::vector<Entry> entries;
   for (;;) {
-    if (from < start_offset_ || from > next_offset_)
+    if (from < start_offset() || from > next_offset())
       return fail(Errc::kOutOfRange,
                   fmt::format("{} holds offsets {} to {}, but offset {} was requested", key_.text(),
-                              start_offset_.value, next_offset_.value, from.value));
-    if (compacted_ && from < prefix_offset_) return read_compacted(task, from, end, max);
+                              start_offset().value, next_offset().value, from.value));
+    if (compacted() && from < prefix_offset()) return read_compacted(task, from, end, max);
     entries.clear();
     ByteCount bytes = 0;
     const LogIndex begin = std::max(find_index(from), first_index());
@@ -262,8 +211,8 @@ Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end
 Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t timestamp_ms,
                                                            Offset end, Offset from) {
   for (;;) {
-    const Offset least = std::max(from, start_offset_);
-    if (const auto file = compacted_; file && least < prefix_offset_) {
+    const Offset least = std::max(from, start_offset());
+    if (const auto file = compacted(); file && least < prefix_offset()) {
       const std::vector<Entry> old = TRY(file->read_batches(task, {least, end, timestamp_ms}, 0));
       if (!old.empty()) return BatchByTime{old.front().meta, old.front().payload};
       from = file->state().next_offset;
@@ -281,10 +230,10 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
         }
       }
     };
-    search(segments_);
-    search(patches_);
+    search(segments_.all());
+    search(segments_.patches());
     if (!begin)
-      for (const Tail& t : tail_) {
+      for (const TailEntry& t : tail_.entries()) {
         if (t.meta.kind != EntryKind::kBatch || t.meta.max_timestamp < timestamp_ms ||
             t.meta.next_offset() <= least)
           continue;
@@ -307,7 +256,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
         [&](const EntryMeta& meta, uint32_t) {
           if (taken || meta.base_offset >= end) return Pick::kStop;
           taken = meta.kind == EntryKind::kBatch && meta.max_timestamp >= timestamp_ms &&
-                  meta.next_offset() > std::max(from, start_offset_) && meta.next_offset() <= end;
+                  meta.next_offset() > std::max(from, start_offset()) && meta.next_offset() <= end;
           return taken ? Pick::kTake : Pick::kSkip;
         },
         found));
@@ -321,7 +270,7 @@ Result<std::optional<BatchByTime>> Log::find_batch_by_time(Task& task, int64_t t
 Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
   const Sweep sweep(task);
   Scrubbed out{.next = std::max(from, first_stored())};
-  if (compacted_) TRY(scrub_compacted(task, out, bytes));
+  if (compacted()) TRY(scrub_compacted(task, out, bytes));
   while (out.bytes < bytes) {
     out.next = std::max(out.next, first_index());
     std::shared_ptr<Segment> segment;
@@ -343,8 +292,8 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
         chunk = *at;
       }
     };
-    search(segments_);
-    search(patches_);
+    search(segments_.all());
+    search(segments_.patches());
     if (!segment) {
       out.next = first_stored();
       return out;
@@ -353,7 +302,7 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
     if (!good && good.error().code != Errc::kCorrupt) return std::unexpected(good.error());
     if (!good && segment->next() > first_index()) {
       ++out.bad;
-      record_damage(*segment, chunk.first_index);
+      segments_.record_damage(*segment, chunk.first_index);
     }
     out.bytes += uint64_t{chunk.header_bytes} + chunk.data_bytes;
     out.payload_bytes += good.value_or(chunk.data_bytes);
@@ -362,12 +311,22 @@ Result<Log::Scrubbed> Log::scrub(Task& task, LogIndex from, ByteCount bytes) {
   return out;
 }
 
+Result<Slice> Log::read_note(Task& task) {
+  // The newest segment may be one that was made and got no chunk.
+  const std::vector<std::shared_ptr<Segment>> segments = segments_.all();
+  for (size_t i = 0; i < std::min<size_t>(segments.size(), 2); ++i) {
+    Slice note = TRY(segments[segments.size() - 1 - i]->read_note(task));
+    if (!note.empty()) return note;
+  }
+  return Slice();
+}
+
 Result<EntryMeta> Log::read_meta(Task& task, LogIndex index) {
   for (;;) {
-    if (index < first_index() || index > last_.index)
+    if (index < first_index() || index > last_index())
       return fail(Errc::kOutOfRange,
                   fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
-                              first_index().value, last_.index.value, index.value));
+                              first_index().value, last_index().value, index.value));
     std::optional<EntryMeta> found;
     std::vector<Entry> none;
     const bool whole = TRY(read_run(

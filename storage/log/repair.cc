@@ -7,43 +7,9 @@
 #include "base/crc32c.h"
 #include "record/batch.h"
 #include "storage/checkpointer.h"
-#include "storage/log/log.h"
-#include "storage/notes.h"
-#include "storage/store.h"
+#include "storage/log/parts.h"
 
 namespace taffrail {
-namespace {
-
-const NoteKind kNoteHole("log.hole");
-
-}  // namespace
-
-std::shared_ptr<Segment> Log::patch_of(LogIndex index) const {
-  for (const auto& patch : patches_)
-    if (patch->first() <= index && index < patch->next()) return patch;
-  return nullptr;
-}
-
-void Log::record_damage(Segment& segment, LogIndex index) {
-  // A patch that went bad is a hole again: it was never more than a copy.
-  const auto patch = std::find_if(patches_.begin(), patches_.end(),
-                                  [&](const auto& p) { return p.get() == &segment; });
-  if (patch != patches_.end()) {
-    patches_.erase(patch);
-  } else if (!segment.add_hole_at(index)) {
-    return;
-  }
-  store_.runtime().note(kNoteHole, [&](Note& note) {
-    std::pair<LogIndex, LogIndex> hole{index, index + 1};
-    for (const auto& one : holes())
-      if (one.first <= index && index < one.second) hole = one;
-    note.says("cannot read {} of {} from {}", entries_text(hole.first, hole.second - 1),
-              key_.text(), segment.path())
-        .about(subject::entries(key_.text(), hole.first.value, hole.second.value - 1))
-        .about(subject::file(segment.path()));
-  });
-  store_.report_hole(key_);
-}
 
 // Checks repair entries against both sides of the hole. A mismatch means a diverged log.
 Result<> Log::check_fits(std::span<const Entry> entries, LogIndex hole_end) const {
@@ -76,10 +42,10 @@ Result<> Log::check_fits(std::span<const Entry> entries, LogIndex hole_end) cons
       term && *term < entries.back().meta.term)
     return refuse("its term is higher than that of the next entry");
   if (entries.front().meta.index == first_index() &&
-      entries.front().meta.base_offset != prefix_offset_)
+      entries.front().meta.base_offset != prefix_offset())
     return refuse("its first offset is not the first offset of the log");
-  if (entries.back().meta.index == last_.index &&
-      (entries.back().meta.id() != last_ || before->next_offset() != next_offset_))
+  if (entries.back().meta.index == last_index() &&
+      (entries.back().meta.id() != last() || before->next_offset() != next_offset()))
     return refuse("its last entry is not the last entry of the log");
   return {};
 }
@@ -98,52 +64,29 @@ Result<> Log::fill_hole(Task& task, std::span<const Entry> entries) {
   std::vector<uint32_t> crcs;
   crcs.reserve(entries.size());
   for (const Entry& entry : entries) crcs.push_back(crc32c(entry.payload.view()));
-  TRY(make_own_directory(task));
-  const uint64_t cuts = cuts_;
-  std::shared_ptr<Segment> patch = TRY(
-      Segment::create(task, store_.runtime().disk(), key_, directory_, entries.front().meta.index,
-                      entries.front().meta.base_offset, Segment::Kind::kPatch));
+  TRY(home_.make_directory(task));
+  const uint64_t cuts = outline_.cuts();
+  std::shared_ptr<Segment> patch = TRY(Segment::create(
+      task, store_.runtime().disk(), key_, home_.directory(), entries.front().meta.index,
+      entries.front().meta.base_offset, Segment::Kind::kPatch));
   TRY(patch->append(task, entries, crcs));
   TRY(patch->sync(task));
   // The log may have got another beginning meanwhile: then the file is of no use, and the next
   // start drops it.
-  if (cuts_ != cuts || patch->next() <= first_index()) return {};
-  adopt_patch(std::move(patch));
+  if (outline_.cuts() != cuts || patch->next() <= first_index()) return {};
+  outline_.add_patch(*patch);
+  segments_.add_patch(std::move(patch));
   return {};
 }
 
 Result<> Log::save_quarantine(Task& task, LogIndex index) {
   const auto lock = TRY(store_.checkpointer().lock_files(task));
-  TRY(make_own_directory(task));
+  TRY(home_.make_directory(task));
   TRY(replace_file(task, store_.runtime().disk(),
-                   fmt::format("{}/{}{}", directory_, kQuarantineFilePrefix, index.value), {}));
-  quarantined_at_ = index;
+                   fmt::format("{}/{}{}", home_.directory(), kQuarantineFilePrefix, index.value),
+                   {}));
+  home_.set_quarantined_at(index);
   return {};
-}
-
-void Log::add_config(const Entry& config) {
-  const auto at = std::lower_bound(configs_.begin(), configs_.end(), config.meta.index,
-                                   [](const Entry& c, LogIndex i) { return c.meta.index < i; });
-  if (at == configs_.end() || at->meta.index != config.meta.index) configs_.insert(at, config);
-}
-
-// The patch decides the terms of its entries, because an unclean election may have changed them.
-void Log::adopt_patch(std::shared_ptr<Segment> patch) {
-  const auto add = [this](const TermRun& run) {
-    if (terms_.empty() || terms_.back().term < run.term) terms_.push_back(run);
-  };
-  const std::vector<TermRun> old = std::exchange(terms_, {});
-  auto run = old.begin();
-  for (; run != old.end() && run->first < patch->first(); ++run) add(*run);
-  for (const Segment::TermStart& start : patch->terms())
-    add({start.first, start.term, start.start});
-  const auto later = std::ranges::upper_bound(run, old.end(), patch->next(), {}, &TermRun::first);
-  if (later != run) add({patch->next(), std::prev(later)->term, patch->next_offset()});
-  std::for_each(later, old.end(), add);
-  for (const Entry& config : patch->configs()) add_config(config);
-  const auto at = std::lower_bound(patches_.begin(), patches_.end(), patch->first(),
-                                   [](const auto& p, LogIndex i) { return p->first() < i; });
-  patches_.insert(at, std::move(patch));
 }
 
 }  // namespace taffrail

@@ -3,8 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
-#include "storage/log/log.h"
-#include "storage/segment/segment.h"
+#include "storage/log/parts.h"
 
 namespace taffrail {
 namespace {
@@ -24,20 +23,20 @@ uint32_t sum_of_entry(const EntryMeta& meta, uint32_t payload_crc, ByteWriter& s
 
 Result<EntrySums> Log::read_sums(Task& task, LogIndex from, LogIndex end) {
   if (from < first_index()) return EntrySums{first_index()};
-  end = std::min(end, committed_ + 1);
+  end = std::min(end, committed() + 1);
   EntrySums out{from};
   ByteWriter scratch;
   LogIndex next = from;
-  if (next < end && tail_at(next) == nullptr) {
+  if (next < end && tail_.at(next) == nullptr) {
     for (const auto& [first, after] : holes())
       if (first <= from && from < after) return EntrySums{after};
-    const std::shared_ptr<Segment> segment = segment_of(from);
+    const std::shared_ptr<Segment> segment = segments_.segment_of(from);
     if (!segment) return EntrySums{from + 1};
-    const uint64_t cuts = cuts_;
+    const uint64_t cuts = outline_.cuts();
     auto read = segment->read_directory(task, from);
-    if (cuts_ != cuts || from < first_index()) return out;
+    if (outline_.cuts() != cuts || from < first_index()) return out;
     if (!read && read.error().code == Errc::kCorrupt) {
-      record_damage(*segment, from);
+      segments_.record_damage(*segment, from);
       return EntrySums{from + 1};
     }
     const auto chunk = TRY(std::move(read));
@@ -48,7 +47,7 @@ Result<EntrySums> Log::read_sums(Task& task, LogIndex from, LogIndex end) {
     }
   }
   for (; next < end; ++next) {
-    const Tail* entry = tail_at(next);
+    const TailEntry* entry = tail_.at(next);
     if (entry == nullptr) break;
     out.sums.push_back(sum_of_entry(entry->meta, entry->crc, scratch));
   }

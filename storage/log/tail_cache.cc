@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/log/log.h"
+#include "storage/log/tail.h"
 
 namespace taffrail {
 namespace {
@@ -48,14 +48,14 @@ void TailCache::remove(ByteCount size) {
 }
 
 bool TailCache::is_live(const Item& item) const {
-  const Log* log = slots_[item.slot];
-  return log != nullptr && log->is_cached(item.index, item.sequence);
+  const LogTail* tail = tails_[item.slot];
+  return tail != nullptr && tail->is_cached(item.index, item.sequence);
 }
 
 void TailCache::evict() {
   while (!items_.empty() && size_bytes_ > limit_bytes_) {
     const Item oldest = items_.front();
-    if (is_live(oldest) && !slots_[oldest.slot]->evict(oldest.index)) break;
+    if (is_live(oldest) && !tails_[oldest.slot]->evict(oldest.index)) break;
     size_bytes_ -= oldest.excess;
     items_.pop_front();
   }
@@ -70,8 +70,8 @@ void TailCache::evict() {
 
 bool TailCache::awaits_flush() const {
   if (items_.empty() || size_bytes_ < limit_bytes_ / 8 * 7) return false;
-  const Log* log = slots_[items_.front().slot];
-  return log != nullptr && log->awaits_flush(items_.front().index);
+  const LogTail* tail = tails_[items_.front().slot];
+  return tail != nullptr && tail->awaits_flush(items_.front().index);
 }
 
 }  // namespace taffrail

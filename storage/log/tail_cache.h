@@ -10,16 +10,18 @@
 
 namespace taffrail {
 
-class Log;
+class LogTail;
 
 /// The logs hold the payloads. This class counts them, and has the oldest evicted first.
 /// A payload is usually part of a receive buffer and keeps the whole buffer alive, so the rest of
 /// that buffer is counted too.
 class TailCache {
  public:
-  /// `slots` is Store::slots(), and outlives the cache.
-  TailCache(const std::vector<Log*>& slots, ByteCount limit_bytes)
-      : slots_(slots), limit_bytes_(limit_bytes) {}
+  explicit TailCache(ByteCount limit_bytes) : limit_bytes_(limit_bytes) {}
+
+  /// Tails are attached in the order of their slots.
+  void attach(LogTail& tail) { tails_.push_back(&tail); }
+  void detach(uint32_t slot) { tails_[slot] = nullptr; }
 
   /// Returns the payload that the log must keep: a copy if it is a small part of a large buffer.
   Slice add(uint32_t slot, LogIndex index, WalSequence sequence, Slice payload);
@@ -44,7 +46,7 @@ class TailCache {
   ByteCount take_over_excess(const Slice& payload);
   bool is_live(const Item& item) const;
 
-  const std::vector<Log*>& slots_;
+  std::vector<LogTail*> tails_;
   const ByteCount limit_bytes_;
   std::deque<Item> items_;  ///< Oldest first. An entry that a log drops leaves a stale item.
   ByteCount size_bytes_ = 0;

@@ -34,11 +34,11 @@ Result<> Recovery::verify_placed(Task& task, const Log& log, ScannedFrame& entry
 }
 
 // Adds an entry to the log's tail. A damaged one keeps its checksum, so that it never reads.
-Result<> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) {
+Result<> Recovery::restore_entry(Task& task, LogTail& tail, ScannedFrame& entry) {
   WalFrame& frame = entry.frame;
   if (frame.kind == FrameKind::kPlacedEntry && frame.meta.kind == EntryKind::kBatch)
     if (const std::optional<PlacedBatch> batch = PlacedBatch::decode(frame.payload)) {
-      log.restore_entry({frame.meta, {}}, frame.original, batch->crc, batch->place);
+      tail.append({frame.meta, {}}, frame.original, batch->crc, batch->place);
       return {};
     }
   if (entry.damaged)
@@ -46,7 +46,7 @@ Result<> Recovery::restore_entry(Task& task, Log& log, ScannedFrame& entry) {
   else if (entry.left_there)  // The state frame that placed this entry in a segment was lost or
                               // torn.
     frame.payload = TRY(read_scanned(task, runtime_.disk(), options_.directory, entry));
-  log.restore_entry({frame.meta, frame.payload}, frame.original, frame.payload_crc);
+  tail.append({frame.meta, frame.payload}, frame.original, frame.payload_crc);
   return {};
 }
 
@@ -98,7 +98,7 @@ Result<> Recovery::keep_unnamed_data(Task& task) {
   if (!scan_.damage.empty() || scan_.all_damaged) {
     for (const uint64_t file : store_.data_files().numbers()) unnamed.insert(file);
     for (const Log* log : store_.logs())
-      for (const uint64_t file : log->data_files()) unnamed.erase(file);
+      for (const uint64_t file : store_.parts_of(*log).segments.data_files()) unnamed.erase(file);
   }
   unnamed.merge(cut_off_data_);
   return keep_data(task, unnamed);

@@ -58,14 +58,18 @@ Result<> Recovery::restore_gap_before(Task& task, Log& log, const WalFrame& next
   if (meta.term != log.last().term || meta.base_offset < log.next_offset() ||
       next.original > journal_.covered)
     return {};
-  TRY(log.restore_to_segments(task, std::exchange(in_hole, false)));
-  log.restore_gap(meta.index, meta.base_offset);
+  LogParts& parts = store_.parts_of(log);
+  TRY(parts.tail.restore_to_segments(task, std::exchange(in_hole, false)));
+  const LogIndex first_lost = log.last_index() + 1;
+  parts.outline.append_gap(meta);
+  parts.segments.append_gap(first_lost);
   return {};
 }
 
 // Returns the last entry that is on the disk but does not connect to the log, if there is one.
 Result<std::optional<EntryId>> Recovery::restore_entries(Task& task, Log& log, const Replay& r,
                                                          bool damaged, bool salvaged) {
+  LogTail& tail = store_.parts_of(log).tail;
   const WalFrame* before = nullptr;
   bool in_hole = false;  // The entries after the segments are damaged ones.
   auto next = r.entries.begin();
@@ -84,11 +88,11 @@ Result<std::optional<EntryId>> Recovery::restore_entries(Task& task, Log& log, c
     TRY(verify_placed(task, log, entry));
     if (entry.damaged && (meta.kind == EntryKind::kConfig || !may_keep_holes(log, r))) break;
     if (entry.damaged != in_hole)
-      TRY(log.restore_to_segments(task, std::exchange(in_hole, entry.damaged)));
-    TRY(restore_entry(task, log, entry));
+      TRY(tail.restore_to_segments(task, std::exchange(in_hole, entry.damaged)));
+    TRY(restore_entry(task, tail, entry));
     before = &entry.frame;
   }
-  if (in_hole) TRY(log.restore_to_segments(task, /*damaged=*/true));
+  if (in_hole) TRY(tail.restore_to_segments(task, /*damaged=*/true));
   if (next == r.entries.end()) return std::nullopt;
   for (; next != r.entries.end(); ++next)
     if (const WalFrame& frame = (*next)->frame; frame.kind == FrameKind::kPlacedEntry)

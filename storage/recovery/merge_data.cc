@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/log/parts.h"
 #include "storage/read_damaged.h"
 #include "storage/store.h"
 
@@ -47,7 +48,7 @@ Result<> merge_data_file(Task& task, Disk& disk, Store& store, uint64_t number,
       take(at, kDataPage);
   // No scrub has looked at these ranges in the other file.
   std::vector<DataPlace> places;
-  for (const Log* log : store.logs()) log->add_places_in(number, places);
+  for (const Log* log : store.logs()) store.parts_of(*log).tail.add_places_in(number, places);
   for (const DataPlace& place : places) take(place.position, place.size);
   return replace_file(task, disk, path, as_bytes(merged));
 }

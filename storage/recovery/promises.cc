@@ -58,7 +58,8 @@ void Recovery::list_logs(std::map<PartitionKey, Replay>& replays) {
 // `lossy`: frames of this log may be missing. Call when its entries and its doubt are known.
 void Recovery::restore_promise(Log& log, const LogState& state, bool lossy, bool possibly_longer) {
   Promise restored{state.hard, state.joined, state.hard_state_doubtful, {}, state.promised};
-  std::optional<WalSequence> journaled;
+  LogParts& parts = store_.parts_of(log);
+  bool end_is_news = true;
   if (const auto listed = journal_.logs.find(log.key()); listed != journal_.logs.end()) {
     const Promise& promise = listed->second;
     const auto age = [](const LogHardState& h) { return std::pair(h.term, h.vote.has_value()); };
@@ -66,17 +67,19 @@ void Recovery::restore_promise(Log& log, const LogState& state, bool lossy, bool
     restored.joined = promise.joined;
     restored.config = promise.config;
     if (lossy) restored.doubtful = promise.doubtful;
-    journaled = journal_.covered;
+    // The journal has seen the log's end, unless a crash came between the two writes.
+    const TailEntry* end = parts.tail.at(log.last_index());
+    end_is_news = end != nullptr && end->sequence > journal_.covered;
   } else if (!journal_.complete) {
     // An older release also judged its doubts by a membership that damage may have rolled back.
     if (journal_.expected ? lossy : possibly_longer) restored.doubtful = true;
   }
-  log.restore_promise(restored, possibly_longer, journaled);
+  parts.promise.begin(restored, possibly_longer, end_is_news);
 }
 
 Result<> Recovery::start_journal(Task& task) {
   std::map<PartitionKey, Promise> logs;
-  for (const Log* log : store_.logs()) logs.emplace(log->key(), log->promise());
+  for (const Log* log : store_.logs()) logs.emplace(log->key(), log->promise().record());
   return store_.promises().start(task, std::move(logs), journal_);
 }
 

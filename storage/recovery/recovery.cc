@@ -62,14 +62,14 @@ namespace {
 
 [[gnu::cold]] void describe_recovered(Note& note, const Log& log) {
   const std::string key = log.key().text();
-  const LogHardState hard = log.hard_state();
+  const LogHardState hard = log.promise().hard_state();
   note.says("recovers {} from entry {} to {}, with next offset {}, term {} and {}", key,
             log.first_index().value, entry_text(log.last()), log.next_offset().value,
             hard.term.value,
             hard.vote ? fmt::format("a vote for n{}", hard.vote->node.value) : "no vote");
   for (const auto& [first, end] : log.holes())
     note.text += "; it cannot read " + entries_text(first, end - 1);
-  if (log.possibly_longer()) note.text += "; the log may have been longer";
+  if (log.promise().possibly_longer()) note.text += "; the log may have been longer";
   // The note also concerns the entries that the log no longer has.
   note.about(subject::log(key))
       .about(subject::entries(key, log.first_index().value, INT64_MAX))
@@ -219,8 +219,8 @@ Result<> Recovery::run(Task& task) {
   // of some losses. From then on the segment holds every promise and every doubt.
   TRY(start_journal(task));
   TRY(remove_unnamed_compacted(task));
-  for (Log* log : store_.logs())
-    if (log->has_unlinkable()) store_.checkpointer().want_unlink(log->slot());
+  for (const LogParts* log : store_.slots())
+    if (log->segments.has_unlinkable()) store_.checkpointer().want_unlink(log->home.slot());
   scan_ = {};
   const auto ms = [](Instant from, Instant to) { return (to - from).ms(); };
   if (!report_.fresh)
@@ -311,7 +311,7 @@ Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
 Result<> Recovery::restore_all(Task& task, std::map<PartitionKey, Replay>& replays) {
   constexpr size_t kAtOnce = 64;
   std::vector<std::pair<Log*, Replay*>> logs;
-  for (auto& [key, replay] : replays) logs.emplace_back(&store_.add_log(key), &replay);
+  for (auto& [key, replay] : replays) logs.emplace_back(&store_.add_log(key).log, &replay);
   TRY(for_each_at_once(
       task, runtime_, "storage/recovery", std::span(logs), kAtOnce,
       [this](Task& one, auto& log) { return restore(one, *log.first, *log.second); }));
@@ -328,7 +328,12 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
   bool salvaged = false;
   if (damaged || torn || has_bad_entry) salvaged = TRY(salvage_chunks(task, log, r.state));
   const LogState& state = r.state;
-  log.restore_files(state, TRY(open_files(task, log, state)));
+  RecoveredFiles files = TRY(open_files(task, log, state));
+  LogParts& parts = store_.parts_of(log);
+  parts.home.set_quarantined_at(files.quarantined_at);
+  parts.snapshot.restore(state.snapshot);
+  parts.outline.restore(state, files);
+  parts.segments.restore(state, std::move(files));
 
   LogRecovery found{.key = key, .last = {}, .known_last = std::nullopt};
   found.known_last = TRY(restore_entries(task, log, r, damaged, salvaged));
@@ -338,14 +343,15 @@ Result<> Recovery::restore(Task& task, Log& log, Replay& r) {
          .position = 0,
          .log = key,
          .what = fmt::format("entries after entry {} are missing", log.last().index.value)});
+  parts.outline.end_restore();
   const bool harmed = damaged || torn || found.known_last.has_value();
   restore_promise(log, state, damaged || torn, state.possibly_longer || harmed);
   // I-S19. The membership is restored first: a log without damage has the one that was promised.
   if (!harmed && (state.possibly_longer ? state.doubts_only_unsynced : state.caching))
-    log.doubt_unsynced();
+    parts.promise.doubt_unsynced();
   found.last = log.last();
-  found.possibly_longer = log.possibly_longer();
-  found.hard_state_doubtful = log.hard_state_doubtful();
+  found.possibly_longer = log.promise().possibly_longer();
+  found.hard_state_doubtful = log.promise().hard_state_doubtful();
   report_.logs.push_back(found);
   runtime_.note(kNoteRecovered, [&](Note& note) { describe_recovered(note, log); });
   return {};
@@ -586,7 +592,7 @@ Result<> Recovery::remove_old(Task& task) {
 void Recovery::rewrite() {
   // The journal lists these until this start ends, and would bring them back after a crash.
   for (const PartitionKey& key : deleted_) store_.wal().append(WalFrame::deletion(key));
-  for (Log* log : store_.logs()) log->queue_rewrite();
+  for (LogParts* log : store_.slots()) log->frames.queue_rewrite(log->tail);
 }
 
 }  // namespace taffrail

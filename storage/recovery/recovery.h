@@ -10,8 +10,8 @@
 
 #include "base/result.h"
 #include "runtime/runtime.h"
+#include "storage/log/parts.h"
 #include "storage/promises.h"
-#include "storage/store.h"
 #include "storage/wal/scan.h"
 
 namespace taffrail {
@@ -64,7 +64,7 @@ class Recovery {
   bool may_keep_holes(const Log& log, const Replay& replay) const;
   Result<> restore_gap_before(Task& task, Log& log, const WalFrame& next, bool& in_hole);
   Result<> verify_placed(Task& task, const Log& log, ScannedFrame& entry);
-  Result<> restore_entry(Task& task, Log& log, ScannedFrame& entry);
+  Result<> restore_entry(Task& task, LogTail& tail, ScannedFrame& entry);
   Result<> find_missing_data(Task& task, const Log& log, LogIndex first, RecoveredFiles& files);
   Result<> keep_data_of(Task& task, const std::string& segment, const PartitionKey& key);
   Result<> keep_unnamed_data(Task& task);

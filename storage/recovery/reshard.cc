@@ -11,6 +11,7 @@
 #include "base/crc32c.h"
 #include "runtime/limit.h"
 #include "runtime/sync.h"
+#include "storage/log/parts.h"
 #include "storage/notes.h"
 #include "storage/promises.h"
 #include "storage/recovery/merge_data.h"
@@ -104,20 +105,13 @@ Result<> NewShard::start(Task& task, bool logs_lost) {
 void NewShard::append(const PartitionKey& key, FrameKind kind, const EntryMeta& meta,
                       Slice payload) {
   const uint32_t crc = crc32c(payload.view());
-  wal_->append(WalFrame{.kind = kind,
-                        .key = key,
-                        .meta = meta,
-                        .payload = std::move(payload),
-                        .payload_crc = crc,
-                        .original = {},
-                        .slot = 0,
-                        .sequence = {}});
+  wal_->append(WalFrame{kind, key, meta, std::move(payload), crc});
 }
 
 // Logs of several new shards may share a data file. Each shard has a link, and drops only that.
 Result<> NewShard::link_data(Task& task, Log& log) {
   DataFiles& data = log.store().data_files();
-  std::set<uint64_t> files = log.data_files();
+  std::set<uint64_t> files = log.store().parts_of(log).segments.data_files();
   // Missing entries may lie in any of them.
   if (!log.holes().empty())
     for (const uint64_t file : data.numbers()) files.insert(file);
@@ -137,9 +131,8 @@ Result<> NewShard::link_data(Task& task, Log& log) {
 // Rewrites a log as recovery does: its state, and every entry that is not in its segments.
 Result<> NewShard::take(Task& task, Log& log) {
   TRY(link_data(task, log));
-  const LogState state = log.state(/*reset=*/false);
-  promises_[log.key()] = {
-      state.hard, state.joined, state.hard_state_doubtful, {}, log.promised_config()};
+  const LogState state = log.store().parts_of(log).frames.state(/*reset=*/false);
+  promises_[log.key()] = log.promise().record();
   append(log.key(), FrameKind::kState, {}, Slice(std::string_view(encode_log_state(state))));
   for (LogIndex next = state.flushed.index + 1; next <= log.last_index();) {
     const std::vector<Entry> entries = TRY(

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "storage/log/log.h"
+#include "storage/log/snapshot_file.h"
 #include "storage/promises.h"
 #include "storage/segment/data_files.h"
 #include "storage/segment/segment.h"

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "storage/checkpointer.h"
+#include "storage/log/parts.h"
 #include "storage/shrink.h"
 #include "storage/store.h"
 
@@ -92,8 +93,8 @@ bool Reclaimer::is_settled(uint64_t number) const {
 
 std::vector<DataPlace> Reclaimer::live_places(uint64_t number, size_t enough) const {
   std::vector<DataPlace> places;
-  for (const Log* log : store_.slots()) {
-    if (log != nullptr) log->add_places_in(number, places);
+  for (const LogParts* log : store_.slots()) {
+    if (log != nullptr) log->tail.add_places_in(number, places);
     if (places.size() >= enough) break;
   }
   return places;
@@ -101,7 +102,9 @@ std::vector<DataPlace> Reclaimer::live_places(uint64_t number, size_t enough) co
 
 // A chunk header that did not read at this start may read at the next, and name places here.
 Result<bool> Reclaimer::may_hold_missing_entries(Task& task, uint64_t number) {
-  const auto has_holes = [](const Log* log) { return log != nullptr && !log->holes().empty(); };
+  const auto has_holes = [](const LogParts* log) {
+    return log != nullptr && !log->segments.holes().empty();
+  };
   if (!data_.files_.at(number).inherited || store_.recovery().damage.empty() ||
       std::ranges::none_of(store_.slots(), has_holes))
     return false;

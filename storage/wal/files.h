@@ -40,7 +40,7 @@ class WalFiles {
   Result<> publish(Task& task);
   /// Keeps a spare and the reserve ready until it is cancelled. An error must fail the log.
   Result<> run_preparer(Task& task);
-  /// Each of these ends the waits for a spare that can no longer succeed.
+  /// These two wake the writer if it waits for a spare.
   void on_closing();
   void on_failed(const Error& error);
 

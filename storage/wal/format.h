@@ -115,8 +115,8 @@ Result<LogHardState> decode_hard_state(ByteView bytes);
 struct LogState {
   bool possibly_longer = false;
   bool hard_state_doubtful = false;
-  bool caching = false;               ///< Log::caching().
-  bool doubts_only_unsynced = false;  ///< Log::doubts_only_unsynced().
+  bool caching = false;               ///< LogPromise::caching().
+  bool doubts_only_unsynced = false;  ///< LogPromise::doubts_only_unsynced().
   /// The store may have data files. A release that knows none refuses such a state.
   bool with_data_files = false;
   bool reset = false;  ///< Entries before this frame are void.
@@ -132,9 +132,9 @@ struct LogState {
   /// The memberships in force at the prefix and at `flushed`, ascending, one if they are the same:
   /// segments may be lost, and the voters must still be known.
   std::vector<Entry> configs;
-  int64_t joined = 0;                        ///< See Log::joined().
+  int64_t joined = 0;                        ///< See LogPromise::joined().
   std::optional<CompactionState> compacted;  ///< The file that ends at `prefix_offset`, if any.
-  /// Log::promised_config() of a log in doubt, from which a lost journal is rebuilt.
+  /// LogPromise::config() of a log in doubt, from which a lost journal is rebuilt.
   std::optional<Entry> promised;
 };
 std::string encode_log_state(const LogState& state);

@@ -40,6 +40,10 @@ std::string wal_segment_path(std::string_view directory, uint64_t number) {
   return fmt::format("{}/wal/{:016x}.wal", directory, number);
 }
 
+WalFrame WalFrame::of(FrameKind kind, std::string_view payload) {
+  return {.kind = kind, .payload = Slice(payload), .payload_crc = crc32c(as_bytes(payload))};
+}
+
 Wal::Wal(Runtime& runtime, const StoreOptions& options, Listener& listener, WalSequence next,
          uint64_t next_segment, DataFiles* data)
     : runtime_(runtime),
@@ -355,7 +359,6 @@ Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
 // Records the next segment's number in the full one, before anything in the next is acknowledged.
 // Otherwise losing the newest file would look like a clean end of the log.
 Result<> Wal::hand_over(Task& task, WalFile& full, uint64_t next) {
-  CHECK(next > full.number, "segments are used in the order of their numbers");
   const WalGroupHeader header{.segment = full.number,
                               .position = full.end,
                               .first = written_,

@@ -39,22 +39,19 @@ enum class FrameKind : uint8_t {
 /// One change to a log, queued for the disk.
 struct WalFrame {
   FrameKind kind = FrameKind::kEntry;
-  PartitionKey key;
-  EntryMeta meta;  ///< For an entry; for a truncation the index alone.
-  Slice payload;
+  PartitionKey key = {};
+  EntryMeta meta = {};  ///< For an entry; for a truncation the index alone.
+  Slice payload = {};
   uint32_t payload_crc = 0;
   /// Zero means the frame's own sequence. An entry copied forward keeps its first sequence, so that
   /// recovery recognises it.
-  WalSequence original;
-  uint32_t slot = 0;     ///< The store's number for the log, so that on_placed finds it at once.
-  WalSequence sequence;  ///< Filled by append().
+  WalSequence original = {};
+  uint32_t slot = 0;  ///< The store's number for the log, so that on_placed finds it at once.
+  WalSequence sequence = {};  ///< Filled by append().
 
-  static WalFrame deletion(const PartitionKey& key) {
-    WalFrame frame;
-    frame.kind = FrameKind::kDelete;
-    frame.key = key;
-    return frame;
-  }
+  static WalFrame deletion(const PartitionKey& key) { return {FrameKind::kDelete, key}; }
+  /// A frame with a copy of `payload` and its checksum.
+  static WalFrame of(FrameKind kind, std::string_view payload);
   /// Makes an entry's frame name its batch instead of holding it.
   void refer_to(const DataPlace& place);
 };

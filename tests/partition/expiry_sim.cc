@@ -127,7 +127,7 @@ TEST_F(ProducerExpiry, ALargeTableIsSavedSeldomAndExpiresWhole) {
   std::set<LogIndex> snapshots;
   for (int i = 0; i < 200; ++i) {
     ASSERT_FALSE(write(*leader(), timed_batch(0)));
-    snapshots.insert(p.log().snapshot_id().value_or(EntryId{}).index);
+    snapshots.insert(p.log().snapshot().id().value_or(EntryId{}).index);
   }
   EXPECT_LE(snapshots.size(), 2u);
   world.run_for(95_s);

@@ -267,7 +267,7 @@ TEST(Partition, ARestartStartsFromTheLastSavedTable) {
     w.settle();
     w.world.run_for(1_s);
     for (uint32_t i = 0; i < 3; ++i) {
-      const auto saved = w.replica(i)->log().snapshot_id();
+      const auto saved = w.replica(i)->log().snapshot().id();
       ASSERT_TRUE(saved.has_value());
       EXPECT_GE(saved->index, LogIndex(90)) << "a restart would replay more than it need";
     }
@@ -298,7 +298,7 @@ TEST(Partition, ARestartFindsTheProducersBesideTheNewestRecords) {
   ASSERT_TRUE(w.cluster.await_serving(60_s));
   w.settle();
   for (uint32_t i = 0; i < 3; ++i) {
-    EXPECT_FALSE(w.replica(i)->log().snapshot_id().has_value());
+    EXPECT_FALSE(w.replica(i)->log().snapshot().id().has_value());
     EXPECT_LE(w.replica(i)->entries_unsaved(), 150u)
         << "of 402 and more: what was in the write-ahead log";
     const auto producers = w.replica(i)->producers();

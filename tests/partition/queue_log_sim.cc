@@ -158,7 +158,7 @@ TEST(QueueLog, ALeaderWhoseTableOutlivedItsEntriesTellsTheOthersWhatIsUnfinished
 void outrun_the_log(QueueWorld& w, uint32_t broker, int64_t entries) {
   w.on(broker, [&](Task& task, Runtime&) {
     Log& log = w.replica(broker)->log();
-    Snapshot snapshot = log.read_snapshot(task).value();
+    Snapshot snapshot = log.snapshot().read(task).value();
     snapshot.last.index = snapshot.last.index + entries;
     ByteWriter state;
     state.bytes(snapshot.state.view().first(2));
@@ -254,7 +254,7 @@ TEST(QueueLog, OnlyAPartitionThatHasHadAnOrderWritesTheNewSnapshotFormat) {
     w.world.run_for(2_s);
     uint16_t format = 0;
     w.on(0, [&](Task& task, Runtime&) {
-      format = ByteReader(w.replica(0)->log().read_snapshot(task).value().state).u16();
+      format = ByteReader(w.replica(0)->log().snapshot().read(task).value().state).u16();
     });
     return format;
   };

@@ -29,8 +29,9 @@ TEST(Regression, AMarkThatIsDurableBeforeItIsQueuedHoldsNothingUp) {
     ASSERT_TRUE(world.run_fiber(ControllerGroup::node(n), [&](Task& task, Runtime&) {
       Store& store = *group.process(n)->store;
       Log* log = store.find_log(kMetadataPartition);
-      ASSERT_TRUE(
-          store.wal().wait_durable(task, log->save_hard_state(log->hard_state())).has_value());
+      ASSERT_TRUE(store.wal()
+                      .wait_durable(task, log->save_hard_state(log->promise().hard_state()))
+                      .has_value());
     }));
   }
   world.run_for(3_s);

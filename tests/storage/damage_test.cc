@@ -64,9 +64,9 @@ TEST(Damage, BelowAMarkIsReportedAndKeptAndHitsOneLogOnly) {
     const RecoveryReport& report = world.store->recovery();
     Log* a = world.store->find_log(test_key(0));
     EXPECT_EQ(a->last_index(), LogIndex(2));
-    EXPECT_TRUE(a->possibly_longer());
-    EXPECT_FALSE(a->hard_state_doubtful());
-    EXPECT_FALSE(world.store->find_log(test_key(1))->possibly_longer());
+    EXPECT_TRUE(a->promise().possibly_longer());
+    EXPECT_FALSE(a->promise().hard_state_doubtful());
+    EXPECT_FALSE(world.store->find_log(test_key(1))->promise().possibly_longer());
     EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(5));
     if (restart == 0) {
       ASSERT_EQ(report.damage.size(), 1u);
@@ -90,7 +90,7 @@ TEST(Damage, BelowAMarkIsReportedAndKeptAndHitsOneLogOnly) {
   }));
   world.crash(true);
   ASSERT_TRUE(world.open(ample()));
-  EXPECT_FALSE(world.store->find_log(test_key(0))->possibly_longer());
+  EXPECT_FALSE(world.store->find_log(test_key(0))->promise().possibly_longer());
 }
 
 // Taking it for the end of the file would lose the other log, too.
@@ -112,9 +112,9 @@ TEST(Damage, APageThatCannotBeReadCostsNoMoreThanWhatStandsThere) {
   ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
   EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(1));
-  EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(0))->promise().possibly_longer());
   EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(3));
-  EXPECT_FALSE(world.store->find_log(test_key(1))->possibly_longer());
+  EXPECT_FALSE(world.store->find_log(test_key(1))->promise().possibly_longer());
 }
 
 // No crash flips a bit, so it is damage also where no mark follows.
@@ -126,9 +126,9 @@ TEST(Damage, AFlippedBitInTheLastGroupIsDamage) {
   world.disk.spoil(hit.file, hit.row.position + kWalFrameHeaderSize + 5);
   ASSERT_TRUE(world.open(ample()));
   EXPECT_EQ(world.store->recovery().damage.size(), 1u);
-  EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(1))->promise().possibly_longer());
   EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(4));
-  EXPECT_FALSE(world.store->find_log(test_key(0))->possibly_longer());
+  EXPECT_FALSE(world.store->find_log(test_key(0))->promise().possibly_longer());
 }
 
 // The last group has three sectors. Each in turn is zeroed, or is as it was before the write.
@@ -153,7 +153,7 @@ TEST(Damage, ASectorOfTheLastGroupIsTornOnlyIfItIsOldAndTheJournalDoesNotCoverIt
     ASSERT_TRUE(world.open(ample()));
     const Log& found = *world.store->find_log(test_key(0));
     EXPECT_EQ(found.last_index(), LogIndex(5)) << variant;
-    EXPECT_EQ(found.possibly_longer(), zeroed || covered) << variant;
+    EXPECT_EQ(found.promise().possibly_longer(), zeroed || covered) << variant;
     EXPECT_EQ(world.store->recovery().damage.empty(), !zeroed && !covered) << variant;
   }
 }
@@ -166,8 +166,8 @@ TEST(Damage, ABadLastHeaderPutsEveryLogInDoubt) {
   world.disk.spoil(hit.file, hit.row.position + 20);
   ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
-  EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
-  EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(0))->promise().possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(1))->promise().possibly_longer());
   EXPECT_EQ(world.store->find_log(test_key(0))->last_index(), LogIndex(5));
   EXPECT_EQ(world.store->find_log(test_key(1))->last_index(), LogIndex(4));
 }
@@ -182,8 +182,8 @@ TEST(Damage, ABadHeaderInTheMiddleIsDamage) {
   ASSERT_TRUE(world.open(ample()));
   EXPECT_FALSE(world.store->recovery().damage.empty());
   EXPECT_FALSE(world.store->recovery().set_aside.empty());
-  EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
-  EXPECT_TRUE(world.store->find_log(test_key(1))->possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(0))->promise().possibly_longer());
+  EXPECT_TRUE(world.store->find_log(test_key(1))->promise().possibly_longer());
 }
 
 // The header of another shard's segment, of shard 0 or not, over ours: a page that went astray, and
@@ -254,7 +254,8 @@ TEST(Damage, ASegmentOfAnotherShardIsDamageUnlessAllAre) {
   world.disk.overwrite(files[0], other.disk.contents(files[0]));
   ASSERT_TRUE(world.open(ours));
   EXPECT_FALSE(world.store->recovery().damage.empty());
-  for (int n : {0, 1}) EXPECT_TRUE(world.store->find_log(test_key(n))->possibly_longer()) << n;
+  for (int n : {0, 1})
+    EXPECT_TRUE(world.store->find_log(test_key(n))->promise().possibly_longer()) << n;
   TestWorld copied;
   write_ten_groups(copied, ours);
   copied.crash(false);
@@ -338,7 +339,7 @@ TEST(Damage, AStateFrameInATornGroupIsIgnored) {
   ASSERT_TRUE(world.open(ample()));
   Log* log = world.store->find_log(test_key(0));
   ASSERT_EQ(log->last_index(), LogIndex(3));
-  EXPECT_TRUE(log->possibly_longer());
+  EXPECT_TRUE(log->promise().possibly_longer());
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto entries = log->read_entries(task, LogIndex(1), 1 << 20, 10);
     ASSERT_TRUE(entries.has_value()) << entries.error().text();
@@ -362,8 +363,8 @@ std::string cut_between_groups(TestWorld& world) {
 void expect_both_in_doubt(TestWorld& world) {
   ASSERT_EQ(world.store->logs().size(), 2u);
   for (Log* log : world.store->logs()) {
-    EXPECT_TRUE(log->possibly_longer());
-    EXPECT_FALSE(log->hard_state_doubtful());
+    EXPECT_TRUE(log->promise().possibly_longer());
+    EXPECT_FALSE(log->promise().hard_state_doubtful());
   }
 }
 
@@ -413,7 +414,7 @@ TEST(Damage, ThePreviousSegmentRevealsALostNewestOne) {
     }
     ASSERT_EQ(world.store->logs().size(), 2u);
     for (Log* log : world.store->logs()) {
-      EXPECT_EQ(log->possibly_longer(), true) << static_cast<int>(loss);
+      EXPECT_EQ(log->promise().possibly_longer(), true) << static_cast<int>(loss);
     }
   }
 }
@@ -437,8 +438,9 @@ TEST(Damage, AStoreOfAnOlderReleaseIsNotNewWithoutItsLog) {
     ASSERT_TRUE(world.open(options));
     EXPECT_FALSE(world.store->recovery().fresh);
     EXPECT_EQ(world.store->recovery().damage.empty(), start > 0) << start;
-    EXPECT_TRUE(
-        (*world.store->create_log(test_key(start), Store::Past::kPossible))->possibly_longer())
+    EXPECT_TRUE((*world.store->create_log(test_key(start), Store::Past::kPossible))
+                    ->promise()
+                    .possibly_longer())
         << start;
     world.close();
   }
@@ -451,8 +453,9 @@ TEST(Damage, AStoreWithoutLogsIsWhole) {
   world.close();
   for (int start = 0; start < 2; ++start) {
     ASSERT_TRUE(world.open(ample()));
-    EXPECT_FALSE(
-        (*world.store->create_log(test_key(start), Store::Past::kPossible))->possibly_longer());
+    EXPECT_FALSE((*world.store->create_log(test_key(start), Store::Past::kPossible))
+                     ->promise()
+                     .possibly_longer());
     ASSERT_TRUE(world.run(
         [&](Task& task) { ASSERT_TRUE(world.store->remove_log(task, test_key(start))); }));
     world.close();
@@ -466,7 +469,7 @@ TEST(Damage, ABlankSectorBehindTheLastGroupIsACleanEnd) {
   ASSERT_TRUE(world.open(ample()));
   EXPECT_TRUE(world.store->recovery().damage.empty());
   EXPECT_EQ(world.store->recovery().torn_bytes, 0u);
-  for (Log* log : world.store->logs()) EXPECT_FALSE(log->possibly_longer());
+  for (Log* log : world.store->logs()) EXPECT_FALSE(log->promise().possibly_longer());
 }
 
 TEST(Inspect, ShowsWhatIsThereAndWritesNothing) {
@@ -556,7 +559,7 @@ TEST(Damage, RandomlySpoiledFilesNeverCrashAndNeverLie) {
           EXPECT_EQ((*read)[0].meta, want.meta) << "seed " << seed;
           EXPECT_EQ((*read)[0].payload, want.payload) << "seed " << seed;
         }
-        EXPECT_TRUE(log->last_index() == LogIndex(20) || log->possibly_longer())
+        EXPECT_TRUE(log->last_index() == LogIndex(20) || log->promise().possibly_longer())
             << "seed " << seed << " lost the end of a log and did not say so";
       }));
     }
@@ -681,7 +684,7 @@ TEST(Damage, ALostTruncationDoesNotJoinTwoHistories) {
   ASSERT_TRUE(world.open(ample()));
   const Log& found = *world.store->find_log(test_key(0));
   EXPECT_EQ(found.last(), (EntryId{LogIndex(2), Term(1)}));
-  EXPECT_TRUE(found.possibly_longer());
+  EXPECT_TRUE(found.promise().possibly_longer());
 }
 
 TEST(Damage, ALogThatIsCutBelowItsStartDoesNotHideNewRecords) {
@@ -723,7 +726,7 @@ TEST(Damage, NoSingleFlippedBitInAHeaderOrStateLosesAnything) {
     ASSERT_TRUE(world.open(ample()));
     const Log& log = *world.store->find_log(test_key(0));
     ASSERT_EQ(log.last_index(), LogIndex(3)) << at;
-    ASSERT_FALSE(log.possibly_longer()) << at;
+    ASSERT_FALSE(log.promise().possibly_longer()) << at;
     const bool in_list = at - group - kWalGroupHeaderSize < kWalLogSize;  // Nothing needs the list.
     ASSERT_EQ(world.store->recovery().damage.size(), in_list ? 0u : 1u) << at;
   }

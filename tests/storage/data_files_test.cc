@@ -241,7 +241,7 @@ TEST_F(DataFilesTest, DamagedCutAndMissingFilesAreHoles) {
   EXPECT_EQ(log().holes().size(), 2u);
   EXPECT_EQ(readable(), 9);
   EXPECT_EQ(log().holes().size(), 4u);
-  EXPECT_FALSE(log().possibly_longer());
+  EXPECT_FALSE(log().promise().possibly_longer());
 }
 
 TEST_F(DataFilesTest, DamageBehindTheSegmentsEndsTheLogAndKeepsTheBytes) {
@@ -253,7 +253,7 @@ TEST_F(DataFilesTest, DamageBehindTheSegmentsEndsTheLogAndKeepsTheBytes) {
   const std::string before = world.disk.contents(files()[0]);
   start();
   EXPECT_EQ(log().last_index(), LogIndex(1));
-  EXPECT_TRUE(log().possibly_longer());
+  EXPECT_TRUE(log().promise().possibly_longer());
   world.pass(10_s);
   ASSERT_EQ(files("/damaged/").size(), 1u);
   EXPECT_TRUE(world.disk.contents(files("/damaged/")[0]) == before);
@@ -398,7 +398,7 @@ TEST_F(DataFilesTest, ASoleVoterKeepsTheEntriesAfterADamagedOne) {
     EXPECT_EQ(log().next_offset(), Offset(3));
     EXPECT_EQ(readable(), 2);
     EXPECT_THAT(log().holes(), testing::ElementsAre(std::pair(LogIndex(2), LogIndex(3))));
-    EXPECT_FALSE(log().possibly_longer());
+    EXPECT_FALSE(log().promise().possibly_longer());
   }
 }
 

@@ -56,7 +56,7 @@ std::string snapshot_and_power_cut() {
     if (!world.open(planted_options())) return "no store";
     std::string problem;
     world.run([&](Task& task) {
-      const auto read = world.store->find_log(test_key(0))->read_snapshot(task);
+      const auto read = world.store->find_log(test_key(0))->snapshot().read(task);
       if (!read || read->last.index != LogIndex(2)) problem = "I-S7: a saved snapshot is gone";
     });
     if (!problem.empty()) return problem;
@@ -87,7 +87,7 @@ std::string rot_in_the_middle() {
   world.disk.spoil(file, at + 50);
   if (!world.open(planted_options())) return "no store";
   const bool said = !world.store->recovery().damage.empty() &&
-                    world.store->find_log(test_key(0))->possibly_longer();
+                    world.store->find_log(test_key(0))->promise().possibly_longer();
   return said ? "" : "I-D1: damage was taken for the end";
 }
 
@@ -101,7 +101,7 @@ std::string rotten_snapshot() {
     append_batches(*log, Term(1), 1, 100);
     (void)log->save_snapshot(task, {{LogIndex(1), Term(1)}, Offset(1), Slice("state")});
     world.disk.spoil("shard-0/logs/" + test_key(0).text() + "/snapshot", 60);
-    const auto read = log->read_snapshot(task);
+    const auto read = log->snapshot().read(task);
     if (read) problem = "I-R7: a rotten snapshot was read as if it were good";
   });
   return problem;

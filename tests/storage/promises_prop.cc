@@ -25,7 +25,7 @@ WalSequence append_config(Log& log, Term term) {
 }
 
 LogIndex promised_index(const Log& log) {
-  return log.promised_config() ? log.promised_config()->meta.index : LogIndex(0);
+  return log.promise().config() ? log.promise().config()->meta.index : LogIndex(0);
 }
 
 Result<> try_open(TestWorld& world, const StoreOptions& options) {
@@ -115,7 +115,7 @@ class PromiseStory {
         deleted_.insert(n);
       return;
     } else if (what < 4) {
-      const LogHardState hard = log->hard_state();
+      const LogHardState hard = log->promise().hard_state();
       log->save_hard_state(hard.vote ? LogHardState{hard.term + 1, {}}
                                      : LogHardState{hard.term, ReplicaId{BrokerId(n), {}}});
     } else if (what < 7) {
@@ -137,7 +137,7 @@ class PromiseStory {
   }
 
   static Reported state_of(const Log& log) {
-    return {log.hard_state(), promised_index(log), log.last_index()};
+    return {log.promise().hard_state(), promised_index(log), log.last_index()};
   }
 
   void remember_files() {
@@ -190,7 +190,7 @@ class PromiseStory {
     for (const auto& [n, was] : reported_) {
       const Log* log = world_.store->find_log(test_key(n));
       if (log == nullptr) return "a log is gone";
-      const LogHardState hard = log->hard_state();
+      const LogHardState hard = log->promise().hard_state();
       if (hard.term < was.hard.term || (hard.term == was.hard.term && was.hard.vote && !hard.vote))
         return "a term or vote is rolled back";
       // A log that settles, or is refilled with other entries, may promise an earlier membership.
@@ -198,9 +198,11 @@ class PromiseStory {
       for (const auto& [sequence, one] : queued_)
         if (one.first == n) config = std::min(config, one.second.config);
       if (promised_index(*log) < config) return "a membership is rolled back";
-      if (log->joined() != n + 1) return "the revision is lost";
-      if (log->hard_state_doubtful() && !no_journal && !ever_without_) return "a vote is doubted";
-      if (log->last_index() < was.last && !log->possibly_longer()) return "a loss is hidden";
+      if (log->promise().joined() != n + 1) return "the revision is lost";
+      if (log->promise().hard_state_doubtful() && !no_journal && !ever_without_)
+        return "a vote is doubted";
+      if (log->last_index() < was.last && !log->promise().possibly_longer())
+        return "a loss is hidden";
       seen_.losses += log->last_index() < was.last;
       seen_.beyond_the_end += promised_index(*log) > log->last_index();
     }
@@ -210,7 +212,8 @@ class PromiseStory {
     reported_.clear();
     queued_.clear();
     for (int n = 0; n < 3; ++n)
-      if (const Log* log = world_.store->find_log(test_key(n)); log && log->joined() == n + 1)
+      if (const Log* log = world_.store->find_log(test_key(n));
+          log && log->promise().joined() == n + 1)
         reported_[n] = state_of(*log);
     copies_hit_.clear();
     log_hit_ = reverted_ = rewriting_ = false;
@@ -275,12 +278,12 @@ TEST_F(Promised, ALogWithoutFramesOpensEmptyAndInDoubtWithItsPromises) {
     world.remove(lost);
     ASSERT_TRUE(world.open(ample()));
     EXPECT_EQ(log().last_index(), LogIndex(0));
-    EXPECT_TRUE(log().possibly_longer());
-    EXPECT_FALSE(log().hard_state_doubtful());
-    EXPECT_EQ(log().hard_state(), vote);
-    EXPECT_EQ(log().joined(), 7);
+    EXPECT_TRUE(log().promise().possibly_longer());
+    EXPECT_FALSE(log().promise().hard_state_doubtful());
+    EXPECT_EQ(log().promise().hard_state(), vote);
+    EXPECT_EQ(log().promise().joined(), 7);
     ASSERT_EQ(promised_index(log()), LogIndex(3));
-    EXPECT_EQ(log().promised_config()->payload,
+    EXPECT_EQ(log().promise().config()->payload,
               batch_entry(LogIndex(3), Term(2), {}, 0, 40).payload);
     world.crash(true);
   }

@@ -95,16 +95,17 @@ class Story {
         const auto next = states.upper_bound(sequence);
         if (next != states.end() && next->first <= durable_)
           continue;  // Older than what was durable.
-        if (state.hard == log->hard_state() && state.prefix == log->prefix() &&
+        if (state.hard == log->promise().hard_state() && state.prefix == log->prefix() &&
             state.start == log->start_offset() && state.next() == log->next_offset() &&
             same_entries(state.entries, held))
           found = sequence;
       }
       if (!found) {
-        std::string text =
-            "log " + std::to_string(n) + " is in no state that it may be in: it is " +
-            describe(log->hard_state(), log->prefix(), log->last(), log->start_offset(), held) +
-            "\n durable is " + std::to_string(durable_.value) + ", and it was";
+        std::string text = "log " + std::to_string(n) +
+                           " is in no state that it may be in: it is " +
+                           describe(log->promise().hard_state(), log->prefix(), log->last(),
+                                    log->start_offset(), held) +
+                           "\n durable is " + std::to_string(durable_.value) + ", and it was";
         for (const auto& [sequence, s] : states)
           text += "\n  at " + std::to_string(sequence.value) + ": " +
                   describe(s.hard, s.prefix, s.last(), s.start, s.entries);

@@ -354,7 +354,7 @@ TEST(Repair, AnUnreadablePageIsDamageLikeAnyOther) {
   Log* log = world.store->find_log(test_key(0));
   EXPECT_FALSE(log->holes().empty());
   EXPECT_EQ(log->last_index(), LogIndex(kEntries));
-  EXPECT_FALSE(log->possibly_longer());
+  EXPECT_FALSE(log->promise().possibly_longer());
 }
 
 TEST(Repair, ALogThatDamageTookBeforeThereWasAJournalIsMadeAgainInDoubt) {
@@ -371,10 +371,10 @@ TEST(Repair, ALogThatDamageTookBeforeThereWasAJournalIsMadeAgainInDoubt) {
     for (int restart = 0; restart < 2; ++restart) {
       ASSERT_TRUE(world.run([&](Task&) {
         Log* fresh = *world.store->create_log(test_key(10 + restart), Store::Past::kNone);
-        EXPECT_FALSE(fresh->possibly_longer());
+        EXPECT_FALSE(fresh->promise().possibly_longer());
         Log* old = *world.store->create_log(test_key(20 + restart), Store::Past::kPossible);
-        EXPECT_EQ(old->possibly_longer(), damaged);
-        EXPECT_EQ(old->hard_state_doubtful(), damaged);
+        EXPECT_EQ(old->promise().possibly_longer(), damaged);
+        EXPECT_EQ(old->promise().hard_state_doubtful(), damaged);
       }));
       world.close();
       ASSERT_TRUE(world.open(small()));

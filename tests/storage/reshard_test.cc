@@ -91,7 +91,7 @@ TEST_F(CopiedShards, DoNotBelieveTheJournalOfAnOldShard) {
   });
   in_shard(0, [](Task&, Runtime&, Store& store) {
     EXPECT_LT(store.logs().size(), size_t{kLogs});
-    for (const Log* log : store.logs()) EXPECT_FALSE(log->possibly_longer());
+    for (const Log* log : store.logs()) EXPECT_FALSE(log->promise().possibly_longer());
   });
 }
 
@@ -106,8 +106,8 @@ TEST_F(CopiedShards, HaveAJournalBeforeTheirFirstStart) {
   in_shard(1, [](Task&, Runtime&, Store& store) {
     ASSERT_FALSE(store.logs().empty());
     for (const Log* log : store.logs()) {
-      EXPECT_TRUE(log->possibly_longer());
-      EXPECT_EQ(log->hard_state().term, Term(3));
+      EXPECT_TRUE(log->promise().possibly_longer());
+      EXPECT_EQ(log->promise().hard_state().term, Term(3));
     }
   });
 }

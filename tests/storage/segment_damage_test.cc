@@ -46,7 +46,7 @@ TEST(Segments, ABadBatchIsAnErrorThatNamesItAndTheRestIsServed) {
   ASSERT_TRUE(world.open(ample()));
   Log* log = world.store->find_log(test_key(0));
   EXPECT_EQ(log->last_index(), LogIndex(60));
-  EXPECT_FALSE(log->possibly_longer());  // A committed hole costs no vote.
+  EXPECT_FALSE(log->promise().possibly_longer());  // A committed hole costs no vote.
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto bad = log->read_entries(task, entry->meta.index, 1, 1);
     ASSERT_FALSE(bad.has_value());
@@ -96,7 +96,7 @@ TEST(Segments, WholeChunksSurviveTheLossOfTheirFrames) {
   for (int start = 0; start < 2; ++start) {
     ASSERT_TRUE(world.open(ample()));
     Log* log = world.store->find_log(test_key(0));
-    EXPECT_TRUE(log->possibly_longer());
+    EXPECT_TRUE(log->promise().possibly_longer());
     ASSERT_EQ(log->last(), (EntryId{LogIndex(6), Term(1)}));
     ASSERT_TRUE(world.run([&](Task& task) {
       EXPECT_EQ(log->read_batches(task, Offset(3), Offset(6), 1_MiB).value().size(), 3u);
@@ -478,7 +478,7 @@ TEST(Segments, ALogWithoutAnyStateFrameIsRebuiltFromItsFiles) {
     ASSERT_TRUE(world.open(ample()));
     Log& log = *world.store->find_log(test_key(0));
     ASSERT_EQ(log.last(), (EntryId{LogIndex(62), Term(2)}));
-    EXPECT_TRUE(log.possibly_longer());
+    EXPECT_TRUE(log.promise().possibly_longer());
     world.run([&](Task& task) {
       EXPECT_EQ(log.read_batches(task, Offset(0), Offset(62), 1_MiB).value().size(), 62u);
     });

@@ -58,7 +58,7 @@ TEST_F(SoleVoterTest, DamagedPayloadsBecomeHolesWithoutDoubt) {
   for (const int index : {1, 3, 4, 8}) spoil(world, index);
   ASSERT_TRUE(world.open(options));
   EXPECT_EQ(log_in(world).holes().size(), 3u);
-  EXPECT_FALSE(log_in(world).possibly_longer());
+  EXPECT_FALSE(log_in(world).promise().possibly_longer());
   EXPECT_EQ(log_in(world).next_offset(), Offset(8));
   EXPECT_THAT(readable(world), testing::ElementsAre(2, 5, 6, 7));
 }
@@ -89,7 +89,7 @@ TEST_F(SoleVoterTest, AnEntryWhoseTermIsUnknownEndsTheLog) {
   spoil(world, 6, /*in_header=*/true);
   ASSERT_TRUE(world.open(options));
   EXPECT_EQ(log_in(world).last_index(), LogIndex(5));
-  EXPECT_TRUE(log_in(world).possibly_longer());
+  EXPECT_TRUE(log_in(world).promise().possibly_longer());
 }
 
 TEST_F(SoleVoterTest, OneOfSeveralVotersCommitsNothing) {
@@ -99,7 +99,7 @@ TEST_F(SoleVoterTest, OneOfSeveralVotersCommitsNothing) {
   ASSERT_TRUE(world.open(options));
   EXPECT_EQ(log_in(world).last_index(), LogIndex(2));
   EXPECT_EQ(log_in(world).committed(), LogIndex(0));
-  EXPECT_TRUE(log_in(world).possibly_longer());
+  EXPECT_TRUE(log_in(world).promise().possibly_longer());
 }
 
 }  // namespace

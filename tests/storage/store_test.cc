@@ -45,8 +45,8 @@ TEST(Store, DurableEntriesSurviveAPowerCut) {
   ASSERT_NE(log, nullptr);
   EXPECT_EQ(log->last(), (EntryId{LogIndex(5), Term(3)}));
   EXPECT_EQ(log->next_offset(), Offset(5));
-  EXPECT_EQ(log->hard_state().term, Term(3));
-  EXPECT_EQ(log->hard_state().vote, (ReplicaId{BrokerId(2), Uuid{1, 1}}));
+  EXPECT_EQ(log->promise().hard_state().term, Term(3));
+  EXPECT_EQ(log->promise().hard_state().vote, (ReplicaId{BrokerId(2), Uuid{1, 1}}));
   ASSERT_TRUE(world.run([&](Task& task) {
     const auto entries = OK(log->read_entries(task, LogIndex(1), 1 << 20, 100));
     ASSERT_EQ(entries.size(), 5u);
@@ -650,15 +650,15 @@ TEST(Store, ASnapshotReplacesWhatItCoversOrEverything) {
   ASSERT_EQ(log->configs().size(), 1u);
   EXPECT_EQ(log->configs()[0].payload, Slice("voters"));
   ASSERT_TRUE(world.run(
-      [&](Task& task) { EXPECT_EQ(OK(log->read_snapshot(task)).state, Slice("thirty")); }));
+      [&](Task& task) { EXPECT_EQ(OK(log->snapshot().read(task)).state, Slice("thirty")); }));
   // A snapshot that rots says so, and is not taken for none.
   world.disk.spoil("shard-0/logs/" + test_key(0).text() + "/snapshot", 50);
   ASSERT_TRUE(world.run(
-      [&](Task& task) { EXPECT_EQ(log->read_snapshot(task).error().code, Errc::kCorrupt); }));
+      [&](Task& task) { EXPECT_EQ(log->snapshot().read(task).error().code, Errc::kCorrupt); }));
   // Nor is one that is gone simply not there: the log says that there is one.
   ASSERT_TRUE(world.run([&](Task& task) {
     OK(world.disk.remove(task, "shard-0/logs/" + test_key(0).text() + "/snapshot"));
-    EXPECT_EQ(log->read_snapshot(task).error().code, Errc::kCorrupt);
+    EXPECT_EQ(log->snapshot().read(task).error().code, Errc::kCorrupt);
   }));
 }
 

@@ -176,7 +176,7 @@ TEST(WalFiles, APowerCutWhileAFileGrowsLeavesNoDamageAndNoDoubt) {
       ASSERT_TRUE(world.store->recovery().damage.empty()) << "step " << step << ", seed " << seed;
       const Log* log = world.store->find_log(test_key(0));
       ASSERT_GE(log == nullptr ? LogIndex(0) : log->last_index(), acknowledged);
-      ASSERT_FALSE(log != nullptr && log->possibly_longer());
+      ASSERT_FALSE(log != nullptr && log->promise().possibly_longer());
     }
   }
 }
@@ -192,7 +192,8 @@ TEST(WalFiles, ATruncatedFileIsDetectedAlsoBeyondItsCapacity) {
     world.disk.overwrite(path, world.disk.contents(path).substr(0, size));
     ASSERT_TRUE(world.open(growing_options()));
     EXPECT_FALSE(world.store->recovery().damage.empty()) << "cut at " << size;
-    EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer()) << "cut at " << size;
+    EXPECT_TRUE(world.store->find_log(test_key(0))->promise().possibly_longer())
+        << "cut at " << size;
   }
 }
 
@@ -220,8 +221,8 @@ TEST(WalFiles, AHalfFilledSpareCountsAsDamageOnlyIfTheClosingMarkMayBeLost) {
     ASSERT_TRUE(world.open(ample()));
     const std::vector<Damage>& damage = world.store->recovery().damage;
     EXPECT_EQ(std::ranges::count(damage, spare, &Damage::file), at_the_end ? 1 : 0);
-    EXPECT_TRUE(world.store->find_log(test_key(0))->possibly_longer());
-    EXPECT_EQ(world.store->find_log(test_key(1))->possibly_longer(), at_the_end);
+    EXPECT_TRUE(world.store->find_log(test_key(0))->promise().possibly_longer());
+    EXPECT_EQ(world.store->find_log(test_key(1))->promise().possibly_longer(), at_the_end);
   }
 }
 
@@ -286,7 +287,7 @@ TEST(WalFiles, APowerCutAtAnyStepOfGrowingFillingAndReusingLosesNothing) {
       ASSERT_TRUE(damage.empty()) << damage.front().text();
       const Log* log = world.store->find_log(test_key(0));
       ASSERT_GE(log == nullptr ? LogIndex(0) : log->last_index(), acknowledged);
-      ASSERT_FALSE(log != nullptr && log->possibly_longer());
+      ASSERT_FALSE(log != nullptr && log->promise().possibly_longer());
     }
   }
   EXPECT_GT(reached.growths, 100u);

@@ -203,7 +203,7 @@ void lay_lost_snapshot(Ambush& a) {
       [=, &a] {
         if (!a.leads(a.leader) || a.raft(other) == nullptr) return false;
         const LogIndex prefix = log_of(a.leader).prefix().index;
-        return prefix > log_of(other).snapshot_id().value_or(EntryId{}).index;
+        return prefix > log_of(other).snapshot().id().value_or(EntryId{}).index;
       },
       5_s);
   a.then([=, &a] {

@@ -48,7 +48,8 @@ std::vector<DamageSite> vote_sites(const Log& log) {
 void add_journal_sites(SimDisk& disk, const std::string& directory, const Log& log,
                        std::vector<DamageSite>& sites) {
   const auto has_vote = [&](const PromiseRecord& record) {
-    return record.key == log.key() && record.promise && record.promise->hard == log.hard_state();
+    return record.key == log.key() && record.promise &&
+           record.promise->hard == log.promise().hard_state();
   };
   for (const std::string_view name : kPromiseFiles) {
     const std::string path = fmt::format("{}/{}", directory, name);

@@ -26,15 +26,16 @@ void HarmBudget::look_at(uint32_t broker, const RaftGroup& replica) {
   // The log knows of a damaged snapshot only after a scrub. At a start, the partition finds it.
   const Partition* partition = cluster_.node(broker)->find_partition(replica.key());
   const bool has_snapshot =
-      !log.snapshot_damaged() && (partition == nullptr || !partition->awaits_producer_table());
-  const bool whole = !log.possibly_longer() && log.holes().empty() && has_snapshot;
+      !log.snapshot().damaged() && (partition == nullptr || !partition->awaits_producer_table());
+  const bool whole = !log.promise().possibly_longer() && log.holes().empty() && has_snapshot;
   if (whole && replica.trouble().empty() && log.durable_index() >= log.last_index())
     damage->second.recovered.insert(replica.key());
 }
 
 bool HarmBudget::is_harmed(const PartitionKey& key, const ReplicaId& replica) const {
   const auto broker = static_cast<uint32_t>(replica.node.value) - 1;
-  if (const RaftGroup* open = cluster_.replica(broker, key); open && open->log().possibly_longer())
+  if (const RaftGroup* open = cluster_.replica(broker, key);
+      open && open->log().promise().possibly_longer())
     return true;
   const auto damage = damage_.find(broker);
   return lost_.contains(replica) ||

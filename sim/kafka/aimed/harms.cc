@@ -46,7 +46,7 @@ bool Harms::may_harm(const Fault& fault, const PartitionKey& key, uint32_t broke
   if (!stage_.cluster.serving(broker)) return false;
   const RaftGroup* replica = stage_.cluster.replica(broker, key);
   if (replica == nullptr ||
-      (aim_of(fault).in == Aim::In::kSnapshot && !replica->log().snapshot_id()))
+      (aim_of(fault).in == Aim::In::kSnapshot && !replica->log().snapshot().id()))
     return false;
   return harms_no_replica(aim_of(fault)) || budget_.allows(broker, harm_of(aim_of(fault)));
 }

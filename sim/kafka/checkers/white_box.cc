@@ -52,7 +52,7 @@ Violation about_stored(Violation violation, const RaftGroup& replica, LogIndex i
 
 bool shows_no_damage(const RaftGroup& replica) {
   const LogView& view = replica.raft().log();
-  return !replica.log().possibly_longer() && view.known_from() == view.prefix().index &&
+  return !replica.log().promise().possibly_longer() && view.known_from() == view.prefix().index &&
          replica.log().holes().empty();
 }
 
@@ -705,8 +705,8 @@ std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
       for (BrokerShard* shard : cluster_.node(i)->shards()) {
         if (shard->store() == nullptr) continue;
         for (Log* log : shard->store()->logs())
-          if (log->snapshot_id() && !found && shard->driver()->find(log->key()) != nullptr)
-            if (const auto read = log->read_snapshot(task);
+          if (log->snapshot().id() && !found && shard->driver()->find(log->key()) != nullptr)
+            if (const auto read = log->snapshot().read(task);
                 !read && read.error().code == Errc::kCorrupt)
               found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
                                read.error().text());

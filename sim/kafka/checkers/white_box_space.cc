@@ -3,6 +3,7 @@
 
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/white_box.h"
+#include "storage/log/parts.h"
 #include "storage/store.h"
 
 namespace taffrail::sim {
@@ -22,7 +23,8 @@ std::set<std::string> unnamed_data_files(SimCluster& cluster, uint32_t broker) {
     for (const std::string& name : image.list(directory).value_or(std::vector<std::string>{})) {
       std::vector<DataPlace> places;
       for (const Log* log : store->logs())
-        log->add_places_in(parse_data_file_name(name).value_or(0), places);
+        log->store().parts_of(*log).tail.add_places_in(parse_data_file_name(name).value_or(0),
+                                                       places);
       if (places.empty()) unnamed.insert(directory + "/" + name);
     }
   }

@@ -123,7 +123,7 @@ std::optional<Violation> QueueWatch::check_now() {
       const queue::Table& live = partition->queues().table();
       const LogIndex index = partition->applied().index;
       // A table that was cut is exact again once the replay has passed the changes that it had.
-      if (partition->log().snapshot_id() && !partition->log_start_is_current() &&
+      if (partition->log().snapshot().id() && !partition->log_start_is_current() &&
           &replay->second.at(index) != &replay->second.newest())
         continue;
       if (auto wrong = replay->second.compare(live, index, i)) {

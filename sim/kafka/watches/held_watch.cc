@@ -105,7 +105,7 @@ void HeldWatch::check_start(Replica& replica, const Partition& partition) {
   const SimDisk& disk = disk_of_log(cluster_, broker_number(raft.self()), partition.key());
   // The entries that damage has left are found again by follow_log().
   if (!unharmed(disk)) replica.synced.clear();
-  if (partition.log().doubts_only_unsynced()) ++doubtful_starts_;
+  if (partition.log().promise().doubts_only_unsynced()) ++doubtful_starts_;
   const std::vector<LogRecovery>& logs = partition.log().store().recovery().logs;
   const auto found = std::ranges::find(logs, partition.key(), &LogRecovery::key);
   if (found == logs.end() || found->possibly_longer || reaches(found->last, counted)) return;

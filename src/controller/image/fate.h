@@ -21,7 +21,7 @@ enum class Fate : int8_t {
 struct LogToJudge {
   PartitionKey key;
   ReplicaId replica;
-  int64_t joined = 0;  ///< Log::joined().
+  int64_t joined = 0;  ///< LogPromise::joined().
   /// The revision of the log's newest membership if that includes `replica`, and otherwise 0.
   int64_t member_at = 0;
   int64_t revision = 0;  ///< That of the log's newest membership, whatever its members.

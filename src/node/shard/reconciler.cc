@@ -23,7 +23,8 @@ const NoteKind kNoteClose("node.close_replica");
 // No other replica can restore the end of this log, so the partition goes on without it.
 void report_cut_log(Runtime& runtime, Notices& notices, const RecoveryReport& recovery,
                     const Log& log) {
-  if (!log.possibly_longer() || std::ranges::none_of(recovery.damage, [&](const Damage& damage) {
+  if (!log.promise().possibly_longer() ||
+      std::ranges::none_of(recovery.damage, [&](const Damage& damage) {
         return !damage.log || *damage.log == log.key();
       }))
     return;
@@ -327,7 +328,7 @@ Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_
   });
   if (fresh)
     log = TRY(store_->create_log(key, old ? Store::Past::kPossible : Store::Past::kNone, joined));
-  if (log->hard_state().term < record.first_term)
+  if (log->promise().hard_state().term < record.first_term)
     (void)log->save_hard_state({record.first_term, {}});
   log->set_name(fmt::format("{}-{}", topic.name, partition));
   if (record.everywhere().size() == 1)

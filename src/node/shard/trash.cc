@@ -39,9 +39,9 @@ bool ShardTrash::has_store() const {
 
 LogFate ShardTrash::fate_of_log(const Log& log) const {
   const Configuration members = newest_members(log).value_or(Configuration{});
-  return fate_of(shard_.controller().image(),
-                 {log.key(), self_, log.joined(), members.is_member(self_) ? members.revision : 0,
-                  members.revision, log.last().term});
+  return fate_of(shard_.controller().image(), {log.key(), self_, log.promise().joined(),
+                                               members.is_member(self_) ? members.revision : 0,
+                                               members.revision, log.last().term});
 }
 
 std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key) const {
@@ -58,7 +58,7 @@ std::optional<ShardTrash::Item> ShardTrash::judge(const PartitionKey& key) const
   item.fate = found.fate;
   item.since = found.since;
   item.size_bytes = log->payload_bytes();
-  item.uncommitted_bytes = std::min(log->uncommitted_bytes(), log->rewrite_bytes());
+  item.uncommitted_bytes = log->uncommitted_wal_bytes();
   const ConfigMap* configs = nullptr;
   if (found.topic != nullptr) {
     item.name = found.topic->name;
@@ -117,7 +117,7 @@ void ShardTrash::admit(Log& log, const Item& item) {
   // count towards the limit of uncommitted entries.
   Store& store = log.store();
   if (item.size_bytes < store.options().quiet_bytes) return;
-  store.checkpointer().want_flush_through(log.slot(), log.committed());
+  store.flush_committed(log);
   sync_at_ = std::min(sync_at_, runtime.now() + 200_ms);
 }
 
@@ -190,7 +190,7 @@ bool ShardTrash::is_from_trash(const Log& log) const {
   const std::optional<Configuration> members = newest_members(log);
   if (!is_registered_ || record == nullptr || left == nullptr || !members) return false;
   const int64_t returned = record->joined_at(self_);
-  return record->moving() && left->joined >= log.joined() && left->revision < returned &&
+  return record->moving() && left->joined >= log.promise().joined() && left->revision < returned &&
          members->revision < returned &&
          (!members->is_member(self_) || members->revision <= left->revision);
 }
@@ -371,9 +371,9 @@ ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {
                 .start = log.start_offset(),
                 .committed = log.committed_offset(),
                 .end = log.next_offset(),
-                .is_founder = log.joined() == 0};
+                .is_founder = log.promise().joined() == 0};
   if (const std::optional<Configuration> members = newest_members(log)) {
-    out.can_vote = !log.possibly_longer() && members->revision >= log.joined();
+    out.can_vote = !log.promise().possibly_longer() && members->revision >= log.promise().joined();
     out.voters = members->voters;
     out.old_voters = members->old_voters;
   }

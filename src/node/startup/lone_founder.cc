@@ -10,7 +10,7 @@ namespace taffrail {
 Result<> check_lone_founder(Task& task, Runtime& runtime, const NodeConfig& config,
                             const NodeIdentity& identity, const Log& metadata,
                             const ForeignBrokers& callers) {
-  if (!metadata.hard_state_doubtful() || config.unclean) return {};
+  if (!metadata.promise().hard_state_doubtful() || config.unclean) return {};
   Configuration members;
   for (const FoundingVoter& voter : identity.voters) members.voters.push_back(voter.replica);
   if (!metadata.configs().empty())

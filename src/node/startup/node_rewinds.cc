@@ -131,11 +131,11 @@ Result<> Node::State::watch_for_loss(Task& task, const Log& log, Configuration m
     if (registered_) keep_reporting();
     return saved;
   };
-  if ((log.possibly_longer() || log.hard_state_doubtful()) &&
+  if ((log.promise().possibly_longer() || log.promise().hard_state_doubtful()) &&
       !std::exchange(lineage_.was_harmed, true))
     TRY(save_lineage(task));
-  if (log.promised_config() && log.possibly_longer())
-    members = TRY(decode_configuration(log.promised_config()->payload));
+  if (log.promise().config() && log.promise().possibly_longer())
+    members = TRY(decode_configuration(log.promise().config()->payload));
   else if (!log.configs().empty())
     members = TRY(decode_configuration(log.configs().back().payload));
   voters_at_start_ = members.all_voters();

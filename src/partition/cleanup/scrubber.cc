@@ -41,7 +41,7 @@ void Scrubber::scrub_due(Task& task) {
 
 // A damaged snapshot can be rewritten from memory.
 void Scrubber::scrub_snapshot(Task& task) {
-  const Result<> good = p_.log.check_snapshot(task);
+  const Result<> good = p_.log.snapshot().check(task);
   if (good || good.error().code != Errc::kCorrupt) return;
   const Result<> saved = p_.snapshots.save(task);
   p_.runtime.log().error(

@@ -59,16 +59,16 @@ struct Directory {
 };
 
 Result<Facts> facts_of(Task& task, Log& log) {
-  Facts f{.hard = log.hard_state(),
+  Facts f{.hard = log.promise().hard_state(),
           .prefix = log.prefix(),
           .start = log.start_offset(),
           .last = log.last(),
           .next = log.next_offset(),
           .committed = log.committed(),
-          .joined = log.joined(),
-          .longer = log.possibly_longer(),
-          .doubtful = log.hard_state_doubtful(),
-          .snapshot_id = log.snapshot_id(),
+          .joined = log.promise().joined(),
+          .longer = log.promise().possibly_longer(),
+          .doubtful = log.promise().hard_state_doubtful(),
+          .snapshot_id = log.snapshot().id(),
           .snapshot = {},
           .holes = {},
           .entries = {}};
@@ -88,7 +88,8 @@ Result<Facts> facts_of(Task& task, Log& log) {
     next = read->back().meta.index + 1;
   }
   if (f.snapshot_id)
-    if (const auto snapshot = log.read_snapshot(task)) f.snapshot = as_text(snapshot->state.view());
+    if (const auto snapshot = log.snapshot().read(task))
+      f.snapshot = as_text(snapshot->state.view());
   f.holes = log.holes();
   return f;
 }
@@ -343,7 +344,7 @@ class ReshardStory {
                                        log->last_index() - log->committed()))));
         break;
       case 5: {
-        LogHardState hard{Term(log->hard_state().term.value + 1), std::nullopt};
+        LogHardState hard{Term(log->promise().hard_state().term.value + 1), std::nullopt};
         if (random_.chance(1, 2)) hard.vote = ReplicaId{BrokerId(1), Uuid{1, 2}};
         log->save_hard_state(hard);
         break;

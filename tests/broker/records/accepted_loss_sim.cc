@@ -261,7 +261,7 @@ TEST(ShorterLog, DeliversNoAbortedRecordAfterAnInterruptedCopy) {
 TEST(ShorterLog, OfTheMetadataGoesOnAfterItsSnapshot) {
   LossWorld w(1, 20);
   w.create_topic("ROTS");
-  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot().id(); ++i)
     w.create_topic("kept" + std::to_string(i));
   w.flip_everywhere(".wal", "ROTS");
   ASSERT_TRUE(w.has_topic("kept0"));
@@ -434,7 +434,7 @@ TEST_P(GivingUp, IsNotNeededForMetadataThatASnapshotCovers) {
   LossWorld w(GetParam(), 30);
   w.create_topic("ROTS");
   w.move_to_segments();
-  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot_id(); ++i)
+  for (int i = 0; !w.cluster.replica(0, kMetadataPartition)->log().snapshot().id(); ++i)
     w.create_topic("kept" + std::to_string(i));
   w.flip_everywhere(".log", "ROTS");
   ASSERT_TRUE(w.has_topic("ROTS"));

@@ -276,7 +276,7 @@ TEST_F(WriteCaching, ADoubtSurvivesAChangedNumberOfShards) {
   w->cluster.set_shards(follower, w->cluster.shards_of(follower) + 2);
   restart({follower});
   EXPECT_TRUE(raft(follower).in_doubt());
-  EXPECT_TRUE(w->cluster.replica(follower, key)->log().doubts_only_unsynced());
+  EXPECT_TRUE(w->cluster.replica(follower, key)->log().promise().doubts_only_unsynced());
 }
 
 TEST_F(WriteCaching, ARetryIsAcknowledgedFromMemoryAndStoredOnce) {

@@ -97,7 +97,7 @@ TEST_F(Repair, ASnapshotThatNobodyReadsIsFoundAndWrittenAgain) {
   w.world.run_fiber(w.cluster.broker(victim), [&](Task& task, Runtime&) {
     for (BrokerShard* shard : w.cluster.node(victim)->shards())
       for (Log* log : shard->store()->logs())
-        whole += log->snapshot_id() && log->read_snapshot(task) ? 1 : 0;
+        whole += log->snapshot().id() && log->snapshot().read(task) ? 1 : 0;
   });
   EXPECT_GE(whole, rotten);
 }

@@ -262,7 +262,13 @@ Result<AnswerHead> decode_answer_head(ByteView body) {
   AnswerHead head;
   head.id = in.u64();
   const uint8_t code = in.u8();
-  if (code != 0) head.outcome = fail(errc_of(code), in.sized_text());
+  if (code != 0) {
+    const std::string message = in.sized_text();
+    const Cause cause = message.contains(wire_phrase::kDamagedSnapshot)  ? Cause::kDamagedSnapshot
+                        : message.contains(wire_phrase::kUnknownRequest) ? Cause::kUnknownRequest
+                                                                         : Cause::kNone;
+    head.outcome = fail(errc_of(code), cause, message);
+  }
   head.size = body.size() - in.left();
   if (!in.ok()) return fail(Errc::kCorrupt, "a response is truncated inside its error message");
   if (code != 0 && in.left() > 0)

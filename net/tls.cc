@@ -220,8 +220,4 @@ Result<std::unique_ptr<Connection>> connect_tls(Task& task, Runtime& runtime,
   return connection;
 }
 
-bool is_unknown_authority(const Error& error) {
-  return error.message.contains(TlsSession::kUnknownAuthority);
-}
-
 }  // namespace taffrail

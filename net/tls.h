@@ -83,7 +83,4 @@ Result<std::unique_ptr<Connection>> connect_tls(Task& task, Runtime& runtime,
                                                 std::shared_ptr<const crypto::TlsContext> context,
                                                 std::string_view host, Instant deadline);
 
-/// Whether connect_tls() failed because no trusted authority has signed the server's certificate.
-bool is_unknown_authority(const Error& error);
-
 }  // namespace taffrail

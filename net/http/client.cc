@@ -154,7 +154,7 @@ struct Client::State {
       if (*head)
         ++interim;
       else if (!TRY(receive_more(task, deadline)))
-        return not_http("the connection was closed");
+        return not_http("the connection was closed", Cause::kNoResponse);
     }
     return not_http("there are too many interim responses");
   }
@@ -174,9 +174,9 @@ struct Client::State {
     }
   }
 
-  std::unexpected<Error> not_http(std::string_view why) {
+  std::unexpected<Error> not_http(std::string_view why, Cause cause = Cause::kNone) {
     close();
-    return fail(Errc::kCorrupt,
+    return fail(Errc::kCorrupt, cause,
                 fmt::format("{} did not send a whole HTTP response: {}", base.at.text(), why));
   }
 

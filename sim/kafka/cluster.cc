@@ -86,7 +86,8 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
           p->serving = has_served_ = true;
         } else if (started.error().code != Errc::kCancelled) {
           // Exit with the reason, as a real process would. The supervisor restarts it.
-          runtime.stop_node("the node did not start: " + started.error().text());
+          runtime.stop_node_for(started.error().cause,
+                                "the node did not start: " + started.error().text());
         }
       });
       return process;
@@ -215,9 +216,7 @@ std::optional<uint32_t> SimCluster::failed_directory(uint32_t i) const {
   return std::nullopt;
 }
 
-bool SimCluster::left(const Stop& stop) {
-  return stop.why.contains(kHasLeft) || stop.why.contains(kWasDecommissioned);
-}
+bool SimCluster::left(const Stop& stop) { return stop.cause == Cause::kLeftCluster; }
 
 bool SimCluster::left(uint32_t i) const {
   return std::ranges::any_of(

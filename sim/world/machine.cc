@@ -102,7 +102,10 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   void post(ShardId to, std::move_only_function<void()> message) override {
     node_.post(shard_, to.value, std::move(message));
   }
-  void stop_node(std::string_view why) override { node_.request_stop(why); }
+  void stop_node(std::string_view why) override { stop_node_for(Cause::kNone, why); }
+  void stop_node_for(Cause cause, std::string_view why) override {
+    node_.request_stop(why, cause, shard_);
+  }
   bool fault_point(std::string_view point) override { return node_.world.fault_point(point); }
   Note* on_note(const NoteKind& kind) override {
     if (node_.world.on_turn) report_turn();  // A recorded note may read the clock.
@@ -351,10 +354,12 @@ void Machine::post(uint32_t from, uint32_t to, std::move_only_function<void()> m
   push(at, What::kMail, to, from);
 }
 
-void Machine::request_stop(std::string_view why) {
+void Machine::request_stop(std::string_view why, Cause cause, uint32_t shard) {
   if (stop_requested || shards_.empty()) return;
   stop_requested = true;
   stop_reason = why;
+  stop_cause = cause;
+  stopping_shard = shard;
   world.stop_pending_ = true;
   for (const auto& disk : disks) disk->cut_off();
   world.net_.cut_off(number);

@@ -47,7 +47,7 @@ class Machine final : public EventSink {
   void pause();
   void resume();
   void post(uint32_t from, uint32_t to, std::move_only_function<void()> message);
-  void request_stop(std::string_view why);
+  void request_stop(std::string_view why, Cause cause = Cause::kNone, uint32_t shard = 0);
   void set_drift(int32_t ppm);
   /// A fiber of shard `shard` in the process's own scope. The process is up.
   void spawn(uint32_t shard, std::string name, std::function<void(Task&, Runtime&)> body);
@@ -72,6 +72,8 @@ class Machine final : public EventSink {
   MailStats mail;
   bool stop_requested = false;
   std::string stop_reason;
+  Cause stop_cause = Cause::kNone;
+  uint32_t stopping_shard = 0;
   bool errors_fail = false;  ///< NodeOptions.
 
  private:

@@ -151,7 +151,8 @@ void World::settle() {
   stop_pending_ = false;
   for (const auto& node : nodes_) {
     if (!node->stop_requested || node->state == NodeState::kDown) continue;
-    stops_.push_back({NodeId{node->number}, now(), node->stop_reason});
+    stops_.push_back(
+        {NodeId{node->number}, now(), node->stop_reason, node->stop_cause, node->stopping_shard});
     if (engine_.trace.is_logging())
       engine_.trace.log(static_cast<int32_t>(node->number),
                         fmt::format("stops: {}", node->stop_reason));

@@ -47,6 +47,8 @@ struct Stop {
   NodeId node;
   Instant at;  ///< World time.
   std::string why;
+  Cause cause = Cause::kNone;
+  uint32_t shard = 0;  ///< The shard that made the call.
 };
 
 class World {

@@ -70,8 +70,8 @@ Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const Dea
 bool refuses_a_record(const Error& error) {
   // A topic with conditional appends refuses every copy with the same code.
   return error.code == Errc::kTooLarge ||
-         (error.message.starts_with(protocol::error_name(protocol::ErrorCode::kInvalidRecord)) &&
-          !error.message.contains("does not accept transactions"));
+         (client::kafka_code(error) == protocol::ErrorCode::kInvalidRecord &&
+          error.cause != Cause::kTransactionsRefused);
 }
 
 class Redrive {
@@ -323,11 +323,10 @@ class Redrive {
 
 // The producer reports a lost transactional id with several codes.
 bool is_taken_over(const Error& error) {
-  using protocol::ErrorCode;
-  return std::ranges::any_of(
-      std::array{ErrorCode::kProducerFenced, ErrorCode::kInvalidProducerEpoch,
-                 ErrorCode::kInvalidProducerIdMapping},
-      [&](ErrorCode code) { return error.message.contains(protocol::error_name(code)); });
+  using enum protocol::ErrorCode;
+  const auto code = client::kafka_code(error);
+  return code == kProducerFenced || code == kInvalidProducerEpoch ||
+         code == kInvalidProducerIdMapping;
 }
 
 }  // namespace

@@ -37,9 +37,7 @@ Result<std::vector<Result<Offset>>> list_offsets_at(
       Result<Offset>& result = found[static_cast<size_t>(place - partitions.begin())];
       result = part.offset;
       if (part.error_code == protocol::ErrorCode::kNone) continue;
-      Error why = client::kafka_error(part.error_code, at.text());
-      if (protocol::is_retriable(part.error_code)) why.code = Errc::kUnavailable;
-      result = std::unexpected(std::move(why));
+      result = client::retriable_error(part.error_code, at.text());
     }
   return found;
 }
@@ -49,7 +47,7 @@ Result<LogRange> leader_in(const Result<const client::TopicView*>& found, const 
   if (!found) return std::unexpected(found.error());
   const client::TopicView& topic = **found;
   if (at.partition < 0 || std::cmp_greater_equal(at.partition, topic.partitions.size()))
-    return fail(Errc::kNotFound,
+    return fail(Errc::kNotFound, Cause::kUnknownPartition,
                 fmt::format("topic {} has no partition {}", at.topic, at.partition));
   const BrokerId leader = topic.partitions[static_cast<size_t>(at.partition)].leader;
   if (!cluster.brokers().contains(leader))
@@ -182,7 +180,8 @@ Result<> Inquiry::load_topics(Task& task, const std::set<std::string>& names) {
 Result<const client::TopicView*> Inquiry::topic(const std::string& name) const {
   const auto found = topics_.find(name);
   if (found == topics_.end())
-    return fail(Errc::kNotFound, fmt::format("topic {} does not exist", name));
+    return fail(Errc::kNotFound, Cause::kUnknownTopic,
+                fmt::format("topic {} does not exist", name));
   const protocol::ErrorCode error = found->second.error;
   if (error == protocol::ErrorCode::kNone) return &found->second;
   return std::unexpected(client::kafka_error(error, "topic " + name));
@@ -239,8 +238,8 @@ Result<LogRanges> Inquiry::ranges(Task& task, const std::set<TopicPartition>& pa
   });
   for (const auto& [leader, error] : errors)
     for (const TopicPartition& at : led.at(leader))
-      ranges.at(at) = fail(error.code, fmt::format("the leader of partition {} cannot be asked: {}",
-                                                   at.text(), error.message));
+      ranges.at(at) =
+          fail(error, fmt::format("the leader of partition {} cannot be asked", at.text()));
   return ranges;
 }
 

@@ -47,7 +47,7 @@ Result<GroupOffsetMap> offsets_of_stopped_group(Task& task, client::Cluster& clu
                             name));
   if (group && !group->members.empty())
     return fail(
-        Errc::kBusy,
+        Errc::kBusy, Cause::kGroupHasMembers,
         fmt::format("group {} has active members; stop them before you change its offsets", name));
   if (!is_queue) return groups.committed(task, name, deadline);
   GroupOffsetMap starts;
@@ -68,7 +68,8 @@ Result<std::set<TopicPartition>> partitions_to_reset(Task& task, Inquiry& inquir
     const client::TopicView* topic = TRY(inquiry.topic(name));
     for (const int32_t index : indexes) {
       if (index < 0 || std::cmp_greater_equal(index, topic->partitions.size()))
-        return fail(Errc::kNotFound, fmt::format("topic {} has no partition {}", name, index));
+        return fail(Errc::kNotFound, Cause::kUnknownPartition,
+                    fmt::format("topic {} has no partition {}", name, index));
       wanted.insert({name, index});
     }
     if (indexes.empty())
@@ -107,7 +108,7 @@ Result<std::vector<OffsetChange>> plan_reset(Task& task, client::Cluster& cluste
   if (!request.like_group.empty()) {
     other = TRY(GroupAdmin(cluster).committed(task, request.like_group, deadline));
     if (other.empty())
-      return fail(Errc::kNotFound,
+      return fail(Errc::kNotFound, Cause::kUnknownGroup,
                   fmt::format("group {} has no committed offsets", request.like_group));
   }
   const GroupOffsetMap& source = request.like_group.empty() ? committed : other;

@@ -123,7 +123,7 @@ std::map<BrokerId, Error> Survey::ask_each(Task& task, const std::vector<BrokerI
 void Survey::report(const std::map<BrokerId, Error>& errors, std::string_view what,
                     std::string_view right) {
   for (const auto& [id, error] : errors)
-    if (error.code == Errc::kRefused && error.message.contains("_AUTHORIZATION_FAILED"))
+    if (client::lacks_right(error))
       add_missing(fmt::format("To see {}, you need {}.", what, right));
     else if (is_silent(id))
       add_missing(fmt::format("Broker {} does not respond, so its figures are unknown.", id.value));

@@ -76,9 +76,7 @@ Result<> abort_by_epoch(Task& task, client::Cluster& cluster, const client::TxnD
   if (code == kNone) return {};
   if (code == kInvalidTxnState || code == kProducerFenced || code == kInvalidProducerIdMapping)
     return fail(Errc::kFenced, fmt::format("that transaction of {} is no longer open", found.id));
-  Error why = client::kafka_error(code, found.id);
-  if (protocol::is_retriable(code)) why.code = Errc::kUnavailable;
-  return std::unexpected(std::move(why));
+  return client::retriable_error(code, found.id);
 }
 
 }  // namespace taffrail::admin

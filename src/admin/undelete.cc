@@ -324,7 +324,7 @@ Result<> Undeletion::fill(Task& task, const ConfigMap& configs) {
     const Result<> copied = copy(task, producer, p);
     producer.close(task);
     if (copied) continue;
-    if (!copied.error().message.contains(kExpectedOffsetPrefix)) return copied;
+    if (copied.error().cause != Cause::kOtherEndOffset) return copied;
     TRY(open_to_producers(task, configs));
     return fail(Errc::kFenced, fmt::format("another client has written to partition {}", p));
   }

@@ -59,7 +59,19 @@ std::unexpected<Error> fail(Errc code, const char* message) {
 std::unexpected<Error> fail(const Error& error, std::string_view context) {
   std::string message(context);
   if (!error.message.empty()) message.append(": ").append(error.message);
-  return std::unexpected(Error{error.code, std::move(message)});
+  Error longer = error.retold(error.code, std::move(message));
+  longer.detail_at =
+      error.detail_at + static_cast<uint32_t>(longer.message.size() - error.message.size());
+  return std::unexpected(std::move(longer));
+}
+
+std::unexpected<Error> fail(Errc code, Cause cause, std::string message) {
+  return std::unexpected(Error{code, std::move(message), cause});
+}
+
+std::unexpected<Error> fail(Errc code, Error error) {
+  error.code = code;
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace taffrail

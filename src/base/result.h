@@ -1,10 +1,14 @@
 // What a function that may fail gives back, and the words for why it failed.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "base/cause.h"
 
 namespace taffrail {
 
@@ -32,9 +36,20 @@ enum class Errc : unsigned char {
 /// Stable lower-case word for logs: "timed_out".
 std::string_view errc_name(Errc code);
 
+/// Callers decide by `code`, `cause` and `remote_code`, and never by the message.
 struct Error {
   Errc code;
   std::string message;  ///< One line, no final stop; says what and where, for a person.
+  Cause cause = Cause::kNone;
+  int16_t remote_code = 0;  ///< The server's own code, if a server has reported the error.
+  uint32_t detail_at = 0;   ///< The size of the contexts at the start of the message.
+
+  /// The message without its contexts, for a caller that names the subject itself.
+  std::string detail() const { return message.substr(std::min<size_t>(detail_at, message.size())); }
+  /// The same cause under another general code, and in other words.
+  Error retold(Errc as, std::string words) const {
+    return {as, std::move(words), cause, remote_code};
+  }
 
   /// "corrupt: wal/0007 at 4096: frame checksum is 1, expected 2".
   std::string text() const;
@@ -51,8 +66,10 @@ class [[nodiscard]] Result : public std::expected<T, Error> {
 // Errors are made and passed on in thousands of places, so the code for that is not inline.
 [[nodiscard]] std::unexpected<Error> fail(Errc code, std::string message);
 [[nodiscard]] std::unexpected<Error> fail(Errc code, const char* message = nullptr);
-
-/// Prefixes the error's message with `context`.
+[[nodiscard]] std::unexpected<Error> fail(Errc code, Cause cause, std::string message);
+/// Gives the error another general code, and keeps the rest.
+[[nodiscard]] std::unexpected<Error> fail(Errc code, Error error);
+/// Prefixes the error's message with `context`, and keeps the rest.
 [[nodiscard]] std::unexpected<Error> fail(const Error& error, std::string_view context);
 
 /// An error as TRY returns it.

@@ -2,37 +2,36 @@
 
 #include <fmt/core.h>
 
+#include "client/connection.h"
+
 namespace taffrail::cli {
 
 namespace {
 
 /// What to do about an error; empty if there is no advice.
 std::string next_step(const Error& error) {
-  const bool about_topic = error.message.find("topic") != std::string::npos;
-  const bool about_group = error.message.find("group") != std::string::npos;
+  if (error.cause == Cause::kUnknownTopic && error.code == Errc::kNotFound)
+    return "`taffrail topic ls` lists the topics, and `taffrail topic create NAME` creates a topic";
+  if (error.cause == Cause::kUnknownPartition)
+    return "`taffrail topic show NAME` lists the partitions";
+  if (error.cause == Cause::kUnknownGroup) return "`taffrail group ls` lists the groups";
+  if (error.cause == Cause::kGroupHasMembers) return "`taffrail group show NAME` lists the members";
+  if (client::kafka_code(error) == protocol::ErrorCode::kTopicAlreadyExists)
+    return "`taffrail topic show NAME` shows the existing topic";
+  if (client::kafka_code(error) == protocol::ErrorCode::kMessageTooLarge)
+    return "raise the limit with `taffrail topic alter TOPIC -C max.message.bytes=BYTES`, or "
+           "compress the records with --codec zstd";
   switch (error.code) {
     case Errc::kUnavailable:
     case Errc::kClosed:
       return "is a broker running there? Start a local cluster with `taffrail up`, or give another "
              "address with -b HOST:PORT";
-    case Errc::kNotFound:
-      return about_topic ? "`taffrail topic ls` lists the topics, and `taffrail topic create NAME` "
-                           "creates a topic"
-             : about_group ? "`taffrail group ls` lists the groups"
-                           : "";
-    case Errc::kExists:
-      return about_topic ? "`taffrail topic show NAME` shows the existing topic" : "";
     case Errc::kTimedOut:
       return "run `taffrail cluster health` to find the cause, or wait longer with --timeout "
              "SECONDS";
-    case Errc::kTooLarge:
-      if (error.message.find("MESSAGE_TOO_LARGE") == std::string::npos) return "";
-      return "raise the limit with `taffrail topic alter TOPIC -C max.message.bytes=BYTES`, or "
-             "compress the records with --codec zstd";
     case Errc::kNoSpace:
       return "free some space on the disk of the data directory, then start again";
     case Errc::kBusy:
-      if (about_group) return "`taffrail group show NAME` lists the members";
       return "another process is using this directory or port: stop that process, or choose "
              "another directory or port";
     case Errc::kCorrupt:

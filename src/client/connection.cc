@@ -21,41 +21,6 @@ constexpr size_t kReadAhead = 16 << 10;
 /// Memory for an answer grows with the bytes that came, not with those that were announced.
 constexpr size_t kFirstPiece = 1 << 20;
 
-Errc errc_of(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::kUnknownTopicOrPartition:
-    case ErrorCode::kUnknownTopicId:
-    case ErrorCode::kResourceNotFound:
-      return Errc::kNotFound;
-    case ErrorCode::kTopicAlreadyExists:
-      return Errc::kExists;
-    case ErrorCode::kNotLeaderOrFollower:
-    case ErrorCode::kNotController:
-    case ErrorCode::kLeaderNotAvailable:
-      return Errc::kNotLeader;
-    case ErrorCode::kFencedLeaderEpoch:
-    case ErrorCode::kInvalidProducerEpoch:
-    case ErrorCode::kProducerFenced:
-      return Errc::kFenced;
-    case ErrorCode::kOffsetOutOfRange:
-      return Errc::kOutOfRange;
-    case ErrorCode::kCorruptMessage:
-      return Errc::kCorrupt;
-    case ErrorCode::kRequestTimedOut:
-      return Errc::kTimedOut;
-    case ErrorCode::kMessageTooLarge:
-    case ErrorCode::kRecordListTooLarge:
-      return Errc::kTooLarge;
-    case ErrorCode::kUnsupportedVersion:
-    case ErrorCode::kUnsupportedCompressionType:
-    case ErrorCode::kUnsupportedForMessageFormat:
-      return Errc::kUnsupported;
-    default:
-      if (is_denial(code)) return Errc::kRefused;
-      return protocol::is_retriable(code) ? Errc::kUnavailable : Errc::kInvalid;
-  }
-}
-
 bool is_sasl(ApiKey key) {
   return key == ApiKey::kSaslHandshake || key == ApiKey::kSaslAuthenticate;
 }
@@ -66,23 +31,6 @@ bool begins_tls_record(const uint8_t (&prefix)[4]) {
 }
 
 }  // namespace
-
-bool is_denial(ErrorCode code) {
-  using enum ErrorCode;
-  return code == kTopicAuthorizationFailed || code == kGroupAuthorizationFailed ||
-         code == kClusterAuthorizationFailed || code == kTransactionalIdAuthorizationFailed ||
-         code == kDelegationTokenAuthorizationFailed || code == kSaslAuthenticationFailed;
-}
-
-Error kafka_error(ErrorCode code, std::string_view context) {
-  const std::string_view name = protocol::error_name(code);
-  if (context.empty()) return {errc_of(code), std::string(name)};
-  return {errc_of(code), fmt::format("{} ({}): {}", name, static_cast<int>(code), context)};
-}
-
-std::unexpected<Error> mismatched_response(std::string_view api) {
-  return fail(Errc::kCorrupt, fmt::format("the {} response does not match the request", api));
-}
 
 KafkaConnection::KafkaConnection(Key, Runtime& runtime, std::unique_ptr<Connection> stream,
                                  Endpoint peer, ConnectionOptions options)
@@ -111,7 +59,7 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
   if (options.security && options.security->tls) {
     stream = connect_tls(task, runtime, *std::move(stream), options.security->tls, to.host,
                          connected_by);
-    if (!stream && is_unknown_authority(stream.error()))
+    if (!stream && stream.error().cause == Cause::kUnknownAuthority)
       stream.error().message += "; name its authority in ssl.truststore.location";
     if (!stream) return explain(stream.error());
   }
@@ -274,7 +222,7 @@ void KafkaConnection::shut(const Error& why) {
   stream_->close();
   scope_.cancel();
   const auto settle = [&](PendingAnswer& pending) {
-    pending.frame = fail(Errc::kClosed, why.message);
+    pending.frame = fail(Errc::kClosed, why);
     pending.done.set();
   };
   for (const auto& pending : awaited_) settle(*pending);

@@ -28,9 +28,20 @@ struct SaltedPassword;
 /// Converts a broker's error code to an Error whose message starts with Kafka's name for the code.
 /// Throughout the client, kRefused means that a certificate, a login or a right was refused, and it
 /// is never retried.
-Error kafka_error(protocol::ErrorCode code, std::string_view context);
+/// `said` is the broker's message, which becomes the error's detail.
+Error kafka_error(protocol::ErrorCode code, std::string_view about, std::string_view said = {});
+/// As kafka_error(), but kUnavailable for every code that Kafka calls retriable.
+std::unexpected<Error> retriable_error(protocol::ErrorCode code, std::string_view about);
+/// The code with which a broker has reported the error, or kNone if no broker has.
+inline protocol::ErrorCode kafka_code(const Error& error) {
+  return static_cast<protocol::ErrorCode>(error.remote_code);
+}
 /// Whether the code reports a missing right or a failed login.
 bool is_denial(protocol::ErrorCode code);
+inline bool lacks_right(const Error& error) {
+  return is_denial(kafka_code(error)) &&
+         kafka_code(error) != protocol::ErrorCode::kSaslAuthenticationFailed;
+}
 /// The kCorrupt error for a response that has other topics, partitions or groups than its request.
 std::unexpected<Error> mismatched_response(std::string_view api);
 

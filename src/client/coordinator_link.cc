@@ -53,7 +53,7 @@ Result<std::shared_ptr<KafkaConnection>> CoordinatorLink::connect(Task& task, In
   }
   const FoundCoordinator found = TRY(find_coordinator(task, cluster_, key_, deadline, type_));
   if (found.error != ErrorCode::kNone)
-    return fail(Errc::kUnavailable, kafka_error(found.error, key_).message);
+    return fail(Errc::kUnavailable, kafka_error(found.error, key_));
   connection_ = TRY(KafkaConnection::dial(task, cluster_.runtime(), found.at,
                                           cluster_.options().connection, deadline));
   ++dialled_;

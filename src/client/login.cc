@@ -68,9 +68,8 @@ class SaslExchange {
     const protocol::SaslAuthenticateRequest request{Slice(message)};
     const auto answer = TRY(connection_.call(task, request, deadline_, kAuthenticateVersionMax));
     if (answer.error_code != protocol::ErrorCode::kNone)
-      return fail(
-          Errc::kRefused,
-          kafka_error(answer.error_code, printable(answer.error_message.value_or(""))).message);
+      return fail(Errc::kRefused,
+                  kafka_error(answer.error_code, printable(answer.error_message.value_or(""))));
     lifetime_ = Duration::from_ms(std::max<int64_t>(answer.session_lifetime_ms, 0));
     return std::string(as_text(answer.auth_bytes));
   }
@@ -109,8 +108,7 @@ class SaslExchange {
     (void)send(task, security::kBearerAcknowledgement);
     return fail(Errc::kRefused,
                 kafka_error(protocol::ErrorCode::kSaslAuthenticationFailed,
-                            "the broker refused the token: " + printable(refusal.substr(0, 200)))
-                    .message);
+                            "the broker refused the token: " + printable(refusal.substr(0, 200))));
   }
 
   Result<> scram(Task& task, security::ScramHash hash) {

@@ -291,7 +291,7 @@ Result<> Cluster::know(Task& task, const std::string& name, Instant deadline, bo
     TRY(refresh(task, {name}, deadline, create));
     const TopicView* now = find_topic(name);
     if (now == nullptr)
-      return fail(Errc::kNotFound,
+      return fail(Errc::kNotFound, Cause::kUnknownTopic,
                   fmt::format("topic {} is missing from the Metadata response", name));
     if (now->error == ErrorCode::kNone) return {};
     const Error error = kafka_error(now->error, "topic " + name);
@@ -321,7 +321,7 @@ Result<LeaderView> Cluster::leader(Task& task, const TopicPartition& of, Instant
     const TopicView& view = *find_topic(of.topic);  // Until the next wait.
     const PartitionView* partition = view.find(of.partition);
     if (partition == nullptr)
-      return fail(Errc::kNotFound,
+      return fail(Errc::kNotFound, Cause::kUnknownPartition,
                   fmt::format("topic {} has {} partitions, so partition {} does not exist",
                               of.topic, view.partitions.size(), of.partition));
     if (partition->leader != kNoBroker && brokers_.contains(partition->leader))

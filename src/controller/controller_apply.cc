@@ -344,7 +344,7 @@ void Controller::State::run_scrub(Task& task) {
 Result<std::pair<EntryId, Slice>> Controller::State::make_snapshot(Task& task) {
   const Caller caller(*this);
   if (stopping || group == nullptr) return fail(Errc::kUnavailable);
-  if (image_missing) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
+  if (image_missing) return fail(Errc::kNotLeader, std::string(wire_phrase::kDamagedSnapshot));
   // A follower is asked only for a repair, which its saved snapshot may be too old for.
   if (!log.snapshot().id() || group->role() != Role::kLeader) TRY(take_snapshot(task));
   Result<Snapshot> snapshot = log.snapshot().read(task);

@@ -31,7 +31,7 @@ struct TlsSession::State {
   // A key update costs the peer 27 bytes, and us as much as decrypting a whole record.
   bool is_flooded() const { return key_updates > 64 + plain_bytes / kRecordMax; }
   void reserve(size_t size);
-  std::string explain_handshake() const;
+  Result<> refuse_handshake() const;
   Result<> finish_handshake();
   std::unexpected<Error> break_off();
 };
@@ -142,33 +142,40 @@ void TlsSession::State::reserve(size_t size) {
   });
 }
 
-std::string TlsSession::State::explain_handshake() const {
+Result<> TlsSession::State::refuse_handshake() const {
   const std::optional<std::string> alert = alert_received();
   if (!context->secrets.empty() && SSL_is_server(ssl.get()) == 1)
-    return "the peer did not prove that it has this node's secret (internal.secret_file)";
+    return fail(Errc::kRefused,
+                "the peer did not prove that it has this node's secret (internal.secret_file)");
   if (!context->secrets.empty())
-    return alert ? "the peer does not accept this node's secret (internal.secret_file)"
-                 : "the peer did not prove that it has this node's secret (internal.secret_file)";
-  if (alert) return "the peer refused the TLS handshake: " + *alert;
+    return fail(
+        Errc::kRefused,
+        alert ? "the peer does not accept this node's secret (internal.secret_file)"
+              : "the peer did not prove that it has this node's secret (internal.secret_file)");
+  if (alert) return fail(Errc::kRefused, "the peer refused the TLS handshake: " + *alert);
   const long verdict = SSL_get_verify_result(ssl.get());
   for (const long code :
        {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE,
         X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN})
     if (verdict == code)
-      return fmt::format("the peer's certificate is not accepted: {} ({})", kUnknownAuthority,
-                         X509_verify_cert_error_string(verdict));
+      return fail(
+          Errc::kRefused, Cause::kUnknownAuthority,
+          fmt::format(
+              "the peer's certificate is not accepted: no trusted authority has signed it ({})",
+              X509_verify_cert_error_string(verdict)));
   if (verdict != X509_V_OK)
-    return fmt::format("the peer's certificate is not accepted: {}",
-                       X509_verify_cert_error_string(verdict));
+    return fail(Errc::kRefused, Cause::kBadCertificate,
+                fmt::format("the peer's certificate is not accepted: {}",
+                            X509_verify_cert_error_string(verdict)));
   if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER)
-    return "the peer does not use TLS";
-  return "the TLS handshake failed: " + take_openssl_error();
+    return fail(Errc::kRefused, "the peer does not use TLS");
+  return fail(Errc::kRefused, "the TLS handshake failed: " + take_openssl_error());
 }
 
 Result<> TlsSession::State::finish_handshake() {
   if (!context->secrets.empty()) {
     // OpenSSL reports a handshake with a pre-shared key as a resumed session.
-    if (SSL_session_reused(ssl.get()) != 1) return fail(Errc::kRefused, explain_handshake());
+    if (SSL_session_reused(ssl.get()) != 1) return refuse_handshake();
     return {};
   }
   STACK_OF(X509)* chain = SSL_get0_verified_chain(ssl.get());
@@ -267,8 +274,7 @@ Result<bool> TlsSession::handshake(WallTime now) {
   state.starved = false;
   const bool done = SSL_do_handshake(state.ssl.get()) == 1;
   if (!done && state.starved) return false;
-  const Result<> outcome =
-      done ? state.finish_handshake() : fail(Errc::kRefused, state.explain_handshake());
+  const Result<> outcome = done ? state.finish_handshake() : state.refuse_handshake();
   if (outcome) return true;
   state.failure = outcome.error();
   return std::unexpected(*state.failure);

@@ -18,8 +18,6 @@ class TlsSession {
   /// The most bytes of plain text in one record, and the most that encryption adds to them.
   static constexpr size_t kRecordMax = 16 * 1024;
   static constexpr size_t kRecordOverhead = 96;
-  /// A part of handshake()'s error if the peer's certificate leads to no trusted authority.
-  static constexpr std::string_view kUnknownAuthority = "no trusted authority has signed it";
 
   /// `host`: the name or address that the server's certificate must have. Errors: kInvalid.
   static Result<std::unique_ptr<TlsSession>> client(TlsContextPtr context, std::string_view host);

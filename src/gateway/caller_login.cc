@@ -30,7 +30,6 @@ constexpr size_t kAskedNameBytesMax = INT16_MAX;
 constexpr size_t kRightsBytesMax = 32_MiB;
 constexpr size_t kOwnRightsBytes = 16_KiB;
 constexpr size_t kRightsEntryBytes = 96;
-constexpr int kBrokersUnreachable = 50003;
 
 // A broker that reports nothing grants nothing.
 security::Operations operations_in(int32_t reported) {
@@ -39,8 +38,8 @@ security::Operations operations_in(int32_t reported) {
 
 // A certificate that is rejected is kRefused too, but says nothing about the caller.
 bool refuses_credentials(const Error& error) {
-  return error.code == Errc::kRefused && error.message.contains(protocol::error_name(
-                                             protocol::ErrorCode::kSaslAuthenticationFailed));
+  return error.code == Errc::kRefused &&
+         client::kafka_code(error) == protocol::ErrorCode::kSaslAuthenticationFailed;
 }
 
 }  // namespace
@@ -129,7 +128,7 @@ Outcome<> CallerLogin::await_connection(Task& task, bool has_fallback) {
     (void)attempt_ended_.wait(task, std::min(until, deadline));
     if (has_fallback && has_failed_ && !is_attempting_ && !ended_) break;
   }
-  return refuse(kBrokersUnreachable,
+  return refuse(rest::kRetriable,
                 "The login and the rights cannot be checked, because no "
                 "broker responds. The gateway's log has the reason.");
 }
@@ -184,7 +183,7 @@ void CallerLogin::attempt(Task& task) {
   }
   // The brokers may have a new authority, which the next login of these credentials gets.
   if (worst && worst->code == Errc::kRefused)
-    ended_ = {kBrokersUnreachable,
+    ended_ = {rest::kRetriable,
               "The gateway cannot connect to the brokers. Its log has the reason."};
 }
 
@@ -254,7 +253,7 @@ Outcome<typename Request::Response> CallerLogin::ask(Task& task, const Request& 
     auto answer = connection->call(task, request, runtime_.now() + kOneBrokerTime);
     if (answer) return *std::move(answer);
     if (tries == 3 || task.cancelled())
-      return refuse(kBrokersUnreachable, "The rights cannot be checked: " + answer.error().message);
+      return refuse(rest::kRetriable, "The rights cannot be checked: " + answer.error().message);
   }
 }
 
@@ -374,8 +373,8 @@ Outcome<> CallerLogin::lacks(const security::Right& right) const {
   // Brokers report rights only to a user who may describe the resource, which these do not imply.
   const bool needs_describe =
       right.operation == kDescribeConfigs || right.operation == kAlterConfigs;
-  return refuse(40301, fmt::format("{} needs {}{}.", who, needs_describe ? "Describe and " : "",
-                                   right.text()));
+  return refuse(rest::kForbidden, fmt::format("{} needs {}{}.", who,
+                                              needs_describe ? "Describe and " : "", right.text()));
 }
 
 }  // namespace taffrail::gateway

@@ -39,7 +39,7 @@ Outcome<std::shared_ptr<Consumers::Slot>> Consumers::slot_of(const CallerPtr& ca
         !slot->ending.is_set())
       return slot;
   }
-  return refuse(40403,
+  return refuse(rest::kConsumerNotFound,
                 fmt::format("this gateway has no consumer {} in group {} for these credentials; a "
                             "consumer expires after {} idle minutes",
                             name, group, kIdleTime.ms() / 60'000));
@@ -48,7 +48,7 @@ Outcome<std::shared_ptr<Consumers::Slot>> Consumers::slot_of(const CallerPtr& ca
 Outcome<> Consumers::create(registry::Registry& registry, CallerPtr caller,
                             const ConsumerSettings& settings) {
   if (slot_of(caller, settings.group, settings.name))
-    return refuse(40902,
+    return refuse(rest::kConsumerExists,
                   fmt::format("group {} already has a consumer {}", settings.group, settings.name));
   const auto owned =
       std::ranges::count_if(slots_, [&](const auto& s) { return s->instance->owner() == caller; });
@@ -96,7 +96,7 @@ Outcome<> Consumers::remove(Task& task, const CallerPtr& caller, const std::stri
   const auto slot = TRY(slot_of(caller, group, name));
   slot->deleted = true;
   slot->ending.set();
-  if (!slot->ended.wait(task)) return refuse(50003, "the gateway is stopping");
+  if (!slot->ended.wait(task)) return refuse(rest::kRetriable, "the gateway is stopping");
   if (slot->result) return {};
   return refuse(
       slot->result.error().code,

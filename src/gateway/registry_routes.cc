@@ -33,15 +33,17 @@ Outcome<int32_t> version_in_path(const Call& call) {
   const int64_t number = whole_number(text).value_or(0);
   if ((number > 0 && number <= INT32_MAX) || number == registry::kLatest)
     return static_cast<int32_t>(number);
-  return refuse(42202, fmt::format("The specified version '{}' is not a valid version id. Allowed "
-                                   "values are between [1, 2^31-1] and the string \"latest\"",
-                                   escaped(text)));
+  return refuse(rest::kInvalidVersion,
+                fmt::format("The specified version '{}' is not a valid version id. Allowed "
+                            "values are between [1, 2^31-1] and the string \"latest\"",
+                            escaped(text)));
 }
 
 Outcome<int32_t> id_in_path(const Call& call) {
   const std::optional<int64_t> id = whole_number(call.part("id"));
   if (id && std::in_range<int32_t>(*id)) return static_cast<int32_t>(*id);
-  return refuse(40403, fmt::format("Schema {} not found", escaped(call.part("id"))));
+  return refuse(rest::kSchemaNotFound,
+                fmt::format("Schema {} not found", escaped(call.part("id"))));
 }
 
 // Clients send a number below `min` for "none".
@@ -60,7 +62,7 @@ Outcome<registry::Registration> schema_in_body(const Call& call) {
   if (const json::Value* name = call.body.find("schemaType"); name && !name->string()->empty()) {
     const std::optional<schema::Type> type = schema::parse_type(*name->string());
     if (!type)
-      return refuse(42201,
+      return refuse(rest::kInvalidSchema,
                     fmt::format("Invalid schema type {}: the types are AVRO, PROTOBUF and JSON",
                                 escaped(*name->string())));
     definition.type = *type;
@@ -68,7 +70,8 @@ Outcome<registry::Registration> schema_in_body(const Call& call) {
   if (const json::Value* text = call.body.find("schema")) definition.text = *text->string();
   if (const json::Value* list = call.body.find("references")) {
     Result<std::vector<registry::Reference>> references = registry::read_references(*list);
-    if (!references) return refuse(42201, "Invalid reference: " + references.error().message);
+    if (!references)
+      return refuse(rest::kInvalidSchema, "Invalid reference: " + references.error().message);
     definition.references = *std::move(references);
   }
   if (const json::Value* metadata = call.body.find("metadata"))
@@ -254,15 +257,15 @@ Reply get_latest_with_metadata(Task& task, Call& call) {
   for (; !candidates.empty(); candidates.pop_back(), give_way(task))
     if (has_properties(candidates.back(), wanted))
       return reply_version(task, call, candidates.back());
-  return refuse(40403, "Schema not found");
+  return refuse(rest::kSchemaNotFound, "Schema not found");
 }
 
 Reply register_schema(Task& task, Call& call) {
   registry::Registration wanted = TRY(schema_in_body(call));
-  wanted.id = TRY(number_in_body(call, "id", 0, 42201));
-  wanted.version = TRY(number_in_body(call, "version", 1, 42202));
+  wanted.id = TRY(number_in_body(call, "id", 0, rest::kInvalidSchema));
+  wanted.version = TRY(number_in_body(call, "version", 1, rest::kInvalidVersion));
   TRY(wants_serialized(call));
-  if (call.flag("force")) return refuse(42205, "A registration cannot be forced");
+  if (call.flag("force")) return refuse(rest::kNotPermitted, "A registration cannot be forced");
   // Ids belong to all subjects. A chosen one could use them up, or revive a deleted one.
   if (wanted.id) TRY(call.caller->require_on_cluster(task, security::Operation::kAlterConfigs));
   const Version added =
@@ -313,7 +316,7 @@ Reply check_schema(Task& task, Call& call, std::optional<int32_t> number) {
                                                     TRY(schema_in_body(call)), number);
   const bool verbose = call.flag("verbose");
   // Confluent's registry reports an invalid schema as a message, if messages are asked for.
-  if (!reasons && !(verbose && reasons.error().code == 42201))
+  if (!reasons && !(verbose && reasons.error().code == rest::kInvalidSchema))
     return std::unexpected(reasons.error());
   const json::Array messages = reasons ? json::Array(reasons->begin(), reasons->end())
                                        : json::Array{reasons.error().message};

@@ -29,9 +29,10 @@ Reply get_config(Task& task, Call& call) {
   const registry::Target target = target_of(call);
   const Table& table = *TRY(call.services.registry.table(task, call.deadline));
   if (target && table.own_config(target) == nullptr && !call.flag("defaultToGlobal"))
-    return refuse(40408, fmt::format("Subject '{}' does not have subject-level compatibility "
-                                     "configured",
-                                     *target));
+    return refuse(rest::kNoSubjectConfig,
+                  fmt::format("Subject '{}' does not have subject-level compatibility "
+                              "configured",
+                              *target));
   return reply_config(call, table.config_for(target), "compatibilityLevel");
 }
 
@@ -44,19 +45,21 @@ Outcome<Config> config_in_body(const Call& call) {
       const std::optional<registry::Level> level = registry::parse_level(*value.string());
       if (!level)
         return refuse(
-            42203,
+            rest::kInvalidLevel,
             "Invalid compatibility level. Valid values are none, backward, forward, full, "
             "backward_transitive, forward_transitive, and full_transitive");
       if (change.level && change.level != level)
-        return refuse(42203, "The body has two different compatibility levels");
+        return refuse(rest::kInvalidLevel, "The body has two different compatibility levels");
       change.level = level;
     } else if (!value.is_null() && value != json::Value(false) && value != json::Value("")) {
-      return refuse(42205, fmt::format("The config field {} is not supported. The supported fields "
-                                       "are compatibility and normalize",
-                                       name));
+      return refuse(rest::kNotPermitted,
+                    fmt::format("The config field {} is not supported. The supported fields "
+                                "are compatibility and normalize",
+                                name));
     }
   }
-  if (change == Config()) return refuse(42203, "The body sets neither compatibility nor normalize");
+  if (change == Config())
+    return refuse(rest::kInvalidLevel, "The body sets neither compatibility nor normalize");
   return change;
 }
 
@@ -85,14 +88,14 @@ Reply get_mode(Task& task, Call& call) {
   const Table& table = *TRY(call.services.registry.table(task, call.deadline));
   if (!target || call.flag("defaultToGlobal")) return reply_mode(call, table.mode_for(target));
   if (const std::optional<Mode> mode = table.own_mode(target)) return reply_mode(call, *mode);
-  return refuse(40409,
+  return refuse(rest::kNoSubjectMode,
                 fmt::format("Subject '{}' does not have subject-level mode configured", *target));
 }
 
 Reply put_mode(Task& task, Call& call) {
   const std::optional<Mode> mode = registry::parse_mode(*call.body.find("mode")->string());
   if (!mode)
-    return refuse(42204,
+    return refuse(rest::kInvalidMode,
                   "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE and "
                   "IMPORT");
   TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {

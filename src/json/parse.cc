@@ -48,9 +48,11 @@ class Builder {
     const std::string_view before = text_.substr(0, offset);
     // Without a line break, rfind() gives npos, and the sum is 0.
     const size_t line_start = before.rfind('\n') + 1;
-    error_ = {Errc::kInvalid, fmt::format("invalid JSON at line {}, column {}: {}",
-                                          std::ranges::count(before, '\n') + 1,
-                                          before.size() - line_start + 1, printable(reason))};
+    const std::string line =
+        fmt::format("invalid JSON at line {}, ", std::ranges::count(before, '\n') + 1);
+    error_ = {Errc::kInvalid, fmt::format("{}column {}: {}", line, before.size() - line_start + 1,
+                                          printable(reason))};
+    if (line_start == 0) error_.detail_at = static_cast<uint32_t>(line.size());
     return false;
   }
   Result<Value> take() {

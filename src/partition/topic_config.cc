@@ -206,7 +206,7 @@ std::string shown(std::string_view value) {
 }
 
 std::unexpected<Error> wrong(std::string_view name, std::string_view value, std::string_view why) {
-  return fail(Errc::kInvalid, fmt::format("{}: \"{}\" {}", shown(name), shown(value), why));
+  return fail({Errc::kInvalid, fmt::format("\"{}\" {}", shown(value), why)}, shown(name));
 }
 
 bool in_list(std::string_view element, std::string_view choices) {

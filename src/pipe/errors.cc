@@ -4,21 +4,17 @@
 
 #include <algorithm>
 
-#include "protocol/errors.h"
+#include "client/connection.h"
 
 namespace taffrail::pipe {
 namespace {
 
 bool has_error_code(const Error& error, std::initializer_list<protocol::ErrorCode> codes) {
-  return std::ranges::any_of(codes, [&](protocol::ErrorCode code) {
-    return error.message.starts_with(protocol::error_name(code));
-  });
+  return std::ranges::count(codes, client::kafka_code(error)) > 0;
 }
 
 // A topic with conditional appends responds with INVALID_RECORD, although no record is at fault.
-bool refuses_transactions(const Error& error) {
-  return error.message.contains("does not accept transactions");
-}
+bool refuses_transactions(const Error& error) { return error.cause == Cause::kTransactionsRefused; }
 
 }  // namespace
 
@@ -40,13 +36,13 @@ bool is_final(const Error& error) {
          has_error_code(error, {kInvalidTopicException, kInvalidTransactionTimeout});
 }
 
-std::string explain_wait(const std::string& error_text, std::string_view subject) {
+std::string explain_wait(const Error& error, std::string_view subject) {
   using enum protocol::ErrorCode;
-  for (const auto code : {kNotCoordinator, kCoordinatorNotAvailable, kCoordinatorLoadInProgress})
-    if (error_text.contains(protocol::error_name(code)))
-      return fmt::format("the coordinator of {} is starting, or moving to another broker ({})",
-                         subject, protocol::error_name(code));
-  return error_text;
+  if (has_error_code(error,
+                     {kNotCoordinator, kCoordinatorNotAvailable, kCoordinatorLoadInProgress}))
+    return fmt::format("the coordinator of {} is starting, or moving to another broker ({})",
+                       subject, protocol::error_name(client::kafka_code(error)));
+  return error.message.empty() ? error.text() : error.message;
 }
 
 }  // namespace taffrail::pipe

@@ -15,6 +15,6 @@ bool is_invalid_record(const Error& error);
 /// Another attempt cannot succeed, whichever step has failed.
 bool is_final(const Error& error);
 /// Puts an error about the coordinator of `subject` into words, and returns others unchanged.
-std::string explain_wait(const std::string& error_text, std::string_view subject);
+std::string explain_wait(const Error& error, std::string_view subject);
 
 }  // namespace taffrail::pipe

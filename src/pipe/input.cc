@@ -136,7 +136,7 @@ Result<> Input::fetch(Task& task, Instant deadline) {
 
 Result<> Input::handle_out_of_range(Task& task, const Error& error) {
   // After an unclean election, the offsets that the pipe has passed may hold other records.
-  if (error.message.contains("the log was truncated")) return std::unexpected(error);
+  if (error.cause == Cause::kLogTruncated) return std::unexpected(error);
   client::Admin admin(cluster_);
   bool has_skipped = false;
   for (const auto& [partition, position] : Positions(positions())) {
@@ -163,7 +163,7 @@ Result<> Input::handle_out_of_range(Task& task, const Error& error) {
     has_skipped = true;
   }
   // The error was about a partition that is no longer read, or came from a former leader.
-  if (!has_skipped) return fail(Errc::kUnavailable, error.message);
+  if (!has_skipped) return fail(Errc::kUnavailable, error);
   return {};
 }
 

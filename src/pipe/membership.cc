@@ -57,7 +57,7 @@ void Membership::rejoin() {
 
 std::string Membership::trouble() const {
   if (!is_joining_) return {};
-  if (!member_.trouble().empty()) return explain_wait(member_.trouble(), "group " + options_.group);
+  if (member_.trouble()) return explain_wait(*member_.trouble(), "group " + options_.group);
   return fmt::format(
       "the members of group {} have not all joined, or a transaction of a former "
       "member has not ended",

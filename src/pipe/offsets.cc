@@ -14,7 +14,7 @@ std::unexpected<Error> offsets_not_read(client::CoordinatorLink& coordinator,
                                         protocol::ErrorCode code, const std::string& group) {
   (void)coordinator.moved(code);
   return fail(client::is_denial(code) ? Errc::kRefused : Errc::kUnavailable,
-              client::kafka_error(code, "the offsets of group " + group).message);
+              client::kafka_error(code, "the offsets of group " + group));
 }
 
 Result<> check_offset_metadata(std::string_view metadata, const Options& options, TopicId topic) {

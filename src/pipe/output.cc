@@ -136,7 +136,8 @@ Output::Abandoned Output::abandon(Task& task) {
           fmt::format("topic {} refused it: {}", topic, error.message);
       result.has_learned = true;
     } else if (!result.error || (is_final(error) && !is_final(*result.error))) {
-      result.error = Error{error.code, fmt::format("{} (writing to {})", error.message, topic)};
+      result.error =
+          error.retold(error.code, fmt::format("{} (writing to {})", error.message, topic));
     }
   }
   // The topic's limit is below the size of a batch. A record is at fault only if it was alone.

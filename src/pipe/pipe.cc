@@ -82,7 +82,7 @@ void Pipe::close(Task& task) {
 
 std::string Pipe::trouble() const {
   const std::string joining = membership_.trouble();
-  return joining.empty() ? explain_wait(trouble_, "the pipe's group or transactions") : joining;
+  return joining.empty() ? trouble_ : joining;
 }
 
 std::unexpected<Error> Pipe::halt(Error error) {
@@ -346,7 +346,7 @@ Result<> Pipe::recover(Task& task, Error error) {
   failed_record_.reset();
   must_rewind_ = true;
   if (abandoned.has_learned) return {};
-  trouble_ = error.message.empty() ? error.text() : error.message;
+  trouble_ = explain_wait(error, "the pipe's group or transactions");
   // Without a join, a pipe that has lost its partitions would take its id back from their owner.
   if (is_fenced(error)) membership_.rejoin();
   TRY(runtime_.sleep_for(task, pause_.next()));

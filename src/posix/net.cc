@@ -68,7 +68,8 @@ std::unexpected<Error> connect_failure(int error, const Endpoint& to) {
   Errc code = Errc::kRefused;
   if (error == ETIMEDOUT) code = Errc::kTimedOut;
   if (out_of_descriptors(error)) code = Errc::kUnavailable;
-  return fail(code, fmt::format("connect to {}: {}", to.text(), errno_text(error)));
+  return fail(code, Cause::kNotConnected,
+              fmt::format("connect to {}: {}", to.text(), errno_text(error)));
 }
 
 }  // namespace

@@ -124,7 +124,8 @@ Failure Engine::failure_of(sqlite3* db) {
   if (sqlite3_errcode(db) == SQLITE_TOOBIG)
     return {{Errc::kTooLarge,
              fmt::format("a value or a row is longer than {}, which is the limit for this query",
-                         size_in_words(value_size_max_))}};
+                         size_in_words(value_size_max_)),
+             Cause::kMemoryLimit}};
   if (sqlite3_errcode(db) == SQLITE_NOMEM)
     return {{Errc::kTooLarge, "the system has no memory left"}};
   return {{Errc::kInvalid, std::string(sqlite3_errmsg(db)).substr(0, 500)}};

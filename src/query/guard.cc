@@ -74,9 +74,11 @@ bool Guard::stop(Error error) {
   // A wait that was cut short by the deadline reports the limit, and not what it waited for.
   if (error.code != Errc::kCancelled && runtime_.fine_now() >= deadline_) {
     const int64_t ms = limits_.time_max->ms();
-    error = {Errc::kTimedOut, fmt::format("the query has reached its time limit of {}",
-                                          ms % 1000 == 0 ? fmt::format("{} s", ms / 1000)
-                                                         : fmt::format("{} ms", ms))};
+    error = {
+        Errc::kTimedOut,
+        fmt::format("the query has reached its time limit of {}",
+                    ms % 1000 == 0 ? fmt::format("{} s", ms / 1000) : fmt::format("{} ms", ms)),
+        Cause::kTimeLimit};
   }
   if (!failure_) failure_ = std::move(error);
   return false;
@@ -110,7 +112,8 @@ bool Guard::charge(size_t bytes) {
     return stop({Errc::kTooLarge,
                  fmt::format("the query needs more than its memory limit of {}; sorting, grouping "
                              "and joins keep their rows in memory",
-                             size_in_words(limits_.memory_max))});
+                             size_in_words(limits_.memory_max)),
+                 Cause::kMemoryLimit});
   used_ += bytes;
   return true;
 }

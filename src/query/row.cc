@@ -57,7 +57,7 @@ Result<const schema::Schema*> Decoding::schema_with(int32_t id) {
     if (!found) ++misses_;
     known = schemas_.emplace(id, std::move(found)).first;
   }
-  if (!known->second) return fail(Errc::kNotFound, known->second.error().message);
+  if (!known->second) return fail(Errc::kNotFound, known->second.error());
   return known->second->get();
 }
 

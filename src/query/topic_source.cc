@@ -155,8 +155,9 @@ Result<> TopicSource::recover(Task& task, int32_t partition, const Error& error,
   // The last reason is more useful than a refresh that runs out of time.
   if (runtime.now() + kRecoveryPause >= deadline) {
     TRY(runtime.sleep_until(task, deadline));
-    return fail({error.code == Errc::kNotFound ? error.code : Errc::kUnavailable, error.message},
-                context);
+    return fail(
+        fail(error.code == Errc::kNotFound ? error.code : Errc::kUnavailable, error).error(),
+        context);
   }
   const Result<> refreshed =
       cluster_.refresh(task, {name_}, std::min(deadline, runtime.now() + kFirstRoundTime));

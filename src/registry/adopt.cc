@@ -55,7 +55,7 @@ Result<Adoption> adopt(Task& task, client::Cluster& cluster, const std::string& 
     return {};
   }));
   if (!follower.topic_id())
-    return fail(Errc::kNotFound,
+    return fail(Errc::kNotFound, Cause::kUnknownTopic,
                 fmt::format("topic {} does not exist; the first registration creates it", topic));
   if (!settings.defect.empty()) return fail(Errc::kInvalid, settings.defect);
   if (const auto& contexts = follower.table().anomalies().context_keys; !contexts.empty())

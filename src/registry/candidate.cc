@@ -49,18 +49,22 @@ std::vector<Reference> sorted_references(const std::vector<Reference>& reference
 
 Outcome<> check_sizes(const Definition& definition) {
   if (definition.references.size() > kReferencesMax)
-    return refuse(42209, fmt::format("The schema has more than {} references", kReferencesMax));
+    return refuse(rest::kSchemaTooLarge,
+                  fmt::format("The schema has more than {} references", kReferencesMax));
   if (definition.metadata.size() + definition.rule_set.size() > kContractBytesMax)
-    return refuse(42209, fmt::format("The metadata and rules exceed {} bytes", kContractBytesMax));
+    return refuse(rest::kSchemaTooLarge,
+                  fmt::format("The metadata and rules exceed {} bytes", kContractBytesMax));
   std::map<std::string_view, const Reference*> by_name;
   for (const Reference& reference : definition.references) {
     if (reference.name.size() > kReferenceNameBytesMax ||
         reference.subject.size() > kSubjectBytesMax)
-      return refuse(42209, fmt::format("A reference's name or subject exceeds {} bytes",
-                                       kReferenceNameBytesMax));
+      return refuse(
+          rest::kSchemaTooLarge,
+          fmt::format("A reference's name or subject exceeds {} bytes", kReferenceNameBytesMax));
     if (*by_name.emplace(reference.name, &reference).first->second != reference)
-      return refuse(42201, fmt::format("Invalid schema: two references have the name \"{}\"",
-                                       reference.name));
+      return refuse(
+          rest::kInvalidSchema,
+          fmt::format("Invalid schema: two references have the name \"{}\"", reference.name));
   }
   return {};
 }
@@ -80,7 +84,8 @@ Outcome<> Candidate::prepare(Task& task, Runtime& runtime) {
   Definition definition = wanted_.definition;
   const bool is_blank = definition.text.find_first_not_of(" \t\r\n") == std::string::npos;
   const Version* latest = wanted_.id ? nullptr : table.find(subject_, kLatest);
-  if (is_blank && latest == nullptr) return refuse(42201, "Invalid schema: it is empty");
+  if (is_blank && latest == nullptr)
+    return refuse(rest::kInvalidSchema, "Invalid schema: it is empty");
   if (is_blank) {
     definition.type = latest->definition->type;
     definition.text = latest->definition->text;
@@ -113,7 +118,8 @@ Outcome<> Candidate::check_references(Task& task, Runtime& runtime) const {
   for (const Reference& reference : wanted_.definition.references) {
     if (readable.contains(reference.subject)) continue;
     if (runtime.now() >= access_.deadline)
-      return refuse(50002, "Nothing was changed: checking the references took too long");
+      return refuse(rest::kOperationTimedOut,
+                    "Nothing was changed: checking the references took too long");
     if (reference.version == kLatest ||
         !TRY(may_read_any(task, access_, store_, {{reference.subject, reference.version}})))
       return refuse_hidden(reference.subject);
@@ -217,7 +223,7 @@ Outcome<std::vector<std::string>> Candidate::find_incompatibilities(Task& task,
     if (number || !is_transitive) break;
   }
   if (earlier.empty() && number && *number != kLatest)
-    return refuse(40402, fmt::format("Version {} not found.", *number));
+    return refuse(rest::kVersionNotFound, fmt::format("Version {} not found.", *number));
   TRY(parse(task));
   if (level() == Level::kNone) earlier.clear();
   for (const Version* version : earlier)

@@ -16,7 +16,8 @@ std::string describe_target(const Target& target) {
 Outcome<> check_not_read_only(const Table& table, const Target& target) {
   const Mode mode = table.mode_for(target);
   if (mode != Mode::kReadOnly && mode != Mode::kReadOnlyOverride) return {};
-  return refuse(42205, fmt::format("{} is in read-only mode", describe_target(target)));
+  return refuse(rest::kNotPermitted,
+                fmt::format("{} is in read-only mode", describe_target(target)));
 }
 
 StoredRecord record_of(const Version& version) {
@@ -38,7 +39,7 @@ Outcome<> check_unreferenced(const Table& table, const Version& version, bool pe
         (with_its_subject || referrer.version == version.version))
       continue;
     if (!permanent && table.find(referrer.subject, referrer.version)->deleted) continue;
-    return refuse(42206,
+    return refuse(rest::kReferenceExists,
                   fmt::format("One or more references exist to version {} of subject '{}'. "
                               "Delete the schemas that refer to it {}first",
                               version.version, version.subject, permanent ? "permanently " : ""));
@@ -78,17 +79,20 @@ Outcome<int32_t> choose_version(const Table& table, const Addition& addition) {
   if (addition.id && addition.version) {
     const Version* taken = table.find(addition.subject, *addition.version);
     if (taken == nullptr || taken->id == *addition.id) return *addition.version;
-    return refuse(42205, fmt::format("Version {} of subject '{}' has id {}, and cannot be "
-                                     "overwritten. Delete it permanently first",
-                                     taken->version, taken->subject, taken->id));
+    return refuse(rest::kNotPermitted,
+                  fmt::format("Version {} of subject '{}' has id {}, and cannot be "
+                              "overwritten. Delete it permanently first",
+                              taken->version, taken->subject, taken->id));
   }
   if (highest == INT32_MAX)
-    return refuse(42205, fmt::format("Subject '{}' has reached the highest version, {}",
-                                     addition.subject, highest));
+    return refuse(
+        rest::kNotPermitted,
+        fmt::format("Subject '{}' has reached the highest version, {}", addition.subject, highest));
   if (addition.version && *addition.version != highest + 1)
-    return refuse(42201, fmt::format("Version is not one more than previous version: the next "
-                                     "version of subject '{}' is {}",
-                                     addition.subject, highest + 1));
+    return refuse(rest::kInvalidSchema,
+                  fmt::format("Version is not one more than previous version: the next "
+                              "version of subject '{}' is {}",
+                              addition.subject, highest + 1));
   return highest + 1;
 }
 
@@ -96,15 +100,17 @@ Outcome<int32_t> choose_id(const Table& table, const Addition& addition) {
   if (addition.id) {
     const Table::Id* taken = table.find(*addition.id);
     if (taken == nullptr || *taken->definition == addition.definition) return *addition.id;
-    return refuse(42205, fmt::format("Overwrite new schema with id {} is not permitted: the id "
-                                     "belongs to another schema",
-                                     *addition.id));
+    return refuse(rest::kNotPermitted,
+                  fmt::format("Overwrite new schema with id {} is not permitted: the id "
+                              "belongs to another schema",
+                              *addition.id));
   }
   if (const std::optional<int32_t> same = table.id_of(addition.definition)) return *same;
   if (table.highest_id() == INT32_MAX)
-    return refuse(42205, fmt::format("The registry has given out the highest id, {}. A new schema "
-                                     "needs an unused id and the mode IMPORT",
-                                     INT32_MAX));
+    return refuse(rest::kNotPermitted,
+                  fmt::format("The registry has given out the highest id, {}. A new schema "
+                              "needs an unused id and the mode IMPORT",
+                              INT32_MAX));
   return std::max(table.highest_id() + 1, addition.least_id);
 }
 
@@ -112,7 +118,8 @@ Outcome<int32_t> choose_id(const Table& table, const Addition& addition) {
 
 Outcome<> check_subject(const std::string& subject) {
   const auto invalid = [](std::string_view why) {
-    return refuse(42208, fmt::format("The specified subject is not valid: {}", why));
+    return refuse(rest::kInvalidSubject,
+                  fmt::format("The specified subject is not valid: {}", why));
   };
   if (subject.empty() || subject.size() > kSubjectBytesMax)
     return invalid(fmt::format("a subject has 1 to {} bytes", kSubjectBytesMax));
@@ -129,15 +136,16 @@ Outcome<> check_subject(const std::string& subject) {
 
 Outcome<> check_supported(const Config& config, const Target& target) {
   if (config.unsupported.empty()) return {};
-  return refuse(42205, fmt::format("{} is under a config with the field {}, which another registry "
-                                   "has set and Taffrail does not support. Delete that config",
-                                   describe_target(target), config.unsupported.front()));
+  return refuse(rest::kNotPermitted,
+                fmt::format("{} is under a config with the field {}, which another registry "
+                            "has set and Taffrail does not support. Delete that config",
+                            describe_target(target), config.unsupported.front()));
 }
 
 Outcome<> require_subject(const Table& table, const std::string& subject, bool deleted) {
   if (deleted ? !table.versions(subject).empty() : table.find(subject, kLatest) != nullptr)
     return {};
-  return refuse(40401, fmt::format("Subject '{}' not found.", subject));
+  return refuse(rest::kSubjectNotFound, fmt::format("Subject '{}' not found.", subject));
 }
 
 Outcome<Version> find_version(const Table& table, const std::string& subject, int32_t number,
@@ -145,7 +153,7 @@ Outcome<Version> find_version(const Table& table, const std::string& subject, in
   const Version* found = table.find(subject, number);
   if (found != nullptr && (deleted || !found->deleted)) return *found;
   TRY(require_subject(table, subject, deleted));
-  return refuse(40402, fmt::format("Version {} not found.", number));
+  return refuse(rest::kVersionNotFound, fmt::format("Version {} not found.", number));
 }
 
 Outcome<> check_may_add(const Table& table, const std::string& subject, bool has_id) {
@@ -153,13 +161,15 @@ Outcome<> check_may_add(const Table& table, const std::string& subject, bool has
   TRY(check_not_read_only(table, subject));
   const bool imports = table.mode_for(subject) == Mode::kImport;
   if (has_id && !imports)
-    return refuse(42205, fmt::format("Subject '{}' is not in import mode, so a schema cannot "
-                                     "bring its own id",
-                                     subject));
+    return refuse(rest::kNotPermitted,
+                  fmt::format("Subject '{}' is not in import mode, so a schema cannot "
+                              "bring its own id",
+                              subject));
   if (!has_id && imports)
-    return refuse(42205, fmt::format("Subject '{}' is not in read-write mode. In import mode, a "
-                                     "new schema needs an id",
-                                     subject));
+    return refuse(rest::kNotPermitted,
+                  fmt::format("Subject '{}' is not in read-write mode. In import mode, a "
+                              "new schema needs an id",
+                              subject));
   return imports ? Outcome<>() : check_supported(table.config_for(subject), subject);
 }
 
@@ -168,9 +178,10 @@ Outcome<Batch> decide_add(const Table& table, const Addition& addition, Version&
   for (const Reference& reference : addition.definition.references) {
     const Version* referred = table.find(reference.subject, reference.version);
     if (referred != nullptr && (addition.id || !referred->deleted)) continue;
-    return refuse(42201, fmt::format("Invalid schema: it refers to version {} of subject '{}', "
-                                     "which has been deleted",
-                                     reference.version, reference.subject));
+    return refuse(rest::kInvalidSchema,
+                  fmt::format("Invalid schema: it refers to version {} of subject '{}', "
+                              "which has been deleted",
+                              reference.version, reference.subject));
   }
   const int32_t number = TRY(choose_version(table, addition));
   const int32_t id = TRY(choose_id(table, addition));
@@ -180,8 +191,9 @@ Outcome<Batch> decide_add(const Table& table, const Addition& addition, Version&
   // A version is acknowledged only if every gateway will read it back unchanged (I-H2).
   const StoredRecord stored = read_record(record.key, record.value);
   if (stored.kind != StoredRecord::kSchema || stored.definition != addition.definition)
-    return refuse(42201, "Invalid schema: it cannot be stored unchanged; " +
-                             (stored.problem.empty() ? "it is not UTF-8" : stored.problem));
+    return refuse(rest::kInvalidSchema,
+                  "Invalid schema: it cannot be stored unchanged; " +
+                      (stored.problem.empty() ? "it is not UTF-8" : stored.problem));
   return Batch{std::move(record)};
 }
 
@@ -189,15 +201,17 @@ Outcome<Batch> decide_delete_version(const Table& table, const std::string& subj
                                      bool permanent, int32_t& deleted) {
   Version version = TRY(find_version(table, subject, number, /*deleted=*/true));
   if (!permanent && version.deleted)
-    return refuse(40406, fmt::format("Subject '{}' Version {} was soft deleted. Set permanent=true "
-                                     "to delete permanently",
-                                     subject, version.version));
+    return refuse(rest::kVersionSoftDeleted,
+                  fmt::format("Subject '{}' Version {} was soft deleted. Set permanent=true "
+                              "to delete permanently",
+                              subject, version.version));
   TRY(check_not_read_only(table, subject));
   TRY(check_unreferenced(table, version, permanent, /*with_its_subject=*/false));
   if (permanent && !version.deleted)
-    return refuse(40407, fmt::format("Subject '{}' Version {} was not deleted first before being "
-                                     "permanently deleted",
-                                     subject, version.version));
+    return refuse(rest::kVersionNotSoftDeleted,
+                  fmt::format("Subject '{}' Version {} was not deleted first before being "
+                              "permanently deleted",
+                              subject, version.version));
   deleted = version.version;
   const Table::Versions& all = table.versions(subject);
   Batch batch;
@@ -220,14 +234,16 @@ Outcome<Batch> decide_delete_subject(const Table& table, const std::string& subj
   TRY(require_subject(table, subject, /*deleted=*/true));
   const bool is_live = table.find(subject, kLatest) != nullptr;
   if (!permanent && !is_live)
-    return refuse(40404, fmt::format("Subject '{}' was soft deleted. Set permanent=true to delete "
-                                     "permanently",
-                                     subject));
+    return refuse(rest::kSubjectSoftDeleted,
+                  fmt::format("Subject '{}' was soft deleted. Set permanent=true to delete "
+                              "permanently",
+                              subject));
   TRY(check_not_read_only(table, subject));
   if (permanent && is_live)
-    return refuse(40405, fmt::format("Subject '{}' was not deleted first before being permanently "
-                                     "deleted",
-                                     subject));
+    return refuse(rest::kSubjectNotSoftDeleted,
+                  fmt::format("Subject '{}' was not deleted first before being permanently "
+                              "deleted",
+                              subject));
   const Table::Versions& all = table.versions(subject);
   for (const auto& [number, version] : all)
     if (permanent || !version.deleted)
@@ -272,7 +288,8 @@ Outcome<Batch> decide_set_config(const Table& table, const Target& target, const
 
 Outcome<Batch> decide_delete_config(const Table& table, const Target& target, Config& before) {
   const bool exists = table.own_config(target) != nullptr;
-  if (target && !exists) return refuse(40401, fmt::format("Subject '{}' not found.", *target));
+  if (target && !exists)
+    return refuse(rest::kSubjectNotFound, fmt::format("Subject '{}' not found.", *target));
   TRY(check_not_read_only(table, target));
   before = table.config_for(target);
   Batch batch;
@@ -283,12 +300,13 @@ Outcome<Batch> decide_delete_config(const Table& table, const Target& target, Co
 Outcome<Batch> decide_set_mode(const Table& table, const Target& target, Mode mode, bool force) {
   if (target) TRY(check_subject(*target));
   if (target && mode == Mode::kReadOnlyOverride)
-    return refuse(42204, "Invalid mode: READONLY_OVERRIDE applies only to the whole registry");
+    return refuse(rest::kInvalidMode,
+                  "Invalid mode: READONLY_OVERRIDE applies only to the whole registry");
   if (mode == Mode::kImport && table.mode_for(target) != Mode::kImport && !force) {
     const auto is_live = [&](const auto& each) { return table.find(each.first, kLatest); };
     if (target ? table.find(*target, kLatest) != nullptr
                : std::ranges::any_of(table.subjects(), is_live))
-      return refuse(42205,
+      return refuse(rest::kNotPermitted,
                     "Cannot import since found existing subjects. Set force=true to import "
                     "beside them");
   }
@@ -298,7 +316,8 @@ Outcome<Batch> decide_set_mode(const Table& table, const Target& target, Mode mo
 
 Outcome<Batch> decide_delete_mode(const Table& table, const Target& target, Mode& before) {
   const std::optional<Mode> mode = table.own_mode(target);
-  if (target && !mode) return refuse(40401, fmt::format("Subject '{}' not found.", *target));
+  if (target && !mode)
+    return refuse(rest::kSubjectNotFound, fmt::format("Subject '{}' not found.", *target));
   before = mode.value_or(Mode::kReadWrite);
   Batch batch;
   if (mode) table.add_tombstones({.kind = StoredRecord::kMode, .subject = target}, batch);

@@ -43,7 +43,7 @@ Result<> Follower::follow(Task& task, client::Cluster& cluster, bool confirm, Du
     if (leader.error().code != Errc::kNotFound) return std::unexpected(leader.error());
     if (!confirm && !load_->topic_id) return {};
     if (TRY(topic_exists(task, cluster, topic_, deadline)))
-      return fail(Errc::kUnavailable, leader.error().message);
+      return fail(Errc::kUnavailable, leader.error());
     if (load_->topic_id) start_over(std::nullopt, "the topic was deleted", /*is_loss=*/true);
     shown_ = load_;
     return {};

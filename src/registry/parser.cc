@@ -24,7 +24,8 @@ Outcome<Mutex::Lock> Parser::take_turn(Task& task, Instant deadline) {
   give_way(task);
   Result<Mutex::Lock> turn = computing_.lock(task, deadline);
   if (!turn || task.cancelled() || runtime_.now() >= deadline)
-    return refuse(50002, "Nothing was changed: parsing and comparing schemas took too long");
+    return refuse(rest::kOperationTimedOut,
+                  "Nothing was changed: parsing and comparing schemas took too long");
   return *std::move(turn);
 }
 
@@ -49,13 +50,14 @@ Outcome<Parser::Parsed> Parser::parse(Task& task, Instant deadline, const Source
   TRY(compute(task, deadline, [&] { parsed = work(); }));
   if (parsed) return *std::move(parsed);
   if (parsed.error().code == Errc::kTooLarge)
-    return refuse(42209, "The schema is too large: " + parsed.error().message);
+    return refuse(rest::kSchemaTooLarge, "The schema is too large: " + parsed.error().message);
   const Definition& given = *source.definition;
   const bool may_lack_type =
       given.type == schema::Type::kAvro &&
       (given.text.contains("\"$schema\"") || given.text.contains("syntax = "));
-  return refuse(42201, "Invalid schema: " + parsed.error().message +
-                           (may_lack_type ? ". It was read as Avro; set \"schemaType\"" : ""));
+  return refuse(rest::kInvalidSchema,
+                "Invalid schema: " + parsed.error().message +
+                    (may_lack_type ? ". It was read as Avro; set \"schemaType\"" : ""));
 }
 
 const Parser::Cached* Parser::find(int32_t id, const Source& source) {
@@ -93,8 +95,9 @@ Outcome<schema::SchemaPtr> Parser::stored(Task& task, Instant deadline, int32_t 
                                           const Source& source) {
   const Cached* cached = TRY(load(task, deadline, id, source));
   if (cached->schema) return *cached->schema;
-  return refuse(42201, fmt::format("The stored schema with id {} cannot be parsed: {}", id,
-                                   cached->schema.error().message));
+  return refuse(rest::kInvalidSchema,
+                fmt::format("The stored schema with id {} cannot be parsed: {}", id,
+                            cached->schema.error().message));
 }
 
 uint32_t Parser::checksum_of(std::string_view text) { return crc32c(as_bytes(text)); }
@@ -134,7 +137,8 @@ Outcome<std::vector<schema::Incompatibility>> Parser::can_read(Task& task, Insta
   Result<std::vector<schema::Incompatibility>> reasons;
   TRY(compute(task, deadline, [&] { reasons = reader.can_read(writer, newer); }));
   if (reasons) return *std::move(reasons);
-  return refuse(42209, "The schemas are too large to compare: " + reasons.error().message);
+  return refuse(rest::kSchemaTooLarge,
+                "The schemas are too large to compare: " + reasons.error().message);
 }
 
 }  // namespace taffrail::registry

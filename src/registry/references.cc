@@ -15,7 +15,7 @@ class Resolver {
     for (const Reference& reference : definition.references) {
       const Version* version = table_.find(reference.subject, reference.version);
       const auto invalid = [&](std::string_view why) {
-        return refuse(42201,
+        return refuse(rest::kInvalidSchema,
                       fmt::format("Invalid schema: the reference \"{:.200}\" names version "
                                   "{} of subject '{:.200}', which {}",
                                   reference.name, reference.version, reference.subject, why));
@@ -38,13 +38,16 @@ class Resolver {
  private:
   Outcome<> check_limits() const {
     if (path_.size() > kReferenceDepthMax)
-      return refuse(42209, fmt::format("The schema's references are more than {} levels deep",
-                                       kReferenceDepthMax));
+      return refuse(
+          rest::kSchemaTooLarge,
+          fmt::format("The schema's references are more than {} levels deep", kReferenceDepthMax));
     if (names_.size() > kReferencesMax)
-      return refuse(42209, fmt::format("The schema needs more than {} others", kReferencesMax));
+      return refuse(rest::kSchemaTooLarge,
+                    fmt::format("The schema needs more than {} others", kReferencesMax));
     if (bytes_ > kReferencedBytesMax)
-      return refuse(42209, fmt::format("The schemas that the schema refers to exceed {} bytes",
-                                       kReferencedBytesMax));
+      return refuse(rest::kSchemaTooLarge,
+                    fmt::format("The schemas that the schema refers to exceed {} bytes",
+                                kReferencedBytesMax));
     return {};
   }
 

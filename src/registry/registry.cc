@@ -16,9 +16,10 @@ std::unexpected<Refusal> refuse_incompatible(const std::string& subject, Level l
                                              const std::vector<std::string>& reasons) {
   std::string details;
   for (const std::string& reason : reasons) details += (details.empty() ? "" : "; ") + reason;
-  return refuse(40901, fmt::format("Schema being registered is incompatible with an earlier schema "
-                                   "for subject \"{}\" at the level {}, details: [{}]",
-                                   subject, name_of(level), details));
+  return refuse(rest::kIncompatibleSchema,
+                fmt::format("Schema being registered is incompatible with an earlier schema "
+                            "for subject \"{}\" at the level {}, details: [{}]",
+                            subject, name_of(level), details));
 }
 
 }  // namespace
@@ -60,7 +61,7 @@ Outcome<DefinitionPtr> Registry::definition(Task& task, const Access& access, in
     DefinitionPtr found = entry->definition;
     if (TRY(may_read_id(task, access, store, id))) return found;
   }
-  return refuse(40403, fmt::format("Schema {} not found", id));
+  return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", id));
 }
 
 Outcome<schema::SchemaPtr> Registry::parsed(Task& task, const Access& access, int32_t id) {
@@ -88,7 +89,7 @@ Outcome<std::vector<SubjectVersion>> Registry::versions_with(Task& task, const A
   const std::set<std::string> readable = TRY(readable_among(task, access, std::move(subjects)));
   std::erase_if(versions, [&](const auto& use) { return !readable.contains(use.subject); });
   if (versions.empty() && !TRY(may_read_id(task, access, store, id)))
-    return refuse(40403, fmt::format("Schema {} not found", id));
+    return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", id));
   return versions;
 }
 
@@ -128,7 +129,7 @@ Outcome<Version> Registry::State::find_equal(Task& task, const Access& access,
   Candidate candidate(store, parser, access, subject, wanted);
   TRY(candidate.prepare(task, runtime));
   if (std::optional<Version> found = TRY(candidate.find_equal(task, deleted))) return *found;
-  return refuse(40403, "Schema not found");
+  return refuse(rest::kSchemaNotFound, "Schema not found");
 }
 
 Outcome<Version> Registry::look_up(Task& task, const Access& access, const std::string& subject,
@@ -202,7 +203,7 @@ Outcome<Version> Registry::add(Task& task, const Access& access, const std::stri
   const Result<Mutex::Lock> turn = s.rechecking.lock(task, access.deadline);
   while (turn && s.runtime.now() < access.deadline)
     if (std::optional<Version> added = TRY(s.try_add(task, access, subject, wanted))) return *added;
-  return refuse(50002,
+  return refuse(rest::kOperationTimedOut,
                 fmt::format("Nothing was changed: others kept changing subject '{}'", subject));
 }
 

@@ -37,7 +37,7 @@ Outcome<bool> may_read_id(Task& task, const Access& access, const Store& store, 
 }
 
 std::unexpected<Refusal> refuse_hidden(const std::string& subject) {
-  return refuse(40301,
+  return refuse(rest::kForbidden,
                 fmt::format("Reading subject '{}' needs the right to describe its topic", subject));
 }
 

@@ -141,8 +141,8 @@ Outcome<> Store::catch_up(Task& task, Instant deadline) {
   const Result<> done =
       retry(task, deadline, [&] { return read(task, ticket, Duration(), deadline); });
   if (done) return {};
-  return refuse(50001, fmt::format("The registry cannot read its topic {}: {}", topic_,
-                                   done.error().message));
+  return refuse(rest::kStoreFailed, fmt::format("The registry cannot read its topic {}: {}", topic_,
+                                                done.error().message));
 }
 
 std::string Store::obstacle_of(const TopicLeader::Settings& settings) const {
@@ -164,13 +164,15 @@ Outcome<std::string> Store::obstacle(Task& task, Instant deadline) {
     return {};
   });
   if (done) return found;
-  return refuse(50001, fmt::format("The registry cannot describe its topic {}: {}", topic_,
-                                   done.error().message));
+  return refuse(rest::kStoreFailed, fmt::format("The registry cannot describe its topic {}: {}",
+                                                topic_, done.error().message));
 }
 
 Outcome<> Store::commit(Task& task, Instant deadline, const Decide& decide) {
   const Result<Mutex::Lock> turn = writing_.lock(task, deadline);
-  if (!turn) return refuse(50001, "Nothing was changed: earlier changes are still being written");
+  if (!turn)
+    return refuse(rest::kStoreFailed,
+                  "Nothing was changed: earlier changes are still being written");
   Write write{decide, deadline};
   const Result<> done = retry(task, deadline, [&]() -> Result<> {
     while (!write.result) {
@@ -180,14 +182,15 @@ Outcome<> Store::commit(Task& task, Instant deadline, const Decide& decide) {
     return {};
   });
   if (write.is_unanswered)
-    return refuse(50002,
+    return refuse(rest::kOperationTimedOut,
                   fmt::format("The change may have taken effect, or may still do so. Its "
                               "write to {} was not confirmed: {}",
                               topic_, done ? write.result->error().message : done.error().message));
   if (!done)
-    return refuse(50001, fmt::format("Nothing was changed, because the registry cannot write its "
-                                     "topic {}: {}",
-                                     topic_, done.error().message));
+    return refuse(rest::kStoreFailed,
+                  fmt::format("Nothing was changed, because the registry cannot write its "
+                              "topic {}: {}",
+                              topic_, done.error().message));
   // Reading the batch back spares the next writer a conflict, and stops a deleted id being served.
   if (write.result->has_value() && !write.batch.empty() && follower_.position() <= write.end)
     (void)read(task, std::nullopt, kConflictWait, std::min(deadline, runtime_.now() + 1_s));
@@ -212,13 +215,14 @@ Result<> Store::try_write(Task& task, Write& write) {
     return {};
   }
   if (write.is_unanswered && follower_.fate() == Follower::Fate::kUnknown) {
-    write.result = refuse(50002, "its record was removed before it could be read back");
+    write.result =
+        refuse(rest::kOperationTimedOut, "its record was removed before it could be read back");
     return {};
   }
   if (follower_.fate() == Follower::Fate::kOvertaken) write.is_unanswered = false;
   if (!follower_.is_settled()) return {};
   if (write.is_unanswered && follower_.position() != write.end) {
-    write.result = refuse(50002, "the log was cut meanwhile");
+    write.result = refuse(rest::kOperationTimedOut, "the log was cut meanwhile");
     return {};
   }
   if (!write.is_unanswered) {
@@ -243,10 +247,11 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   const std::optional<TopicId> decided_on = follower_.watched_topic();
   if (!decided_on) {
     const Result<> created = create_topic(task, cluster, topic_, write.deadline);
-    if (!created && created.error().message.contains("Unknown topic config")) {
-      write.result = refuse(42205, fmt::format("The registry is read-only: it needs Taffrail's "
-                                               "topic config {}, which these brokers lack",
-                                               kCheckOffsetsConfig));
+    if (!created && created.error().cause == Cause::kUnknownConfig) {
+      write.result =
+          refuse(rest::kNotPermitted, fmt::format("The registry is read-only: it needs Taffrail's "
+                                                  "topic config {}, which these brokers lack",
+                                                  kCheckOffsetsConfig));
       return {};
     }
     TRY(created);
@@ -257,7 +262,8 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   if (!write.is_topic_checked) {
     const TopicLeader::Settings settings = TRY(leader.settings(task, write.deadline));
     const std::string found = obstacle_of(settings);
-    if (!found.empty()) write.result = refuse(42205, "The registry is read-only: " + found);
+    if (!found.empty())
+      write.result = refuse(rest::kNotPermitted, "The registry is read-only: " + found);
     if (write.result) return {};
     write.is_topic_checked = true;
     if (settings.least_id > least_id_) {
@@ -291,8 +297,9 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
       });
       return {};
     case Errc::kTooLarge:
-      write.result = refuse(42209, "The change is too large for the topic's max.message.bytes: " +
-                                       appended.error().message);
+      write.result = refuse(
+          rest::kSchemaTooLarge,
+          "The change is too large for the topic's max.message.bytes: " + appended.error().message);
       return {};
     case Errc::kInvalid:
       write.is_topic_checked = false;

@@ -28,8 +28,7 @@ constexpr int16_t kReplicasWanted = 3;
 Result<> check_code(ErrorCode code, const std::string& topic,
                     const std::optional<std::string>& message = std::nullopt) {
   if (code == ErrorCode::kNone) return {};
-  return std::unexpected(
-      client::kafka_error(code, "topic " + topic + (message ? ": " + *message : "")));
+  return std::unexpected(client::kafka_error(code, "topic " + topic, message.value_or("")));
 }
 
 }  // namespace
@@ -149,19 +148,22 @@ Result<> TopicLeader::append(Task& task, Offset end, const Batch& batch, std::st
   topic.topic_id = view_.topic_id;
   topic.partition_data.emplace_back().records = builder.finish();
   const auto response = connection_->call(task, request, limit(deadline));
-  if (!response) return fail(Errc::kUnavailable, response.error().message);
+  if (!response) return fail(Errc::kUnavailable, response.error());
   if (response->responses.size() != 1 || response->responses[0].partition_responses.size() != 1)
     return client::mismatched_response("Produce");
   const auto& partition = response->responses[0].partition_responses[0];
   const std::string message = partition.error_message.value_or("");
   if (partition.error_code == ErrorCode::kInvalidRecord)
-    return fail(message.starts_with(kExpectedOffsetPrefix) ? Errc::kFenced : Errc::kInvalid,
-                message);
+    return fail(
+        client::kafka_error(partition.error_code, topic_, message).cause == Cause::kOtherEndOffset
+            ? Errc::kFenced
+            : Errc::kInvalid,
+        message);
   const Result<> appended = check_code(partition.error_code, topic_, partition.error_message);
   if (appended || appended.error().code == Errc::kTooLarge ||
       appended.error().code == Errc::kRefused)
     return appended;
-  return fail(Errc::kUnavailable, appended.error().message);
+  return fail(Errc::kUnavailable, appended.error());
 }
 
 Result<bool> topic_exists(Task& task, client::Cluster& cluster, const std::string& topic,

@@ -67,6 +67,8 @@ class Runtime {
   /// Ends this node, as a failed sync demands: nothing is acknowledged or sent after this call. The
   /// caller returns its error; the process, or the simulated node, is gone soon after.
   virtual void stop_node(std::string_view why) = 0;
+  /// The same, with a cause that the simulator records.
+  virtual void stop_node_for(Cause, std::string_view why) { stop_node(why); }
   /// A named place where a rare but legal thing may be made to happen ("partition.flush_early").
   /// False in production, drawn by the simulator.
   virtual bool fault_point(std::string_view name) = 0;

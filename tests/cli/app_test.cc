@@ -192,7 +192,10 @@ TEST(CommandLine, EveryErrorHasItsExitCode) {
   EXPECT_EQ(exit_code_of({Errc::kCancelled, ""}), ExitCode::kInterrupted);
   EXPECT_THAT(error_text({Errc::kUnavailable, "no broker can be reached"}),
               HasSubstr("taffrail up"));
-  EXPECT_THAT(error_text({Errc::kNotFound, "topic t"}), HasSubstr("taffrail topic ls"));
+  EXPECT_THAT(error_text({Errc::kNotFound, "t", Cause::kUnknownTopic}),
+              HasSubstr("taffrail topic ls"));
+  EXPECT_THAT(error_text({Errc::kNotFound, "topic-readers", Cause::kUnknownGroup}),
+              HasSubstr("taffrail group ls"));
 }
 
 TEST(Completion, EveryShellKnowsEverySubcommandAndFlag) {

@@ -18,9 +18,9 @@ using testing::UnorderedElementsAre;
 
 TEST(PipeWaits, ACoordinatorsErrorIsPutIntoWords) {
   EXPECT_EQ(
-      pipe::explain_wait("NOT_COORDINATOR (16): g", "group g"),
+      pipe::explain_wait(client::kafka_error(protocol::ErrorCode::kNotCoordinator, "g"), "group g"),
       "the coordinator of group g is starting, or moving to another broker (NOT_COORDINATOR)");
-  EXPECT_EQ(pipe::explain_wait("timed out", "group g"), "timed out");
+  EXPECT_EQ(pipe::explain_wait({Errc::kTimedOut, "timed out"}, "group g"), "timed out");
 }
 
 class Pipes : public testing::Test {

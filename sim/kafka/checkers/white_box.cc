@@ -475,11 +475,8 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
   if (world.disk_count(me) == 1) return std::nullopt;
   for (; stops_seen_ < world.stops().size(); ++stops_seen_) {
     const Stop& stop = world.stops()[stops_seen_];
-    constexpr std::string_view kStorage = "storage of shard-";
-    uint32_t shard = 0;
-    if (!stop.why.starts_with(kStorage)) continue;
-    std::from_chars(stop.why.data() + kStorage.size(), stop.why.data() + stop.why.size(), shard);
-    if (const uint32_t directory = shard % world.disk_count(stop.node); directory != 0)
+    if (stop.cause != Cause::kStorageFailed) continue;
+    if (const uint32_t directory = stop.shard % world.disk_count(stop.node); directory != 0)
       return violated("I-S10 a disk fails alone",
                       "{} stops altogether because its data directory {} failed",
                       world.name(stop.node), directory + 1);

@@ -11,11 +11,10 @@
 namespace taffrail::sim {
 namespace {
 
-// Empty if the broker has never stopped by itself.
-std::string_view reason_of_last_stop(const World& world, NodeId broker) {
+Cause cause_of_last_stop(const World& world, NodeId broker) {
   const auto stops = world.stops() | std::views::reverse;
   const auto last = std::ranges::find(stops, broker, &Stop::node);
-  return last == stops.end() ? std::string_view() : std::string_view(last->why);
+  return last == stops.end() ? Cause::kNone : last->cause;
 }
 
 bool asks_to_empty_a_directory(SimCluster& cluster, uint32_t broker) {
@@ -57,9 +56,8 @@ void Run::await_writers() {
     // A cluster that is not founded yet waits for a founder that refuses to start. A founder that
     // lost its first disk before the others joined asks the operator to empty the other disks too.
     for (const uint32_t i : brokers) {
-      const bool asks =
-          damaged_[i] &&
-          reason_of_last_stop(world_, cluster_.broker(i)).contains("empty the other directories");
+      const bool asks = damaged_[i] && cause_of_last_stop(world_, cluster_.broker(i)) ==
+                                           Cause::kFirstDirectoryEmpty;
       if (replaced[i] || !(asks || needs_new_disk(i))) continue;
       replaced[i] = true;
       replace_disk(i);
@@ -111,11 +109,7 @@ void Run::replace_disk(uint32_t broker, std::optional<uint32_t> directory) {
 }
 
 bool Run::refuses_start(uint32_t broker) const {
-  const std::string_view why = reason_of_last_stop(world_, cluster_.broker(broker));
-  // A disk that lied about the identity may hold one that was never used. The log beside it then
-  // looks like another node's.
-  return why.contains(kIdentityFile) || why.contains(kForeignWalHint) ||
-         why.contains(kLostPromisesHint) || why.contains("copy of the cluster's metadata is");
+  return cause_of_last_stop(world_, cluster_.broker(broker)) == Cause::kUnusableDirectory;
 }
 
 bool Run::needs_new_disk(uint32_t broker) const {

@@ -89,7 +89,7 @@ void Run::blame_liveness(const std::optional<std::string>& why, std::string_view
 
 bool Run::is_excused(const Violation& violation) {
   // Lost metadata leaves strays, which the ledger judges.
-  if (violation.invariant == "I-M20" && violation.text.ends_with("for a stray"))
+  if (violation.invariant == "I-M20" && violation.title == "no strays")
     return ledger().ends_lost(kMetadataPartition) > 0;
   // All clients that run beside the bookkeeper read the ledger.
   if (ledger().lost_count() == 0 || settings_.on("clients.books") || is_inexcusable(violation))

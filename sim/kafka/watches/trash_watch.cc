@@ -65,8 +65,8 @@ std::vector<Violation> TrashWatch::judge() {
     for (BrokerShard* shard : cluster_.node(i)->shards())
       for (const PartitionKey& key : shard->trash().strays())
         if (!early_.contains(key.topic))
-          found.push_back(violated("I-M20 named deletion",
-                                   "broker {} takes its log of {} for a stray", i + 1, key.text())
+          found.push_back(violated("I-M20 no strays", "broker {} takes its log of {} for a stray",
+                                   i + 1, key.text())
                               .about(subject::log(key.text())));
   }
   return found;

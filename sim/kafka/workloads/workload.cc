@@ -51,8 +51,7 @@ class Recorder final : public client::ClientObserver {
     note_acknowledged(world_, who_, id, to, offset);
   }
   void on_fail(uint64_t id, const client::TopicPartition& to, const Error& why) override {
-    if (why.message.starts_with(
-            protocol::error_name(protocol::ErrorCode::kOutOfOrderSequenceNumber)))
+    if (client::kafka_code(why) == protocol::ErrorCode::kOutOfOrderSequenceNumber)
       history_.out_of_order(id);
     history_.settled(id, History::Outcome::kFailed, kNoOffset, world_.now());
     note_refused(world_, who_, id, to, why);

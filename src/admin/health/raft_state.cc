@@ -86,7 +86,7 @@ Result<std::map<BrokerId, bool>> holders_of_group(Task& task, Survey& survey,
   const client::TopicView topic = TRY(survey.topic(task, of.topic));
   const client::PartitionView* view = topic.find(of.partition);
   if (view == nullptr)
-    return fail(Errc::kNotFound,
+    return fail(Errc::kNotFound, Cause::kUnknownPartition,
                 fmt::format("topic {} has no partition {}", of.topic, of.partition));
   for (const BrokerId id : view->replicas) holders[id] = true;
   for (const BrokerId id : view->offline) holders[id] = false;

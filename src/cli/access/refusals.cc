@@ -93,7 +93,7 @@ std::optional<ResourceType> refused_resource(const Error& error) {
         {kGroupAuthorizationFailed, ResourceType::kGroup},
         {kTransactionalIdAuthorizationFailed, ResourceType::kTransactionalId},
         {kClusterAuthorizationFailed, ResourceType::kCluster}})
-    if (error.message.contains(protocol::error_name(code))) return type;
+    if (client::kafka_code(error) == code) return type;
   return std::nullopt;
 }
 

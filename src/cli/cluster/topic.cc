@@ -315,8 +315,9 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const client::TopicView topic = TRY(cluster.topic(task, options.name, deadline));
         if (options.partition && topic.find(*options.partition) == nullptr)
-          return fail(Errc::kNotFound, fmt::format("topic {} has no partition {}", options.name,
-                                                   *options.partition));
+          return fail(
+              Errc::kNotFound, Cause::kUnknownPartition,
+              fmt::format("topic {} has no partition {}", options.name, *options.partition));
         // Deletion is irreversible, so resolve all offsets first.
         client::Admin admin(cluster);
         std::vector<std::pair<client::TopicPartition, Offset>> cuts;

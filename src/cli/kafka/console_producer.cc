@@ -232,7 +232,7 @@ class ConsoleSender {
   }
 
   Result<> report(Task& task, const Error& why) {
-    if (sync_) return fail(Errc::kInvalid, why.message);
+    if (sync_) return fail(Errc::kInvalid, why);
     all_well_ = false;
     return run_.session.out.note(
         task, printable(fmt::format("ERROR Error when sending message to topic {} with error: {}",

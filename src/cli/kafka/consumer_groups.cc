@@ -173,10 +173,10 @@ Result<> list_groups(Task& task, const ToolRun& run) {
 std::string as_java_exception(const Error& error) {
   constexpr std::string_view kPackage = "org.apache.kafka.common.errors.";
   const char* known =
-      error.message.starts_with("GROUP_SUBSCRIBED_TO_TOPIC")
+      client::kafka_code(error) == protocol::ErrorCode::kGroupSubscribedToTopic
           ? "GroupSubscribedToTopicException: Deleting offsets of a topic is forbidden while the "
             "consumer group is actively subscribed to it."
-      : error.message.starts_with("there is no group")
+      : error.cause == Cause::kUnknownGroup
           ? "GroupIdNotFoundException: The group id does not exist."
       : error.code == Errc::kNotFound
           ? "UnknownTopicOrPartitionException: This server does not host this topic-partition."

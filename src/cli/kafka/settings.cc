@@ -133,7 +133,7 @@ Result<std::string> checked_config(const BrokerConfig& config, const TopicConfig
   }
   const Result<> fits = check_config(key, value);
   if (fits) return value;
-  return fail(Errc::kInvalid, fits.error().message.substr(fits.error().message.find(": ") + 2));
+  return fail(Errc::kInvalid, fits.error().detail());
 }
 
 /// The value of a config that decides deletion with which it deletes nothing.

@@ -195,13 +195,7 @@ Result<std::vector<std::string>> kafka_principals(const KafkaArguments& given,
 }
 
 std::string said_by_broker(const Error& error) {
-  // "TOPIC_ALREADY_EXISTS (36): topic t: Topic 't' already exists."
-  std::string_view text = error.message;
-  const size_t code = text.find("): ");
-  if (code == std::string_view::npos || text.find(' ') + 1 != text.find('('))
-    return printable(text);
-  const size_t about = text.find(": ", code + 3);
-  return printable(about == std::string_view::npos ? text : text.substr(about + 2));
+  return printable(error.remote_code == 0 ? error.message : error.detail());
 }
 
 Result<ExitCode> reported_on_error(Task& task, const ToolRun& run, std::string_view prefix,

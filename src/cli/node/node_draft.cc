@@ -13,8 +13,8 @@ namespace taffrail::cli {
 namespace {
 
 /// Adds a hint if the file was meant to be read as Kafka's.
-Error explain_node_file_error(Error error, const std::string& file, std::string_view text) {
-  if (error.message.starts_with(file) && looks_like_kafka_file(text))
+Error explain_node_file_error(Error error, std::string_view text) {
+  if (looks_like_kafka_file(text))
     error.message +=
         ". If this is Kafka's configuration, rename it: only a file that ends in "
         "\".properties\" is read as such";
@@ -48,7 +48,7 @@ Result<NodeDraft> merge_node_sources(Task& task, Host& host, const Serve& option
     kafka.settings.settings.push_back(std::move(each));
   Result<NodeConfig> parsed =
       parse_node_file(text, name, options.set, &draft.given, kafka.settings.settings);
-  if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), name, text));
+  if (!parsed) return std::unexpected(explain_node_file_error(parsed.error(), text));
   draft.config = *std::move(parsed);
   // Beside the file, wherever the command was typed: a cluster's directory can be moved as a whole.
   // Kafka has them where the command was typed.

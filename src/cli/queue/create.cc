@@ -138,8 +138,8 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
   return admin::await_topic(task, cluster, name, step_deadline(session));
 }
 
-// The brokers' error for a value out of range names the broker configs that bound it.
-void suggest_wider_bound(Session& session, const ConfigChanges& changes, const Error& error) {
+// The brokers have refused some value, so this looks for one beyond the default of its bound.
+void suggest_wider_bound(Session& session, const ConfigChanges& changes) {
   constexpr std::string_view kPrefix = "share.";
   for (const auto& [name, value] : changes) {
     const TopicConfigKey* key = find_setting(group_config_keys(), name);
@@ -148,7 +148,9 @@ void suggest_wider_bound(Session& session, const ConfigChanges& changes, const E
     const TopicConfigKey* bound = find_setting(
         broker_config_keys(),
         fmt::format("group.share.{}.{}", is_high ? "max" : "min", name.substr(kPrefix.size())));
-    if (bound != nullptr && error.message.contains(bound->name) && check_config(*bound, *value))
+    if (bound == nullptr || !check_config(*bound, *value)) continue;
+    const auto order = config_number(*value) <=> config_number(bound->default_value);
+    if (is_high ? order > 0 : order < 0)
       session.out.suggest(fmt::format("`taffrail cluster config -C {}={}` allows this value",
                                       bound->name, config_number(*value)));
   }
@@ -170,9 +172,10 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
                 "\".redriven\" to it; name a shorter one with --dead-letters");
   const Result<> altered = client::ConfigAdmin(cluster).alter(
       task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
-  if (!altered && altered.error().message.contains(kDeadLetterTopicConfig))
+  if (!altered && altered.error().cause == Cause::kBadDeadLetterTopic)
     session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
-  if (!altered) suggest_wider_bound(session, changes, altered.error());
+  if (!altered && altered.error().cause == Cause::kConfigOutOfBounds)
+    suggest_wider_bound(session, changes);
   TRY(altered);
   return letters.empty() ? Result<>() : prepare_dead_letter_topic(task, session, cluster, letters);
 }

@@ -42,7 +42,7 @@ Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::Queue
     for (const admin::QueueStall& stall : admin::stalls_of(queue))
       if (stall.cause == admin::QueueStall::kNoDeadLetterTopic)
         session.out.suggest(printable(stall.advice));
-    return fail(Errc::kNotFound,
+    return fail(Errc::kNotFound, Cause::kUnknownTopic,
                 fmt::format("the dead-letter topic {} does not exist", letters.topic));
   }
   needs = needs +

@@ -258,7 +258,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
   std::map<client::TopicPartition, Offset> offsets;
   auto plan = admin::plan_reset(task, cluster, request, step_deadline(session));
-  if (!plan && plan.error().message.contains("has no partition"))
+  if (!plan && plan.error().cause == Cause::kUnknownPartition)
     session.out.suggest(queue_command("show", options.name) + " lists the partitions");
   for (const auto& change : TRY(std::move(plan))) {
     offsets[change.at] = change.to;

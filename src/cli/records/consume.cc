@@ -135,7 +135,7 @@ Result<Assigned> assign_all(Task& task, Session& session, client::Cluster& clust
   for (const std::string& name : options.topics) {
     const client::TopicView topic = TRY(cluster.topic(task, name, deadline));
     if (options.partition && topic.find(*options.partition) == nullptr)
-      return fail(Errc::kNotFound,
+      return fail(Errc::kNotFound, Cause::kUnknownPartition,
                   fmt::format("topic {} has {}, so partition {} does not exist", name,
                               count_of(topic.partitions.size(), "partition"), *options.partition));
     for (const auto& p : topic.partitions) {
@@ -404,11 +404,11 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
 
 /// Why the member cannot read yet; empty if it can.
 std::string waits_for(const client::GroupMember& member, const std::string& group) {
-  if (!member.trouble().empty())
+  if (member.trouble())
     return fmt::format(
         "waiting for group {}: {}. Run `taffrail cluster health` to find the cause, such as a full "
         "disk or brokers that are down. Reading without --group needs no coordinator",
-        printable(group), printable(member.trouble()));
+        printable(group), printable(member.trouble()->text()));
   if (member.place().generation < 0)
     return fmt::format("waiting for the other members of group {}", printable(group));
   return {};
@@ -417,7 +417,7 @@ std::string waits_for(const client::GroupMember& member, const std::string& grou
 // Brokers give the same error for every group that a consumer cannot join.
 void suggest_if_queue(Task& task, Session& session, client::Cluster& cluster,
                       const std::string& group, const Error& error) {
-  if (error.message.contains("INCONSISTENT_GROUP_PROTOCOL") &&
+  if (client::kafka_code(error) == protocol::ErrorCode::kInconsistentGroupProtocol &&
       admin::describe_queue(task, cluster, group, step_deadline(session)))
     session.out.suggest("this group is a queue; read it with " + queue_command("take", group) +
                         ", or name another group");

@@ -135,10 +135,8 @@ struct Encoding {
     Result<json::Value> value = json::parse(*bytes);
     if (!value) {
       // The caller names the line of the input, which is not the parser's line 1.
-      constexpr std::string_view kFirstLine = "invalid JSON at line 1, ";
-      std::string& why = value.error().message;
-      if (why.starts_with(kFirstLine)) why.erase(0, kFirstLine.size());
-      return fail(value.error(), fmt::format("the {} is not one whole JSON value", what));
+      return fail(value.error().code, fmt::format("the {} is not one whole JSON value: {}", what,
+                                                  value.error().detail()));
     }
     std::string out;
     append_schema_id(out, id);

@@ -7,6 +7,7 @@
 
 #include "registry/records.h"
 #include "registry/references.h"
+#include "registry/refusal.h"
 
 namespace taffrail::cli {
 namespace {
@@ -49,12 +50,9 @@ struct DependencyWalk {
   size_t bytes = 0;
 };
 
-// A refused connection and a refused certificate have the same code.
-bool never_connected(const Error& error) { return error.message.starts_with("connect to "); }
-
 bool may_pass(const Error& error) {
-  return never_connected(error) || error.code == Errc::kClosed || error.code == Errc::kTimedOut ||
-         (error.code == Errc::kCorrupt && error.message.ends_with("was closed"));
+  return error.cause == Cause::kNotConnected || error.code == Errc::kClosed ||
+         error.code == Errc::kTimedOut || error.cause == Cause::kNoResponse;
 }
 
 const json::Value* member_at(const json::Value& value,
@@ -181,9 +179,10 @@ Result<http::Response> RegistryClient::exchange(Task& task, const http::Request&
                 : why.code == Errc::kCorrupt ? Errc::kInvalid
                                              : why.code,
                 fmt::format("the schema registry at {}: {}", name(),
-                            why.message.empty() ? "no response" : why.message)};
+                            why.message.empty() ? "no response" : why.message),
+                why.cause};
         is_worth_a_round = is_worth_a_round || may_pass(why);
-        if (!is_repeatable && !never_connected(why)) {
+        if (!is_repeatable && why.cause != Cause::kNotConnected) {
           http_.reset();
           session_.out.suggest(
               "the deletion may have taken effect; `taffrail schema ls` shows that");
@@ -195,7 +194,8 @@ Result<http::Response> RegistryClient::exchange(Task& task, const http::Request&
     }
     if (!retries_ || !is_worth_a_round ||
         runtime.now() + kPauseBetweenRounds + 100_ms >= deadline) {
-      session_.out.suggest(last.message.contains("certificate is not accepted")
+      session_.out.suggest(last.cause == Cause::kUnknownAuthority ||
+                                   last.cause == Cause::kBadCertificate
                                ? "give the authorities to trust in the file of --command-config, "
                                  "or of --source-config for the source of an import"
                                : location_.advice);
@@ -230,9 +230,11 @@ std::unexpected<Error> RegistryClient::refusal(const http::Response& response) {
   if (status == 401) {
     code = Errc::kRefused;
     advice = location_.addresses[current_].login_advice;
-  } else if (status == 403 || status == 409 || last_code_ == 42205 || last_code_ == 42206) {
+  } else if (status == 403 || status == 409 || last_code_ == rest::kNotPermitted ||
+             last_code_ == rest::kReferenceExists) {
     code = Errc::kRefused;
-    if (last_code_ == 42205) advice = "`taffrail schema config [SUBJECT]` shows the mode";
+    if (last_code_ == rest::kNotPermitted)
+      advice = "`taffrail schema config [SUBJECT]` shows the mode";
   } else if (status == 404) {
     code = Errc::kNotFound;
     advice = last_code_ == 404 ? location_.advice

@@ -10,6 +10,7 @@
 #include "cli/schema/registry_client.h"
 #include "cli/words.h"
 #include "registry/records.h"
+#include "registry/refusal.h"
 #include "registry/schema_text.h"
 
 namespace taffrail::cli {
@@ -52,7 +53,7 @@ Result<std::vector<int32_t>> live_versions(Task& task, RegistryClient& from,
 Result<registry::Version> named_version(Task& task, RegistryClient& from, const SchemaName& name) {
   const int32_t number = name.version.value_or(registry::kLatest);
   auto found = from.version(task, name.subject, number, /*deleted=*/number != registry::kLatest);
-  if (!found && from.last_code() == 40401)
+  if (!found && from.last_code() == rest::kSubjectNotFound)
     found.error().message +=
         did_you_mean(name.subject, from.subjects(task, false).value_or(std::vector<std::string>()));
   return found;
@@ -161,7 +162,7 @@ Result<std::vector<std::string>> incompatibilities(Task& task, RegistryClient& f
                 fmt::format("/compatibility{}?verbose=true{}", path,
                             options.normalize ? "&normalize=true" : ""),
                 schema_body(definition));
-  if (!reply && from.last_code() == 42201) return std::vector{reply.error().message};
+  if (!reply && from.last_code() == rest::kInvalidSchema) return std::vector{reply.error().message};
   if (!reply) return std::unexpected(reply.error());
   const json::Value* verdict = reply->find("is_compatible");
   if (verdict == nullptr || verdict->boolean() == nullptr)
@@ -181,7 +182,7 @@ Result<ExitCode> schema_add(Task& task, Session& session, const SchemaCommand& o
       TRY(read_schema_file(task, session, options.path, options.file));
   RegistryClient to = TRY(RegistryClient::open(task, session, options.registry));
   const Result<registry::Version> added = to.add(task, subject, definition, options.normalize);
-  if (!added && (to.last_code() == 409 || to.last_code() == 40901)) {
+  if (!added && (to.last_code() == 409 || to.last_code() == rest::kIncompatibleSchema)) {
     // The refusal has all reasons in one line, and a check lists them.
     const auto reasons =
         incompatibilities(task, to, options, definition).value_or(std::vector<std::string>());
@@ -308,7 +309,8 @@ Result<ExitCode> schema_rm(Task& task, Session& session, const SchemaCommand& op
     path = version_path(subject, numbers.front());
   }
   Result<json::Value> reply = from.call(task, "DELETE", path);
-  const bool was_deleted = from.last_code() == 40404 || from.last_code() == 40406;
+  const bool was_deleted = from.last_code() == rest::kSubjectSoftDeleted ||
+                           from.last_code() == rest::kVersionSoftDeleted;
   if (was_deleted && !options.permanent) {
     session.out.suggest("--permanent removes it for good");
     return fail(Errc::kNotFound, *options.word + " is already deleted softly");

@@ -29,7 +29,7 @@ query::SchemaLookup make_schema_lookup(Session& session, client::Cluster& cluste
     const auto definition = state->registry->definition(task, id);
     // An address without the registry's routes says nothing about the record.
     if (!definition && state->registry->last_code() == 404)
-      return fail(Errc::kInvalid, definition.error().message);
+      return fail(Errc::kInvalid, definition.error());
     const Errc why = definition ? Errc::kInvalid : definition.error().code;
     // The record counts as undecoded, so the advice must not appear below a later error.
     if (why == Errc::kNotFound || why == Errc::kRefused) session.out.suggest("");

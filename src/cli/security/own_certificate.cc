@@ -38,7 +38,7 @@ SeedCertificates look_at_seeds(Task& task, Runtime& runtime, const NodeConfig& c
       ++seen[kFlawless];
     else if (!is_up || stream.error().code != Errc::kRefused)
       ++seen[kSilent];
-    else if (is_unknown_authority(stream.error()))
+    else if (stream.error().cause == Cause::kUnknownAuthority)
       ++seen[kOfOtherAuthority];
   }
   const size_t most = config.seeds.size() / 2 + 1;

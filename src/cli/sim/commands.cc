@@ -61,9 +61,9 @@ Result<NumberRange> parse_range(std::string_view option, const std::string& text
                               number(std::string_view(text).substr(dots + 2), range.end);
   if (dots == std::string::npos) range.end = range.first + 1;
   if (!good || range.end <= range.first)
-    return fail(
-        Errc::kInvalid,
-        fmt::format("{} {}: give one number, or FIRST..END, which excludes END", option, text));
+    return fail(Errc::kInvalid,
+                fmt::format("{}{}{}: give one number, or FIRST..END, which excludes END", option,
+                            option.empty() ? "" : " ", text));
   return range;
 }
 

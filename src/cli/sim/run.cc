@@ -40,9 +40,7 @@ Result<NumberRange> parse_seeds(const std::string& text) {
   if (text.size() > 2 && text.find("..") == text.size() - 2)
     if (const auto first = parse_range("", text.substr(0, text.size() - 2)))
       return NumberRange{first->first, sim::SeedShard::kNoEnd};
-  const Result<NumberRange> range = parse_range("", text);
-  if (!range) return fail(Errc::kInvalid, range.error().message.substr(1));
-  return range;
+  return parse_range("", text);
 }
 
 /// "1/3" as the numbers 1 and 3.

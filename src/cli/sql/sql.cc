@@ -95,11 +95,11 @@ class SqlShell {
       TRY(session_.out.note(task, "taffrail: " + query::shown_in(done.error(), text)));
       return exit_code_of(error);
     }
-    if (error.message.contains("its time limit")) session_.out.suggest("raise --time-limit");
-    if (error.code == Errc::kTooLarge && error.message.contains(" limit"))
+    if (error.cause == Cause::kTimeLimit) session_.out.suggest("raise --time-limit");
+    if (error.cause == Cause::kMemoryLimit)
       session_.out.suggest(
           "raise --memory-limit, or narrow the query by partition, offset or time");
-    if (error.message.contains("TOPIC_AUTHORIZATION_FAILED"))
+    if (client::kafka_code(error) == protocol::ErrorCode::kTopicAuthorizationFailed)
       session_.out.suggest("a query needs the right Read on each of its topics");
     return std::unexpected(error);
   }

@@ -186,7 +186,7 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
     // A broker that cannot be reached may not lead any more: the others know.
     if (!connected) {
       cluster_.forget_leader(of, leader.epoch);
-      return fail(again(connected.error().code), connected.error().message);
+      return fail(again(connected.error().code), connected.error());
     }
     protocol::ListOffsetsRequest request;
     request.isolation_level = isolation_;
@@ -199,16 +199,14 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
     const auto answer = (*connected)->call(task, request, deadline);
     if (!answer) {
       cluster_.forget_leader(of, leader.epoch);
-      return fail(again(answer.error().code), answer.error().message);
+      return fail(again(answer.error().code), answer.error());
     }
     if (answer->topics.size() != 1 || answer->topics[0].partitions.size() != 1)
       return mismatched_response("ListOffsets");
     const auto& found = answer->topics[0].partitions[0];
     if (found.error_code == ErrorCode::kNone) return found.offset;
     cluster_.forget_leader(of, leader.epoch);
-    const Error why = kafka_error(found.error_code, of.text());
-    return fail(protocol::is_retriable(found.error_code) ? Errc::kUnavailable : why.code,
-                why.message);
+    return retriable_error(found.error_code, of.text());
   });
 }
 

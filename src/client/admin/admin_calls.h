@@ -21,9 +21,7 @@ inline int32_t timeout_ms(Runtime& runtime, Instant deadline) {
 template <class Answer>
 Result<> verdict(const Answer& answer, std::string_view about) {
   if (answer.error_code == protocol::ErrorCode::kNone) return {};
-  const std::string said = answer.error_message.value_or("");
-  return std::unexpected(kafka_error(
-      answer.error_code, said.empty() ? std::string(about) : fmt::format("{}: {}", about, said)));
+  return std::unexpected(kafka_error(answer.error_code, about, answer.error_message.value_or("")));
 }
 
 // Sets these configs of one resource; those without a value go back to their default.
@@ -65,11 +63,12 @@ template <class Attempt>
 auto until_level_allows(Task& task, Cluster& cluster, Instant deadline, Attempt attempt)
     -> decltype(attempt()) {
   const Instant give_up = std::min(deadline, cluster.runtime().now() + 5_s);
-  const std::string_view too_early = protocol::error_name(protocol::ErrorCode::kUnsupportedVersion);
   for (;;) {
     auto result = until_settled(task, cluster, deadline, attempt);
     const Instant next = cluster.runtime().now() + 200_ms;
-    if (result || !result.error().message.starts_with(too_early) || next >= give_up) return result;
+    if (result || kafka_code(result.error()) != protocol::ErrorCode::kUnsupportedVersion ||
+        next >= give_up)
+      return result;
     TRY(cluster.runtime().sleep_until(task, next));
   }
 }

@@ -22,7 +22,7 @@ Result<protocol::BalancingStatus> BalanceAdmin::ask(Task& task, bool with_plan, 
     request.include_plan = with_plan;
     const auto connection = TRY(cluster_.connect_any(task, deadline));
     auto answer = connection->call(task, request, deadline);
-    if (!answer) return fail(calls::again(answer.error().code), answer.error().message);
+    if (!answer) return fail(calls::again(answer.error().code), answer.error());
     TRY(calls::verdict(*answer, "the balancer"));
     return std::move(answer->balancing);
   });

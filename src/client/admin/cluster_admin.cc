@@ -213,7 +213,7 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
     const auto connected = cluster_.connect(task, leader.broker, deadline);
     if (!connected) {
       cluster_.forget_leader(of, leader.epoch);
-      return fail(again(connected.error().code), connected.error().message);
+      return fail(again(connected.error().code), connected.error());
     }
     protocol::DeleteRecordsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
@@ -229,9 +229,7 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
     if (done.error_code == ErrorCode::kOffsetOutOfRange)
       return fail(Errc::kInvalid,
                   fmt::format("offset {1} is out of range for {0}", of.text(), before.value));
-    const Error why = kafka_error(done.error_code, of.text() + why_not_trimmed(done.error_code));
-    return fail(protocol::is_retriable(done.error_code) ? Errc::kUnavailable : why.code,
-                why.message);
+    return retriable_error(done.error_code, of.text() + why_not_trimmed(done.error_code));
   });
 }
 

@@ -21,6 +21,9 @@ namespace taffrail::client {
 struct ReplicaTrouble {
   TopicPartition of;
   std::string what;  ///< The broker's description of the problem and the remedy.
+
+  enum Kind : uint8_t { kDamage, kUnsyncedRecords, kTwoHistories, kSecondCluster };
+  Kind kind() const;
 };
 
 /// A data directory whose disk has no space left for records.

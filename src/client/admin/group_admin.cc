@@ -33,7 +33,8 @@ Result<GroupDescription> classic_description(const protocol::DescribeGroupsRespo
                                              BrokerId coordinator) {
   TRY(group_verdict(found.error_code, found.group_id));
   if (found.group_state == "Dead")
-    return fail(Errc::kNotFound, fmt::format("there is no group {}", found.group_id));
+    return fail(Errc::kNotFound, Cause::kUnknownGroup,
+                fmt::format("there is no group {}", found.group_id));
   GroupDescription out{"classic",           found.group_state, found.protocol_type,
                        found.protocol_data, coordinator,       {}};
   for (const auto& m : found.members) {

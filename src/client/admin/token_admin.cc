@@ -42,8 +42,8 @@ Result<typename Request::Response> ask_about_tokens(Task& task, Cluster& cluster
         const auto connection = TRY(cluster.connect_any(task, deadline));
         auto answer = TRY(connection->call(task, request, deadline));
         if (answer.error_code == ErrorCode::kNone) return answer;
-        return std::unexpected(kafka_error(
-            answer.error_code, fmt::format("tokens: {}", why_token_failed(answer.error_code))));
+        return std::unexpected(
+            kafka_error(answer.error_code, "tokens", why_token_failed(answer.error_code)));
       });
 }
 

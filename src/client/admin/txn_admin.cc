@@ -20,17 +20,16 @@ namespace {
 
 Result<> accepted(ErrorCode code, std::string_view about) {
   if (code == ErrorCode::kNone) return {};
-  const Error why = kafka_error(code, about);
-  return fail(protocol::is_retriable(code) ? Errc::kUnavailable : why.code, why.message);
+  return retriable_error(code, about);
 }
 
 template <class Request>
 Result<typename Request::Response> ask_broker(Task& task, Cluster& cluster, BrokerId broker,
                                               const Request& request, Instant deadline) {
   const auto connected = cluster.connect(task, broker, deadline);
-  if (!connected) return fail(calls::again(connected.error().code), connected.error().message);
+  if (!connected) return fail(calls::again(connected.error().code), connected.error());
   auto answer = (*connected)->call(task, request, deadline);
-  if (!answer) return fail(calls::again(answer.error().code), answer.error().message);
+  if (!answer) return fail(calls::again(answer.error().code), answer.error());
   return answer;
 }
 

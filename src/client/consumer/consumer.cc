@@ -65,7 +65,7 @@ Duration attempt_time(const Cluster& cluster) {
 /// A broker that cannot be reached says nothing about the topic, and is tried again.
 std::unexpected<Error> without_connection(const Error& why) {
   const bool final = why.code == Errc::kCancelled || why.code == Errc::kRefused;
-  return fail(final ? why.code : Errc::kUnavailable, why.message);
+  return fail(final ? why.code : Errc::kUnavailable, why);
 }
 
 bool differ(const TopicId& a, const TopicId& b) { return !a.is_zero() && !b.is_zero() && a != b; }
@@ -230,9 +230,7 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
     return mismatched_response("ListOffsets");
   const auto& found = answer.topics[0].partitions[0];
   if (found.error_code != ErrorCode::kNone) {
-    const Error why = kafka_error(found.error_code, p.from.text());
-    const bool waits = protocol::is_retriable(found.error_code);
-    return fail(waits ? Errc::kUnavailable : why.code, why.message);
+    return retriable_error(found.error_code, p.from.text());
   }
   if (found.offset == kNoOffset && p.start.kind == StartAt::kTime) {
     // No record is that recent, so start at the end.
@@ -271,14 +269,15 @@ Result<> Consumer::validate(Task& task, Partition& p, const LeaderView& leader, 
   const auto& end = answer.topics[0].partitions[0];
   if (end.error_code != ErrorCode::kNone)
     return fail(is_denial(end.error_code) ? Errc::kRefused : Errc::kUnavailable,
-                kafka_error(end.error_code, p.from.text()).message);
+                kafka_error(end.error_code, p.from.text()));
   p.pause.reset();
   p.leader_epoch = leader.epoch;
   if (end.end_offset >= p.position) return {};
   const Error why{Errc::kOutOfRange,
                   fmt::format("{}: the log was truncated: epoch {} now ends at offset {}, and the "
                               "consumer had read up to {}",
-                              p.from.text(), p.read_epoch, end.end_offset.value, p.position.value)};
+                              p.from.text(), p.read_epoch, end.end_offset.value, p.position.value),
+                  Cause::kLogTruncated};
   if (end.end_offset == kNoOffset) return lose_place(p, options_.reset_start(), why);
   if (options_.reset == ResetTo::kFail) return std::unexpected(why);
   if (observer_ != nullptr) observer_->on_reset(p.from, p.position, end.end_offset, why);

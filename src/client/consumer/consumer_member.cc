@@ -45,16 +45,15 @@ void ConsumerMember::drop_all() {
 }
 
 // Fibers that wait to take something look at it again.
-void ConsumerMember::end(Errc what, std::string why) {
-  end_ = what;
-  end_why_ = std::move(why);
+void ConsumerMember::end(Error why) {
+  end_ = std::move(why);
   ++gifts_;
 }
 
 Result<std::vector<Polled>> ConsumerMember::poll(Task& task, Instant deadline) {
-  if (end_ != Errc::kClosed)
-    return fail(end_, fmt::format("member {} was removed from group {}: {}", place_.member,
-                                  options_.group, end_why_));
+  if (end_)
+    return fail(*end_,
+                fmt::format("member {} was removed from group {}", place_.member, options_.group));
   if (!beating_) {
     beating_ = true;
     runtime_.spawn(scope_, "client/heartbeats", [this](Task& t) { run_heartbeats(t); });
@@ -130,11 +129,10 @@ Result<> ConsumerMember::commit(Task& task, const std::map<TopicPartition, Offse
   const ErrorCode worst =
       TRY(store_offsets(task, link_, options_.group, place, offsets, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
-  if (link_.moved(worst))
-    return fail(Errc::kUnavailable, kafka_error(worst, options_.group).message);
+  if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   const bool out = worst == ErrorCode::kUnknownMemberId || worst == ErrorCode::kStaleMemberEpoch;
   return fail(out ? Errc::kFenced : kafka_error(worst, {}).code,
-              kafka_error(worst, options_.group).message);
+              kafka_error(worst, options_.group));
 }
 
 Result<> ConsumerMember::leave(Task& task, Instant deadline) {
@@ -241,7 +239,7 @@ Result<> ConsumerMember::beat(Task& task) {
     case ErrorCode::kUnreleasedInstanceId:
       return {};
     case ErrorCode::kFencedInstanceId:
-      end(Errc::kFenced, "another process uses the same group instance id");
+      end({Errc::kFenced, "another process uses the same group instance id"});
       return {};
     default:
       full_ = true;
@@ -249,7 +247,7 @@ Result<> ConsumerMember::beat(Task& task) {
       if (is_denial(answer->error_code))
         return std::unexpected(kafka_error(
             answer->error_code, answer->error_message.value_or("group " + options_.group)));
-      end(Errc::kInvalid, kafka_error(answer->error_code, options_.group).message);
+      end(fail(Errc::kInvalid, kafka_error(answer->error_code, options_.group)).error());
       return {};
   }
   place_.generation = answer->member_epoch;
@@ -273,7 +271,7 @@ Result<> ConsumerMember::beat(Task& task) {
 
 void ConsumerMember::run_heartbeats(Task& task) {
   Instant next = runtime_.now();
-  while (!task.cancelled() && end_ == Errc::kClosed) {
+  while (!task.cancelled() && !end_) {
     const Result<> woken = next <= runtime_.now() ? Result<>() : beat_.wait(task, next);
     if (!woken && woken.error().code == Errc::kCancelled) return;
     next = runtime_.now() + interval_;

@@ -57,7 +57,7 @@ class ConsumerMember {
                                          const std::vector<protocol::AssignedTopic>& topics);
   std::vector<protocol::AssignedTopic> told() const;
   void drop_all();
-  void end(Errc what, std::string why);
+  void end(Error why);
   Result<> take(Task& task);
   Result<> begin_reading(Task& task, const std::set<TopicPartition>& partitions, uint64_t given);
 
@@ -79,8 +79,7 @@ class ConsumerMember {
   bool full_ = true;   ///< and all the rest.
   bool lost_ = false;  ///< The member was removed and has lost its partitions.
   bool leaving_ = false;
-  Errc end_ = Errc::kClosed;  ///< The fatal error, if other than kClosed.
-  std::string end_why_;
+  std::optional<Error> end_;      ///< The error that has ended the membership for good.
   std::optional<Error> refusal_;  ///< Set while the latest heartbeat was refused.
   bool beating_ = false;
   WaitQueue beat_;

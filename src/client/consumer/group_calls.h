@@ -22,12 +22,14 @@ inline Result<> group_verdict(protocol::ErrorCode code, const std::string& group
     case ErrorCode::kCoordinatorLoadInProgress:
     case ErrorCode::kCoordinatorNotAvailable:
     case ErrorCode::kNotCoordinator:
-      return fail(Errc::kUnavailable, kafka_error(code, "group " + group).message);
+      return fail(Errc::kUnavailable, kafka_error(code, "group " + group));
     case ErrorCode::kGroupIdNotFound:
-      return fail(Errc::kNotFound, fmt::format("there is no group {}", group));
+      return fail(Errc::kNotFound, Cause::kUnknownGroup,
+                  fmt::format("there is no group {}", group));
     case ErrorCode::kNonEmptyGroup:
     case ErrorCode::kUnknownMemberId:
-      return fail(Errc::kBusy, fmt::format("group {} has members; stop them first", group));
+      return fail(Errc::kBusy, Cause::kGroupHasMembers,
+                  fmt::format("group {} has members; stop them first", group));
     default:
       return std::unexpected(kafka_error(code, "group " + group));
   }

@@ -86,12 +86,12 @@ Result<> GroupMember::join(Task& task) {
   for (;;) {
     const Result<bool> joined = join_once(task);
     if (joined && *joined) break;
-    if (!joined) trouble_ = joined.error().text();
+    if (!joined) trouble_ = joined.error();
     if (!joined && joined.error().code == Errc::kFenced) fenced_ = true;
     if (!joined && !is_passing(joined.error().code)) return std::unexpected(joined.error());
     TRY(runtime_.sleep_for(task, pause.next()));
   }
-  trouble_.clear();
+  trouble_.reset();
   const auto is_known = [&](const std::string& name) {
     return cluster_.find_topic(name) != nullptr;
   };
@@ -129,11 +129,11 @@ Result<bool> GroupMember::join_once(Task& task) {
     case ErrorCode::kRebalanceInProgress:
       return false;
     case ErrorCode::kFencedInstanceId:
-      return fail(Errc::kFenced, kafka_error(answer.error_code, options_.group).message);
+      return fail(Errc::kFenced, kafka_error(answer.error_code, options_.group));
     default:
-      trouble_ = kafka_error(answer.error_code, options_.group).message;
+      trouble_ = kafka_error(answer.error_code, options_.group);
       if (link_.moved(answer.error_code)) return false;
-      return fail(is_denial(answer.error_code) ? Errc::kRefused : Errc::kInvalid, trouble_);
+      return fail(is_denial(answer.error_code) ? Errc::kRefused : Errc::kInvalid, *trouble_);
   }
   place_.member = answer.member_id;
   place_.generation = answer.generation_id;
@@ -196,7 +196,7 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
       TRY(link_.ask(task, request, runtime_.now() + options_.rebalance_timeout + kJoinGrace));
   if (answer.error_code == ErrorCode::kUnknownMemberId) place_.member.clear();
   if (answer.error_code == ErrorCode::kFencedInstanceId)
-    return fail(Errc::kFenced, kafka_error(answer.error_code, options_.group).message);
+    return fail(Errc::kFenced, kafka_error(answer.error_code, options_.group));
   if (answer.error_code != ErrorCode::kNone) {
     (void)link_.moved(answer.error_code);
     return false;
@@ -221,7 +221,7 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     const int64_t asked = observer_.mark();
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
     if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
-    if (!answer) trouble_ = answer.error().text();
+    if (!answer) trouble_ = answer.error();
     if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == partitions.size()) break;
     TRY(runtime_.sleep_for(task, pause.next()));
@@ -246,15 +246,14 @@ Result<> GroupMember::commit(Task& task, const std::map<TopicPartition, Offset>&
   const ErrorCode worst =
       TRY(store_offsets(task, link_, options_.group, place, offsets, observer_, deadline));
   if (worst == ErrorCode::kNone) return {};
-  if (link_.moved(worst))
-    return fail(Errc::kUnavailable, kafka_error(worst, options_.group).message);
+  if (link_.moved(worst)) return fail(Errc::kUnavailable, kafka_error(worst, options_.group));
   rejoin_ = true;
   const bool out = worst == ErrorCode::kUnknownMemberId || worst == ErrorCode::kIllegalGeneration ||
                    worst == ErrorCode::kFencedInstanceId ||
                    worst == ErrorCode::kRebalanceInProgress;
   if (worst == ErrorCode::kUnknownMemberId && place_.member == place.member) place_.member.clear();
   return fail(out ? Errc::kFenced : kafka_error(worst, {}).code,
-              kafka_error(worst, options_.group).message);
+              kafka_error(worst, options_.group));
 }
 
 Result<> GroupMember::leave(Task& task, Instant deadline) {

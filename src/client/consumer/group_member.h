@@ -101,7 +101,7 @@ class GroupMember {
   const GroupPlace& place() const { return place_; }
   /// Why its last try to become a member, and to learn where to read on, came to nothing; empty
   /// while it is one, and while it waits for an answer.
-  const std::string& trouble() const { return trouble_; }
+  const std::optional<Error>& trouble() const { return trouble_; }
   /// Where the next read of an owned partition begins; kNoOffset while that is not known.
   Offset position(const TopicPartition& of) const { return consumer_.position(of); }
   /// Leaves at once, so that the group need not wait for the session timeout. Still call close().
@@ -137,7 +137,7 @@ class GroupMember {
   std::optional<TopicWatch> at_first_;  ///< Its own topics when it first joined.
   GroupPlace place_;
   std::set<TopicPartition> owned_;
-  std::string trouble_;
+  std::optional<Error> trouble_;
   bool rejoin_ = true;  ///< Before the next read.
   bool joining_ = false;
   bool fenced_ = false;

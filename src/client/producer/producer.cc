@@ -296,7 +296,7 @@ Result<> Producer::find_leader(Task& task, Partition& p, Instant deadline) {
     cluster_.forget_leader(p.to, p.leader.epoch);
     const Error& why = connection.error();
     const bool final = why.code == Errc::kCancelled || why.code == Errc::kRefused;
-    return fail(final ? why.code : Errc::kUnavailable, why.message);
+    return fail(final ? why.code : Errc::kUnavailable, why);
   }
   p.connection = *std::move(connection);
   return {};
@@ -424,7 +424,7 @@ void Producer::on_answer(Partition& p, const std::shared_ptr<Batch>& batch,
 
 void Producer::on_refused(Partition& p, const std::shared_ptr<Batch>& batch, ErrorCode code,
                           std::string_view message) {
-  Error why = kafka_error(code, message);
+  Error why = kafka_error(code, {}, message);
   // The batch is already in the log, at an offset that the broker has forgotten.
   if (code == ErrorCode::kDuplicateSequenceNumber) return acknowledge(p, batch, kNoOffset);
   if (may_have_written(code)) batch->may_be_in_log = true;

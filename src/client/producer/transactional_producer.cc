@@ -86,15 +86,14 @@ Result<typename Request::Response> TransactionalProducer::ask(Task& task, Coordi
       const ErrorCode code = code_of(*answer);
       if (code == ErrorCode::kNone) return answer;
       why = kafka_error(code, options_.id);
-      if (is_fenced(code) || is_denial(code)) return fail(Errc::kRefused, why.message);
-      if (!link.moved(code) && !protocol::is_retriable(code))
-        return fail(Errc::kInvalid, why.message);
+      if (is_fenced(code) || is_denial(code)) return fail(Errc::kRefused, why);
+      if (!link.moved(code) && !protocol::is_retriable(code)) return fail(Errc::kInvalid, why);
       // A coordinator that loses its leadership reports that even if its record is committed later.
       unanswered_ = unanswered_ || code == ErrorCode::kNotCoordinator ||
                     code == ErrorCode::kCoordinatorNotAvailable;
     }
     const Instant next = cluster_.runtime().now() + pause.next();
-    if (next >= deadline) return fail(Errc::kTimedOut, why.text());
+    if (next >= deadline) return std::unexpected(why.retold(Errc::kTimedOut, why.text()));
     TRY(cluster_.runtime().sleep_until(task, next));
   }
 }
@@ -205,7 +204,7 @@ Result<> TransactionalProducer::commit(Task& task, Instant deadline) {
   TRY(producer_.flush(task, deadline));
   if (!failed_ && producer_.counts().failed + producer_.counts().unknown != lost_before_)
     failed_ = Error{Errc::kInvalid, "a record of the transaction was not delivered"};
-  if (failed_) return fail(Errc::kInvalid, failed_->text());
+  if (failed_) return std::unexpected(failed_->retold(Errc::kInvalid, failed_->text()));
   return end(task, true, deadline);
 }
 
@@ -234,7 +233,7 @@ Result<> TransactionalProducer::end(Task& task, bool commit, Instant deadline) {
     const Errc code = answer.error().code;
     const bool refused = code == Errc::kRefused || code == Errc::kInvalid;
     // A refused retry does not prove that the first attempt failed.
-    if (refused && unanswered_) return fail(Errc::kUnavailable, answer.error().message);
+    if (refused && unanswered_) return fail(Errc::kUnavailable, answer.error());
     if (code == Errc::kInvalid) open_ = ready_ = true;
     return std::unexpected(answer.error());
   }

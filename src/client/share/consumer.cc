@@ -24,7 +24,7 @@ constexpr Duration kShareTurn = 100_ms;
 
 Error share_error(ErrorCode code, const std::string& about,
                   const std::optional<std::string>& said) {
-  Error error = kafka_error(code, said && !said->empty() ? about + ": " + *said : about);
+  Error error = kafka_error(code, about, said.value_or(""));
   if (code == ErrorCode::kInvalidRecordState || code == ErrorCode::kShareSessionNotFound ||
       code == ErrorCode::kInvalidShareSessionEpoch)
     error.code = Errc::kFenced;

@@ -19,9 +19,7 @@ constexpr Duration kShareHeartbeatTime = 10_s;
 
 Error heartbeat_refusal(const protocol::ShareGroupHeartbeatResponse& response,
                         const std::string& group) {
-  const std::string said = response.error_message.value_or("");
-  return kafka_error(response.error_code,
-                     fmt::format("group {}{}{}", group, said.empty() ? "" : ": ", said));
+  return kafka_error(response.error_code, "group " + group, response.error_message.value_or(""));
 }
 
 }  // namespace

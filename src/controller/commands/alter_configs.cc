@@ -120,7 +120,7 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (key == nullptr) {
     if (kind.of == Kind::kTopic)
       return Refusal{ErrorCode::kInvalidConfig,
-                     fmt::format("Unknown topic config name: {}", change.name)};
+                     fmt::format("{} name: {}", wire_phrase::kUnknownConfig, change.name)};
     if (kind.of == Kind::kGroup)
       return Refusal{ErrorCode::kInvalidConfig,
                      fmt::format("Unknown group config name: {}", change.name)};

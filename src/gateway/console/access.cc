@@ -28,7 +28,8 @@ Outcome<std::vector<admin::RegisteredBroker>> reach_brokers(Task& task, Call& ca
   for (Duration time = 2_s;; time = time * 2) {
     auto brokers =
         admin::registered_brokers(task, call.caller->cluster(), call.services.runtime.now() + time);
-    if (brokers || time > 2_s * 2 || refusal_of(brokers.error()).code != 50003 || task.cancelled())
+    if (brokers || time > 2_s * 2 || refusal_of(brokers.error()).code != rest::kRetriable ||
+        task.cancelled())
       return or_refusal(std::move(brokers));
   }
 }

@@ -168,7 +168,8 @@ Outcome<http::Response> get_differences(Task& task, Call& call) {
         TRY(numbered_version(task, call, std::to_string(*call.integer(end))));
     // A text that another registry has stored may not parse here, and is compared as it is.
     const auto parsed = call.services.registry.parsed(task, call.deadline, version);
-    if (!parsed && parsed.error().code != 42201) return std::unexpected(parsed.error());
+    if (!parsed && parsed.error().code != rest::kInvalidSchema)
+      return std::unexpected(parsed.error());
     both.emplace_back(version.definition,
                       parsed ? (*parsed)->canonical() : version.definition->text);
   }

@@ -128,12 +128,12 @@ Outcome<http::Response> get_broker_configs(Task& task, Call& call) {
   const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, survey));
   const BrokerId id = broker.view.id;
   if (!broker.alive)
-    return refuse(50003,
+    return refuse(rest::kRetriable,
                   fmt::format("Broker {} is down, and only a broker knows its configs.", id.value));
   auto configs = survey.configs_of(task, id);
   if (!configs && survey.is_silent(id))
     return refuse(
-        50003,
+        rest::kRetriable,
         fmt::format("Broker {} does not respond, and only a broker knows its configs.", id.value));
   if (!configs)
     return std::unexpected(refusal_needing(

@@ -24,7 +24,7 @@ Instant change_deadline(const Call& call) { return call.services.runtime.now() +
 std::unexpected<Refusal> refuse_change(const Error& error, Operation operation,
                                        std::string_view topic) {
   Refusal refusal = refusal_needing(error, right_on_topic(operation, topic));
-  if (refusal.code == 50003) refusal.message += "; the change may still take effect";
+  if (refusal.code == rest::kRetriable) refusal.message += "; the change may still take effect";
   return std::unexpected(std::move(refusal));
 }
 
@@ -84,7 +84,8 @@ Outcome<std::map<int32_t, int64_t>> cuts_in_body(Task& task, const Call& call,
     const int64_t before = *cut.find("before")->integer();
     const client::PartitionView* view =
         topic.find(TRY(partition_in(topic.name, topic.partitions.size(), index)));
-    if (view == nullptr) return refuse(40402, fmt::format("Partition {} does not exist.", index));
+    if (view == nullptr)
+      return refuse(rest::kPartitionNotFound, fmt::format("Partition {} does not exist.", index));
     if (before < 0) return refuse(400, fmt::format("The offset {} is negative.", before));
     if (!cuts.emplace(view->index, before).second)
       return refuse(400, fmt::format("Partition {} occurs twice.", index));
@@ -95,9 +96,10 @@ Outcome<std::map<int32_t, int64_t>> cuts_in_body(Task& task, const Call& call,
   for (size_t i = 0; i < partitions.size(); ++i) {
     const int32_t index = partitions[i].view->index;
     if (!ends[i])
-      return refuse(50003, fmt::format("The end of partition {} is unknown, because its leader is "
-                                       "not available. Nothing was deleted.",
-                                       index));
+      return refuse(rest::kRetriable,
+                    fmt::format("The end of partition {} is unknown, because its leader is "
+                                "not available. Nothing was deleted.",
+                                index));
     if (cuts[index] > ends[i]->offset)
       return refuse(422, fmt::format("Partition {} ends at offset {}, so offset {} does not exist. "
                                      "Nothing was deleted.",

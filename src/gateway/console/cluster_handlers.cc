@@ -32,7 +32,8 @@ const char* name_by_number(std::span<const char* const> names, int number) {
 }  // namespace
 
 Refusal refusal_needing(const Error& error, const security::Right& right) {
-  if (refusal_of(error).code == 40301) return {40301, fmt::format("This needs {}.", right.text())};
+  if (refusal_of(error).code == rest::kForbidden)
+    return {rest::kForbidden, fmt::format("This needs {}.", right.text())};
   if (error.code == Errc::kExists) return {409, error.message};
   if (error.code == Errc::kInvalid || error.code == Errc::kOutOfRange) return {422, error.message};
   return refusal_of(error);
@@ -45,11 +46,11 @@ security::Right right_on_topic(security::Operation operation, std::string_view n
 Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Survey& survey) {
   const std::string& name = call.part("topic");
   if (const auto named = check_topic_name(name); !named)
-    return refuse(40401, named.error().message);
+    return refuse(rest::kNotFound, named.error().message);
   Result<client::TopicView> topic = survey.topic(task, name);
   if (topic) return *std::move(topic);
   if (topic.error().code == Errc::kNotFound)
-    return refuse(40401, fmt::format("The topic {} does not exist.", name));
+    return refuse(rest::kNotFound, fmt::format("The topic {} does not exist.", name));
   return std::unexpected(
       refusal_needing(topic.error(), right_on_topic(security::Operation::kDescribe, name)));
 }

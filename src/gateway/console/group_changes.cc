@@ -199,14 +199,15 @@ Outcome<http::Response> delete_offsets(Task& task, Call& call) {
   const std::string& topic = call.part("topic");
   const auto partitions = TRY(offsets_as_shown(task, call, &topic));
   if (partitions.empty())
-    return refuse(40401, fmt::format("The group {} has no offsets in topic {}.", group, topic));
+    return refuse(rest::kNotFound,
+                  fmt::format("The group {} has no offsets in topic {}.", group, topic));
   client::GroupAdmin groups(call.caller->cluster());
   const auto outcomes =
       TRY(needing("Delete on group " + group,
                   groups.forget_offsets(task, group, partitions, change_deadline(call))));
   for (const auto& [at, error] : outcomes) {
     if (!error) continue;
-    if (error->message == protocol::error_name(protocol::ErrorCode::kGroupSubscribedToTopic))
+    if (client::kafka_code(*error) == protocol::ErrorCode::kGroupSubscribedToTopic)
       return refuse(409, fmt::format("Nothing was deleted, because members of group {} subscribe "
                                      "to topic {}. Stop them first.",
                                      group, topic));

@@ -16,9 +16,9 @@ http::Response reply_with_gaps(Call& call, json::Object object, const admin::Inq
 }
 
 Refusal refusal_needing(const Error& error, std::string_view rights) {
-  if (refusal_of(error).code == 40301)
-    return {40301, fmt::format("This needs the right {}. The brokers reported {}.", rights,
-                               error.message)};
+  if (refusal_of(error).code == rest::kForbidden)
+    return {rest::kForbidden, fmt::format("This needs the right {}. The brokers reported {}.",
+                                          rights, error.message)};
   switch (error.code) {
     case Errc::kBusy:
       return {409, error.message};

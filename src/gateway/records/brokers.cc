@@ -73,22 +73,23 @@ Refusal refusal_of(const Error& error) {
   const std::string message = error.message.empty() ? error.text() : error.message;
   switch (error.code) {
     case Errc::kRefused:
-      if (message.contains("TOPIC_AUTHORIZATION_FAILED"))
-        return {40301, message + "; reading needs Read on the topic, and writing needs Write"};
-      if (message.contains("GROUP_AUTHORIZATION_FAILED"))
-        return {40301, message + "; a consumer needs Read on its group"};
-      return {message.contains("_AUTHORIZATION_FAILED") ? 40301 : 40101, message};
+      if (client::kafka_code(error) == protocol::ErrorCode::kTopicAuthorizationFailed)
+        return {rest::kForbidden,
+                message + "; reading needs Read on the topic, and writing needs Write"};
+      if (client::kafka_code(error) == protocol::ErrorCode::kGroupAuthorizationFailed)
+        return {rest::kForbidden, message + "; a consumer needs Read on its group"};
+      return {client::lacks_right(error) ? rest::kForbidden : rest::kLoginRefused, message};
     case Errc::kNotFound:
-      return {40401, message};
+      return {rest::kNotFound, message};
     case Errc::kCancelled:
     case Errc::kTimedOut:
     case Errc::kClosed:
     case Errc::kNotLeader:
     case Errc::kUnavailable:
     case Errc::kBusy:
-      return {50003, message};
+      return {rest::kRetriable, message};
     default:
-      return {50002, message};
+      return {rest::kBrokerError, message};
   }
 }
 
@@ -100,7 +101,7 @@ Outcome<> check_topic_name(std::string_view name) {
   if (!name.empty() && name.size() <= kTopicNameSizeMax && name != "." && name != ".." &&
       std::ranges::all_of(name, is_legal))
     return {};
-  return refuse(40002,
+  return refuse(rest::kBadTopicName,
                 fmt::format("\"{}\" is not a topic name; a name has 1 to {} letters, digits, "
                             "dots, underscores and hyphens",
                             name.substr(0, kTopicNameSizeMax + 1), kTopicNameSizeMax));
@@ -109,24 +110,25 @@ Outcome<> check_topic_name(std::string_view name) {
 Outcome<client::TopicView> current_topic(Task& task, client::Cluster& cluster,
                                          const std::string& name, Instant deadline) {
   if (const auto named = check_topic_name(name); !named)
-    return refuse(40401, named.error().message);
+    return refuse(rest::kNotFound, named.error().message);
   TRY(from_brokers(cluster.refresh(task, {name}, deadline)));
   auto topic = cluster.topic(task, name, deadline);
   if (!topic && topic.error().code == Errc::kNotFound)
-    return refuse(40401, fmt::format("topic {} does not exist", name));
+    return refuse(rest::kNotFound, fmt::format("topic {} does not exist", name));
   return from_brokers(std::move(topic));
 }
 
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, int64_t index) {
   if (index >= 0 && std::cmp_less(index, count)) return static_cast<int32_t>(index);
-  return refuse(40402,
+  return refuse(rest::kPartitionNotFound,
                 fmt::format("topic {} has the partitions 0 to {}, so partition {} does not exist",
                             topic, static_cast<int64_t>(count) - 1, index));
 }
 
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, std::string_view index) {
   if (const auto number = whole_number(index)) return partition_in(topic, count, *number);
-  return refuse(40402, fmt::format("\"{}\" is not the number of a partition", index));
+  return refuse(rest::kPartitionNotFound,
+                fmt::format("\"{}\" is not the number of a partition", index));
 }
 
 Outcome<std::map<int32_t, Offset>> find_offsets(Task& task, client::Cluster& cluster,

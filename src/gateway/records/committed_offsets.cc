@@ -118,7 +118,7 @@ Outcome<> CommittedOffsets::store_alike(Task& task, const client::GroupPlace& pl
     const Result<> stored = attempt();
     if (stored) return {};
     if (stored.error().code == Errc::kFenced)
-      return refuse(40903,
+      return refuse(rest::kIllegalState,
                     "the consumer is not a current member of its group: " + stored.error().message);
     TRY(before_retry(task, stored.error(), pause, deadline));
   }

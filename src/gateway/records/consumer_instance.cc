@@ -62,8 +62,9 @@ Outcome<> ConsumerInstance::close(Task& task, bool confirms) {
 Outcome<Mutex::Lock> ConsumerInstance::lock(Task& task, Instant deadline) {
   auto held = turn_.lock(task, deadline);
   if (closing_)
-    return refuse(40403, fmt::format("consumer {} was deleted or has expired", settings_.name));
-  if (!held) return refuse(50003, "the consumer is busy with another request");
+    return refuse(rest::kConsumerNotFound,
+                  fmt::format("consumer {} was deleted or has expired", settings_.name));
+  if (!held) return refuse(rest::kRetriable, "the consumer is busy with another request");
   return *std::move(held);
 }
 
@@ -71,7 +72,8 @@ Outcome<Mutex::Lock> ConsumerInstance::enter(Task& task, Instant deadline) {
   for (;;) {
     if (Mutex::Lock held = TRY(lock(task, deadline)); !busy_) return held;
     if (!not_busy_.wait(task, deadline))
-      return refuse(50003, fmt::format("the consumer is still joining group {}", settings_.group));
+      return refuse(rest::kRetriable,
+                    fmt::format("the consumer is still joining group {}", settings_.group));
   }
 }
 
@@ -115,7 +117,7 @@ Outcome<> ConsumerInstance::subscribe(Task& task, std::vector<std::string> topic
                                       std::optional<Regex> pattern, Instant deadline) {
   const Mutex::Lock held = TRY(lock(task, deadline));
   if (session_ && !session_->subscribed)
-    return refuse(40903,
+    return refuse(rest::kIllegalState,
                   "the consumer has partitions that were assigned by hand; unsubscribe first");
   if (session_ && !pattern && !session_->pattern && topics == topics_) return {};
   // A member that may not describe its topics would make every rebalance of its group fail.
@@ -138,7 +140,7 @@ Outcome<> ConsumerInstance::unsubscribe(Task& task, Instant deadline) {
 Outcome<> ConsumerInstance::assign(Task& task, const Partitions& partitions, Instant deadline) {
   const auto check = [this]() -> Outcome<> {
     if (!session_ || !session_->subscribed) return {};
-    return refuse(40903, "the consumer has a subscription; unsubscribe first");
+    return refuse(rest::kIllegalState, "the consumer has a subscription; unsubscribe first");
   };
   TRY(check());
   const Mutex::Lock held = TRY(enter(task, deadline));
@@ -181,7 +183,8 @@ Outcome<> ConsumerInstance::seek(Task& task, const std::map<client::TopicPartiti
   const Partitions assigned = assignment();
   for (const auto& [at, offset] : to)
     if (!assigned.contains(at))
-      return refuse(40903, fmt::format("partition {} is not assigned to this consumer", at.text()));
+      return refuse(rest::kIllegalState,
+                    fmt::format("partition {} is not assigned to this consumer", at.text()));
   for (const auto& [at, offset] : to) {
     session_->member.consumer().assign(at, client::StartAt::offset(offset));
     session_->buffer.erase(at);
@@ -226,7 +229,7 @@ Outcome<> ConsumerInstance::auto_commit(Task& task, Session& session) {
       offsets_.store(task, session.member.place(), offsets, runtime_.now() + kCoordinatorTime);
   if (stored) session.stored = offsets;
   // The offsets of a deleted topic are of no use to anybody.
-  return !stored && stored.error().code == 40401 ? Outcome<>() : stored;
+  return !stored && stored.error().code == rest::kNotFound ? Outcome<>() : stored;
 }
 
 void ConsumerInstance::give_back(Task& task, Session& session) {
@@ -277,8 +280,9 @@ Outcome<> ConsumerInstance::keep_up(Task& task, Session& session) {
   if (runtime_.now() < session.commit_at && !session.failure) return {};
   const Outcome<> committed = auto_commit(task, session);
   // The next commit mends a passing error, and the next join mends a lost membership.
-  const bool passes = !committed && (committed.error().code == 50003 ||
-                                     (committed.error().code == 40903 && session.subscribed));
+  const bool passes =
+      !committed && (committed.error().code == rest::kRetriable ||
+                     (committed.error().code == rest::kIllegalState && session.subscribed));
   return passes ? Outcome<>() : committed;
 }
 
@@ -339,11 +343,12 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
         // The records before it are delivered. It stays first in the buffer until a seek.
         out.resize(before);
         if (!is_first) return {};
-        return refuse(decoded.error().code == 50003 ? 50003 : 50002,
-                      fmt::format("the {} at offset {} of {} cannot be read as {}: {}; to pass the "
-                                  "record, seek to offset {}",
-                                  side, record.offset.value, at.text(), name_of(settings_.format),
-                                  decoded.error().message, record.offset.value + 1));
+        return refuse(
+            decoded.error().code == rest::kRetriable ? rest::kRetriable : rest::kBrokerError,
+            fmt::format("the {} at offset {} of {} cannot be read as {}: {}; to pass the "
+                        "record, seek to offset {}",
+                        side, record.offset.value, at.text(), name_of(settings_.format),
+                        decoded.error().message, record.offset.value + 1));
       }
       out += fmt::format(R"(,"partition":{},"offset":{}}})", at.partition, record.offset.value);
       ++offer.counts[at];
@@ -359,7 +364,8 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
     auto held = enter(task, until);
     if (!held && (closing_ || task.cancelled())) return std::unexpected(held.error());
     if (!held) return Offer{"[]", {}, {}};
-    if (!session_) return refuse(40903, "the consumer has no subscription and no assignment");
+    if (!session_)
+      return refuse(rest::kIllegalState, "the consumer has no subscription and no assignment");
     // A read that its client has given up may still wait while a later read delivers records.
     if (deliveries_ == earlier_deliveries) confirm();
     if (session_->failure) return std::unexpected(*session_->failure);
@@ -404,7 +410,7 @@ Outcome<> ConsumerInstance::commit(Task& task, std::optional<CommittedMap> offse
   Session& session = *session_;
   if (!offsets && session.lost_unconfirmed)
     return refuse(
-        40903,
+        rest::kIllegalState,
         "the group has rebalanced since the last read, whose records will be delivered again");
   if (offsets)
     for (auto& [at, committed] : *offsets)

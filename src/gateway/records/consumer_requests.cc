@@ -37,7 +37,8 @@ Outcome<int64_t> consumer_number(const Call& call, std::string_view name, int64_
   const auto text = consumer_setting(call, name);
   const std::optional<int64_t> number = text ? whole_number(*text) : otherwise;
   if (number && *number >= min && *number <= max) return *number;
-  return refuse(42204, fmt::format("{} must be a number from {} to {}", name, min, max));
+  return refuse(rest::kInvalidConsumerConfig,
+                fmt::format("{} must be a number from {} to {}", name, min, max));
 }
 
 Outcome<ConsumerSettings> settings_of(Call& call) {
@@ -48,9 +49,10 @@ Outcome<ConsumerSettings> settings_of(Call& call) {
       name ? *name : fmt::format("rest-consumer-{:016x}", call.services.runtime.random().next());
   for (const std::string& text : {settings.group, settings.name})
     if (text.empty() || text.size() > kConsumerNameSizeMax || text == "." || text == "..")
-      return refuse(42204, fmt::format("the names of a group and of a consumer have 1 to {} bytes, "
-                                       "and are not \".\" or \"..\"",
-                                       kConsumerNameSizeMax));
+      return refuse(rest::kInvalidConsumerConfig,
+                    fmt::format("the names of a group and of a consumer have 1 to {} bytes, "
+                                "and are not \".\" or \"..\"",
+                                kConsumerNameSizeMax));
   const auto format = format_named(consumer_setting(call, "format").value_or("binary"));
   if (!format || *format == Format::kString)
     return refuse(422, "format must be binary, json, avro, protobuf or jsonschema");
@@ -58,11 +60,11 @@ Outcome<ConsumerSettings> settings_of(Call& call) {
   const std::string reset = consumer_setting(call, "auto.offset.reset").value_or("latest");
   settings.from_start = reset == "earliest";
   if (!settings.from_start && reset != "latest")
-    return refuse(42204, "auto.offset.reset must be earliest or latest");
+    return refuse(rest::kInvalidConsumerConfig, "auto.offset.reset must be earliest or latest");
   const std::string commits = consumer_setting(call, "auto.commit.enable").value_or("true");
   settings.auto_commit = http::same_word(commits, "true");
   if (!settings.auto_commit && !http::same_word(commits, "false"))
-    return refuse(42204, "auto.commit.enable must be true or false");
+    return refuse(rest::kInvalidConsumerConfig, "auto.commit.enable must be true or false");
   const int64_t min_bytes = TRY(consumer_number(call, "fetch.min.bytes", -1, -1, 10'000'000));
   settings.fetch_min_bytes = static_cast<int32_t>(std::max<int64_t>(min_bytes, 1));
   settings.read_timeout = Duration::from_ms(
@@ -161,7 +163,7 @@ Outcome<http::Response> subscribe(Task& task, Call& call) {
   const json::Value* names = call.body.find("topics");
   const json::Value* expression = call.body.find("topic_pattern");
   if (names != nullptr && expression != nullptr)
-    return refuse(40903, "give either topics or topic_pattern, not both");
+    return refuse(rest::kIllegalState, "give either topics or topic_pattern, not both");
   if (names == nullptr && expression == nullptr) return refuse(422, "give topics or topic_pattern");
   if (expression != nullptr) {
     std::optional<Regex> pattern = Regex::compile(*expression->string());
@@ -241,8 +243,9 @@ Outcome<http::Response> consume(Task& task, Call& call) {
   const std::string_view accept = call.request.header("accept").value_or("");
   const std::string type = v2_media_type(settings.format);
   if (v2_format_in(accept) && !lists_media_type(accept, type))
-    return refuse(40601, fmt::format("the consumer has the format {}, so Accept must be {}",
-                                     name_of(settings.format), type));
+    return refuse(rest::kFormatMismatch,
+                  fmt::format("the consumer has the format {}, so Accept must be {}",
+                              name_of(settings.format), type));
   const int64_t timeout_ms = call.integer("timeout").value_or(-1);
   const Duration timeout = timeout_ms < 0 ? settings.read_timeout : Duration::from_ms(timeout_ms);
   const Instant until = std::min(call.deadline, call.services.runtime.now() + timeout);

@@ -35,9 +35,9 @@ bool looks_like_text(std::string_view bytes) {
 }
 
 Outcome<> append_compact_json(std::string_view bytes, std::string& out) {
-  if (bytes.contains('\0')) return refuse(50002, "it is not JSON: it has a zero byte");
+  if (bytes.contains('\0')) return refuse(rest::kBrokerError, "it is not JSON: it has a zero byte");
   const auto value = json::parse(bytes);
-  if (!value) return refuse(50002, "it is not JSON: " + value.error().message);
+  if (!value) return refuse(rest::kBrokerError, "it is not JSON: " + value.error().message);
   value->write(out);
   return {};
 }
@@ -51,9 +51,9 @@ Outcome<schema::SchemaPtr> Decoder::schema_with(Task& task, int32_t id) {
   }
   if (const auto known = schemas_.find(id); known != schemas_.end()) return known->second;
   if (failed_lookups_ >= kFailedLookupsMax)
-    return refuse(
-        50003, fmt::format("the id {} was not looked up, because the last {} ids were unknown", id,
-                           kFailedLookupsMax));
+    return refuse(rest::kRetriable,
+                  fmt::format("the id {} was not looked up, because the last {} ids were unknown",
+                              id, kFailedLookupsMax));
   auto found = registry_.parsed(task, access_of(caller_, runtime_.now() + kSchemaLookupTime), id);
   if (!found) ++failed_lookups_;
   if (schemas_.size() >= kCachedSchemasMax) schemas_.clear();
@@ -69,8 +69,8 @@ Outcome<> Decoder::decode(const schema::Schema& schema, std::string_view bytes,
   // A few bytes can decode to megabytes, and a failure may have cost as much.
   decoded_since_yield_ += decoded ? out.size() - before : kDecodedPerTurn;
   if (decoded) return {};
-  return refuse(50002, fmt::format("it does not match schema {}: {}", *schema_id_of(bytes),
-                                   decoded.error().message));
+  return refuse(rest::kBrokerError, fmt::format("it does not match schema {}: {}",
+                                                *schema_id_of(bytes), decoded.error().message));
 }
 
 bool Decoder::yield_if_due(Task& task) {
@@ -199,11 +199,11 @@ Outcome<> Decoder::append(Task& task, const std::optional<std::string>& bytes, F
     return {};
   }
   const std::optional<int32_t> id = schema_id_of(*bytes);
-  if (!id) return refuse(50002, "it does not begin with a schema id");
+  if (!id) return refuse(rest::kBrokerError, "it does not begin with a schema id");
   const schema::SchemaPtr found = TRY(schema_with(task, *id));
   if (format_of(found->type()) != format)
-    return refuse(50002, fmt::format("its schema {} has the format {}", *id,
-                                     name_of(format_of(found->type()))));
+    return refuse(rest::kBrokerError, fmt::format("its schema {} has the format {}", *id,
+                                                  name_of(format_of(found->type()))));
   return decode(*found, *bytes, schema::Spelling::kStandard, out);
 }
 

@@ -16,13 +16,15 @@ std::optional<std::string> bytes_of_base64(const std::string& text) {
 Outcome<Encoder> Encoder::with_inline_schema(Task& task, Format format, const std::string& text) {
   give_way(task);  // Each record of a stream may bring another schema.
   auto parsed = schema::parse(*schema_type_of(format), text);
-  if (!parsed) return refuse(42205, "the schema is invalid: " + parsed.error().message);
+  if (!parsed)
+    return refuse(rest::kUnusableSchema, "the schema is invalid: " + parsed.error().message);
   return Encoder{.format = format, .schema = *std::move(parsed), .unregistered_text = text};
 }
 
 Outcome<Encoder> Encoder::with_schema_id(Task& task, registry::Registry& registry,
                                          const registry::Access& access, int64_t id) {
-  if (!std::in_range<int32_t>(id)) return refuse(40403, fmt::format("no schema has the id {}", id));
+  if (!std::in_range<int32_t>(id))
+    return refuse(rest::kSchemaNotFound, fmt::format("no schema has the id {}", id));
   Encoder made;
   made.version.id = static_cast<int32_t>(id);
   made.schema = TRY(registry.parsed(task, access, made.version.id));

@@ -41,7 +41,8 @@ Outcome<client::PartitionView> partition_of_path(Task& task, Call& call) {
 Outcome<std::string> id_of_cluster(Task& task, Call& call) {
   client::Cluster& cluster = call.caller->cluster();
   if (cluster.cluster_id().empty()) TRY(from_brokers(cluster.refresh(task, {}, call.deadline)));
-  if (cluster.cluster_id().empty()) return refuse(50003, "the brokers have no cluster id yet");
+  if (cluster.cluster_id().empty())
+    return refuse(rest::kRetriable, "the brokers have no cluster id yet");
   return cluster.cluster_id();
 }
 

@@ -42,8 +42,9 @@ Outcome<Encoder> v2_encoder(Task& task, Call& call, Format format, const std::st
   Encoder made = TRY(Encoder::with_schema_id(
       task, call.services.registry, access_of(call.caller, call.deadline), *id->integer()));
   if (made.format != format)
-    return refuse(42205, fmt::format("schema {} has the format {}, but the Content-Type names {}",
-                                     made.version.id, name_of(made.format), name_of(format)));
+    return refuse(rest::kUnusableSchema,
+                  fmt::format("schema {} has the format {}, but the Content-Type names {}",
+                              made.version.id, name_of(made.format), name_of(format)));
   return made;
 }
 
@@ -52,13 +53,13 @@ Outcome<std::optional<std::string>> v2_bytes(Task& task, Encoder& encoder,
                                              size_t index) {
   const json::Value* data = record.find(side);
   if (data != nullptr && !data->is_null() && !encoder.schema && schema_type_of(encoder.format))
-    return refuse(side == "key" ? 42201 : 42202,
+    return refuse(side == "key" ? rest::kKeySchemaMissing : rest::kValueSchemaMissing,
                   fmt::format("records[{0}] has a {1}, so the request needs {1}_schema or "
                               "{1}_schema_id",
                               index, side));
   auto bytes = encoder.encode(task, data);
   if (bytes) return *std::move(bytes);
-  return refuse(encoder.schema ? 42203 : 422,
+  return refuse(encoder.schema ? rest::kConversionFailed : 422,
                 fmt::format("records[{}].{}: {}", index, side, bytes.error().message));
 }
 
@@ -73,7 +74,8 @@ Outcome<std::vector<client::PlacedRecord>> v2_records(Task& task, const Call& ca
   for (size_t i = 0; i < given.size(); ++i) {
     if (task.cancelled() || call.services.runtime.now() >= call.deadline)
       return refuse(
-          50003, fmt::format("nothing was written: only {} records could be encoded in time", i));
+          rest::kRetriable,
+          fmt::format("nothing was written: only {} records could be encoded in time", i));
     converted[i].partition = partition;
     if (const json::Value* own = given[i].find("partition")) {
       const int64_t index = *own->integer();
@@ -151,7 +153,8 @@ Outcome<http::Response> produce_to_partition(Task& task, Call& call) {
   const std::string& text = call.part("partition");
   const int64_t index = whole_number(text).value_or(-1);
   if (index < 0 || index > INT32_MAX)
-    return refuse(40402, fmt::format("\"{}\" is not the number of a partition", text));
+    return refuse(rest::kPartitionNotFound,
+                  fmt::format("\"{}\" is not the number of a partition", text));
   return produce_v2(task, call, static_cast<int32_t>(index));
 }
 

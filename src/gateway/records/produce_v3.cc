@@ -122,8 +122,8 @@ Outcome<Encoder> RecordStream::registered_schema(Task& task, const SchemaChoice&
     auto found = std::ranges::find(versions, subject, &registry::SubjectVersion::subject);
     if (found == versions.end() && !choice.names_subject()) found = versions.begin();
     if (found == versions.end())
-      return refuse(
-          40403, fmt::format("subject {} has no schema with the id {}", subject, made.version.id));
+      return refuse(rest::kSchemaNotFound, fmt::format("subject {} has no schema with the id {}",
+                                                       subject, made.version.id));
     made.version.subject = found->subject;
     made.version.version = found->version;
     return made;

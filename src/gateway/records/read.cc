@@ -122,7 +122,7 @@ class Reading {
     Instant report_at = runtime_.now();
     for (bool has_found = false;
          count_ < request_.limit && sent_size_ + text_.size() < kPageSize;) {
-      if (task.cancelled()) return refuse(50003, "the request was cancelled");
+      if (task.cancelled()) return refuse(rest::kRetriable, "the request was cancelled");
       if (!has_found && scan.is_at_end()) break;
       // What a slow fetch has brought is still delivered.
       if (runtime_.now() >= until + (has_found || count_ == 0 ? 1_s : Duration{})) break;
@@ -175,7 +175,7 @@ class Reading {
         add_event("progress", progress(reader.remaining()), reader.cursor());
       }
       TRY(from_brokers(send(task)));
-      if (task.cancelled()) return refuse(50003, "the request was cancelled");
+      if (task.cancelled()) return refuse(rest::kRetriable, "the request was cancelled");
       const bool has_caught_up = !reader.has_more_at_once();
       TRY(reader.fetch(task, keep_alive_at));
       // A search lasts for as long as it keeps up with the topic.

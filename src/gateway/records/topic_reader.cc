@@ -369,7 +369,7 @@ Outcome<> TopicReader::fetch(Task& task, Instant deadline) {
     send_fetches();
     if (!awaits_answers() || runtime_.now() >= deadline) break;
     (void)answer_.wait(task, follows_ ? std::min(deadline, refresh_at_) : deadline);
-    if (task.cancelled()) return refuse(50003, "the gateway is stopping");
+    if (task.cancelled()) return refuse(rest::kRetriable, "the gateway is stopping");
   }
   std::vector<size_t> out_of_range;
   for (const auto& exchange : std::exchange(answered_, {})) TRY(absorb(*exchange, out_of_range));

@@ -37,9 +37,10 @@ Written failure_of(const client::Delivery& delivery, const Error& why) {
   written.may_be_in_log = !delivery.settled() || delivery.may_be_in_log();
   Refusal refusal = refusal_of(delivery.settled() ? why : delivery.last_error().value_or(why));
   if (written.may_be_in_log)
-    refusal = {50003, "the record may or may not have been written: " + refusal.message};
+    refusal = {rest::kRetriable, "the record may or may not have been written: " + refusal.message};
   else if (delivery.failed_for_another())
-    refusal = {50003, "another record of the same batch was refused: " + refusal.message};
+    refusal = {rest::kRetriable,
+               "another record of the same batch was refused: " + refusal.message};
   written.error = std::move(refusal);
   return written;
 }
@@ -79,12 +80,13 @@ Outcome<size_t> partitions_for_writing(Task& task, Caller& caller, const std::st
     count = cluster.partition_count(task, topic, created_by, true);
   }
   if (!count && count.error().code == Errc::kNotFound)
-    return refuse(40401,
+    return refuse(rest::kNotFound,
                   fmt::format("topic {} does not exist, and the brokers did not create it", topic));
   size_t known = static_cast<size_t>(TRY(from_brokers(std::move(count))));
   if (std::cmp_greater_equal(highest, known))
     known = TRY(current_topic(task, cluster, topic, deadline)).partitions.size();
-  if (known == 0) return refuse(50003, fmt::format("topic {} has no partitions yet", topic));
+  if (known == 0)
+    return refuse(rest::kRetriable, fmt::format("topic {} has no partitions yet", topic));
   return known;
 }
 
@@ -103,7 +105,7 @@ std::vector<Written> write_records(Task& task, Caller& caller, const std::string
   std::vector<Written> all;
   all.reserve(records.size());
   if (!deliveries) {
-    const Refusal why{50003,
+    const Refusal why{rest::kRetriable,
                       "earlier records still wait for the brokers: " + deliveries.error().text()};
     for (const auto& each : records) all.push_back({.partition = each.partition, .error = why});
     return all;

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "crypto/certificates.h"
 #include "runtime/entropy.h"
 #include "security/credentials.h"
@@ -40,7 +41,7 @@ void log_in(const Broker& broker, Mechanism mechanism, std::string_view text) {
   const ListenerSecurity listener{Protocol::kSaslSsl, {mechanism}};
   Login login(listener, {});
   CHECK(login.choose(name_of(mechanism), false).has_value());
-  for (const std::string_view message : split_fields(text, '\n')) {
+  for (const std::string_view message : split_at(text, "\n")) {
     if (login.stage() != Login::Stage::kExchange) break;
     if (const auto work = login.begin_turn(broker.directory, entropy, message)) work();
     CHECK(login.end_turn(broker.directory, {}).kind != Login::Turn::kAccepted);

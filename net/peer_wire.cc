@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/crc32c.h"
+#include "base/text/numbers.h"
 #include "runtime/log.h"
 
 namespace taffrail {
@@ -192,10 +192,8 @@ PeerOffer decode_offer(std::string_view text) {
     const std::string_view word = text.substr(0, text.find(' '));
     text.remove_prefix(std::min(text.size(), word.size() + 1));
     if (word == "pieces") offer.takes_pieces = true;
-    if (word.starts_with("link="))
-      std::from_chars(word.data() + 5, word.data() + word.size(), offer.link);
-    if (word.starts_with("restore="))
-      std::from_chars(word.data() + 8, word.data() + word.size(), offer.restore_id);
+    if (word.starts_with("link=")) read_number_into(word.substr(5), offer.link);
+    if (word.starts_with("restore=")) read_number_into(word.substr(8), offer.restore_id);
     if (word.starts_with("at=")) offer.at = Endpoint::parse(word.substr(3)).value_or(Endpoint{});
   }
   return offer;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "net/http/parser.h"
 #include "net/tls.h"
 
@@ -39,7 +40,8 @@ Result<std::string> text_of(const Url& base, const ClientOptions& options, const
   if (!login.empty() && !append_header(text, "Authorization", login))
     return fail(Errc::kInvalid, "the Authorization header contains a line break");
   for (const Header& header : request.headers)
-    if (same_word(header.name, "content-length") || same_word(header.name, "transfer-encoding") ||
+    if (equal_ignoring_case(header.name, "content-length") ||
+        equal_ignoring_case(header.name, "transfer-encoding") ||
         !append_header(text, header.name, header.value))
       return fail(Errc::kInvalid, "the header " + escaped(header.name) + " cannot be sent");
   if (has_more) {
@@ -57,8 +59,8 @@ Result<std::string> text_of(const Url& base, const ClientOptions& options, const
 Result<Url> Url::parse(std::string_view text) {
   const size_t scheme = text.find("://");
   Url url;
-  url.https = same_word(text.substr(0, scheme), "https");
-  if (scheme == text.npos || (!url.https && !same_word(text.substr(0, scheme), "http")))
+  url.https = equal_ignoring_case(text.substr(0, scheme), "https");
+  if (scheme == text.npos || (!url.https && !equal_ignoring_case(text.substr(0, scheme), "http")))
     return fail(Errc::kInvalid, "the address must begin with https:// or http://");
   if (!std::ranges::all_of(text, [](char c) { return c > ' ' && c < '\x7f'; }))
     return fail(Errc::kInvalid, "the address may contain only printable ASCII, and no spaces");

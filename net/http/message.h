@@ -21,8 +21,6 @@ struct Header {
 /// The value of the first header called `name`, which is in lower case.
 std::optional<std::string_view> header_in(const std::vector<Header>& headers,
                                           std::string_view name);
-/// Compares ASCII text without regard to case. `lower` is in lower case.
-bool same_word(std::string_view text, std::string_view lower);
 
 /// The body of a request, as it arrives.
 class BodyReader {

@@ -5,6 +5,8 @@
 #include <boost/beast/http/status.hpp>
 #include <charconv>
 
+#include "base/text/strings.h"
+
 namespace taffrail::http {
 namespace {
 
@@ -29,7 +31,7 @@ Result<> check_framing(const Head& head, bool needs_host) {
     if (header.name == "content-length" && header.value.contains(','))
       return malformed("Content-Length must be one number");
     if (header.name != "transfer-encoding") continue;
-    if (!same_word(header.value, "chunked") || head.is_1_0)
+    if (!equal_ignoring_case(header.value, "chunked") || head.is_1_0)
       return malformed("the only Transfer-Encoding that is supported is chunked, in HTTP/1.1");
   }
   if (needs_host && !seen[0] && !head.is_1_0) return malformed("the header Host is missing");
@@ -119,8 +121,7 @@ class Parser::EngineOf final : public Engine, beast::http::basic_parser<kIsReque
     if (this->is_header_done()) return;
     Header& header =
         head.headers.emplace_back(std::string(std_view(name)), std::string(std_view(value)));
-    for (char& c : header.name)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    header.name = lower_case(header.name);
   }
   // Trailers are dropped. Older versions of Beast give them to on_field_impl() and lack this
   // function, so it cannot say `override`.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "net/tls.h"
 
 namespace taffrail::http {
@@ -144,7 +145,7 @@ Response ServerConnection::answer(Task& task, Request& request) {
   request.is_tls = tls_ != nullptr;
   request.more = this;
   if (const auto expected = request.header("expect"); expected && !exchange_.is_1_0) {
-    if (!same_word(*expected, "100-continue"))
+    if (!equal_ignoring_case(*expected, "100-continue"))
       return refusal(417, "the only expectation that is supported is 100-continue");
     exchange_.awaits_continue = !parser_.body_has_ended();
   }
@@ -177,8 +178,8 @@ std::optional<std::string> ServerConnection::head_of(const Response& response) c
   }
   for (const std::vector<Header>* headers : {&options_.headers, &response.headers})
     for (const Header& header : *headers)
-      is_valid &= !same_word(header.name, "content-length") &&
-                  !same_word(header.name, "transfer-encoding") &&
+      is_valid &= !equal_ignoring_case(header.name, "content-length") &&
+                  !equal_ignoring_case(header.name, "transfer-encoding") &&
                   append_header(text, header.name, header.value);
   if (!exchange_.keeps_alive)
     text.append("Connection: close\r\n");

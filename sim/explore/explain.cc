@@ -3,11 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "sim/explore/explain_causes.h"
 #include "sim/explore/explain_rank.h"
 
@@ -161,10 +162,9 @@ void NoteChooser::add_line(size_t index) {
                        index};
   std::string other_times;
   for (const auto& [name, at] : authors) {
-    line.who += (line.who.empty() ? "" : " ") + name;
+    append_item(line.who, name, " ");
     if (seconds_text(at) != seconds_text(note.at))
-      other_times +=
-          fmt::format("{}{} at {}", other_times.empty() ? "" : ", ", name, seconds_text(at));
+      append_item(other_times, fmt::format("{} at {}", name, seconds_text(at)));
   }
   if (!other_times.empty())
     line.text.insert(line.text.size() - end.size(), " (" + other_times + ")");
@@ -208,13 +208,10 @@ void replace_aliases(std::string& text, const std::map<std::string, std::string>
 }
 
 bool read_range(std::string_view text, Subject& into) {
-  const auto read = [](std::string_view digits, int64_t& number) {
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    return error == std::errc() && end == digits.data() + digits.size();
-  };
   const size_t dots = text.find("..");
-  return read(text.substr(0, dots), into.first) &&
-         read(dots == std::string_view::npos ? text : text.substr(dots + 2), into.last) &&
+  return read_number_into(text.substr(0, dots), into.first) &&
+         read_number_into(dots == std::string_view::npos ? text : text.substr(dots + 2),
+                          into.last) &&
          into.first <= into.last;
 }
 

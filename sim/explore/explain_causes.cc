@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text/strings.h"
 #include "sim/explore/explain_rank.h"
 
 namespace taffrail::sim {
@@ -36,7 +37,7 @@ bool is_step_of_election(const LinkedNote& note) {
 }
 
 std::string without_digits(std::string text) {
-  std::erase_if(text, [](char c) { return c >= '0' && c <= '9'; });
+  std::erase_if(text, is_digit);
   return text;
 }
 

@@ -4,6 +4,8 @@
 #include <bit>
 #include <tuple>
 
+#include "base/text/strings.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -33,8 +35,7 @@ uint64_t width_of(const Subject& subject) {
   return static_cast<uint64_t>(subject.last) - static_cast<uint64_t>(subject.first);
 }
 
-bool is_digit_char(char c) { return c >= '0' && c <= '9'; }
-bool is_numeric(std::string_view name) { return std::ranges::all_of(name, is_digit_char); }
+bool is_numeric(std::string_view name) { return std::ranges::all_of(name, is_digit); }
 bool is_actor(const Subject& subject) {
   return subject.kind == "machine" || subject.kind == "client";
 }
@@ -58,7 +59,7 @@ std::string shape_of(const RecordedNote& note) {
   // A long list is rare by chance.
   if (note.note.subjects.size() > kFewSubjects) return shape;
   for (const char c : note.note.text)
-    if (!is_digit_char(c)) shape += c;
+    if (!is_digit(c)) shape += c;
   return shape;
 }
 
@@ -67,8 +68,7 @@ std::string shape_of(const RecordedNote& note) {
 bool contains_word(std::string_view text, std::string_view word) {
   const auto is_in_name = [&](size_t at) {
     const char c = at < text.size() ? text[at] : ' ';
-    return is_digit_char(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
-           c == '-';
+    return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-';
   };
   if (word.empty()) return false;
   for (size_t at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1))

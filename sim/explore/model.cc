@@ -1,7 +1,6 @@
 #include "sim/explore/model.h"
 
-#include <charconv>
-
+#include "base/text/numbers.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {
@@ -24,8 +23,7 @@ void read_world(World& world, RunResult& result) {
 
 Result<TrialPtr> Model::from_token(std::string_view token) const {
   uint64_t seed = 0;
-  const auto [end, error] = std::from_chars(token.data(), token.data() + token.size(), seed);
-  if (error != std::errc{} || end != token.data() + token.size())
+  if (!read_number_into(token, seed))
     return fail(Errc::kInvalid, fmt::format("\"{}\" is not a seed", token));
   return draw(seed, {});
 }

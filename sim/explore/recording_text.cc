@@ -2,19 +2,18 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <utility>
 
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail::sim {
 namespace {
 
 template <class Items, class Print>
 std::string json_list(const Items& items, Print print) {
-  std::string out;
-  for (const auto& item : items) (out += out.empty() ? "" : ",") += print(item);
-  return out;
+  return joined(items, ",", print);
 }
 
 std::string subject_json(const Subject& subject) {
@@ -84,8 +83,7 @@ class FieldReader {
   int64_t number() {
     const std::string digits = text();
     int64_t value = 0;
-    valid_ = valid_ &&
-             std::from_chars(digits.data(), digits.data() + digits.size(), value).ec == std::errc();
+    valid_ = valid_ && read_number_into(digits, value);
     return value;
   }
   std::optional<Instant> time() {

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "base/text/strings.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -27,7 +29,7 @@ std::string names_from(World& world, std::span<const NodeId> machines, const Fau
                        size_t first) {
   std::string names;
   for (size_t i = first; i < fault.nodes.size(); ++i)
-    names += (names.empty() ? "" : ", ") + world.name(machines[fault.nodes[i]]);
+    append_item(names, world.name(machines[fault.nodes[i]]));
   return names;
 }
 

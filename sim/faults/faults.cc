@@ -5,12 +5,13 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
 #include "base/check.h"
 #include "base/nearest_name.h"
+#include "base/text/numbers.h"
+#include "base/text/quantity.h"
 #include "runtime/note.h"
 
 namespace taffrail::sim {
@@ -66,11 +67,6 @@ const FaultSyntax& syntax_of(FaultKind kind) {
   return *row;
 }
 
-bool parse_number(std::string_view text, int64_t& into) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
-  return error == std::errc{} && end == text.data() + text.size();
-}
-
 std::string_view next_word(std::string_view& line) {
   while (!line.empty() && line.front() == ' ') line.remove_prefix(1);
   const std::string_view word = line.substr(0, line.find(' '));
@@ -82,7 +78,8 @@ bool parse_nodes(std::string_view text, std::vector<uint32_t>& nodes) {
   while (!text.empty()) {
     const size_t comma = text.find(',');
     int64_t number = 0;
-    if (!parse_number(text.substr(0, comma), number) || number < 1 || number > 10'000) return false;
+    if (!read_number_into(text.substr(0, comma), number) || number < 1 || number > 10'000)
+      return false;
     nodes.push_back(static_cast<uint32_t>(number - 1));
     text = comma == std::string_view::npos ? std::string_view{} : text.substr(comma + 1);
   }
@@ -94,7 +91,7 @@ Result<> parse_trigger(std::string_view text, Trigger& trigger) {
   trigger.note = text.substr(0, mark);
   int64_t count = 1;
   if (mark != std::string_view::npos &&
-      (!parse_number(text.substr(mark + 1), count) || count < 1 || count > UINT32_MAX))
+      (!read_number_into(text.substr(mark + 1), count) || count < 1 || count > UINT32_MAX))
     return fail(Errc::kInvalid, fmt::format("when={} needs a number from 1 after the #", text));
   trigger.count = static_cast<uint32_t>(count);
   for (const NoteKind* kind : NoteKind::all())
@@ -139,7 +136,7 @@ Result<> parse_word(std::string_view word, Fault& fault) {
   }
   const bool is_amount = key == "amount" || (key == "salt" && fault.kind == FaultKind::kReseed);
   const bool good = key == "nodes" ? parse_nodes(value, fault.nodes)
-                    : is_amount    ? parse_number(value, fault.amount)
+                    : is_amount    ? read_number_into(value, fault.amount)
                                    : parse_own_word(key, value, fault);
   if (good && equals < word.size()) return {};
   return fail(Errc::kInvalid,
@@ -149,7 +146,8 @@ Result<> parse_word(std::string_view word, Fault& fault) {
 Result<Fault> parse_line(const std::string_view line) {
   std::string_view rest = line;
   int64_t id = 0;
-  if (next_word(rest) != "fault" || !parse_number(next_word(rest), id) || id < 0 || id > UINT32_MAX)
+  if (next_word(rest) != "fault" || !read_number_into(next_word(rest), id) || id < 0 ||
+      id > UINT32_MAX)
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" does not begin with \"fault\" and a number", line));
   const std::string_view name = next_word(rest);
@@ -194,16 +192,8 @@ std::string print_time(Duration time) {
 }
 
 std::optional<Duration> parse_time(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"ns", 1}, {"us", 1'000}, {"ms", 1'000'000}, {"s", 1'000'000'000}};
-  for (const auto& [unit, factor] : kUnits) {
-    int64_t number = 0;
-    if (!text.ends_with(unit) || !parse_number(text.substr(0, text.size() - unit.size()), number))
-      continue;
-    Duration time;
-    if (!__builtin_mul_overflow(number, factor, &time.ns) && time.ns >= 0) return time;
-  }
-  return std::nullopt;
+  const Result<int64_t> ns = parse_quantity(text, BaseUnit::kNanoseconds);
+  return ns ? std::optional(Duration{*ns}) : std::nullopt;
 }
 
 std::string Fault::text() const {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "sim/faults/fault_notes.h"
 
 namespace taffrail::sim {
@@ -378,8 +379,7 @@ std::string Nemesis::summary() const {
   for (const FaultSyntax& row : fault_kinds()) {
     const uint64_t felt = took_effect(row.kind);
     if (felt == 0) continue;
-    if (!out.empty()) out += ", ";
-    out += fmt::format("{} {}", row.name, felt);
+    append_item(out, fmt::format("{} {}", row.name, felt));
   }
   return out;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/text/strings.h"
 #include "sim/kafka/simpler.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/compounds.h"
@@ -16,7 +17,7 @@ namespace {
 void add_details(RunReport& report) {
   std::string faults;
   for (const auto& [kind, count] : report.faults)
-    faults += fmt::format("{}{} {}", faults.empty() ? "" : ", ", kind, count);
+    append_item(faults, fmt::format("{} {}", kind, count));
   const auto number = [](uint64_t count) { return static_cast<int64_t>(count); };
   report.details = {
       {"elections", number(report.elections)},

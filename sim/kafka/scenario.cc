@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
 #include "base/ids.h"
 #include "base/nearest_name.h"
 #include "base/plant.h"
+#include "base/text/numbers.h"
 #include "crypto/release.h"
 #include "runtime/note.h"
 #include "sim/kafka/model.h"
@@ -43,13 +43,6 @@ constexpr char kCachingMark = 'w';
 constexpr char kQueuesMark = 'q';
 constexpr char kOperatorMark = 'a';
 constexpr char kStretchMark = 'x';
-
-std::optional<uint64_t> number(std::string_view text) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return value;
-}
 
 // The marks of the flags that make `s` of its seed's ordinary scenario, and its stretch.
 std::pair<std::string, int64_t> marks_of(const Scenario& s) {
@@ -254,9 +247,10 @@ std::string Scenario::replay_command() const {
 Result<Scenario> Scenario::from_token(std::string_view token) {
   std::string_view digits = token.starts_with(kToken) ? token.substr(kToken.size()) : token;
   const size_t mark = digits.find(kStretchMark);
-  const auto by = mark == std::string_view::npos ? 1 : number(digits.substr(mark + 1));
+  const auto by =
+      mark == std::string_view::npos ? 1 : parse_number<uint64_t>(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
-  const bool has_marks = !number(digits);
+  const bool has_marks = !parse_number<uint64_t>(digits);
   const bool operates = digits.ends_with(kOperatorMark);
   if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
@@ -275,7 +269,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
   const bool large = digits.ends_with(kLargeMark);
   const bool ordinary = digits.ends_with(kOrdinaryMark);
   if (grouped || large || ordinary) digits.remove_suffix(1);
-  const auto seed = number(digits);
+  const auto seed = parse_number<uint64_t>(digits);
   if (!seed || !by || *by < 1 || *by > kStretchMax)
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
@@ -423,7 +417,8 @@ Result<std::string> read_setting(std::string_view text, Scenario& s) {
 
 Result<std::string> read_expectation(std::string_view text, Scenario& s) {
   const size_t mark = text.rfind('>');
-  const auto above = mark == std::string_view::npos ? std::nullopt : number(text.substr(mark + 1));
+  const auto above =
+      mark == std::string_view::npos ? std::nullopt : parse_number<uint64_t>(text.substr(mark + 1));
   if (!above || mark == 0)
     return fail(Errc::kInvalid, "an expectation is written as in \"expect repairs>0\"");
   const std::string name(text.substr(0, mark));
@@ -462,7 +457,7 @@ Result<std::string> read_line(std::string_view line, Scenario& s,
     s.run = RunKind::kSurvivable;
     return "a run is survivable, any or liveness; survivable is used";
   }
-  const auto value = number(rest);
+  const auto value = parse_number<uint64_t>(rest);
   if (rest.empty()) return fail(Errc::kInvalid, "a number is missing");
   if (!value)
     return fail(Errc::kInvalid, fmt::format("\"{}\" is not a whole number from {} to {}", rest,

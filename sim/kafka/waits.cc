@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text/strings.h"
 #include "consensus/driver/driver.h"
 #include "coordinator/kinds.h"
 #include "group/service.h"
@@ -59,7 +60,7 @@ std::string replica_waits_for(const RaftGroup& group) {
   std::string behind;
   for (const RaftGroup::MemberView& member : group.members())
     if (member.voter && member.match < last)
-      behind += fmt::format("{}broker {}", behind.empty() ? "" : ", ", member.replica.node.value);
+      append_item(behind, fmt::format("broker {}", member.replica.node.value));
   return fmt::format("it leads in term {}, and entries {} to {} wait to be on the disk of {}{}",
                      raft.term().value, raft.commit().value + 1, last.value, behind, lagging);
 }

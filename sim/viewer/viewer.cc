@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text/strings.h"
 #include "sim/explore/recording_text.h"
 
 namespace taffrail::sim {
@@ -44,7 +45,7 @@ std::string page_of_run(const PageHead& head, const Recording& recording,
   std::string lines;
   for (std::string_view rest = head.scenario; !rest.empty();) {
     const size_t end = std::min(rest.find('\n'), rest.size());
-    lines += (lines.empty() ? "" : ",") + json_string(rest.substr(0, end));
+    append_item(lines, json_string(rest.substr(0, end)), ",");
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
   constexpr std::string_view kPlace = "@RUN@";

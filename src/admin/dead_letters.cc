@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <set>
 #include <span>
 
 #include "admin/inquiry.h"
 #include "admin/scan.h"
+#include "base/text/numbers.h"
 #include "client/producer/transactional_producer.h"
 #include "controller/commands.h"
 #include "queue/headers.h"
@@ -29,10 +29,8 @@ constexpr Duration kRedriveTimeout = 30_s;
 constexpr int64_t kClockDifferenceMs = 1000;
 
 std::optional<int64_t> natural_number(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  return number;
+  const std::optional<int64_t> number = parse_number(text);
+  return number >= 0 ? number : std::nullopt;
 }
 
 std::string progress_key(const DeadLetters& letters, const TopicId& topic, int32_t partition) {

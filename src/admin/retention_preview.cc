@@ -8,6 +8,7 @@
 
 #include "admin/survey.h"
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "client/admin/config_admin.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/image/rewinds.h"
@@ -41,7 +42,7 @@ class RecordTally {
 
   std::string text() {
     constexpr size_t kNamed = 5;
-    const std::string count = fmt::format("{} record{}", records_, records_ == 1 ? "" : "s");
+    const std::string count = count_of(records_, "record");
     if (topics_.size() == 1)
       return fmt::format("{} of topic {}", count, printable(topics_.front().second));
     std::ranges::sort(topics_);

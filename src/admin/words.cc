@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
 
 namespace taffrail::admin {
 
@@ -27,8 +28,7 @@ std::string partitions_text(const std::vector<client::TopicPartition>& partition
   std::string out;
   const std::string* topic = nullptr;
   for (const auto& at : partitions) {
-    if (topic == nullptr || *topic != at.topic)
-      out += fmt::format("{}{}", out.empty() ? "" : ", ", at.topic);
+    if (topic == nullptr || *topic != at.topic) append_item(out, fmt::to_string(at.topic));
     topic = &at.topic;
     out += fmt::format(" {}", at.partition);
   }

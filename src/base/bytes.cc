@@ -7,6 +7,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/text/numbers.h"
 
 namespace taffrail {
 
@@ -23,19 +24,13 @@ std::string to_hex(ByteView bytes) {
 
 std::string from_hex(std::string_view hex) {
   if (hex.size() % 2 != 0) return {};
-  const auto digit = [](char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-  };
+
   std::string out;
   out.reserve(hex.size() / 2);
   for (size_t i = 0; i < hex.size(); i += 2) {
-    const int high = digit(hex[i]);
-    const int low = digit(hex[i + 1]);
-    if (high < 0 || low < 0) return {};
-    out.push_back(static_cast<char>(high << 4 | low));
+    const std::optional<uint8_t> byte = parse_number<uint8_t>(hex.substr(i, 2), 16);
+    if (!byte) return {};
+    out.push_back(static_cast<char>(*byte));
   }
   return out;
 }

@@ -1,18 +1,15 @@
 #include "base/ip_address.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
+
+#include "base/text/numbers.h"
 
 namespace taffrail {
 namespace {
 
 std::optional<uint32_t> number(std::string_view text, int base, size_t digits_max) {
-  if (text.empty() || text.size() > digits_max) return std::nullopt;
-  uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  return text.size() <= digits_max ? parse_number<uint32_t>(text, base) : std::nullopt;
 }
 
 std::optional<std::array<uint8_t, 4>> parse_v4(std::string_view text) {

@@ -1,13 +1,15 @@
 #include "base/iso_duration.h"
 
-#include <charconv>
 #include <string>
+
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail {
 namespace {
 
 bool take_iso_letter(std::string_view& text, char upper) {
-  if (text.empty() || (text[0] != upper && text[0] != upper - 'A' + 'a')) return false;
+  if (text.empty() || upper_case(text[0]) != upper) return false;
   text.remove_prefix(1);
   return true;
 }
@@ -24,8 +26,7 @@ int64_t take_iso_part(std::string_view& text, char unit, int64_t unit_ms) {
   std::string_view rest = text;
   const std::string_view digits = take_iso_digits(rest);
   int32_t count = 0;
-  if (std::from_chars(digits.data(), digits.data() + digits.size(), count).ec != std::errc{})
-    return 0;
+  if (!read_number_into(digits, count)) return 0;
   std::string fraction;
   if (unit == 'S' && (rest.starts_with('.') || rest.starts_with(','))) {
     rest.remove_prefix(1);

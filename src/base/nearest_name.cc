@@ -4,6 +4,8 @@
 #include <array>
 #include <cstdint>
 
+#include "base/text/strings.h"
+
 namespace taffrail {
 namespace {
 
@@ -27,20 +29,14 @@ size_t slips(std::string_view a, std::string_view b) {
   return rows[a.size() % 3][b.size()];
 }
 
-std::string folded_case(std::string text) {
-  for (char& c : text)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return text;
-}
-
 }  // namespace
 
 std::string nearest_name(std::string_view word, const std::vector<std::string>& known) {
-  const std::string typed = folded_case(std::string(word));
+  const std::string typed = lower_case(std::string(word));
   std::string best;
   size_t fewest = SIZE_MAX;
   for (const std::string& candidate : known) {
-    const std::string name = folded_case(candidate);
+    const std::string name = lower_case(candidate);
     size_t distance = slips(typed, name);
     // One is a prefix of the other: "desc" for "describe", "topics" for "topic".
     if (typed.size() >= 3 && name.size() >= 3 &&

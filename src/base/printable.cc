@@ -2,23 +2,16 @@
 
 #include <fmt/core.h>
 
+#include "base/text/utf8.h"
+
 namespace taffrail {
 
 std::optional<uint32_t> take_character(std::string_view& text) {
-  constexpr uint32_t kLeast[] = {0, 0, 0x80, 0x800, 0x10000};  // By the number of bytes.
-  const auto lead = static_cast<uint8_t>(text.front());
-  const size_t size = lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-  bool whole = lead < 0x80 || (size > 1 && lead < 0xf8 && size <= text.size());
-  uint32_t character = size == 1 ? lead : lead & (0x7fu >> size);
-  for (size_t i = 1; whole && i < size; ++i) {
-    const auto byte = static_cast<uint8_t>(text[i]);
-    whole = (byte & 0xc0) == 0x80;
-    character = character << 6 | (byte & 0x3fu);
-  }
-  const bool is_surrogate = character >= 0xd800 && character <= 0xdfff;
-  whole = whole && character >= kLeast[size] && character <= 0x10ffff && !is_surrogate;
-  text.remove_prefix(whole ? size : 1);
-  return whole ? std::optional(character) : std::nullopt;
+  const size_t size = character_size(text);
+  uint32_t character = static_cast<uint8_t>(text[0]) & (0xffu >> size);
+  for (size_t i = 1; i < size; ++i) character = character << 6 | (text[i] & 0x3f);
+  text.remove_prefix(size == 0 ? 1 : size);
+  return size == 0 ? std::nullopt : std::optional(character);
 }
 
 bool drives_a_terminal(uint32_t c) {

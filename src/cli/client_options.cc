@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
 #include "cli/kafka/client_properties.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -24,7 +25,7 @@ Result<client::ClusterOptions> cluster_options(Task& task, Session& session,
   for (std::string& address : addresses)
     if (const size_t scheme = address.find("://"); scheme != std::string::npos)
       address.erase(0, scheme + 3);
-  options.bootstrap = TRY(parse_endpoints(joined_by(addresses, ",")));
+  options.bootstrap = TRY(parse_endpoints(joined(addresses, ",")));
   options.connection.security = TRY(client_security(task, session, settings.security));
   options.on_unreachable = [&session, wait = settings.api_timeout](Task& t, const Error& why) {
     (void)session.out.note(
@@ -45,9 +46,9 @@ Result<client::ClusterOptions> cluster_options_of_file(Task& task, Session& sess
     if (acts_on_security(properties, name))
       settings.security[name] = value;
     else if (name == "bootstrap.servers" || name == "metadata.broker.list")
-      settings.bootstrap = java_trimmed(value);
+      settings.bootstrap = trimmed(value);
     else if (name == "client.id")
-      settings.cluster.connection.client_id = java_trimmed(value);
+      settings.cluster.connection.client_id = trimmed(value);
     else if (!is_for_registry(name))
       settings.without_effect.push_back(name);
   }
@@ -59,7 +60,7 @@ Result<client::ClusterOptions> cluster_options_of_file(Task& task, Session& sess
   if (!settings.without_effect.empty())
     TRY(session.out.note(task,
                          printable(fmt::format("{}: these properties have no effect here: {}", path,
-                                               joined_by(settings.without_effect, ", ")))));
+                                               joined(settings.without_effect, ", ")))));
   return options;
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/text/strings.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -65,9 +67,8 @@ std::string bash(const CommandWords& root) {
   walk(root, "", [&](const std::string& path, const CommandWords& at) {
     std::string commands;
     std::string flags;
-    for (const CommandWords& sub : at.commands)
-      commands += (commands.empty() ? "" : " ") + sub.name;
-    for (const auto& flag : flags_for(root, at)) flags += (flags.empty() ? "" : " ") + flag.word;
+    for (const CommandWords& sub : at.commands) append_item(commands, sub.name, " ");
+    for (const auto& flag : flags_for(root, at)) append_item(flags, flag.word, " ");
     for (const auto& flag : at.flags)
       if (flag.takes_value)
         values += fmt::format("    {}) words={} ;;\n", behind(root, at, path, flag),

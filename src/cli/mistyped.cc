@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/nearest_name.h"
+#include "base/text/strings.h"
 #include "cli/completion.h"
 #include "cli/words.h"
 
@@ -61,7 +63,7 @@ std::string mistyped_word(const CommandWords& root, const std::vector<std::strin
         known.push_back(sub.name);
         known.insert(known.end(), sub.aliases.begin(), sub.aliases.end());
       }
-      const std::string near = nearest_word(word, known);
+      const std::string near = nearest_name(word, known);
       return fmt::format("there is no `{} {}`{}", typed, word,
                          near.empty() ? "" : fmt::format("; did you mean `{} {}`?", typed, near));
     }
@@ -70,8 +72,7 @@ std::string mistyped_word(const CommandWords& root, const std::vector<std::strin
   }
   const CommandWords& last = *path.back();
   if (last.commands.empty()) return "";
-  std::string names;
-  for (const CommandWords& sub : last.commands) names += (names.empty() ? "" : ", ") + sub.name;
+  const std::string names = joined(last.commands, ", ", &CommandWords::name);
   return fmt::format("`{}` needs one of these subcommands: {}", typed, names);
 }
 

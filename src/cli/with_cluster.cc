@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 
 namespace taffrail::cli {
@@ -14,15 +15,13 @@ Result<ExitCode> list_names(Task& task, Session& session, const Table& table) {
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
   std::vector<Endpoint> all;
   while (!text.empty()) {
     // `up --ready-file` writes an address on each line.
     const size_t comma = std::min(text.find_first_of(",\n"), text.size());
     std::string_view one = text.substr(0, comma);
     text.remove_prefix(std::min(comma + 1, text.size()));
-    one.remove_prefix(std::min(one.find_first_not_of(kBlanks), one.size()));
-    one = one.substr(0, one.find_last_not_of(kBlanks) + 1);
+    one = trimmed(one);
     if (one.empty()) continue;
     const size_t scheme = one.find("://");
     if (scheme != std::string_view::npos)

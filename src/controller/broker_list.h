@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/text/strings.h"
 
 namespace taffrail {
 
 /// "1, 3", or "none".
 inline std::string list_of(const std::vector<BrokerId>& brokers) {
-  std::string out;
-  for (const BrokerId id : brokers) out += (out.empty() ? "" : ", ") + std::to_string(id.value);
+  const std::string out = joined(brokers, ", ", &BrokerId::value);
   return out.empty() ? "none" : out;
 }
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "crypto/library.h"
 #include "crypto/x509.h"
 
@@ -14,10 +15,7 @@ namespace {
 
 bool is_host_name(std::string_view host) {
   if (host.starts_with("*.")) host.remove_prefix(2);
-  return !host.empty() && std::ranges::all_of(host, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_';
-  });
+  return !host.empty() && is_alphanumeric(host, "-._");
 }
 
 Result<> add_hosts(X509& certificate, const std::vector<std::string>& hosts) {

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "crypto/library.h"
 
 namespace taffrail::crypto {
@@ -144,7 +145,7 @@ Result<std::string> java_name(const X509_NAME* name) {
       parts.push_back(attribute);
   }
   std::string out;
-  for (auto it = parts.rbegin(); it != parts.rend(); ++it) out += (out.empty() ? "" : ",") + *it;
+  for (auto it = parts.rbegin(); it != parts.rend(); ++it) append_item(out, *it, ",");
   return out;
 }
 

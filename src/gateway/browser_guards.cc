@@ -5,23 +5,16 @@
 #include <algorithm>
 
 #include "base/ip_address.h"
+#include "base/text/strings.h"
 #include "runtime/log.h"
 
 namespace taffrail::gateway {
 namespace {
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lower;
-}
-
 // The name or the address of "name", "name:port" or "[address]:port". Nothing if it is invalid.
 std::optional<std::string_view> name_in_host(std::string_view host) {
   if (const size_t colon = host.rfind(':'); colon != host.npos && !host.ends_with(']')) {
-    if (!std::ranges::all_of(host.substr(colon + 1), [](char c) { return c >= '0' && c <= '9'; }))
-      return std::nullopt;
+    if (!std::ranges::all_of(host.substr(colon + 1), is_digit)) return std::nullopt;
     host = host.substr(0, colon);
   }
   if (host.starts_with('[') && host.ends_with(']')) {
@@ -42,7 +35,7 @@ registry::Outcome<> check_host(std::string_view host, std::span<const std::strin
     return registry::refuse(400, fmt::format("The header Host is invalid: {}", escaped(host)));
   if (!name->contains('.') || parse_ip(*name)) return {};
   for (const std::string& listed : hosts)
-    if (listed == "*" || http::same_word(listed, *name)) return {};
+    if (listed == "*" || equal_ignoring_case(listed, *name)) return {};
   return registry::refuse(403, fmt::format("This gateway does not answer to the name \"{}\". Add "
                                            "the name to its setting gateway.hosts.",
                                            escaped(*name)));
@@ -50,15 +43,15 @@ registry::Outcome<> check_host(std::string_view host, std::span<const std::strin
 
 // A proxy may end TLS, so an https origin is accepted on a plain connection.
 bool is_own_origin(std::string_view origin, const std::string& host, bool is_tls) {
-  return http::same_word(origin, "https://" + host) ||
-         (!is_tls && http::same_word(origin, "http://" + host));
+  return equal_ignoring_case(origin, "https://" + host) ||
+         (!is_tls && equal_ignoring_case(origin, "http://" + host));
 }
 
 }  // namespace
 
 registry::Outcome<> check_site(const http::Request& request, std::span<const std::string> hosts,
                                bool is_page) {
-  const std::string host = in_lower_case(request.header("host").value_or(""));
+  const std::string host = lower_case(request.header("host").value_or(""));
   TRY(check_host(host, hosts));
   if (is_page && request.method == "GET" && request.header("sec-fetch-dest") == "document")
     return {};

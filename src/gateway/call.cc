@@ -4,18 +4,20 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/check.h"
 #include "base/nearest_name.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "gateway/media_types.h"
 
 namespace taffrail::gateway {
 namespace {
 
 std::optional<bool> boolean_in_query(std::string_view text) {
-  if (http::same_word(text, "true")) return true;
-  if (http::same_word(text, "false")) return false;
+  if (equal_ignoring_case(text, "true")) return true;
+  if (equal_ignoring_case(text, "false")) return false;
   return std::nullopt;
 }
 
@@ -135,7 +137,7 @@ Outcome<> check_parameter(const Call::Texts& earlier, std::string_view name, std
   };
   if (field == nullptr) return wrong("is not known; " + hint_at_fields(name, fields));
   if (field->presence == Field::kNoEffect) return {};
-  if (field->kind == Field::kInteger && !whole_number(value))
+  if (field->kind == Field::kInteger && !parse_number(value))
     return wrong(fmt::format("must be an integer, but is \"{}\".", escaped(value)));
   if (field->kind == Field::kBoolean && !boolean_in_query(value))
     return wrong(fmt::format("must be true or false, but is \"{}\".", escaped(value)));
@@ -161,7 +163,7 @@ std::optional<std::string> Call::text(std::string_view name) const {
 
 std::optional<int64_t> Call::integer(std::string_view name) const {
   const std::string* value = first_named(query, name);
-  return value == nullptr ? std::nullopt : whole_number(*value);
+  return value == nullptr ? std::nullopt : parse_number(*value);
 }
 
 std::optional<bool> Call::boolean(std::string_view name) const {
@@ -214,24 +216,16 @@ Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> 
   return texts;
 }
 
-std::optional<int64_t> whole_number(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 std::optional<std::string> percent_decoded(std::string_view text) {
   std::string out;
   for (size_t at = text.find('%'); at != text.npos; at = text.find('%')) {
     uint8_t byte = 0;
-    const char* digits = text.data() + at + 1;
-    if (text.size() < at + 3 || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
+    if (text.size() < at + 3 || !read_number_into(text.substr(at + 1, 2), byte, 16))
       return std::nullopt;
     out.append(text.substr(0, at)).push_back(static_cast<char>(byte));
     text.remove_prefix(at + 3);
   }
-  if (!json::is_utf8(out.append(text))) return std::nullopt;
+  if (!is_utf8(out.append(text))) return std::nullopt;
   return out;
 }
 

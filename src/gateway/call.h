@@ -76,8 +76,6 @@ Outcome<> check_fields(json::Value& value, std::span<const Field> fields, Dialec
 /// refused, unless it is a text in one of Confluent's dialects. Errors: 400.
 Outcome<Call::Texts> parse_query(std::string_view query, std::span<const Field> fields,
                                  Dialect dialect);
-/// Nothing unless all of `text` is an integer.
-std::optional<int64_t> whole_number(std::string_view text);
 /// Nothing if a "%" is not followed by two hexadecimal digits, or if the result is not UTF-8.
 std::optional<std::string> percent_decoded(std::string_view text);
 /// The response that reports `refusal`: {"error_code": 40401, "message": "..."}.

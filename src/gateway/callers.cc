@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/base64.h"
+#include "base/text/strings.h"
 #include "client/security.h"
 #include "crypto/digest.h"
 #include "runtime/entropy.h"
@@ -78,9 +79,9 @@ Outcome<Callers::Credentials> Callers::credentials_of(std::string_view authoriza
   const std::string_view scheme = authorization.substr(0, authorization.find(' '));
   const std::string_view value = authorization.substr(
       std::min(authorization.find_first_not_of(' ', scheme.size()), authorization.size()));
-  if (takes_tokens() && http::same_word(scheme, "bearer") && !value.empty())
+  if (takes_tokens() && equal_ignoring_case(scheme, "bearer") && !value.empty())
     return Credentials{.is_token = true, .secret = std::string(value)};
-  if (takes_passwords() && http::same_word(scheme, "basic")) {
+  if (takes_passwords() && equal_ignoring_case(scheme, "basic")) {
     const std::string both = from_base64(value).value_or("");
     const size_t colon = both.find(':');
     // PLAIN separates its fields by zeros.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "runtime/log.h"
 
 namespace taffrail::gateway {
@@ -24,15 +25,10 @@ constexpr std::string_view kProxyV2MediaTypes[] = {"application/vnd.kafka.v2+jso
                                                    "application/vnd.kafka+json",
                                                    kPlainJsonType};
 
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 std::string_view take_until(std::string_view& text, char separator) {
   const std::string_view taken = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(taken.size() + 1, text.size()));
-  return without_blanks(taken);
+  return trimmed(taken);
 }
 
 // The value of `name` among "a=1; b=2".
@@ -40,7 +36,7 @@ std::optional<std::string_view> media_parameter(std::string_view parameters,
                                                 std::string_view name) {
   while (!parameters.empty()) {
     std::string_view value = take_until(parameters, ';');
-    if (!http::same_word(take_until(value, '='), name)) continue;
+    if (!equal_ignoring_case(take_until(value, '='), name)) continue;
     const bool is_quoted = value.size() >= 2 && value.starts_with('"') && value.ends_with('"');
     return is_quoted ? value.substr(1, value.size() - 2) : value;
   }
@@ -62,8 +58,8 @@ std::optional<std::string_view> accepted_among(const http::Request& request,
       const std::string_view weight = media_parameter(parameters, "q").value_or("1");
       if (weight.find_first_not_of("0.") == weight.npos) continue;
       for (const std::string_view type : offered)
-        if (http::same_word(range, type)) return type;
-      takes_any = takes_any || range == "*/*" || http::same_word(range, "application/*");
+        if (equal_ignoring_case(range, type)) return type;
+      takes_any = takes_any || range == "*/*" || equal_ignoring_case(range, "application/*");
     }
   }
   if (has_ranges && !takes_any) return std::nullopt;
@@ -86,7 +82,7 @@ std::span<const std::string_view> body_types(Dialect dialect) {
 
 Outcome<> check_content_type(const http::Request& request, Dialect dialect) {
   if (const auto coding = request.header("content-encoding");
-      coding && !http::same_word(*coding, "identity"))
+      coding && !equal_ignoring_case(*coding, "identity"))
     return refuse(415, fmt::format("The Content-Encoding \"{}\" is not supported; send the body "
                                    "uncompressed.",
                                    escaped(*coding)));
@@ -94,7 +90,7 @@ Outcome<> check_content_type(const http::Request& request, Dialect dialect) {
   const std::string_view type = take_until(parameters, ';');
   // A client that names another character set may still send ASCII. The parser refuses the rest.
   for (const std::string_view known : body_types(dialect))
-    if (http::same_word(type, known)) return {};
+    if (equal_ignoring_case(type, known)) return {};
   const bool has_records = dialect == Dialect::kProxyV2 && request.path.starts_with("/topics/");
   return refuse(
       415, fmt::format("{}. Send the header \"Content-Type: {}\".",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text/strings.h"
 #include "gateway/media_types.h"
 #include "gateway/router.h"
 
@@ -136,8 +137,7 @@ constexpr std::string_view kOpenApiFrame = R"({
 std::string openapi_document(std::span<const Route> table) {
   std::map<std::string_view, json::Object> operations;
   for (const Route& route : table) {
-    std::string method(route.method);
-    for (char& c : method) c = static_cast<char>(c - 'A' + 'a');
+    std::string method = lower_case(route.method);
     operations[route.path].emplace_back(std::move(method), openapi_operation(route));
   }
   json::Object paths;

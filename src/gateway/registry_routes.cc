@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "gateway/call.h"
 #include "registry/decisions.h"
 #include "registry/rights.h"
@@ -29,8 +31,8 @@ registry::Access access(const Call& call) { return access_of(call.caller, call.d
 
 Outcome<int32_t> version_in_path(const Call& call) {
   const std::string& text = call.part("version");
-  if (http::same_word(text, "latest")) return registry::kLatest;
-  const int64_t number = whole_number(text).value_or(0);
+  if (equal_ignoring_case(text, "latest")) return registry::kLatest;
+  const int64_t number = parse_number(text).value_or(0);
   if ((number > 0 && number <= INT32_MAX) || number == registry::kLatest)
     return static_cast<int32_t>(number);
   return refuse(rest::kInvalidVersion,
@@ -40,7 +42,7 @@ Outcome<int32_t> version_in_path(const Call& call) {
 }
 
 Outcome<int32_t> id_in_path(const Call& call) {
-  const std::optional<int64_t> id = whole_number(call.part("id"));
+  const std::optional<int64_t> id = parse_number(call.part("id"));
   if (id && std::in_range<int32_t>(*id)) return static_cast<int32_t>(*id);
   return refuse(rest::kSchemaNotFound,
                 fmt::format("Schema {} not found", escaped(call.part("id"))));

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
+
 namespace taffrail::gateway {
 namespace {
 
@@ -51,7 +53,7 @@ Outcome<Router::Match> Router::find(std::string_view method, std::string_view pa
     const Route& route = *row.route;
     if (route.method != method && (method != "HEAD" || !serves_head(route))) {
       if (match.allow.contains(route.method)) continue;
-      match.allow.append(match.allow.empty() ? "" : ", ").append(route.method);
+      append_item(match.allow, route.method);
       if (serves_head(route)) match.allow += ", HEAD";
       continue;
     }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "group/consumer/protocol.h"
 
 namespace taffrail::group {
@@ -32,11 +33,7 @@ const NoteKind kNoteDeleteOffsets("offset.delete");
 /// The words as a list, cut short if it is long; "nothing" if there are none.
 std::string listed(const std::vector<std::string>& words) {
   constexpr size_t kListedMax = 16;
-  std::string text = words.empty() ? "nothing" : "";
-  for (size_t i = 0; i < std::min(words.size(), kListedMax); ++i)
-    text += (i == 0 ? "" : ", ") + words[i];
-  if (words.size() > kListedMax) text += fmt::format(" and {} more", words.size() - kListedMax);
-  return text;
+  return words.empty() ? "nothing" : joined_up_to(kListedMax, words);
 }
 
 std::string text_of(const TopicPartition& at) {

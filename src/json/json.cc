@@ -1,24 +1,10 @@
 #include "json/json.h"
 
-#include <charconv>
+#include "base/text/numbers.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::json {
 namespace {
-
-/// The size of the character of several bytes that `text` begins with; 0 if it is malformed.
-size_t size_of_character(std::string_view text) {
-  const auto at = [&](size_t i) { return i < text.size() ? static_cast<uint8_t>(text[i]) : 0; };
-  const int first = at(0);
-  if (first < 0xc2 || first > 0xf4) return 0;
-  const size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  // The second byte rules out overlong forms, surrogates, and what lies beyond U+10FFFF.
-  const int low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-  const int high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-  if (at(1) < low || at(1) > high) return 0;
-  for (size_t i = 2; i < size; ++i)
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  return size;
-}
 
 /// Collects small pieces on the stack, because each append to a string is a call.
 class Writer {
@@ -65,7 +51,7 @@ void write_quoted(Writer& out, std::string_view text) {
       ++i;
       continue;
     }
-    const size_t plain = byte >= 0x80 ? size_of_character(text.substr(i)) : 0;
+    const size_t plain = byte >= 0x80 ? character_size(text.substr(i)) : 0;
     if (plain > 0) {
       i += plain;
       continue;
@@ -126,22 +112,8 @@ void write_string(std::string& out, std::string_view text) {
   writer.flush();
 }
 
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const size_t size = static_cast<uint8_t>(text[0]) < 0x80 ? 1 : size_of_character(text);
-    if (size == 0) return false;
-    text.remove_prefix(size);
-  }
-  return true;
-}
-
 std::optional<int64_t> Value::integer() const {
-  if (number() == nullptr) return std::nullopt;
-  const std::string& digits = number()->text;
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  return value;
+  return number() != nullptr ? parse_number(number()->text) : std::nullopt;
 }
 
 const Value* Value::find(std::string_view name) const {

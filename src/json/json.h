@@ -89,6 +89,5 @@ Result<Value> parse(std::string_view text, const Limits& limits = {});
 
 /// Appends `text` as a JSON string, as Value::write() does.
 void write_string(std::string& out, std::string_view text);
-bool is_utf8(std::string_view text);
 
 }  // namespace taffrail::json

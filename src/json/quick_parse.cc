@@ -1,17 +1,12 @@
 #include "json/quick_parse.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text/numbers.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::json {
 namespace {
-
-void append_code_point(std::string& out, uint32_t code) {
-  const int following = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  constexpr uint32_t kFirst[] = {0, 0xc0, 0xe0, 0xf0};
-  out += static_cast<char>(kFirst[following] | code >> 6 * following);
-  for (int i = following - 1; i >= 0; --i) out += static_cast<char>(0x80 | (code >> 6 * i & 0x3f));
-}
 
 // It does not recurse, and builds each value in its final place.
 class QuickParser {
@@ -153,13 +148,12 @@ class QuickParser {
       if (!take('\\') || !read_code_unit(low) || (low & 0xfc00) != 0xdc00) return false;
       code = 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff));
     }
-    append_code_point(out, code);
+    append_utf8(out, code);
     return true;
   }
 
   bool read_code_unit(uint32_t& unit) {
-    if (!take('u') || end_ - at_ < 4 || std::from_chars(at_, at_ + 4, unit, 16).ptr != at_ + 4)
-      return false;
+    if (!take('u') || end_ - at_ < 4 || !read_number_into({at_, 4}, unit, 16)) return false;
     at_ += 4;
     return true;
   }

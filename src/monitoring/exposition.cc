@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "base/text/utf8.h"
+
 namespace taffrail::http {
 namespace {
 
@@ -13,22 +15,6 @@ std::string seconds_of(Duration time) {
   return text;
 }
 
-// The bytes of the character that `text` begins with; 0 if that is not UTF-8 (RFC 3629).
-size_t character_length(std::string_view text) {
-  const auto byte = [&](size_t i) { return i < text.size() ? static_cast<uint8_t>(text[i]) : 0; };
-  const int first = byte(0);
-  if (first < 0x80) return 1;
-  if (first < 0xc2 || first > 0xf4) return 0;
-  // The second byte rules out overlong forms, surrogates, and what lies beyond U+10FFFF.
-  const int least = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-  const int most = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-  if (byte(1) < least || byte(1) > most) return 0;
-  const size_t length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  for (size_t i = 2; i < length; ++i)
-    if ((byte(i) & 0xc0) != 0x80) return 0;
-  return length;
-}
-
 // Prometheus refuses a whole page for one byte that is not UTF-8. Such a byte becomes U+FFFD and
 // two hexadecimal digits. So do the bytes of U+FFFD itself, so that no two values become the same.
 void add_label(std::string& text, std::string_view name, std::string_view value) {
@@ -36,7 +22,7 @@ void add_label(std::string& text, std::string_view name, std::string_view value)
   if (text.back() != '{') text += ',';
   text.append(name).append("=\"");
   while (!value.empty()) {
-    const size_t length = value.starts_with(kReplacement) ? 0 : character_length(value);
+    const size_t length = value.starts_with(kReplacement) ? 0 : character_size(value);
     const char c = value.front();
     if (length == 0)
       text += fmt::format("{}{:02X}", kReplacement, static_cast<uint8_t>(c));

@@ -5,6 +5,7 @@
 #include "api/access/access.h"
 #include "api/access/login.h"
 #include "base/base64.h"
+#include "base/text/strings.h"
 #include "monitoring/broker_facts.h"
 #include "security/credentials.h"
 #include "security/exposure.h"
@@ -29,8 +30,10 @@ Result<security::Identity> log_in(Task& task, BrokerContext& broker, const Reque
   std::string_view value = request.authorization;
   const std::string_view scheme = value.substr(0, value.find(' '));
   value.remove_prefix(std::min(value.find_first_not_of(' ', scheme.size()), value.size()));
-  if (same_word(scheme, "bearer")) return check_bearer(task, broker, request.peer.host, value);
-  const std::string both = same_word(scheme, "basic") ? from_base64(value).value_or("") : "";
+  if (equal_ignoring_case(scheme, "bearer"))
+    return check_bearer(task, broker, request.peer.host, value);
+  const std::string both =
+      equal_ignoring_case(scheme, "basic") ? from_base64(value).value_or("") : "";
   const size_t colon = both.find(':');
   if (colon == both.npos) return fail(Errc::kRefused);
   return check_password(task, broker, request.peer.host, both.substr(0, colon),

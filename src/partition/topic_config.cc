@@ -4,11 +4,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 
 #include "base/check.h"
 #include "base/conditional_append.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail {
 namespace {
@@ -159,41 +160,12 @@ constexpr std::array kKeys = {
 };
 static_assert(std::ranges::is_sorted(kKeys, {}, &TopicConfigKey::name));
 
-constexpr std::string_view kBlanks = " \t\r\n\f\v";
-
-// Kafka trims every value before it parses it.
-std::string_view trimmed(std::string_view text) {
-  const size_t begin = text.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1);
-}
-
-bool equal_ignoring_case(std::string_view text, std::string_view lower) {
-  return std::ranges::equal(text, lower, [](char a, char b) {
-    return (a >= 'A' && a <= 'Z' ? static_cast<char>(a - 'A' + 'a') : a) == b;
-  });
-}
-
-// Java's parseLong takes a leading plus; from_chars does not.
-std::string_view without_plus(std::string_view text) {
-  if (text.size() > 1 && text[0] == '+' && text[1] != '-') text.remove_prefix(1);
-  return text;
-}
-
 std::optional<int64_t> parse_long(std::string_view value) {
-  const std::string_view text = without_plus(trimmed(value));
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return parse_java_number(trimmed(value));
 }
 
 std::optional<double> parse_double(std::string_view value) {
-  const std::string_view text = without_plus(trimmed(value));
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return parse_java_number<double>(trimmed(value));
 }
 
 // The value comes from a client, so it is shown truncated and on one line.
@@ -291,10 +263,7 @@ std::string_view config_type_name(ConfigType type) {
 
 std::string TopicConfigKey::range() const {
   if (!choices.empty()) {
-    std::string out;
-    for (const std::string_view choice : config_list(choices))
-      out += fmt::format("{}{}", out.empty() ? "" : ", ", choice);
-    return out;
+    return joined(config_list(choices));
   }
   return range_text(min, max);
 }
@@ -318,15 +287,10 @@ bool is_retired_topic_config(std::string_view name) {
 }
 
 std::vector<std::string_view> config_list(std::string_view value) {
-  std::vector<std::string_view> out;
-  std::string_view rest = trimmed(value);
-  if (rest.empty()) return out;
-  for (;;) {
-    const size_t comma = rest.find(',');
-    out.push_back(trimmed(rest.substr(0, comma)));
-    if (comma == std::string_view::npos) return out;
-    rest.remove_prefix(comma + 1);
-  }
+  if (trimmed(value).empty()) return {};
+  std::vector<std::string_view> elements = split_at(value, ",");
+  for (std::string_view& element : elements) element = trimmed(element);
+  return elements;
 }
 
 int64_t config_number(std::string_view value) { return parse_long(value).value_or(0); }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/utf8.h"
 #include "pipe/errors.h"
 
 namespace taffrail::pipe {
@@ -22,12 +23,7 @@ size_t payload_bytes(const client::Record& record) {
 }
 
 // A reason may quote the record, and must not make it too large for the topic for errors.
-std::string shortened_reason(std::string_view reason) {
-  if (reason.size() <= kReasonBytesMax) return std::string(reason);
-  size_t size = kReasonBytesMax;
-  while (size > 0 && (reason[size] & 0xc0) == 0x80) --size;  // Keeps characters whole.
-  return std::string(reason.substr(0, size)) + "...";
-}
+std::string shortened_reason(std::string_view reason) { return shortened(reason, kReasonBytesMax); }
 
 }  // namespace
 

@@ -1,9 +1,10 @@
 #include "posix/instances.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
+
+#include "base/text/numbers.h"
 
 namespace taffrail::posix {
 
@@ -15,8 +16,7 @@ std::vector<Instance> find_instances(const std::string& program) {
        it.increment(failed)) {
     Instance one;
     const std::string name = it->path().filename().string();
-    if (std::from_chars(name.data(), name.data() + name.size(), one.pid).ec != std::errc())
-      continue;
+    if (!read_number_into(name, one.pid)) continue;
     std::error_code hidden;
     const std::string runs = fs::read_symlink(it->path() / "exe", hidden).string();
     if (hidden || (runs != program && runs != program + " (deleted)")) continue;

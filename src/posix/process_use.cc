@@ -4,9 +4,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <string_view>
 
+#include "base/text/numbers.h"
 #include "posix/fd.h"
 
 namespace taffrail::posix {
@@ -19,8 +19,7 @@ ByteCount resident_bytes() {
   if (size <= 0) return 0;
   const std::string_view line(text, static_cast<size_t>(size));
   const size_t second = line.find(' ') + 1;
-  ByteCount pages = 0;
-  std::from_chars(line.data() + second, line.data() + line.size(), pages);
+  const ByteCount pages = leading_number<ByteCount>(line.substr(second)).value_or(0);
   return pages * static_cast<ByteCount>(sysconf(_SC_PAGESIZE));
 }
 

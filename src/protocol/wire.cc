@@ -6,6 +6,8 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::protocol {
 
@@ -248,32 +250,6 @@ Error Input::error() const {
 
 // Printer.
 
-namespace {
-
-// Length of the UTF-8 sequence at the start of `s`, 0 if there is none.
-size_t utf8_sequence(std::string_view s) {
-  const auto at = [&](size_t i) { return static_cast<uint8_t>(s[i]); };
-  const uint8_t lead = at(0);
-  const size_t size = lead < 0x80                   ? 1
-                      : lead >= 0xc2 && lead < 0xe0 ? 2
-                      : lead >= 0xe0 && lead < 0xf0 ? 3
-                      : lead >= 0xf0 && lead < 0xf5 ? 4
-                                                    : 0;
-  if (size == 0 || s.size() < size) return 0;
-  for (size_t i = 1; i < size; ++i) {
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  }
-  if (size == 1) return 1;
-  // Over-long forms, surrogates, and what lies past the last code point.
-  const uint8_t second = at(1);
-  if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second >= 0xa0) ||
-      (lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second >= 0x90))
-    return 0;
-  return size;
-}
-
-}  // namespace
-
 void Printer::comma() {
   if (!first_) out_ += ',';
   first_ = false;
@@ -296,7 +272,7 @@ void Printer::add_name(std::string& to, std::string_view snake) {
       raise = true;
       continue;
     }
-    to += raise && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    to += raise ? upper_case(c) : c;
     raise = false;
   }
 }
@@ -315,7 +291,7 @@ void Printer::number(double v) { out_ += fmt::format("{}", v); }
 void Printer::text(std::string_view v) {
   out_ += '"';
   while (!v.empty()) {
-    const size_t size = utf8_sequence(v);
+    const size_t size = character_size(v);
     const char c = v[0];
     if (size == 0) {
       out_ += "\xef\xbf\xbd";  // U+FFFD: strings are a client's bytes and may be anything.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/nearest_name.h"
+#include "base/text/strings.h"
 
 namespace taffrail::query {
 namespace {
@@ -30,7 +31,7 @@ std::set<std::string> common_tables(const Tokens& tokens) {
   for (size_t i = 0; i < tokens.size(); ++i) {
     if (!tokens[i].is("as") || !tokens[i + 1].is_any({"(", "not", "materialized"})) continue;
     const size_t name = (tokens[i - 1].is(")") ? tokens.partner(i - 1) : i) - 1;
-    names.insert(folded(tokens[name].unquoted()));
+    names.insert(lower_case(tokens[name].unquoted()));
   }
   return names;
 }
@@ -47,7 +48,7 @@ class TableFinder {
       if (token.kind != Token::kTable) continue;
       if (tokens_[i + 1].is("(")) {
         TRY(add_function(i));
-      } else if (!common.contains(folded(token.unquoted()))) {
+      } else if (!common.contains(lower_case(token.unquoted()))) {
         catalog_.references.push_back(i);
         catalog_.edits.push_back({token.at, token.end(), quoted_name(TRY(table_for(token)))});
       }
@@ -55,7 +56,7 @@ class TableFinder {
     for (size_t i = 0; i < tokens_.size(); ++i) {
       if (!tokens_[i].is_name() || !tokens_[i + 1].is(".")) continue;
       const auto known = tables_.find(tokens_[i].unquoted());
-      if (known != tables_.end() && folded(known->second) != folded(known->first))
+      if (known != tables_.end() && lower_case(known->second) != lower_case(known->first))
         catalog_.edits.push_back({tokens_[i].at, tokens_[i].end(), quoted_name(known->second)});
     }
     return std::move(catalog_);
@@ -68,7 +69,7 @@ class TableFinder {
   }
 
   Answer<> add_function(size_t i) {
-    const std::string name = folded(tokens_[i].unquoted());
+    const std::string name = lower_case(tokens_[i].unquoted());
     if (name == "json_each" || name == "json_tree") return {};
     if (name != "topics" || !tokens_[i + 2].is(")"))
       return mistake(
@@ -103,7 +104,7 @@ class TableFinder {
     std::vector<std::string> names;
     size_t steps = 0;
     for (const client::TopicView& topic : *all_) {
-      if (folded(topic.name) == folded(name)) alike.push_back(topic.name);
+      if (lower_case(topic.name) == lower_case(name)) alike.push_back(topic.name);
       if ((steps += name.size() * topic.name.size()) < kSuggestionStepsMax)
         names.push_back(topic.name);
     }
@@ -127,12 +128,12 @@ class TableFinder {
     if (topic.partitions.empty())
       return std::unexpected(
           Failure{{Errc::kUnavailable, "topic " + topic.name + " has no partitions yet"}});
-    const std::string lower = folded(topic.name);
+    const std::string lower = lower_case(topic.name);
     bool is_taken =
         lower.starts_with("sqlite_") || lower.starts_with("pragma_") || lower.starts_with("json_");
     for (const Catalog::Entry& entry : catalog_.entries) {
       if (entry.topic.name == topic.name) return tables_[spelled] = entry.table;
-      is_taken = is_taken || folded(entry.table) == lower;
+      is_taken = is_taken || lower_case(entry.table) == lower;
     }
     const std::string table =
         is_taken ? fmt::format("^{} {}", catalog_.entries.size(), topic.name) : topic.name;

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/text/quantity.h"
+#include "base/text/strings.h"
 #include "query/database.h"
 #include "query/functions.h"
 #include "query/scratch_vfs.h"
@@ -109,7 +111,7 @@ int Engine::authorize(void* self, int action, const char* first, const char* sec
     return SQLITE_OK;
   if (action == SQLITE_FUNCTION) return is_forbidden_function(second) ? SQLITE_DENY : SQLITE_OK;
   if (action != SQLITE_READ || first == nullptr || second == nullptr) return SQLITE_DENY;
-  const std::string table = folded(first);
+  const std::string table = lower_case(first);
   if (table.starts_with("sqlite_") || table.starts_with("pragma_")) return SQLITE_DENY;
   if (engine.reads_ != nullptr) {
     // A short statement can expand to very many names.
@@ -124,7 +126,7 @@ Failure Engine::failure_of(sqlite3* db) {
   if (sqlite3_errcode(db) == SQLITE_TOOBIG)
     return {{Errc::kTooLarge,
              fmt::format("a value or a row is longer than {}, which is the limit for this query",
-                         size_in_words(value_size_max_)),
+                         size_text(value_size_max_)),
              Cause::kMemoryLimit}};
   if (sqlite3_errcode(db) == SQLITE_NOMEM)
     return {{Errc::kTooLarge, "the system has no memory left"}};

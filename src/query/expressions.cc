@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "query/result_cells.h"
 #include "query/rewrite.h"
 #include "query/table.h"
@@ -69,7 +70,7 @@ bool needs_scan_per_record(const Tokens& tokens) {
     if (token.is_any({"select", "values"}) || (token.is("in") && !tokens[i + 1].is("(")))
       return true;
     if (!token.is_name()) continue;
-    const std::string name = folded(token.unquoted());
+    const std::string name = lower_case(token.unquoted());
     if (name.starts_with("current_") || std::ranges::count(kFunctions, name) > 0) return true;
   }
   return false;

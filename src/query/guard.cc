@@ -5,6 +5,8 @@
 
 #include <cstdlib>
 
+#include "base/text/quantity.h"
+
 namespace taffrail::query {
 namespace {
 
@@ -24,11 +26,6 @@ struct alignas(16) Guard::Block {
   Block* next;
   size_t size;
 };
-
-std::string size_in_words(ByteCount bytes) {
-  if (bytes >= 1_MiB && bytes % 1_MiB == 0) return fmt::format("{} MiB", bytes / 1_MiB);
-  return fmt::format("{} bytes", bytes);
-}
 
 Guard::Inside::Inside(Guard& guard, Task* task) {
   guard.task_ = task;
@@ -112,7 +109,7 @@ bool Guard::charge(size_t bytes) {
     return stop({Errc::kTooLarge,
                  fmt::format("the query needs more than its memory limit of {}; sorting, grouping "
                              "and joins keep their rows in memory",
-                             size_in_words(limits_.memory_max)),
+                             size_text(limits_.memory_max)),
                  Cause::kMemoryLimit});
   used_ += bytes;
   return true;

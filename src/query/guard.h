@@ -117,7 +117,4 @@ class Charge {
   size_t bytes_ = 0;
 };
 
-/// "256 MiB", "1500 bytes".
-std::string size_in_words(ByteCount bytes);
-
 }  // namespace taffrail::query

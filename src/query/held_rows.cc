@@ -7,6 +7,9 @@
 #include <charconv>
 #include <cstring>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+
 namespace taffrail::query {
 namespace {
 
@@ -20,7 +23,7 @@ uint64_t hash_folded(uint64_t hash, std::string_view text) {
   for (const char c : text) {
     // NOCASE compares no further.
     if (c == '\0') break;
-    hash = (hash ^ static_cast<uint8_t>(c >= 'A' && c <= 'Z' ? c + 32 : c)) * 0x100000001b3;
+    hash = (hash ^ static_cast<uint8_t>(lower_case(c))) * 0x100000001b3;
   }
   return mix64(hash, 0);
 }
@@ -54,13 +57,10 @@ std::optional<uint64_t> loose_hash(Engine& engine, uint64_t hash, const Datum& d
   text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
   if (text.empty() || text.find_first_not_of("0123456789+-.eE") != std::string_view::npos)
     return hash_folded(hash, text);
-  int64_t number = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (read.ec == std::errc() && read.ptr == text.data() + text.size())
-    return hash_integer(hash, number);
+  if (const std::optional<int64_t> number = parse_number(text)) return hash_integer(hash, *number);
   // A date also consists of these characters.
   for (size_t i = 1; i < text.size(); ++i)
-    if ((text[i] == '-' || text[i] == '+') && (text[i - 1] | 32) != 'e')
+    if ((text[i] == '-' || text[i] == '+') && lower_case(text[i - 1]) != 'e')
       return hash_folded(hash, text);
   if (std::ranges::count(text, '.') > 1) return hash_folded(hash, text);
   return hash_real(hash, engine.real_of(text));

@@ -2,9 +2,11 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/base64.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "query/functions.h"
 #include "query/missing_fields.h"
 
@@ -41,14 +43,14 @@ std::string_view follow_path(Engine& engine, std::string_view json, const JsonPa
       engine.missing_fields->add(json, step.name, !child.empty());
     json = child;
   }
-  return trim_json(json);
+  return trimmed(json);
 }
 
 // The text at the path of the second argument, or the whole first argument; empty if there is none.
 std::string_view find_argument(Engine& engine, sqlite3_context* context, Engine::Arguments given,
                                bool may_be_short) {
   const std::string_view json = document_in(engine, given[0]);
-  if (given.size() == 1) return trim_json(json);
+  if (given.size() == 1) return trimmed(json);
   if (const void* known = sqlite3_get_auxdata(context, 1))
     return follow_path(engine, json, *static_cast<const JsonPath*>(known));
   if (sqlite3_value_type(given[1]) == SQLITE_NULL) return {};
@@ -85,9 +87,7 @@ Datum as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
   if (json[0] == 't' || json[0] == 'f') return Datum::of(json[0] == 't' ? 1 : 0);
   if (json[0] == '{' || json[0] == '[') return Datum::text(as_json(engine, json).bytes, subtype);
   if (is_whole_number(json)) {
-    int64_t number = 0;
-    if (std::from_chars(json.data(), json.data() + json.size(), number).ec == std::errc())
-      return Datum::of(number);
+    if (const std::optional<int64_t> number = parse_number(json)) return Datum::of(*number);
     // An integer beyond 64 bits stays text, because a real would round it.
     return Datum::text(json, kJsonSubtype);
   }
@@ -147,8 +147,7 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
     if (is_name && sqlite3_value_type(given[i]) != SQLITE_TEXT)
       return refuse_call(engine, context, "the names of json_object() must be text");
     const Datum datum = without_infinity(datum_of(given[i]));
-    if (datum.type == Datum::kBlob ||
-        (datum.subtype != kJsonSubtype && !json::is_utf8(datum.bytes)))
+    if (datum.type == Datum::kBlob || (datum.subtype != kJsonSubtype && !is_utf8(datum.bytes)))
       return refuse_call(engine, context, "JSON cannot hold a BLOB, or text that is not UTF-8");
     if (datum.type == Datum::kNull)
       out += "null";

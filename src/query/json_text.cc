@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <cstring>
 
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::query {
 namespace {
@@ -13,12 +15,9 @@ namespace {
 constexpr size_t kJsonDepthMax = 1000;
 
 bool is_json_space(char c) { return c <= ' ' && (c == ' ' || c == '\n' || c == '\r' || c == '\t'); }
-bool is_json_digit(char c) { return c >= '0' && c <= '9'; }
 
 std::optional<uint32_t> hex4(const char* at, const char* end) {
-  uint32_t unit = 0;
-  if (end - at < 4 || std::from_chars(at, at + 4, unit, 16).ptr != at + 4) return std::nullopt;
-  return unit;
+  return end - at < 4 ? std::nullopt : parse_number<uint32_t>({at, 4}, 16);
 }
 
 /// A place in a text that may be anything.
@@ -81,7 +80,7 @@ struct JsonScanner {
   }
   bool take_digits() {
     const char* begin = at;
-    while (at < end && is_json_digit(*at)) ++at;
+    while (at < end && is_digit(*at)) ++at;
     return at > begin;
   }
   bool take_word(std::string_view word) {
@@ -170,12 +169,6 @@ struct JsonScanner {
   return found;
 }
 
-void append_utf8(std::string& out, uint32_t c) {
-  const int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-  out += static_cast<char>((more == 0 ? 0 : 0xff80u >> more) | c >> (6 * more));
-  for (int i = more - 1; i >= 0; --i) out += static_cast<char>(0x80 | (c >> (6 * i) & 0x3f));
-}
-
 std::optional<PathStep> take_index_step(std::string_view& text) {
   const size_t close = text.find(']');
   if (close == std::string_view::npos) return std::nullopt;
@@ -184,8 +177,7 @@ std::optional<PathStep> take_index_step(std::string_view& text) {
   PathStep step{inner.starts_with('#') ? PathStep::kFromEnd : PathStep::kIndex};
   if (inner == "#") return step;
   if (inner.starts_with("#-")) inner.remove_prefix(2);
-  const auto read = std::from_chars(inner.data(), inner.data() + inner.size(), step.index);
-  if (read.ec != std::errc() || read.ptr != inner.data() + inner.size()) return std::nullopt;
+  if (!read_number_into(inner, step.index)) return std::nullopt;
   return step;
 }
 
@@ -212,11 +204,10 @@ std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short
   if (!text.starts_with('$')) {
     if (!may_be_short || text.empty()) return std::nullopt;
     const std::string rest(text);
-    if (!std::ranges::all_of(text, is_json_digit))
+    if (!std::ranges::all_of(text, is_digit))
       return parse_json_path((text[0] == '[' ? "$" : "$.") + rest, false);
     PathStep step{PathStep::kIndex, rest};
-    if (std::from_chars(text.data(), text.data() + text.size(), step.index).ec != std::errc())
-      step.kind = PathStep::kMember;
+    if (!read_number_into(text, step.index)) step.kind = PathStep::kMember;
     return JsonPath{step};
   }
   JsonPath path;
@@ -255,12 +246,6 @@ std::string_view json_child(std::string_view json, const PathStep& step) {
 
 std::string_view last_json_member(std::string_view json, std::string_view name) {
   return find_json_member(json, name, true);
-}
-
-std::string_view trim_json(std::string_view json) {
-  while (!json.empty() && is_json_space(json.front())) json.remove_prefix(1);
-  while (!json.empty() && is_json_space(json.back())) json.remove_suffix(1);
-  return json;
 }
 
 bool is_json_container(std::string_view json) {

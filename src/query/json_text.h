@@ -33,7 +33,6 @@ std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short
 std::string_view json_child(std::string_view json, const PathStep& step);
 /// The text of the last member of that name; empty if there is none.
 std::string_view last_json_member(std::string_view json, std::string_view name);
-std::string_view trim_json(std::string_view json);
 /// Whether it is an object or an array.
 bool is_json_container(std::string_view json);
 /// 0 for anything but an array.

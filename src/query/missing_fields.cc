@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/text/strings.h"
 #include "query/json_text.h"
 
 namespace taffrail::query {
@@ -19,7 +20,7 @@ std::string in_snake_case(std::string_view name) {
   for (const char c : name) {
     const bool is_upper = c >= 'A' && c <= 'Z';
     if (is_upper && !snake.empty()) snake += '_';
-    snake += is_upper ? static_cast<char>(c - 'A' + 'a') : c;
+    snake += lower_case(c);
   }
   return snake;
 }
@@ -43,7 +44,7 @@ std::string MissingFields::take_note() {
   std::string list;
   for (Name& name : names_) {
     if (!std::exchange(name.is_missing, false)) continue;
-    list += fmt::format("{}\"{}\"", list.empty() ? "" : " or ", name.text);
+    append_item(list, fmt::format("\"{}\"", name.text), " or ");
     if (!name.suggestion.empty()) list += fmt::format(" (did you mean \"{}\"?)", name.suggestion);
   }
   return list.empty() ? list : "no record that was examined had the field " + list;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/printable.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::query {
 namespace {
@@ -23,7 +24,7 @@ std::string shown_part(std::string_view part) {
 std::string shown_in(const Failure& failure, std::string_view text) {
   const std::string message = printable(failure.error.message);
   if (!failure.at) return message;
-  const auto continues = [](char c) { return (static_cast<uint8_t>(c) & 0xc0) == 0x80; };
+  const auto continues = [](char c) { return !begins_character(c); };
   const size_t at = std::min(*failure.at, text.size());
   const size_t line_begin = text.substr(0, at).rfind('\n') + 1;
   const size_t line_end = std::min(text.find_first_of("\r\n", at), text.size());

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <set>
 
+#include "base/text/utf8.h"
 #include "query/json_text.h"
 #include "query/table.h"
 
@@ -72,7 +73,7 @@ Answer<std::span<const Cell>> ResultCells::read(sqlite3_stmt* statement) {
       const bool may_be_json = slot.is_json_expression || datum.subtype == kJsonSubtype ||
                                (slot.is_record_part && is_json_container(datum.bytes));
       cell.kind = may_be_json && !json_mistake(datum.bytes) ? Cell::kJson
-                  : json::is_utf8(datum.bytes)              ? Cell::kText
+                  : is_utf8(datum.bytes)                    ? Cell::kText
                                                             : Cell::kBlob;
     }
     // The receiver of the row works on these bytes too.

@@ -4,10 +4,11 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/nearest_name.h"
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "query/table.h"
 
 namespace taffrail::query {
@@ -19,7 +20,7 @@ constexpr int kRewriteAttemptsMax = 32;
 
 std::optional<Column> json_column_of(const Token& token) {
   if (!token.is_name()) return std::nullopt;
-  const std::string name = folded(token.unquoted());
+  const std::string name = lower_case(token.unquoted());
   for (const Column column : {kKeyColumn, kValueColumn, kHeadersColumn})
     if (name == kColumnNames[column]) return column;
   return std::nullopt;
@@ -95,7 +96,7 @@ std::string advice_for_column(std::string_view name, const Token& token) {
   if (qualifier == "value." || qualifier == "key." || qualifier == "headers.")
     return fmt::format("; a field is written {}->>'{}'", name.substr(0, dot), column);
   const std::string near = nearest_name(column, {std::begin(kColumnNames), std::end(kColumnNames)});
-  if (near == folded(column)) return "; check the tables and aliases of the FROM clause";
+  if (near == lower_case(column)) return "; check the tables and aliases of the FROM clause";
   return fmt::format(
       "; {}a field of the value is written {}value->>'{}', and a topic's columns are partition, "
       "offset, timestamp, key, value and headers",
@@ -161,8 +162,7 @@ Answer<> check_tokens(const Tokens& tokens) {
         token.text.find_first_not_of("0123456789") != std::string_view::npos)
       continue;
     const std::string digits = (tokens[i - 1].is("-") ? "-" : "") + std::string(token.text);
-    int64_t number = 0;
-    if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ec != std::errc())
+    if (!parse_number(digits))
       return mistake(
           "this integer does not fit in 64 bits, and would be rounded; write it in single quotes "
           "to compare it with a field, or add .0",

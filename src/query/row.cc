@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/schema_id.h"
+#include "base/text/utf8.h"
 #include "query/functions.h"
 
 namespace taffrail::query {
@@ -15,7 +16,7 @@ constexpr size_t kKeptSchemasMax = 256;
 /// Binary data can look like any id, and each lookup is a request.
 constexpr size_t kSchemaMissesMax = 64;
 
-bool is_plain_text(std::string_view bytes) { return !bytes.contains('\0') && json::is_utf8(bytes); }
+bool is_plain_text(std::string_view bytes) { return !bytes.contains('\0') && is_utf8(bytes); }
 
 // The keys 42 and 007 are both text, although the first is also JSON.
 Datum json_datum(std::string_view json) {

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/printable.h"
+#include "base/text/utf8.h"
 #include "query/functions.h"
 
 namespace taffrail::query {
@@ -124,8 +125,6 @@ size_t find_bytes(std::string_view text, std::string_view part) {
   if (found == nullptr) return std::string_view::npos;
   return static_cast<size_t>(static_cast<const char*>(found) - text.data());
 }
-
-bool begins_character(char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }
 
 void find_part(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   if (has_null(given)) return;

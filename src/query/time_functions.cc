@@ -1,8 +1,7 @@
 #include <fmt/core.h>
 #include <sqlite3.h>
 
-#include <charconv>
-
+#include "base/text/quantity.h"
 #include "query/functions.h"
 
 namespace taffrail::query {
@@ -11,17 +10,14 @@ namespace {
 // Reads "15m". Nothing for NULL, and after an error.
 std::optional<int64_t> duration_ms_in(Engine& engine, sqlite3_context* context,
                                       sqlite3_value* value) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"ms", 1},        {"s", 1000},       {"m", 60'000},     {"min", 60'000},
-      {"h", 3'600'000}, {"d", 86'400'000}, {"w", 604'800'000}};
   if (sqlite3_value_type(value) == SQLITE_NULL) return std::nullopt;
   const std::string_view text = text_of(value);
-  int32_t count = 0;
-  const char* end = std::from_chars(text.data(), text.data() + text.size(), count).ptr;
-  for (const auto& [unit, ms] : kUnits)
-    if (count > 0 && std::string_view(end, text.data() + text.size()) == unit) return count * ms;
+  // The bound keeps sums of times and durations in range.
+  constexpr int64_t kMsMax = int64_t{INT32_MAX} * 604'800'000;
+  const Result<int64_t> ms = parse_quantity(text, BaseUnit::kMilliseconds);
+  if (ms && *ms > 0 && *ms <= kMsMax) return *ms;
   refuse_call(engine, context,
-              fmt::format("'{}' is not a duration; write a positive whole number and one of the "
+              fmt::format("'{}' is not a duration; write a positive number and one of the "
                           "units ms, s, m, h, d and w, such as '15m'",
                           text.substr(0, 100)));
   return std::nullopt;

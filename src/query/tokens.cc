@@ -2,16 +2,15 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "query/database.h"
 
 namespace taffrail::query {
 namespace {
 
-char folded_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-bool is_sql_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_word_byte(char c) {
-  return (folded_letter(c) >= 'a' && folded_letter(c) <= 'z') || is_sql_digit(c) || c == '_' ||
-         c == '$' || static_cast<uint8_t>(c) >= 0x80;
+  return (lower_case(c) >= 'a' && lower_case(c) <= 'z') || is_digit(c) || c == '_' || c == '$' ||
+         static_cast<uint8_t>(c) >= 0x80;
 }
 
 // The length of the spaces and whole comments with which `text` begins.
@@ -43,13 +42,13 @@ Token first_token(std::string_view text, bool expects_table) {
   if (text.starts_with("/*")) return {Token::kUnclosed, text};
   if (std::string_view("'\"`[").contains(text[0])) return quoted_token(text);
   const bool is_number =
-      is_sql_digit(text[0]) || (text[0] == '.' && text.size() > 1 && is_sql_digit(text[1]));
+      is_digit(text[0]) || (text[0] == '.' && text.size() > 1 && is_digit(text[1]));
   size_t length = 0;
   for (; length < text.size(); ++length) {
     const char c = text[length];
     if (is_word_byte(c) || (c == '.' && (is_number || expects_table))) continue;
     if (expects_table && c == '-' && !text.substr(length).starts_with("--")) continue;
-    if (is_number && (c == '-' || c == '+') && folded_letter(text[length - 1]) == 'e') continue;
+    if (is_number && (c == '-' || c == '+') && lower_case(text[length - 1]) == 'e') continue;
     break;
   }
   if (length > 0) return {is_number ? Token::kNumber : Token::kWord, text.substr(0, length)};
@@ -62,7 +61,7 @@ Token first_token(std::string_view text, bool expects_table) {
 }  // namespace
 
 bool Token::is(std::string_view word) const {
-  return (kind == kWord || kind == kSymbol) && std::ranges::equal(text, word, {}, folded_letter);
+  return (kind == kWord || kind == kSymbol) && equal_ignoring_case(text, word);
 }
 
 bool Token::is_any(std::initializer_list<std::string_view> words) const {
@@ -116,12 +115,6 @@ Tokens::Tokens(std::string_view sql) : sql_(sql) {
     }
     tokens_.push_back(token);
   }
-}
-
-std::string folded(std::string_view name) {
-  std::string out(name);
-  std::ranges::transform(out, out.begin(), folded_letter);
-  return out;
 }
 
 std::string quoted_name(std::string_view name) {

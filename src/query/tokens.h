@@ -57,8 +57,6 @@ class Tokens {
   std::vector<size_t> partners_;
 };
 
-/// With ASCII letters in lower case, as SQLite compares names.
-std::string folded(std::string_view name);
 std::string quoted_name(std::string_view name);
 
 }  // namespace taffrail::query

@@ -4,9 +4,9 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/check.h"
+#include "base/text/numbers.h"
 #include "queue/headers.h"
 #include "record/recompress.h"
 
@@ -27,10 +27,8 @@ int64_t delivery_time(const RecordView& record) {
   const std::optional<RecordHeader> header = last_header(record, kDeliverAtHeader);
   if (!header) return 0;
   const std::string_view text = as_text(header->value.value_or(ByteView()));
-  int64_t time_ms = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), time_ms);
-  const bool is_whole = error == std::errc{} && end == text.data() + text.size();
-  return is_whole && time_ms >= 0 ? time_ms : Run::kMalformedTime;
+  const int64_t time_ms = parse_number(text).value_or(-1);
+  return time_ms >= 0 ? time_ms : Run::kMalformedTime;
 }
 
 bool is_for_another_group(const RecordView& record, ProducerId producer, std::string_view group) {

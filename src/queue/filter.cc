@@ -1,5 +1,6 @@
 #include "queue/filter.h"
 
+#include "base/text/utf8.h"
 #include "json/json.h"
 
 namespace taffrail::queue {
@@ -7,11 +8,7 @@ namespace {
 
 std::string latin1_as_utf8(std::string_view bytes) {
   std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<uint8_t>(c);
-    if (byte >= 0x80) text += static_cast<char>(0xc0 | byte >> 6);
-    text += byte >= 0x80 ? static_cast<char>(byte & 0xbf) : c;
-  }
+  for (const char c : bytes) append_utf8(text, static_cast<uint8_t>(c));
   return text;
 }
 
@@ -35,7 +32,7 @@ bool Filter::passes(const RecordView& record, int64_t& work) const {
   const std::string_view text = as_text(*subject);
   // The bytes themselves come first, because \C matches one of them, and not a character.
   if (spec_.expression.matches(text)) return true;
-  if (json::is_utf8(text)) return false;
+  if (is_utf8(text)) return false;
   // No dot would match an invalid byte, so each byte stands for the character of its number.
   if (3 * cost > kWorkMax) return true;
   work += 2 * cost;

@@ -4,9 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/check.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail::registry {
 namespace {
@@ -20,11 +21,8 @@ constexpr std::array<std::string_view, 4> kModeNames = {"READWRITE", "READONLY",
 
 std::optional<uint8_t> index_of_name(std::span<const std::string_view> names,
                                      std::string_view name) {
-  const auto same = [](char upper, char any) {
-    return upper == (any >= 'a' && any <= 'z' ? any - 'a' + 'A' : any);
-  };
   for (uint8_t i = 0; i < names.size(); ++i)
-    if (std::ranges::equal(names[i], name, same)) return i;
+    if (equal_ignoring_case(names[i], name)) return i;
   return std::nullopt;
 }
 
@@ -65,9 +63,7 @@ int32_t salvage_id(std::string_view value) {
   if (name == std::string_view::npos) return 0;
   const size_t digits = value.find_first_not_of(": \t\r\n\"", name + kName.size());
   if (digits == std::string_view::npos) return 0;
-  int32_t id = 0;
-  std::from_chars(value.data() + digits, value.data() + value.size(), id);
-  return std::max(id, 0);
+  return std::max(leading_number<int32_t>(value.substr(digits)).value_or(0), 0);
 }
 
 Result<> read_key(std::string_view text, StoredRecord& record) {

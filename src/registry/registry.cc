@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
 #include "registry/candidate.h"
 #include "registry/rights.h"
 #include "registry/store.h"
@@ -14,8 +15,7 @@ const NoteKind kNoteRecheck("registry.recheck");
 
 std::unexpected<Refusal> refuse_incompatible(const std::string& subject, Level level,
                                              const std::vector<std::string>& reasons) {
-  std::string details;
-  for (const std::string& reason : reasons) details += (details.empty() ? "" : "; ") + reason;
+  const std::string details = joined(reasons, "; ");
   return refuse(rest::kIncompatibleSchema,
                 fmt::format("Schema being registered is incompatible with an earlier schema "
                             "for subject \"{}\" at the level {}, details: [{}]",

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
+#include "base/text/numbers.h"
 
 namespace taffrail {
 
@@ -25,8 +25,7 @@ Result<Endpoint> Endpoint::parse(std::string_view text) {
   }
   const std::string_view digits = text.substr(colon + 1);
   uint16_t port = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (error != std::errc{} || end != digits.data() + digits.size() || digits.empty())
+  if (!read_number_into(digits, port))
     return fail(Errc::kInvalid,
                 fmt::format("\"{}\": \"{}\" is not a port from 0 to 65535", text, digits));
   return Endpoint{std::string(host), port};

@@ -6,6 +6,7 @@
 #include <initializer_list>
 #include <span>
 
+#include "base/text/strings.h"
 #include "runtime/log.h"
 #include "security/address_range.h"
 
@@ -34,12 +35,10 @@ std::string_view enum_name(EnumNames names, auto value) {
                                                   : names[static_cast<size_t>(number - 1)];
 }
 
-char upper_letter(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
-
 std::string folded_name(std::string_view name) {
   std::string out;
   for (const char c : name)
-    if (c != '_' && c != '-') out += upper_letter(c);
+    if (c != '_' && c != '-') out += upper_case(c);
   return out;
 }
 
@@ -153,8 +152,8 @@ std::string_view name_of(Permission permission) { return enum_name(kPermissionNa
 std::string constant_name(std::string_view name) {
   std::string out;
   for (const char c : name) {
-    if (!out.empty() && c == upper_letter(c)) out += '_';
-    out += upper_letter(c);
+    if (!out.empty() && c == upper_case(c)) out += '_';
+    out += upper_case(c);
   }
   return out;
 }

@@ -1,7 +1,8 @@
 #include "security/address_range.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text/numbers.h"
 
 namespace taffrail::security {
 namespace {
@@ -25,10 +26,9 @@ std::optional<AddressRange> AddressRange::parse(std::string_view text) {
   // The length in "::ffff:10.0.0.0/8" could be meant for either family.
   if (is_v4(*first) && text.contains(':')) return std::nullopt;
   uint8_t length = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data() + slash + 1, end, length);
+  if (!read_number_into(text.substr(slash + 1), length)) return std::nullopt;
   range.bits_ = length + (is_v4(*first) ? kBitsBeforeV4 : 0);
-  if (error != std::errc{} || stop != end || range.bits_ > 128) return std::nullopt;
+  if (range.bits_ > 128) return std::nullopt;
   return range;
 }
 

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
+
 namespace taffrail::security {
 namespace {
 
@@ -39,9 +42,7 @@ class JaasReader {
     module.class_name = TRY(read_text("the class of a login module"));
     skip_blanks();
     const size_t flag_at = at_;
-    std::string flag = TRY(read_text(kFlags));
-    for (char& c : flag)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    std::string flag = lower_case(TRY(read_text(kFlags)));
     if (flag != "required" && flag != "requisite" && flag != "sufficient" && flag != "optional") {
       at_ = flag_at;
       return expected(kFlags);
@@ -69,8 +70,8 @@ class JaasReader {
 
  private:
   static bool is_in_word(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           static_cast<unsigned char>(c) > 127 || std::string_view("._-$*").contains(c);
+    return is_alphanumeric(c) || static_cast<unsigned char>(c) > 127 ||
+           std::string_view("._-$*").contains(c);
   }
 
   /// A comment without an end is left for the caller to refuse.
@@ -115,8 +116,7 @@ class JaasReader {
     for (int left = text_[at_] <= '3' ? 3 : 2; left > 0 && is_octal(); --left)
       code = code * 8 + (text_[at_++] - '0');
     // The number is that of a character, which Kafka sends in UTF-8.
-    if (code > 127) out += static_cast<char>(0xc0 | (code >> 6));
-    out += static_cast<char>(code > 127 ? 0x80 | (code & 0x3f) : code);
+    append_utf8(out, static_cast<uint32_t>(code));
   }
 
   const std::string_view text_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
+
 namespace taffrail::security {
 namespace {
 
@@ -9,13 +11,9 @@ std::unexpected<Error> malformed_part(std::string_view what) {
   return fail(Errc::kRefused, std::string(what) + " is malformed");
 }
 
-char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c; }
-
-bool is_ascii_letter(char c) { return ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z'; }
-
 Result<std::string> token_of_auth_field(std::string_view value) {
   constexpr std::string_view kScheme = "bearer ";
-  if (!std::ranges::equal(value.substr(0, kScheme.size()), kScheme, {}, ascii_lower))
+  if (!equal_ignoring_case(value.substr(0, kScheme.size()), kScheme))
     return fail(Errc::kRefused, "the OAUTHBEARER message has no bearer token");
   const size_t begin = value.find_first_not_of(' ', kScheme.size());
   if (begin == std::string_view::npos) return malformed_part("the OAUTHBEARER message");
@@ -23,16 +21,6 @@ Result<std::string> token_of_auth_field(std::string_view value) {
 }
 
 }  // namespace
-
-std::vector<std::string_view> split_fields(std::string_view text, char separator) {
-  std::vector<std::string_view> fields;
-  for (;;) {
-    const size_t end = text.find(separator);
-    fields.push_back(text.substr(0, end));
-    if (end == std::string_view::npos) return fields;
-    text.remove_prefix(end + 1);
-  }
-}
 
 std::string escape_sasl_name(std::string_view name) {
   std::string text;
@@ -74,7 +62,7 @@ std::string plain_message(std::string_view user, std::string_view password) {
 
 Result<PlainMessage> parse_plain_message(std::string_view message) {
   if (std::ranges::count(message, '\0') != 2) return malformed_part("the PLAIN message");
-  const std::vector<std::string_view> fields = split_fields(message, '\0');
+  const std::vector<std::string_view> fields = split_at(message, {"\0", 1});
   if (fields[1].empty() || fields[2].empty())
     return fail(Errc::kRefused, "the user name or the password is empty");
   return PlainMessage{std::string(fields[0]), std::string(fields[1]), std::string(fields[2])};
@@ -88,9 +76,9 @@ Result<BearerMessage> parse_bearer_message(std::string_view message) {
   BearerMessage parsed{TRY(take_gs2_header(message)), ""};
   if (message.size() < 3 || !message.starts_with('\1') || !message.ends_with("\1\1"))
     return malformed_part("the OAUTHBEARER message");
-  for (const std::string_view field : split_fields(message.substr(1, message.size() - 3), '\1')) {
+  for (const std::string_view field : split_at(message.substr(1, message.size() - 3), "\1")) {
     const std::string_view key = field.substr(0, field.find('='));
-    if (key.empty() || key == field || !std::ranges::all_of(key, is_ascii_letter))
+    if (key.empty() || key == field || !std::ranges::all_of(key, is_letter))
       return malformed_part("the OAUTHBEARER message");
     if (key != "auth") continue;
     if (!parsed.token.empty()) return malformed_part("the OAUTHBEARER message");

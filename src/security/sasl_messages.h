@@ -10,9 +10,6 @@
 
 namespace taffrail::security {
 
-/// The parts between the separators; at least one.
-std::vector<std::string_view> split_fields(std::string_view text, char separator);
-
 /// A name with ',' and '=' written as =2C and =3D.
 std::string escape_sasl_name(std::string_view name);
 Result<std::string> unescape_sasl_name(std::string_view text);

@@ -3,10 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 
 #include "base/base64.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "security/sasl_messages.h"
 #include "security/scram.h"
 
@@ -24,7 +25,7 @@ std::unexpected<Error> malformed_scram() {
 Result<std::vector<std::string_view>> scram_fields(std::string_view message,
                                                    std::string_view names) {
   if (message.size() > kScramMessageBytesMax || message.contains('\0')) return malformed_scram();
-  std::vector<std::string_view> fields = split_fields(message, ',');
+  std::vector<std::string_view> fields = split_at(message, ",");
   if (fields.size() < names.size()) return malformed_scram();
   for (size_t i = 0; i < fields.size(); ++i) {
     // An extension named m must be understood, and none is defined.
@@ -44,9 +45,7 @@ bool is_nonce(std::string_view text) {
 // Kafka reads the value as Java's Boolean.parseBoolean() does.
 bool is_token_extension(std::string_view field) {
   constexpr std::string_view kName = "tokenauth=";
-  return field.starts_with(kName) &&
-         std::ranges::equal(field.substr(kName.size()), std::string_view("true"), {},
-                            [](char c) { return static_cast<char>(c | 0x20); });
+  return field.starts_with(kName) && equal_ignoring_case(field.substr(kName.size()), "true");
 }
 
 /// Both have the same size.
@@ -131,11 +130,8 @@ Result<ScramClient::Challenge> ScramClient::read_challenge(std::string_view mess
   if (!fields[0].starts_with(nonce_) || fields[0] == nonce_ || !is_nonce(fields[0]))
     return fail(Errc::kRefused, "the broker's nonce does not extend the client's nonce");
   const std::optional<std::string> salt = from_base64(fields[1]);
-  int32_t iterations = 0;
-  const char* end = fields[2].data() + fields[2].size();
-  const auto read = std::from_chars(fields[2].data(), end, iterations);
-  if (!salt || read.ec != std::errc() || read.ptr != end || iterations < 1)
-    return malformed_scram();
+  const int32_t iterations = parse_number<int32_t>(fields[2]).value_or(0);
+  if (!salt || iterations < 1) return malformed_scram();
   // Too few would make the password easy to guess, and too many would stall the client.
   if (iterations < kIterationsMin || iterations > kIterationsMax)
     return fail(Errc::kRefused,

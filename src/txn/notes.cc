@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
+
 namespace taffrail::txn {
 namespace {
 
@@ -25,7 +27,7 @@ std::string text_of(const Identity& producer) {
 std::string text_of(const Partitions& partitions) {
   std::string text;
   for (const auto& [key, topic] : partitions)
-    text += fmt::format("{}{}-{}", text.empty() ? "" : ", ", topic, key.partition);
+    append_item(text, fmt::format("{}-{}", topic, key.partition));
   return text.empty() ? "no partition" : text;
 }
 

@@ -338,7 +338,7 @@ TEST(Queue, ANumberInAFlagMeansSeconds) {
       AllOf(ContainsRegex("delay.ms.+60000"), ContainsRegex("backoff.ms.+500"),
             ContainsRegex("duration.ms.+45000")));
   const std::pair<std::vector<std::string>, const char*> mistakes[] = {
-      {{"queue", "alter", "jobs", "--delay", "5min"}, "--delay"},
+      {{"queue", "alter", "jobs", "--delay", "5mins"}, "--delay"},
       {{"queue", "alter", "jobs", "--attempts", "five"}, "--attempts"},
       {{"queue", "alter", "jobs", "--filter", "header.region = eu"}, "without spaces"},
       {{"queue", "alter", "jobs", "--order-by-key=false"}, "--default taffrail.share.order"}};

@@ -1,9 +1,9 @@
-// Goal: a slip of the fingers is understood, and nothing else is; bytes become text and come back.
-// Method: examples.
+// Goal: a slip of the fingers is understood, and nothing else is. Method: examples.
 #include "cli/words.h"
 
 #include <gtest/gtest.h>
 
+#include "base/nearest_name.h"
 #include "cli/records/input.h"
 
 namespace taffrail::cli {
@@ -11,25 +11,19 @@ namespace {
 
 TEST(NearestWord, IsTheOneThatWasMeant) {
   const std::vector<std::string> known{"partitions", "replicas", "config", "ls", "list"};
-  EXPECT_EQ(nearest_word("partitons", known), "partitions");
-  EXPECT_EQ(nearest_word("part", known), "partitions");
-  EXPECT_EQ(nearest_word("replcias", known), "replicas");
-  EXPECT_EQ(nearest_word("CONFIG", known), "config");
-  EXPECT_EQ(nearest_word("lst", known), "ls");
-  EXPECT_EQ(nearest_word("nonsense", known), "");
-  EXPECT_EQ(nearest_word("", known), "");
+  EXPECT_EQ(nearest_name("partitons", known), "partitions");
+  EXPECT_EQ(nearest_name("part", known), "partitions");
+  EXPECT_EQ(nearest_name("replcias", known), "replicas");
+  EXPECT_EQ(nearest_name("CONFIG", known), "config");
+  EXPECT_EQ(nearest_name("lst", known), "ls");
+  EXPECT_EQ(nearest_name("nonsense", known), "");
+  EXPECT_EQ(nearest_name("", known), "");
 }
 
 TEST(NearestWord, TheShortestPrefixMatchWins) {
   const std::vector<std::string> known{"retention.bytes", "retention.ms", "segment.ms"};
-  EXPECT_EQ(nearest_word("retention", known), "retention.ms");
-  EXPECT_EQ(nearest_word("retention.byte", known), "retention.bytes");
-}
-
-TEST(CountOf, HasTheRightNoun) {
-  EXPECT_EQ(count_of(1, "partition"), "1 partition");
-  EXPECT_EQ(count_of(0, "partition"), "0 partitions");
-  EXPECT_EQ(count_of(3, "broker"), "3 brokers");
+  EXPECT_EQ(nearest_name("retention", known), "retention.ms");
+  EXPECT_EQ(nearest_name("retention.byte", known), "retention.bytes");
 }
 
 TEST(Unescaped, KnowsWhatShellsDoNot) {
@@ -39,26 +33,6 @@ TEST(Unescaped, KnowsWhatShellsDoNot) {
             "b\n\\n");
   EXPECT_EQ(unescaped("\\0"), std::string(1, '\0'));
   EXPECT_EQ(unescaped("\\q\\"), "\\q\\");
-}
-
-TEST(Bytes, ComeBackFromTheirTexts) {
-  for (const std::string& bytes : {std::string(), std::string("a"), std::string("ab"),
-                                   std::string("abc"), std::string("\xff\x00\x10 ", 4)}) {
-    EXPECT_EQ(from_hex(to_hex(bytes)), bytes);
-    EXPECT_EQ(from_base64(to_base64(bytes)), bytes);
-  }
-  EXPECT_EQ(to_base64("ahoy"), "YWhveQ==");
-  EXPECT_EQ(to_hex("\xff\x01"), "ff01");
-  EXPECT_FALSE(from_hex("abc"));
-  EXPECT_FALSE(from_hex("xy"));
-  EXPECT_FALSE(from_base64("a"));
-  EXPECT_FALSE(from_base64("????"));
-}
-
-TEST(Utf8, ValidAndInvalidTextAreDistinguished) {
-  EXPECT_TRUE(is_utf8("K\xc3\xb6ln \xe2\x82\xac \xf0\x9f\x90\x8b"));
-  for (const char* bytes : {"\xff", "\xc3", "\xc0\xaf", "\xed\xa0\x80", "\xf5\x80\x80\x80"})
-    EXPECT_FALSE(is_utf8(bytes));
 }
 
 TEST(SavedAs, TheFirstLineRevealsTheEncoding) {

@@ -7,13 +7,13 @@
 #include <gmock/gmock.h>
 
 #include "admin/transactions.h"
+#include "base/text/times.h"
 #include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
 #include "client/consumer/consumer_member.h"
 #include "client/producer/transactional_producer.h"
 #include "client/security.h"
 #include "gateway/gateway.h"
-#include "gateway/records/times.h"
 #include "gateway/support/gateway_world.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/hidden_transactions.h"
@@ -480,8 +480,7 @@ TEST(Reset, PreviewsEachKindAndChangesNothing) {
   EXPECT_EQ(preview(R"({"to": "shift", "shift": -9223372036854775808})"),
             "1: to 2, skips 0, repeats 3, asked -9223372036854775803");
   const Reply next = s.post("groups/g/reset-preview", R"({"to": "offset", "offset": 7})");
-  const std::string time =
-      gateway::to_rfc3339({std::atoll(at(next, "items/0/next_timestamp").c_str())});
+  const std::string time = to_rfc3339({std::atoll(at(next, "items/0/next_timestamp").c_str())});
   EXPECT_EQ(preview(R"({"to": "time", "time": ")" + time + "\"}"),
             "1: to 6, skips 1, repeats 0, asked null");
   EXPECT_EQ(preview(R"({"to": "end", "topics": [{"topic": "t", "partitions": [1]}]})"),

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/text/utf8.h"
+
 namespace taffrail::json {
 namespace {
 

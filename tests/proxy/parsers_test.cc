@@ -2,10 +2,10 @@
 // Method: examples, cut and changed at every byte.
 #include <gtest/gtest.h>
 
+#include "base/text/times.h"
 #include "gateway/records/cursor.h"
 #include "gateway/records/format.h"
 #include "gateway/records/splitter.h"
-#include "gateway/records/times.h"
 
 namespace taffrail::gateway {
 namespace {

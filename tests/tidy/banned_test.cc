@@ -21,8 +21,8 @@ struct Ban {
 };
 
 constexpr Ban kBans[] = {
-    {"clock", "chrono clock_gettime gettimeofday std::time ctime time.h",
-     R"(std::chrono|\bclock_gettime\b|\bgettimeofday\b|\bstd::time\(|#include <(chrono|ctime|time\.h|sys/time\.h)>)",
+    {"clock", "_clock _zone clock_gettime gettimeofday std::time ctime time.h",
+     R"(\b(system|steady|high_resolution|utc|tai|gps|file)_clock\b|\bcurrent_zone\b|\bclock_gettime\b|\bgettimeofday\b|\bstd::time\(|#include <(ctime|time\.h|sys/time\.h)>)",
      "Runtime::now() and wall_now()"},
     {"thread", "thread async future",
      R"(\bstd::j?thread\b|\bstd::async\b|\bpthread_|\bstd::this_thread\b|\bthread_local\b|#include <(thread|future|pthread\.h)>)",
@@ -64,6 +64,12 @@ constexpr Ban kBans[] = {
      "whole numbers: rounding differs between machines"},
     {"exception", "throw catch", R"(\bthrow\b|\bcatch\s*\()", "Result<T>"},
     {"assert", "assert(", R"(\bassert\()", "CHECK, which is on in production"},
+    {"own parser of numbers", "from_chars strto std::sto ato",
+     R"(\b(from_chars|strto[ul]+|sto[iul]+|ato[il]+)\()", "base/text/numbers.h"},
+    {"own change of case", "tolower toupper", R"(\bto(lower|upper)\b)", "base/text/strings.h"},
+    {"search in a message", "message why text()",
+     R"((\bmessage|\bwhy|\berror(\(\))?(\.|->)text\(\))\s*(\.|->)(r?find|contains|starts_with|ends_with)\(|(\.|->)message [!=]= ")",
+     "Error::cause, or client::kafka_code()"},
     {"output", "cout cerr clog printf fputs fwrite fmt::print",
      R"(\bstd::(cout|cerr|clog)\b|\bprintf\(|\bfprintf\(|\bfputs\(|\bfwrite\(|\bfmt::print\()",
      "Runtime::log(), or cli/base/out.h"},
@@ -84,6 +90,15 @@ struct Exception {
 };
 
 constexpr Exception kExceptions[] = {
+    {"src/base/text/numbers.h", "own parser of numbers", "it is the one parser"},
+    {"src/client/errors.cc", "search in a message", "the words of brokers enter here"},
+    {"net/peer_wire.cc", "search in a message", "the words of peers enter here"},
+    {"src/query/rewrite.cc", "search in a message", "the words of SQLite are explained here"},
+    {"src/schema/protobuf/load.cc", "search in a message", "it drops libprotobuf's final stop"},
+    {"src/cli/schema/registry_client.cc", "search in a message",
+     "it drops a registry's final stop"},
+    {"src/security/sasl_messages.cc", "search in a message", "these messages are not errors"},
+    {"src/security/scram_exchange.cc", "search in a message", "the same"},
     {"src/base/bytes.h", "atomic",
      "<atomic> for the owners of a slice, which the disk's threads and other shards may be"},
     {"src/base/bytes.cc", "atomic", "the same"},
@@ -213,6 +228,11 @@ TEST(Banned, EveryPatternFindsWhatItIsFor) {
       {"floating point", {"double x = 1;", "float y;"}},
       {"exception", {"throw Oops{};", "} catch (...) {"}},
       {"assert", {" assert(x)"}},
+      {"own parser of numbers", {"std::from_chars(a)", "strtoull(a)", "std::stoi(a)", "atoi(a)"}},
+      {"own change of case", {"std::tolower(c)", "toupper(c)"}},
+      {"search in a message",
+       {"done.error().message.contains(x)", "stop.why.starts_with(x)", "error.text().find(x)",
+        "error->message == \"x\""}},
       {"output",
        {"fmt::print(\"\")", "std::cout << 1", "std::cerr << 1", "std::clog << 1", "printf(a)",
         "fputs(a)", "fwrite(a)"}},

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/text/strings.h"
 #include "base/units.h"
 #include "base/violation.h"
 

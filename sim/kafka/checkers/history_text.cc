@@ -3,7 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text/numbers.h"
 
 namespace taffrail {
 namespace {
@@ -64,9 +65,7 @@ class Words {
   template <class T>
   T number_of(std::string_view digits) {
     T value{};
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    if (error != std::errc{} || end != digits.data() + digits.size())
-      wrong(fmt::format("\"{}\" is no such number", digits));
+    if (!read_number_into(digits, value)) wrong(fmt::format("\"{}\" is no such number", digits));
     return value;
   }
 

@@ -1,8 +1,8 @@
 #include "sim/kafka/queues/queue_logs.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/text/numbers.h"
 #include "client/consumer/fetched.h"
 #include "controller/controller.h"
 
@@ -20,10 +20,7 @@ std::optional<std::string> header_of(const client::ConsumedRecord& record, std::
 
 // It is -1 if the header is missing or malformed.
 int64_t number_in_header(const client::ConsumedRecord& record, std::string_view name) {
-  const std::string text = header_of(record, name).value_or("");
-  int64_t number = -1;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return parse_number(header_of(record, name).value_or("")).value_or(-1);
 }
 
 std::vector<client::ConsumedRecord> jobs_in(const LedgerBatch& batch) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "client/admin/group_admin.h"
 #include "client/coordinator_link.h"
 #include "protocol/messages/offset_commit.h"
@@ -140,7 +141,7 @@ bool StreamsWorkload::beat(Client& c, Member& member, bool is_calm) {
   world_.note(kNoteClientTasks, std::nullopt, [&](Note& note) {
     std::string names;
     for (const auto& [part, partition] : member.assigned)
-      names += fmt::format("{}{}_{}", names.empty() ? "" : ", ", part, partition);
+      append_item(names, fmt::format("{}_{}", part, partition));
     note.says("is assigned the active tasks [{}] in epoch {}", names, member.epoch)
         .about(client_subject(member.id))
         .about(subject::group(history_.group));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "client/consumer/fetched.h"
 
 namespace taffrail::sim::schemas {
@@ -49,8 +50,8 @@ void RegistryLog::apply(const client::ConsumedRecord& record) {
   const std::string type = string_in(key, "keytype");
   const std::string subject = string_in(key, "subject");
   const int32_t number = number_in(key, "version");
-  step.keys += fmt::format("{}{}{} {}{}", step.keys.empty() ? "" : ", ", record.value ? "" : "no ",
-                           type, subject, number != 0 ? fmt::format("/{}", number) : "");
+  append_item(step.keys, fmt::format("{}{} {}{}", record.value ? "" : "no ", type, subject,
+                                     number != 0 ? fmt::format("/{}", number) : ""));
   if (type == "SCHEMA" && record.value) {
     apply_version(subject, number, value, record.offset);
   } else if (type == "SCHEMA") {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
+#include "base/text/numbers.h"
 
 namespace taffrail::sim::schemas {
 namespace {
@@ -32,8 +32,7 @@ json::Value schema_of(const Shape& shape) {
 void set_field(Shape& shape, const std::string& name, Field field) {
   for (size_t i = 0; i < shape.fields.size(); ++i)
     if (name == name_of_field(i)) shape.fields[i] = field;
-  if (name.starts_with('n'))
-    std::from_chars(name.data() + 1, name.data() + name.size(), shape.serial);
+  if (name.starts_with('n')) read_number_into(name.substr(1), shape.serial);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/internal_topics.h"
+#include "base/text/strings.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/drills/balancing.h"
 #include "sim/kafka/drills/fleeting.h"
@@ -49,8 +50,7 @@ void note_kafka_fault(SimCluster& cluster, const Fault& fault) {
   if (kind >= KafkaFault::kPauseLeader && kind <= KafkaFault::kGarble) return;
   if (kind == KafkaFault::kBreakLane || kind == KafkaFault::kStaleLeader) return;
   std::string targets;
-  for (const uint32_t node : fault.nodes)
-    targets += fmt::format("{}n{}", targets.empty() ? "" : ", ", node + 1);
+  for (const uint32_t node : fault.nodes) append_item(targets, fmt::format("n{}", node + 1));
   note_fault(
       world, std::nullopt, fault,
       kind == KafkaFault::kMove

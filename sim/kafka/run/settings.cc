@@ -3,10 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <type_traits>
 
 #include "base/check.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "sim/kafka/drills/stuck.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
@@ -455,9 +456,7 @@ Result<int64_t> RunSetting::parse(std::string_view text) const {
   if (unit == Unit::kWord) {
     if (const auto word = std::ranges::find(words, text); word != words.end())
       return word - words.begin();
-    std::string known;
-    for (const std::string_view word : words)
-      known += fmt::format("{}{}", known.empty() ? "" : ", ", word);
+    const std::string known = joined(words);
     return fail(Errc::kInvalid, fmt::format("{} takes one of: {}", name, known));
   }
   const auto out_of_range = [this] {
@@ -468,10 +467,9 @@ Result<int64_t> RunSetting::parse(std::string_view text) const {
   if (unit == Unit::kTime) {
     if (const std::optional<Duration> time = parse_time(text)) value = time->ns;
   } else {
-    int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error == std::errc{} && end == text.data() + text.size()) value = number;
-    if (error == std::errc::result_out_of_range) return out_of_range();
+    value = parse_number(text);
+    if (!value && text.size() > 18 && std::ranges::all_of(text.substr(1), is_digit))
+      return out_of_range();
   }
   if (text.empty()) return fail(Errc::kInvalid, fmt::format("{} needs a value", name));
   if (!value && unit == Unit::kTime)

@@ -1,7 +1,6 @@
 #include "sim/kafka/workloads/txn_program.h"
 
-#include <charconv>
-
+#include "base/text/numbers.h"
 #include "client/consumer/group_offsets.h"
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/produce.h"
@@ -57,10 +56,8 @@ std::string print_output(const TxnHistory::Output& output) {
 }
 
 TxnHistory::Output parse_output(std::string_view text) {
-  TxnHistory::Output output{UINT64_MAX, -1};
-  const char* end = text.data() + text.size();
-  const char* blank = std::from_chars(text.data(), end, output.transaction).ptr;
-  if (blank != end) std::from_chars(blank + 1, end, output.input);
+  TxnHistory::Output output{take_number<uint64_t>(text).value_or(UINT64_MAX), -1};
+  if (!text.empty()) output.input = leading_number(text.substr(1)).value_or(-1);
   return output;
 }
 

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/text/numbers.h"
 #include "client/admin/admin.h"
 #include "client/admin/cluster_admin.h"
 #include "client/consumer/consumer.h"
@@ -83,10 +83,7 @@ class Recorder final : public client::ClientObserver {
 
 uint64_t id_of(const client::ConsumedRecord& record) {
   // "<id>" and padding after a blank: what was sent is checked byte for byte by its batch's CRC.
-  uint64_t id = kNoId;
-  if (record.value)
-    std::from_chars(record.value->data(), record.value->data() + record.value->size(), id);
-  return id;
+  return record.value ? leading_number<uint64_t>(*record.value).value_or(kNoId) : kNoId;
 }
 
 // Shared with the clients' fibers, which may outlive the workload in a world that is torn down.

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "controller/commands.h"
 #include "security/address_range.h"
 #include "security/identity.h"
@@ -23,7 +24,7 @@ namespace {
 /// "describe-configs".
 std::string operation_word(Operation operation) {
   std::string word = security::constant_name(name_of(operation));
-  for (char& c : word) c = c == '_' ? '-' : static_cast<char>(c - 'A' + 'a');
+  for (char& c : word) c = c == '_' ? '-' : lower_case(c);
   return word;
 }
 
@@ -171,10 +172,7 @@ Result<> check_that_rule_can_apply(const Rule& rule) {
 }
 
 std::string shell_word(std::string_view text) {
-  const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("._-:/@").contains(c);
-  };
+  const auto is_plain = [](char c) { return is_alphanumeric(c, "._-:/@"); };
   if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
   const bool needs_escapes = printable(text) != text;
   std::string word = needs_escapes ? "$'" : "'";

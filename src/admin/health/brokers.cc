@@ -9,6 +9,8 @@
 #include "admin/words.h"
 #include "base/internal_topics.h"
 #include "base/printable.h"
+#include "base/text/quantity.h"
+#include "base/text/strings.h"
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
 
@@ -19,19 +21,14 @@ using client::BrokerHealth;
 using client::MetadataQuorum;
 using client::PartitionView;
 
-std::string bytes_text(int64_t bytes) {
-  if (bytes >= 10 << 20) return fmt::format("{} MiB", bytes >> 20);
-  return fmt::format("{} KiB", (bytes + 1023) >> 10);
-}
-
 // Names the largest topics: deleting their records frees space.
 void report_full_directory(const client::FullDirectory& directory, const std::string& broker,
                            Findings& findings) {
   constexpr size_t kNamed = 3;
   std::string held;
   for (size_t i = 0; i < std::min(kNamed, directory.topics.size()); ++i)
-    held += fmt::format("{}{} {}", held.empty() ? "" : ", ", printable(directory.topics[i].first),
-                        bytes_text(directory.topics[i].second));
+    append_item(held, fmt::format("{} {}", printable(directory.topics[i].first),
+                                  size_text(directory.topics[i].second)));
   if (directory.topics.size() > kNamed) held += ", ...";
   findings.bad(
       "disk full", fmt::format("{} {}", broker, printable(directory.name)),

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "admin/health/presence.h"
@@ -12,6 +11,8 @@
 #include "admin/words.h"
 #include "base/internal_topics.h"
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "client/admin/balance_admin.h"
 
 namespace taffrail::admin {
@@ -27,7 +28,7 @@ Result<size_t> least_in_sync(Task& task, client::Cluster& cluster, const std::st
   size_t least = 1;
   for (const auto& config : TRY(client::Admin(cluster).describe_topic(task, topic, deadline)))
     if (config.name == "min.insync.replicas" && config.value)
-      std::from_chars(config.value->data(), config.value->data() + config.value->size(), least);
+      least = parse_java_number<size_t>(trimmed(*config.value)).value_or(1);
   return least;
 }
 

@@ -3,13 +3,14 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
 #include "admin/health/checks.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
 #include "base/printable.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "protocol/messages/describe_configs.h"
 
 namespace taffrail::admin {
@@ -139,8 +140,7 @@ void check_required_replicas(Task& task, client::Cluster& cluster,
   for (const auto& result : answer->results)
     for (const auto& config : result.configs) {
       if (config.name != kConfig || !config.value) continue;
-      size_t required = 0;
-      std::from_chars(config.value->data(), config.value->data() + config.value->size(), required);
+      const size_t required = parse_java_number<size_t>(trimmed(*config.value)).value_or(0);
       if (const auto has = replicas.find(result.resource_name);
           has != replicas.end() && required >= has->second)
         note_about_topic("all replicas required", has->first,

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/guards/lists.h"
+#include "base/text/strings.h"
 #include "controller/balance/required_moves.h"
 #include "controller/configs/group_configs.h"
 #include "protocol/messages/alter_configs.h"
@@ -139,7 +140,7 @@ class DeadLetterRights {
 std::string config_change_text(const auto& resource, bool replaces_all) {
   const ConfigResourceType type = resource.resource_type;
   std::string keys;
-  for (const auto& config : resource.configs) keys += (keys.empty() ? "" : ", ") + config.name;
+  for (const auto& config : resource.configs) append_item(keys, config.name);
   return fmt::format("{} the configs of {} \"{}\": {}", replaces_all ? "replace" : "alter",
                      type == ConfigResourceType::kTopic           ? "topic"
                      : type == ConfigResourceType::kGroup         ? "group"

@@ -5,6 +5,7 @@
 
 #include "api/common.h"
 #include "api/table.h"
+#include "base/text/strings.h"
 #include "controller/configs/features.h"
 #include "protocol/api.h"
 #include "protocol/frame.h"
@@ -18,9 +19,7 @@ namespace {
 
 // KIP-511: letters and digits, with '-' and '.' between them.
 bool valid_software(const std::string& text) {
-  const auto alnum = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-  };
+  const auto alnum = [](char c) { return is_alphanumeric(c); };
   if (text.empty() || !alnum(text.front()) || !alnum(text.back())) return false;
   for (const char c : text)
     if (!alnum(c) && c != '-' && c != '.') return false;

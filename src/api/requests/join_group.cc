@@ -3,6 +3,7 @@
 #include "protocol/messages/join_group.h"
 
 #include "api/routing/groups.h"
+#include "base/text/strings.h"
 
 namespace taffrail::handlers {
 

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "api/routing/groups.h"
+#include "base/text/strings.h"
 
 namespace taffrail::handlers {
 
@@ -13,12 +14,7 @@ using protocol::ListGroupsResponse;
 namespace {
 
 bool holds(const std::vector<std::string>& filter, const std::string& word) {
-  const auto same = [&](const std::string& other) {
-    return std::equal(word.begin(), word.end(), other.begin(), other.end(), [](char a, char b) {
-      return std::tolower(static_cast<unsigned char>(a)) ==
-             std::tolower(static_cast<unsigned char>(b));
-    });
-  };
+  const auto same = [&](const std::string& other) { return equal_ignoring_case(word, other); };
   return filter.empty() || std::any_of(filter.begin(), filter.end(), same);
 }
 

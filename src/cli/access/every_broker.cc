@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "cli/words.h"
+#include "base/text/strings.h"
 
 namespace taffrail::cli {
 

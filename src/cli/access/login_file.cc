@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/security/login_modules.h"
@@ -46,17 +47,17 @@ Result<std::string> trust_lines(Task& task, Session& session) {
        {"ssl.cipher.suites", "ssl.enabled.protocols", "ssl.endpoint.identification.algorithm"}) {
     if (!present.contains(key)) continue;
     // "none" is librdkafka's word for Java's empty value.
-    const std::string_view value = java_trimmed(present[key]);
+    const std::string_view value = trimmed(present[key]);
     lines += property_line(key, value == "none" ? "" : value);
   }
   for (const std::string key : {"ssl.truststore.location", "ssl.truststore.certificates",
                                 "ssl.ca.location", "ssl.ca.pem"}) {
     Source store{key};
-    (key.ends_with(".location") ? store.path : store.text) = java_trimmed(present[key]);
+    (key.ends_with(".location") ? store.path : store.text) = trimmed(present[key]);
     if (!store.is_set() || (key == "ssl.ca.location" && store.path == "probe")) continue;
     const std::string pem = TRY(crypto::read_trust_store(
         session.runtime.entropy(), TRY(read_source(task, session.host, store)),
-        java_trimmed(present["ssl.truststore.password"])));
+        trimmed(present["ssl.truststore.password"])));
     lines += "ssl.truststore.type=PEM\n" + property_line("ssl.truststore.certificates", pem);
   }
   return lines;
@@ -65,7 +66,7 @@ Result<std::string> trust_lines(Task& task, Session& session) {
 // The registry's address is copied unless it holds the present user's password.
 Result<std::string> registry_lines(Task& task, Session& session) {
   Properties present = TRY(read_client_file(task, session.host, session.global.command_config));
-  const std::string_view url = java_trimmed(present["schema.registry.url"]);
+  const std::string_view url = trimmed(present["schema.registry.url"]);
   if (url.empty() || url.contains('@')) return std::string();
   std::string lines =
       property_line("schema.registry.url", url) + "basic.auth.credentials.source=SASL_INHERIT\n";

@@ -12,7 +12,6 @@
 #include "cli/completion.h"
 #include "cli/records/input.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/admin/access_admin.h"
 #include "runtime/entropy.h"
 #include "security/scram.h"
@@ -37,8 +36,7 @@ struct SetPassword {
 
 Result<std::string> choose_password(Task& task, Session& session, const SetPassword& options) {
   Host& host = session.host;
-  if (options.generates())
-    return taffrail::to_base64(session.runtime.entropy().bytes(24), Base64::kUrl);
+  if (options.generates()) return to_base64(session.runtime.entropy().bytes(24), Base64::kUrl);
   const bool from_input = options.password_file == "-";
   std::string password;
   if (options.ask || (from_input && host.is_terminal(Stream::kInput))) {

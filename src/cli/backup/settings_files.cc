@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "cli/node/node_file.h"
 #include "cli/security/cluster_files.h"
 #include "cli/security/loader.h"
@@ -14,10 +15,7 @@
 namespace taffrail::cli {
 namespace {
 
-bool is_in_host_name(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-         c == '-' || c == '_';
-}
+bool is_in_host_name(char c) { return is_alphanumeric(c, ".-_"); }
 
 std::string folder_of_file(const std::string& file) { return file.substr(0, file.rfind('/') + 1); }
 

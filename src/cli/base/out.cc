@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
+
 namespace taffrail::cli {
 namespace {
 
@@ -34,11 +37,11 @@ std::string cell(const Value& value) {
   std::string list;
   if (const auto* texts = std::get_if<Texts>(&value)) {
     for (const auto& [name, text] : *texts)
-      list += fmt::format("{}{}={}", list.empty() ? "" : ",", name, text);
+      append_item(list, fmt::format("{}={}", name, text), ",");
     return list.empty() ? "-" : printable(list);
   }
   for (const int64_t n : std::get<std::vector<int64_t>>(value))
-    list += (list.empty() ? "" : ",") + std::to_string(n);
+    append_item(list, std::to_string(n), ",");
   return list.empty() ? "-" : list;
 }
 
@@ -63,21 +66,11 @@ std::string json_key(std::string column) {
   for (char& c : column) {
     if (c == ' ' || c == '-')
       c = '_';
-    else if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
+    else
+      c = lower_case(c);
   }
   return column;
 }
-
-namespace {
-
-// Columns that a terminal needs for it, as long as no character is a wide one.
-size_t width_of(std::string_view text) {
-  return static_cast<size_t>(std::count_if(
-      text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
-}
-
-}  // namespace
 
 std::string render(const Table& table, Format format) {
   if (format == Format::kJson) {
@@ -96,12 +89,13 @@ std::string render(const Table& table, Format format) {
   }
   std::vector<size_t> width(table.columns.size(), 0);
   for (const auto& line : lines)
-    for (size_t i = 0; i < line.size(); ++i) width[i] = std::max(width[i], width_of(line[i]));
+    for (size_t i = 0; i < line.size(); ++i)
+      width[i] = std::max(width[i], character_count(line[i]));
   std::string out;
   for (const auto& line : lines) {
     std::string text;
     for (size_t i = 0; i < line.size(); ++i) {
-      const std::string gap(width[i] - width_of(line[i]), ' ');
+      const std::string gap(width[i] - character_count(line[i]), ' ');
       const bool number =
           !table.rows.empty() && std::holds_alternative<int64_t>(table.rows.front()[i]);
       if (i > 0) text += "  ";

@@ -1,5 +1,4 @@
-// Durations and sizes with units, as the command line takes them: "7d", "1.5GiB". A conversion is
-// exact or refused. Pure.
+// The flags and configs of the command line that may have a unit. Pure.
 #pragma once
 
 #include <cstdint>
@@ -7,20 +6,15 @@
 #include <string>
 #include <string_view>
 
-#include "base/result.h"
+#include "base/text/quantity.h"
 
 namespace taffrail::cli {
 
-/// What a plain number counts.
-enum class BaseUnit : uint8_t { kNanoseconds, kMilliseconds, kSeconds, kBytes };
+using taffrail::BaseUnit;
+using taffrail::parse_quantity;
 
 /// Whether `text` begins like a number and ends in a letter. The unit need not exist.
 bool has_unit(std::string_view text);
-
-/// Reads digits, an optional fraction and a unit, and returns the amount in `base`. Errors:
-/// kInvalid if the unit is unknown or of the other kind, or if the amount has a sign, is not whole
-/// in `base` or exceeds INT64_MAX.
-Result<int64_t> parse_quantity(std::string_view text, BaseUnit base);
 
 /// Returns `text` as a plain number if it has a unit, and unchanged otherwise. Errors: as
 /// parse_quantity().

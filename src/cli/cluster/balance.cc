@@ -5,10 +5,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/text/quantity.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
-#include "cli/words.h"
 #include "client/admin/balance_admin.h"
 
 namespace taffrail::cli {
@@ -29,19 +30,13 @@ struct ClusterBalance {
 constexpr size_t kMovesPrinted = 20;
 constexpr size_t kTopicsPrinted = 10;
 
-std::string balance_bytes_text(int64_t bytes) {
-  if (bytes >= int64_t{10} << 30) return fmt::format("{} GiB", bytes >> 30);
-  if (bytes >= 10 << 20) return fmt::format("{} MiB", bytes >> 20);
-  return fmt::format("{} KiB", (bytes + 1023) >> 10);
-}
-
 std::string balance_summary(const BalancingStatus& status) {
   std::string text = printable(status.state);
   if (!status.reason.empty()) text += ", because " + printable(status.reason);
   if (status.running_moves + status.waiting_moves == 0) return text;
   return fmt::format("{}: {} running, {} waiting, {} to copy", text,
                      count_of(static_cast<uint64_t>(status.running_moves), "move"),
-                     status.waiting_moves, balance_bytes_text(status.remaining_bytes));
+                     status.waiting_moves, size_text(status.remaining_bytes));
 }
 
 Table balance_brokers(const BalancingStatus& status) {
@@ -57,7 +52,7 @@ Table balance_brokers(const BalancingStatus& status) {
 Table balance_moves(const BalancingStatus& status, Format format) {
   const bool is_json = format == Format::kJson;
   const auto size = [&](int64_t bytes) {
-    return bytes < 0 ? Value() : is_json ? Value(bytes) : Value(balance_bytes_text(bytes));
+    return bytes < 0 ? Value() : is_json ? Value(bytes) : Value(size_text(bytes));
   };
   const auto ids = [](const std::vector<BrokerId>& brokers) {
     std::vector<int64_t> numbers;
@@ -94,11 +89,7 @@ Result<> print_balance_json(Task& task, Out& out, const BalancingStatus& status)
 Result<> print_excluded(Task& task, Out& out, const std::vector<std::string>& topics,
                         std::string_view why, std::string_view remedy) {
   if (topics.empty()) return {};
-  std::string names;
-  for (size_t i = 0; i < std::min(topics.size(), kTopicsPrinted); ++i)
-    names += (i == 0 ? "" : ", ") + printable(topics[i]);
-  if (topics.size() > kTopicsPrinted)
-    names += fmt::format(" and {} more", topics.size() - kTopicsPrinted);
+  std::string names = printable(joined_up_to(kTopicsPrinted, topics));
   return out.say(task, fmt::format("\nleft alone, because {}: {}\n  {}", why, names, remedy));
 }
 

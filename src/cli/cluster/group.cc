@@ -6,12 +6,12 @@
 #include "admin/offset_reset.h"
 #include "admin/stalls.h"
 #include "admin/words.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/place.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/admin/group_admin.h"
 
 namespace taffrail::cli {

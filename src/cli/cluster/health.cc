@@ -10,11 +10,11 @@
 
 #include "admin/bootstrap.h"
 #include "admin/health/restart.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {

@@ -7,12 +7,12 @@
 #include "admin/placement.h"
 #include "admin/retiring.h"
 #include "admin/unclean_report.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/input.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/admin/cluster_admin.h"
 
 namespace taffrail::cli {

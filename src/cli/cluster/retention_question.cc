@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "cli/records/input.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 

@@ -4,11 +4,11 @@
 #include <array>
 #include <set>
 
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "cli/records/input.h"
-#include "cli/words.h"
 #include "client/admin/access_admin.h"
 
 namespace taffrail::cli {
@@ -107,7 +107,7 @@ Result<std::set<AclResource>> acl_resources(const KafkaArguments& given) {
                                      {"user-principal", ResourceType::kUser}})
     for (const std::string& name : given.all(option))
       all.insert({type, pattern,
-                  type == ResourceType::kTransactionalId ? name : std::string(java_trimmed(name))});
+                  type == ResourceType::kTransactionalId ? name : std::string(trimmed(name))});
   if (given.has("idempotent") || (given.has("cluster") && pattern == PatternType::kLiteral))
     all.insert(
         {ResourceType::kCluster, PatternType::kLiteral, std::string(security::kClusterName)});
@@ -128,7 +128,7 @@ Result<std::set<Operation>> acl_operations(const KafkaArguments& given, Resource
   if (producer || consumer) return all;
   const security::Operations possible = operations_of(type) | bit_of(kAll);
   for (const std::string& word : given.all("operation")) {
-    const Operation operation = security::parse_operation(java_trimmed(word)).value_or(kAny);
+    const Operation operation = security::parse_operation(trimmed(word)).value_or(kAny);
     all.insert(operation);
     if ((possible & bit_of(operation)) != 0) continue;
     std::vector<std::string> names;
@@ -136,7 +136,7 @@ Result<std::set<Operation>> acl_operations(const KafkaArguments& given, Resource
       if ((possible >> number & 1) != 0)
         names.push_back(constant_name(name_of(static_cast<Operation>(number))));
     return fail(Errc::kInvalid, fmt::format("ResourceType {} only supports operations [{}]",
-                                            constant_name(name_of(type)), joined_by(names, ", ")));
+                                            constant_name(name_of(type)), joined(names, ", ")));
   }
   return all.empty() ? std::set{kAll} : all;
 }
@@ -153,7 +153,7 @@ Result<AclsByResource> acls_of_options(const KafkaArguments& given) {
         for (const std::string& principal : TRY(kafka_principals(given, side + "-principal")))
           for (const std::string& host : hosts)
             rules.insert({resource.type, resource.pattern, resource.name, principal,
-                          std::string(java_trimmed(host)), operation,
+                          std::string(trimmed(host)), operation,
                           side == "allow" ? Permission::kAllow : Permission::kDeny});
       }
   return all;

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/words.h"
@@ -39,7 +41,7 @@ std::optional<std::string> PropertyReader::take(const std::string& key) {
 
 bool PropertyReader::flag(const std::string& key, bool otherwise) {
   const auto value = take(key);
-  return value ? lower_case(java_trimmed(*value)) == "true" : otherwise;
+  return value ? lower_case(trimmed(*value)) == "true" : otherwise;
 }
 
 std::vector<std::string> PropertyReader::rest() const {
@@ -83,8 +85,8 @@ Result<> KafkaArguments::take(const KafkaOption& option, std::string value) {
   const std::string_view name = option.name;
   if (option.treatment == Treatment::kRefused)
     return fail(Errc::kUnsupported, fmt::format("--{} is not supported. {}", name, option.help));
-  if ((option.takes == KafkaOption::kInt && !int_from(value)) ||
-      (option.takes == KafkaOption::kLong && !long_from(value)))
+  if ((option.takes == KafkaOption::kInt && !parse_java_number<int32_t>(value)) ||
+      (option.takes == KafkaOption::kLong && !parse_java_number(value)))
     return fail(Errc::kInvalid,
                 fmt::format("Cannot parse argument '{}' of option {}", value, name));
   if (option.treatment == Treatment::kHarmless && !has(name))
@@ -123,7 +125,7 @@ std::vector<std::string> KafkaArguments::all(std::string_view name) const {
 }
 
 int64_t KafkaArguments::number(std::string_view name, int64_t otherwise) const {
-  return long_from(get(name)).value_or(otherwise);
+  return parse_java_number(get(name)).value_or(otherwise);
 }
 
 Properties KafkaArguments::pairs(Names names) const {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "cli/kafka/properties.h"
-#include "cli/words.h"
 #include "controller/configs/setting_keys.h"
 #include "settings/node_settings.h"
 

@@ -6,17 +6,18 @@
 #include <array>
 #include <utility>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/security/client_security.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {
 
 template <class Count>
 Result<> set_count(Count& to, std::string_view text, int64_t least = 0) {
-  const auto value = long_from(text);
+  const auto value = parse_java_number(text);
   if (value && *value < least)
     return fail(Errc::kInvalid, fmt::format("Value must be at least {}", least));
   if (!value || !std::in_range<Count>(*value))
@@ -50,7 +51,7 @@ Result<> set_either(bool& to, std::string_view text, std::string_view no, std::s
 Result<> set_flag(bool& to, std::string_view text) { return set_either(to, text, "false", "true"); }
 
 Result<> set_acks(client::ProducerOptions& to, std::string_view text) {
-  const auto acks = text == "all" ? -1 : int_from(text);
+  const auto acks = text == "all" ? -1 : parse_java_number<int32_t>(text);
   if (!acks || *acks < -1 || *acks > 1)
     return fail(Errc::kInvalid, "String must be one of: all, -1, 0, 1");
   to.acks = static_cast<int16_t>(*acks);
@@ -278,7 +279,7 @@ Result<ClientSettings> client_settings(ClientKind kind, const Properties& proper
   ClientSettings settings;
   for (const auto& [name, text] : properties) {
     const ClientProperty* property = find_client_property(kind, name);
-    const std::string_view value = java_trimmed(text);
+    const std::string_view value = trimmed(text);
     if (acts_on_security(properties, name)) {
       settings.security[name] = text;
     } else if (property == nullptr || property->treatment == Treatment::kHarmless) {

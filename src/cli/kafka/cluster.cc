@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "client/admin/cluster_admin.h"
@@ -116,7 +117,7 @@ Result<std::string> versions_of_broker(Task& task, const ToolRun& run, BrokerId 
   std::vector<std::string> lines;
   for (const auto& [key, text] : versions)
     lines.push_back(fmt::format("\t{}({}): {}", protocol::api_name(key), key, text));
-  return fmt::format("(\n{}\n)", joined_by(lines, ",\n"));
+  return fmt::format("(\n{}\n)", joined(lines, ",\n"));
 }
 
 Result<> print_api_versions(Task& task, const ToolRun& run) {

@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <set>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/cluster/given_configs.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/scram_configs.h"
@@ -124,7 +125,7 @@ Result<> check_entity(const Entity& entity, bool alters) {
   const EntityType& type = *entity.type;
   const std::string_view action = alters ? "alter" : "describe";
   // In the protocol an empty name stands for all brokers.
-  if (type.is_by_broker() && entity.name && !int_from(*entity.name))
+  if (type.is_by_broker() && entity.name && !parse_java_number<int32_t>(*entity.name))
     return fail(
         Errc::kInvalid,
         fmt::format("The entity name for {} must be a valid integer broker id, but it is: {}",
@@ -167,18 +168,18 @@ Result<bool> check_configs(KafkaArguments& given) {
 Result<> read_changes(std::string_view text, ConfigChanges& changes) {
   do {
     const size_t equals = text.find('=');
-    const std::string key(java_trimmed(text.substr(0, equals)));
+    const std::string key(trimmed(text.substr(0, equals)));
     if (equals == std::string_view::npos || key.contains(','))
       return fail(Errc::kInvalid,
                   "requirement failed: Invalid entity config: all configs to be added must be in "
                   "the format \"key=val\" or  \"key=[val1,val2]\" to group values which contain "
                   "commas.");
-    text = java_trimmed(text.substr(equals + 1));
+    text = trimmed(text.substr(equals + 1));
     const size_t closed = text.starts_with('[') && text.contains(']') ? text.find(']') : 0;
     const size_t end = std::min(text.find(',', closed), text.size());
     std::string value(text.substr(0, end));
     std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
-    changes[key] = std::string(java_trimmed(value));
+    changes[key] = std::string(trimmed(value));
     text.remove_prefix(std::min(end + 1, text.size()));
   } while (!text.empty());
   return {};
@@ -188,12 +189,12 @@ Result<ConfigChanges> changes_of(Task& task, const ToolRun& run) {
   ConfigChanges changes;
   for (const std::string& keys : run.given.all("delete-config"))
     for (const std::string& key : pieces_of(keys, ","))
-      changes[std::string(java_trimmed(key))] = std::nullopt;
+      changes[std::string(trimmed(key))] = std::nullopt;
   ConfigChanges added;
   for (const std::string& text : run.given.all("add-config")) TRY(read_changes(text, added));
   for (const auto& [key, value] :
        TRY(properties_from(task, run.session.host, run.given, {"add-config-file"}, {})))
-    added[key] = std::string(java_trimmed(value));
+    added[key] = std::string(trimmed(value));
   for (const auto& [key, value] : added)
     if (!changes.emplace(key, value).second)
       return fail(Errc::kInvalid, fmt::format("{} is both added and deleted", key));
@@ -242,7 +243,7 @@ Result<> describe_entity(Task& task, const ToolRun& run, const Entity& entity) {
           fmt::format("{}:{}={}", kafka_source_name(s.source), s.name, s.value.value_or("null")));
     text += printable(fmt::format("  {}={} sensitive={} synonyms={{{}}}", config.name,
                                   config.value.value_or("null"), config.is_sensitive,
-                                  joined_by(synonyms, ", "))) +
+                                  joined(synonyms, ", "))) +
             "\n";
   }
   return run.print(task, text);
@@ -315,8 +316,7 @@ Result<> describe_quotas(Task& task, const ToolRun& run, const std::vector<Entit
     std::vector<std::string> values;
     for (const auto& value : entry.values)
       values.push_back(value.key + "=" + java_text(value.value));
-    text += fmt::format("Quota configs for {} are {}\n", joined_by(parts, ", "),
-                        joined_by(values, ", "));
+    text += fmt::format("Quota configs for {} are {}\n", joined(parts, ", "), joined(values, ", "));
   }
   return run.print(task, text);
 }
@@ -331,9 +331,7 @@ Result<> alter_quotas(Task& task, const ToolRun& run, const std::vector<Entity>&
     op.key = key;
     op.remove = !value;
     if (!value) continue;
-    const auto [end, error] =
-        std::from_chars(value->data(), value->data() + value->size(), op.value);
-    if (error != std::errc() || end != value->data() + value->size())
+    if (!read_number_into(*value, op.value))
       return fail(Errc::kInvalid,
                   fmt::format("Cannot parse quota configuration value for {}: {}", key, *value));
   }

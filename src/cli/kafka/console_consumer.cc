@@ -5,12 +5,13 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/formatter.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "cli/node/until_stopped.h"
 #include "cli/waiting.h"
-#include "cli/words.h"
 #include "client/admin/group_admin.h"
 #include "client/consumer/consumer_member.h"
 
@@ -65,7 +66,7 @@ std::optional<client::StartAt> typed_offset(const KafkaArguments& given) {
   const std::string text = lower_case(given.get("offset"));
   if (text == "earliest") return client::StartAt::start();
   if (text == "latest") return client::StartAt::end();
-  const auto number = long_from(text);
+  const auto number = parse_java_number(text);
   if (!number || *number < 0) return std::nullopt;
   return client::StartAt::offset(Offset(*number));
 }

@@ -6,10 +6,11 @@
 #include <array>
 #include <set>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/groups.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {
@@ -78,10 +79,10 @@ Result<std::set<std::string>> chosen_among(const KafkaArguments& given, std::str
   if (given.get(option).empty()) return chosen;
   const std::vector<std::string> names = pieces_of(lower_case(valid), ", ");
   for (const std::string& piece : pieces_of(lower_case(given.get(option)), ",")) {
-    if (std::ranges::count(names, java_trimmed(piece)) == 0)
+    if (std::ranges::count(names, trimmed(piece)) == 0)
       return fail(Errc::kInvalid, fmt::format("Invalid {0} list '{1}'. Valid {0}s are: {2}", option,
                                               given.get(option), valid));
-    chosen.emplace(java_trimmed(piece));
+    chosen.emplace(trimmed(piece));
   }
   return chosen;
 }
@@ -223,11 +224,11 @@ Result<> delete_groups(Task& task, const ToolRun& run) {
   if (failed.empty())
     return run.print(task,
                      fmt::format("Deletion of requested consumer groups ({}) was successful.\n",
-                                 joined_by(removed, ", ")));
+                                 joined(removed, ", ")));
   TRY(print_group_error(task, run, "Deletion of some consumer groups failed:"));
   if (!removed.empty())
     failed += fmt::format("\nThese consumer groups were deleted successfully: {}\n",
-                          joined_by(removed, ", "));
+                          joined(removed, ", "));
   return run.print(task, failed);
 }
 
@@ -278,8 +279,7 @@ std::string Columns::text() const {
 }
 
 std::string capitalized(std::string text) {
-  if (!text.empty() && text[0] >= 'a' && text[0] <= 'z')
-    text[0] = static_cast<char>(text[0] - 'a' + 'A');
+  if (!text.empty()) text[0] = upper_case(text[0]);
   return text;
 }
 
@@ -307,7 +307,7 @@ Result<std::vector<client::TopicPartition>> partitions_for(Task& task, const Too
     return out;
   }
   for (const std::string& piece : pieces_of(text.substr(colon + 1), ",")) {
-    const auto partition = int_from(piece);
+    const auto partition = parse_java_number<int32_t>(piece);
     if (!partition)
       return fail(Errc::kInvalid,
                   fmt::format("Invalid partition '{}' specified in topic arg '{}'", piece, text));

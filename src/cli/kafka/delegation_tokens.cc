@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/base64.h"
+#include "base/text/strings.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "client/admin/token_admin.h"
@@ -63,7 +64,7 @@ std::string token_date(const ToolRun& run, WallTime time) {
 }
 
 std::string principal_list(const std::vector<std::string>& principals) {
-  return fmt::format("[{}]", printable(joined_by(principals, ", ")));
+  return fmt::format("[{}]", printable(joined(principals, ", ")));
 }
 
 std::string token_table(const ToolRun& run, const std::vector<client::IssuedToken>& tokens) {
@@ -71,7 +72,7 @@ std::string token_table(const ToolRun& run, const std::vector<client::IssuedToke
   std::string text = fmt::format(kRow, "TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS",
                                  "ISSUEDATE", "EXPIRYDATE", "MAXDATE");
   for (const auto& [token, hmac] : tokens)
-    text += fmt::format(kRow, printable(token.id), taffrail::to_base64(hmac, Base64::kStandard),
+    text += fmt::format(kRow, printable(token.id), to_base64(hmac, Base64::kStandard),
                         printable(token.owner), printable(token.requester),
                         principal_list(token.renewers), token_date(run, token.issued),
                         token_date(run, token.expires), token_date(run, token.expires_at_latest));
@@ -103,9 +104,7 @@ Result<> change_token(Task& task, const ToolRun& run) {
   TRY(run.print(
       task, fmt::format("Calling {0} token operation with hmac :{1} , {0}-time-period :{2}\n", verb,
                         printable(typed), period_ms)));
-  // Java does not need the padding.
-  const auto hmac = taffrail::from_base64(typed + std::string((4 - typed.size() % 4) % 4, '='),
-                                          Base64::kStandard);
+  const auto hmac = from_loose_base64(typed);
   if (!hmac) return fail(Errc::kInvalid, "The value of --hmac is not base64.");
   client::TokenAdmin admin(run.cluster);
   const WallTime expires = TRY(renews ? admin.renew(task, *hmac, period_ms, run.deadline())

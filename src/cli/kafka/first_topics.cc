@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "api/context.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/translation.h"
 
 namespace taffrail::cli {
@@ -13,7 +15,7 @@ namespace {
 /// Removes and returns the text before the first of `separators`.
 std::string_view take_topic_field(std::string_view& text, std::string_view separators) {
   const size_t end = std::min(text.find_first_of(separators), text.size());
-  const std::string_view field = java_trimmed(text.substr(0, end));
+  const std::string_view field = trimmed(text.substr(0, end));
   text.remove_prefix(std::min(end + 1, text.size()));
   return field;
 }
@@ -50,7 +52,7 @@ Result<std::vector<FirstTopic>> parse_first_topics(std::string_view text,
     const auto count = [&](int64_t most) -> std::optional<int64_t> {
       const std::string_view field = take_topic_field(rest, ":");
       if (field.empty()) return -1;
-      const std::optional<int64_t> number = kafka_number(field);
+      const std::optional<int64_t> number = parse_java_number(field);
       return number >= 1 && number <= most ? number : std::nullopt;
     };
     const std::string name(take_topic_field(rest, ":"));

@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 
+#include "base/text/strings.h"
 #include "cli/base/out.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -61,7 +62,7 @@ constexpr auto kDeserializers = std::to_array<Deserializer>({
 
 /// A field that is not printed needs no deserializer.
 Result<Deserializer> deserializer_for(PropertyReader& properties, const char* key, bool printed) {
-  const std::string whole(java_trimmed(properties.take(key).value_or("")));
+  const std::string whole(trimmed(properties.take(key).value_or("")));
   if (whole.empty() || !printed) return kDeserializers.front();
   for (const Deserializer& each : kDeserializers)
     if (each.name == whole.substr(whole.rfind('.') + 1)) return each;
@@ -105,11 +106,11 @@ class FieldFormatter {
       std::vector<std::string> pairs;
       for (const client::Header& each : record.headers)
         pairs.push_back(each.key + ":" + TRY(read(each.value, read_header_)));
-      fields.push_back(pairs.empty() ? "NO_HEADERS" : joined_by(pairs, headers_separator_));
+      fields.push_back(pairs.empty() ? "NO_HEADERS" : joined(pairs, headers_separator_));
     }
     if (key_) fields.push_back(TRY(read(record.key, read_key_)));
     if (value_) fields.push_back(TRY(read(record.value, read_value_)));
-    return fields.empty() ? "" : joined_by(fields, key_separator_) + line_separator_;
+    return fields.empty() ? "" : joined(fields, key_separator_) + line_separator_;
   }
 
  private:

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/numbers.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
 #include "client/admin/admin.h"
@@ -40,9 +41,10 @@ Result<PartitionRule> partition_rule(const std::string& text) {
   const std::string range = text.substr(std::min(colon + 1, text.size()));
   if (range.empty()) return PartitionRule{topics};
   const size_t dash = range.find('-');
-  const auto begin = dash == 0 ? 0 : int_from(range.substr(0, dash));
+  const auto begin = dash == 0 ? 0 : parse_java_number<int32_t>(range.substr(0, dash));
   if (begin && dash == std::string::npos) return PartitionRule{topics, *begin, int64_t{*begin} + 1};
-  const auto end = range.ends_with('-') ? INT32_MAX : int_from(range.substr(dash + 1));
+  const auto end =
+      range.ends_with('-') ? INT32_MAX : parse_java_number<int32_t>(range.substr(dash + 1));
   if (!begin || !end) return fail(Errc::kInvalid, "Invalid rule specification: " + text);
   return PartitionRule{topics, *begin, *end};
 }
@@ -60,7 +62,7 @@ Result<std::vector<PartitionRule>> partition_rules(const KafkaArguments& given) 
   const std::string partitions = given.get("partitions");
   if (partitions.empty()) return std::vector{PartitionRule{topics}};
   for (const std::string& text : pieces_of(partitions, ",")) {
-    const auto index = int_from(text);
+    const auto index = parse_java_number<int32_t>(text);
     if (!index)
       return fail(Errc::kInvalid,
                   "--partitions expects a comma separated list of numeric partition ids, but "
@@ -77,7 +79,7 @@ Result<int64_t> asked_time(const std::string& text) {
                               "earliest-local", "latest-tiered", "earliest-pending-upload"};
   const auto named = std::find(kNames.begin(), kNames.end(), text);
   if (named != kNames.end()) return -1 - (named - kNames.begin());
-  if (const auto number = long_from(text)) return *number;
+  if (const auto number = parse_java_number(text)) return *number;
   return fail(Errc::kInvalid,
               fmt::format("Malformed time argument {}. Please use -1 or latest / -2 or earliest / "
                           "-3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 "

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/strings.h"
 #include "cli/kafka/groups.h"
-#include "cli/words.h"
 #include "client/admin/admin.h"
 
 namespace taffrail::cli {

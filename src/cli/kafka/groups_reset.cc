@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/groups.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -50,10 +52,11 @@ Result<ResetPlan> plan_in_file(Task& task, const ToolRun& run) {
   const std::vector<std::string> groups = run.given.all("group");
   ResetPlan plan;
   for (auto row : csv_rows(TRY(run.session.host.read_whole_file(task, path, 64_MiB)))) {
-    const std::string line = joined_by(row, ",");
+    const std::string line = joined(row, ",");
     if (row.size() == 3 && groups.size() == 1) row.insert(row.begin(), groups[0]);
-    const auto partition = row.size() == 4 ? int_from(java_trimmed(row[2])) : std::nullopt;
-    const auto offset = row.size() == 4 ? long_from(java_trimmed(row[3])) : std::nullopt;
+    const auto partition =
+        row.size() == 4 ? parse_java_number<int32_t>(trimmed(row[2])) : std::nullopt;
+    const auto offset = row.size() == 4 ? parse_java_number(trimmed(row[3])) : std::nullopt;
     if (!partition || !offset)
       return fail(Errc::kInvalid,
                   fmt::format("{}: '{}' is neither GROUP,TOPIC,PARTITION,OFFSET nor, with one "
@@ -111,7 +114,7 @@ Result<GroupOffsets> offsets_at(Task& task, const ToolRun& run,
       missing.push_back(at.text());
   if (!missing.empty())
     return fail(Errc::kNotFound,
-                fmt::format("The partitions \"{}\" do not exist", joined_by(missing, ",")));
+                fmt::format("The partitions \"{}\" do not exist", joined(missing, ",")));
   client::Admin admin(run.cluster);
   GroupOffsets offsets;
   for (const auto& [at, place] : places) {

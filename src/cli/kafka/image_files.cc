@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/node/node_file.h"
 
@@ -59,7 +60,7 @@ class ImageSearch {
       if (path.empty()) continue;
       out_.paths.push_back(path);
       if (const auto text = host_.read_whole_file(task_, path, 1_MiB))
-        out_.variables[name] = java_trimmed(*text);
+        out_.variables[name] = trimmed(*text);
       else
         out_.objections.push_back(fmt::format("{}_FILE: {}", name, text.error().text()));
     }

@@ -3,8 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "base/text/numbers.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::cli {
 namespace {
@@ -28,20 +30,12 @@ std::string_view take_property_line(std::string_view& text, PropertiesSyntax syn
 /// The UTF-16 unit of the "\uXXXX" with which `text` begins.
 std::optional<uint32_t> escaped_unit(std::string_view text) {
   if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
-  uint32_t unit = 0;
-  const auto [end, error] = std::from_chars(text.data() + 2, text.data() + 6, unit, 16);
-  if (error != std::errc() || end != text.data() + 6) return std::nullopt;
-  return unit;
+  return parse_number<uint32_t>(text.substr(2, 4), 16);
 }
 
 void append_code_point(std::string& out, uint32_t point) {
   // Java encodes half of a surrogate pair as a question mark.
-  if (point >= 0xd800 && point < 0xe000) point = '?';
-  const int rest = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  constexpr uint32_t kLead[] = {0, 0xc0, 0xe0, 0xf0};
-  out.push_back(static_cast<char>(kLead[rest] | point >> (6 * rest)));
-  for (int i = rest - 1; i >= 0; --i)
-    out.push_back(static_cast<char>(0x80 | (point >> (6 * i) & 0x3f)));
+  append_utf8(out, point >= 0xd800 && point < 0xe000 ? '?' : point);
 }
 
 /// Nothing if a "\u" is malformed.
@@ -120,13 +114,6 @@ Result<std::map<std::string, std::string>> read_java_properties(std::string_view
   std::map<std::string, std::string> out;
   for (JavaProperty& entry : entries) out[entry.key] = std::move(entry.value);
   return out;
-}
-
-std::string_view java_trimmed(std::string_view text) {
-  const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
 }
 
 }  // namespace taffrail::cli

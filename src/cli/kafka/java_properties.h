@@ -37,7 +37,4 @@ Result<std::vector<JavaProperty>> parse_java_properties(
 Result<std::map<std::string, std::string>> read_java_properties(std::string_view text,
                                                                 std::string_view name);
 
-/// Java's String.trim(), which Kafka applies to a value before it parses it.
-std::string_view java_trimmed(std::string_view text);
-
 }  // namespace taffrail::cli

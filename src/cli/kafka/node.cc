@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/directories.h"
 #include "controller/configs/config_layers.h"
@@ -76,7 +77,7 @@ PropertiesOnTop read_kafka_variables(Host& host, const ImageFiles& mounted) {
   top.name_broker = is_about_broker(top.properties) || !mounted.properties.empty();
   if (mounted.hides_variables) hide_variables(mounted.properties, top);
   if (const auto id = host.environment("CLUSTER_ID"); id && top.name_broker)
-    top.properties.emplace("cluster.id", KafkaValue{std::string(java_trimmed(*id)), "CLUSTER_ID"});
+    top.properties.emplace("cluster.id", KafkaValue{std::string(trimmed(*id)), "CLUSTER_ID"});
   std::erase_if(top.properties, [&](const auto& property) {
     if (top.name_broker || classify_broker_property(property.first) != PropertyClass::kPlaces)
       return false;
@@ -172,7 +173,7 @@ Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
   PropertiesOnTop top;
   if (!script_overrides) top = read_kafka_variables(host, mounted);
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
-    top.properties[key] = {std::string(java_trimmed(value)), "--override"};
+    top.properties[key] = {std::string(trimmed(value)), "--override"};
   KafkaNode node{
       .is_whole = !file.empty() || top.name_broker,
       .settings = TRY(!file.empty()     ? translate_file(task, host, file, top, mounted)

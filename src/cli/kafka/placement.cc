@@ -3,8 +3,9 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/translation.h"
-#include "cli/words.h"
 #include "controller/roles.h"
 #include "runtime/net.h"
 
@@ -75,7 +76,7 @@ class Placement {
   Result<> read_id() {
     for (const char* property : {"node.id", "broker.id"}) {
       const std::string text = t_.get(property, "-1");
-      const std::optional<int64_t> id = kafka_number(text);
+      const std::optional<int64_t> id = parse_java_number(text);
       if (id == -1) continue;  // It asked ZooKeeper to choose one.
       if (id_ && id != id_) t_.object(property, "it differs from node.id");
       if (id_) continue;
@@ -154,8 +155,8 @@ class Placement {
     std::map<std::string, std::string> mapped;
     for (const std::string& pair : kafka_list(upper_case(t_.get(kMap)))) {
       const size_t colon = std::min(pair.find(':'), pair.size());
-      mapped[std::string(java_trimmed(pair.substr(0, colon)))] =
-          java_trimmed(pair.substr(std::min(colon + 1, pair.size())));
+      mapped[std::string(trimmed(pair.substr(0, colon)))] =
+          trimmed(pair.substr(std::min(colon + 1, pair.size())));
     }
     const std::vector<std::string> controllers =
         kafka_list(upper_case(t_.get("controller.listener.names")));
@@ -244,7 +245,7 @@ class Placement {
       auto address = Endpoint::parse(voter.substr(at == std::string::npos ? 0 : at + 1));
       if (at == std::string::npos || !address)
         return t_.refuse(kVoters, fmt::format("\"{}\" is not ID@HOST:PORT", voter));
-      if (id_ && kafka_number(voter.substr(0, at)) == id_) internal_advertised_ = *address;
+      if (id_ && parse_java_number(voter.substr(0, at)) == id_) internal_advertised_ = *address;
       seeds.push_back(*std::move(address));
     }
     if (!seeds.empty()) return seeds;
@@ -300,7 +301,7 @@ class Placement {
     for (const char* property :
          {"default.replication.factor", "min.insync.replicas", "offsets.topic.replication.factor",
           "transaction.state.log.replication.factor"})
-      if (kafka_number(t_.get(property)) > 1)
+      if (parse_java_number(t_.get(property)) > 1)
         return fmt::format("{}={}", property, t_.get(property));
     return t_.get("zookeeper.connect").contains(',') ? "the list of ZooKeeper servers" : "";
   }

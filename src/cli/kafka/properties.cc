@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/words.h"
+#include "base/text/strings.h"
 #include "partition/topic_config.h"
 
 namespace taffrail::cli {
@@ -41,8 +41,7 @@ Result<KafkaProperties> parse_kafka_properties(std::string_view text, std::strin
   const std::vector<JavaProperty> entries = TRY(parse_java_properties(text, name, syntax));
   KafkaProperties out;
   for (const JavaProperty& entry : entries)
-    out[entry.key] = {std::string(java_trimmed(entry.value)),
-                      fmt::format("{}:{}", name, entry.line)};
+    out[entry.key] = {std::string(trimmed(entry.value)), fmt::format("{}:{}", name, entry.line)};
   return out;
 }
 
@@ -58,7 +57,7 @@ KafkaProperties kafka_properties_of(
         continue;
       const std::string key =
           property_of_variable(variable.substr(long_ones ? kLongPrefix.size() : kPrefix.size()));
-      if (!key.empty()) out[key] = {std::string(java_trimmed(value)), variable};
+      if (!key.empty()) out[key] = {std::string(trimmed(value)), variable};
     }
   return out;
 }
@@ -70,8 +69,7 @@ void listen_where_advertised(KafkaProperties& properties) {
   for (const std::string& one : kafka_list(told->second.text)) {
     const size_t host = std::min(one.find("://"), one.size());
     const size_t port = std::min(one.rfind(':'), one.size());
-    listeners += fmt::format("{}{}://{}", listeners.empty() ? "" : ",", one.substr(0, host),
-                             one.substr(port));
+    append_item(listeners, fmt::format("{}://{}", one.substr(0, host), one.substr(port)), ",");
   }
   properties["listeners"] = {listeners, told->second.origin};
 }

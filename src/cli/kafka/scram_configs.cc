@@ -4,8 +4,9 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/text.h"
-#include "cli/words.h"
 #include "client/admin/access_admin.h"
 #include "security/scram.h"
 
@@ -19,7 +20,8 @@ Result<client::PasswordChange> read_credential(security::ScramHash hash, std::st
   const std::string_view mechanism = name_of(mechanism_of(hash));
   std::optional<int32_t> iterations = -1;
   if (const size_t comma = text.find(','); text.starts_with(kIterations) && comma != text.npos) {
-    iterations = int_from(text.substr(kIterations.size(), comma - kIterations.size()));
+    iterations =
+        parse_java_number<int32_t>(text.substr(kIterations.size(), comma - kIterations.size()));
     text.remove_prefix(comma + 1);
   }
   if (!iterations || !text.starts_with(kPassword))
@@ -73,7 +75,7 @@ Result<> describe_scram(Task& task, const ToolRun& run, const std::optional<std:
     for (const auto& [hash, iterations] : hashes)
       parts.push_back(fmt::format("{}=iterations={}", name_of(mechanism_of(hash)), iterations));
     text += fmt::format("SCRAM credential configs for user-principal '{}' are {}\n",
-                        printable(name), joined_by(parts, ", "));
+                        printable(name), joined(parts, ", "));
   }
   return run.print(task, text);
 }

@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/translation.h"
 #include "cli/security/login_modules.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {
@@ -95,7 +96,7 @@ class SecurityTranslation {
 
   Result<> set_time(const std::string& key, const std::string& property, int64_t unit_ms = 1) {
     if (t_.get(property).empty()) return {};
-    const std::optional<int64_t> number = kafka_number(t_.get(property));
+    const std::optional<int64_t> number = parse_java_number(t_.get(property));
     if (!number || *number < 0)
       return t_.refuse(property, "it must be a whole number of 0 or more");
     const int64_t ms = std::min(*number, kExpiryMaxMs / unit_ms) * unit_ms;
@@ -371,10 +372,8 @@ class SecurityTranslation {
   Result<std::vector<std::string>> read_super_users() {
     std::vector<std::string> principals;
     const std::string all = get("super.users");
-    for (std::string_view rest = all; !rest.empty();) {
-      const size_t end = std::min(rest.find(';'), rest.size());
-      const std::string_view one = java_trimmed(rest.substr(0, end));
-      rest.remove_prefix(std::min(end + 1, rest.size()));
+    for (const std::string_view piece : split_at(all, ";")) {
+      const std::string_view one = trimmed(piece);
       if (one.starts_with("User:") && one != "User:")
         principals.emplace_back(one);
       else if (!one.empty())

@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 #include "base/nearest_name.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/broker_properties.h"
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
@@ -26,7 +28,7 @@ Result<bool> parse_kafka_flag(const std::string& value) {
 }
 
 Result<int64_t> parse_kafka_number(const std::string& value) {
-  if (const auto number = kafka_number(value)) return *number;
+  if (const auto number = parse_java_number(value)) return *number;
   return fail(Errc::kInvalid,
               fmt::format("\"{}\" is not a whole number{}", value,
                           value.contains('#') ? " (a comment needs a line of its own)" : ""));
@@ -35,8 +37,8 @@ Result<int64_t> parse_kafka_number(const std::string& value) {
 /// The ends of the range of a numeric setting, "1 to 1024".
 std::pair<int64_t, int64_t> range_of_setting(const NodeSetting& setting) {
   const std::string_view range = setting.range;
-  return {kafka_number(range.substr(0, range.find(' '))).value_or(0),
-          kafka_number(range.substr(range.rfind(' ') + 1)).value_or(INT64_MAX)};
+  return {parse_java_number(range.substr(0, range.find(' '))).value_or(0),
+          parse_java_number(range.substr(range.rfind(' ') + 1)).value_or(INT64_MAX)};
 }
 
 /// Whether `number` is Kafka's way to say that there is no limit, which leaves the default here.
@@ -196,8 +198,8 @@ Result<> check_session_timeouts(const KafkaTranslation& t) {
   constexpr const char* kMin = "group.min.session.timeout.ms";
   constexpr const char* kMax = "group.max.session.timeout.ms";
   const group::Options unset;
-  const int64_t min = kafka_number(t.get(kMin)).value_or(unset.session_timeout_min.ms());
-  const int64_t max = kafka_number(t.get(kMax)).value_or(unset.session_timeout_max.ms());
+  const int64_t min = parse_java_number(t.get(kMin)).value_or(unset.session_timeout_min.ms());
+  const int64_t max = parse_java_number(t.get(kMax)).value_or(unset.session_timeout_max.ms());
   if (min <= max || max <= 0) return {};
   return t.refuse(t.get(kMin).empty() ? kMax : kMin,
                   fmt::format("{} is {}, which is more than {}, {}", kMin, min, kMax, max));

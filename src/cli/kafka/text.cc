@@ -8,7 +8,8 @@
 #include <charconv>
 #include <cmath>
 
-#include "cli/words.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 
 namespace taffrail::cli {
 namespace {
@@ -33,44 +34,16 @@ std::string java_real_text(Real value) {
   std::string digits = text.substr(0, exponent);
   if (!digits.contains('.')) digits += ".0";
   if (plain) return digits;
-  return fmt::format("{}E{}", digits, long_from(text.substr(exponent + 1)).value_or(0));
+  return fmt::format("{}E{}", digits, parse_java_number(text.substr(exponent + 1)).value_or(0));
 }
 
 }  // namespace
 
-std::optional<int64_t> long_from(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-std::optional<int32_t> int_from(std::string_view text) {
-  const auto value = long_from(text);
-  if (!value || *value < INT32_MIN || *value > INT32_MAX) return std::nullopt;
-  return static_cast<int32_t>(*value);
-}
-
 std::vector<std::string> pieces_of(std::string_view text, std::string_view separator) {
   if (text.empty() || separator.empty()) return {std::string(text)};
-  std::vector<std::string> pieces;
-  for (size_t at = 0; at <= text.size();) {
-    const size_t end = std::min(text.find(separator, at), text.size());
-    pieces.emplace_back(text.substr(at, end - at));
-    at = end + separator.size();
-  }
+  std::vector<std::string_view> pieces = split_at(text, separator);
   while (!pieces.empty() && pieces.back().empty()) pieces.pop_back();
-  return pieces;
-}
-
-std::string joined_by(const std::vector<std::string>& pieces, std::string_view separator) {
-  std::string text;
-  for (const std::string& piece : pieces) {
-    if (&piece != &pieces.front()) text += separator;
-    text += piece;
-  }
-  return text;
+  return {pieces.begin(), pieces.end()};
 }
 
 std::string java_text(double value) { return java_real_text(value); }

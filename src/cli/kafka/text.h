@@ -18,13 +18,8 @@ class RE2;
 
 namespace taffrail::cli {
 
-/// A decimal number with an optional sign. Nothing for other text, or for a number out of range.
-std::optional<int64_t> long_from(std::string_view text);
-std::optional<int32_t> int_from(std::string_view text);
-
 /// The pieces between separators. As in Java, empty pieces at the end are left out.
 std::vector<std::string> pieces_of(std::string_view text, std::string_view separator);
-std::string joined_by(const std::vector<std::string>& pieces, std::string_view separator);
 
 /// A number as Java prints it: "75.0", "1.5E7".
 std::string java_text(double value);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -129,7 +130,7 @@ std::variant<Invocation, Answer> parse_kafka_tool(const std::vector<std::string>
   if (tool == nullptr)
     return Answer{"",
                   fmt::format("taffrail: {} is not among the supported tools: {}{}\n",
-                              printable(name), joined_by(known, ", "), did_you_mean(name, known)),
+                              printable(name), joined(known, ", "), did_you_mean(name, known)),
                   ExitCode::kUsage};
   const std::span<const std::string> words(arguments.begin() + 1, arguments.end());
   auto given = KafkaArguments::parse(tool->options, words);
@@ -163,8 +164,8 @@ Result<> ToolRun::warn(Task& task, std::string_view text) const {
 Result<> ToolRun::warn_of_unused(Task& task, std::string_view part,
                                  const std::vector<std::string>& keys) const {
   if (keys.empty()) return {};
-  return warn(task, fmt::format("These properties of the {} have no effect: {}", part,
-                                joined_by(keys, ", ")));
+  return warn(
+      task, fmt::format("These properties of the {} have no effect: {}", part, joined(keys, ", ")));
 }
 
 Result<Properties> properties_from(Task& task, Host& host, const KafkaArguments& given,
@@ -185,7 +186,7 @@ Result<std::vector<std::string>> kafka_principals(const KafkaArguments& given,
                                                   std::string_view option) {
   std::vector<std::string> all;
   for (const std::string& value : given.all(option)) {
-    const std::string principal(java_trimmed(value));
+    const std::string principal(trimmed(value));
     if (!principal.contains(':'))
       return fail(Errc::kInvalid,
                   "expected a string in format principalType:principalName but got " + principal);

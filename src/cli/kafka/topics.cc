@@ -5,6 +5,8 @@
 #include <array>
 
 #include "admin/words.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
@@ -87,9 +89,7 @@ Result<bool> check_topics(KafkaArguments& given) {
 }
 
 std::string list_of_brokers(const std::vector<BrokerId>& ids) {
-  std::string text;
-  for (const BrokerId id : ids) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value);
-  return text;
+  return joined(ids, ",", &BrokerId::value);
 }
 
 Result<client::ReplicaLists> replicas_by_hand(const KafkaArguments& given) {
@@ -98,9 +98,8 @@ Result<client::ReplicaLists> replicas_by_hand(const KafkaArguments& given) {
   for (const std::string& partition : pieces_of(given.get("replica-assignment"), ",")) {
     std::vector<BrokerId> brokers;
     for (const std::string& piece : pieces_of(partition, ":")) {
-      const auto id = int_from(java_trimmed(piece));
-      if (!id)
-        return fail(Errc::kInvalid, fmt::format("For input string: \"{}\"", java_trimmed(piece)));
+      const auto id = parse_java_number<int32_t>(trimmed(piece));
+      if (!id) return fail(Errc::kInvalid, fmt::format("For input string: \"{}\"", trimmed(piece)));
       if (std::ranges::count(brokers, BrokerId(*id)) > 0)
         return fail(
             Errc::kInvalid,
@@ -145,8 +144,7 @@ Result<> create_for_kafka(Task& task, const ToolRun& run) {
       return fail(Errc::kInvalid,
                   "requirement failed: Invalid topic config: all configs to be added must be in "
                   "the format \"key=val\".");
-    topic.configs[std::string(java_trimmed(pair.substr(0, equals)))] =
-        java_trimmed(pair.substr(equals + 1));
+    topic.configs[std::string(trimmed(pair.substr(0, equals)))] = trimmed(pair.substr(equals + 1));
   }
   if (topic.name.find_first_of("._") != std::string::npos)
     TRY(run.print(
@@ -218,7 +216,7 @@ Result<> describe_for_kafka(Task& task, const ToolRun& run, const client::TopicV
        TRY(client::Admin(run.cluster).describe_topic(task, topic.name, run.deadline()))) {
     const std::string value = config.value.value_or("null");
     if (config.name == "min.insync.replicas")
-      min_in_sync = static_cast<size_t>(int_from(value).value_or(1));
+      min_in_sync = static_cast<size_t>(parse_java_number<int32_t>(value).value_or(1));
     if (config.source != protocol::ConfigSource::kDefaultConfig)
       configs.push_back(printable(config.name + "=" + value));
   }
@@ -228,8 +226,7 @@ Result<> describe_for_kafka(Task& task, const ToolRun& run, const client::TopicV
     text = fmt::format(
         "Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n",
         topic.name, topic.id.text(), topic.partitions.size(),
-        settled_replicas(topic.partitions[0], move_of(topic.partitions[0])),
-        joined_by(configs, ","));
+        settled_replicas(topic.partitions[0], move_of(topic.partitions[0])), joined(configs, ","));
   for (const client::PartitionView& p : topic.partitions) {
     const PartitionMove* move = move_of(p);
     if (only_some ? !is_reported(run, p, move, min_in_sync) : only_configs) continue;
@@ -264,7 +261,7 @@ Result<> act_on_topics(Task& task, const ToolRun& run) {
   if (given.has("list")) {
     std::vector<std::string> names;
     for (const client::TopicView& topic : topics) names.push_back(topic.name);
-    return run.print(task, joined_by(names, "\n") + "\n");
+    return run.print(task, joined(names, "\n") + "\n");
   }
   if (given.has("describe")) {
     const PartitionMoves moves = TRY(moves_under_way(task, run));

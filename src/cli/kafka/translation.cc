@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
 namespace taffrail::cli {
 
@@ -28,14 +27,6 @@ std::string KafkaTranslation::about(std::string_view property, std::string_view 
   const auto source = properties_.find(property);
   if (source == properties_.end()) return fmt::format("{}: {}", property, what);
   return fmt::format("{}: {}: {}", source->second.origin, property, what);
-}
-
-std::optional<int64_t> kafka_number(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 }  // namespace taffrail::cli

@@ -49,9 +49,6 @@ class KafkaTranslation {
   const std::vector<NodeSetting> settings_ = node_settings();
 };
 
-/// Reads a whole number as Java does, which allows a plus sign.
-std::optional<int64_t> kafka_number(std::string_view text);
-
 /// Translates the properties of class kPlaces (placement.cc). Errors: as settings_of_kafka.
 Result<> place_broker(KafkaTranslation& translation, const std::function<std::string()>& host_name);
 /// Translates the properties of class kSecures. Call it after place_broker(). Errors: the same.

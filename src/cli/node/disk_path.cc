@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/text/strings.h"
+
 namespace taffrail::cli {
 
 std::string disk_path(const std::string& current_directory, const std::string& file) {
@@ -19,9 +21,7 @@ std::string disk_path(const std::string& current_directory, const std::string& f
     else if (!parts.empty())
       parts.pop_back();
   }
-  std::string path;
-  for (const std::string& part : parts) path += (path.empty() ? "" : "/") + part;
-  return path;
+  return joined(parts, "/");
 }
 
 }  // namespace taffrail::cli

@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -110,7 +111,7 @@ class GatewayProcess {
     Properties properties = TRY(read_client_file(task, session_.host, file));
     for (const char* name : {"ssl.keystore.location", "ssl.keystore.certificate.chain",
                              "ssl.certificate.location", "ssl.certificate.pem"})
-      if (!java_trimmed(properties[name]).empty())
+      if (!trimmed(properties[name]).empty())
         return fail(Errc::kInvalid,
                     fmt::format("{}: {} is set, but the gateway neither lends its certificate to "
                                 "callers nor can present theirs. Use a listener with SASL that "

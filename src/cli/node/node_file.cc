@@ -4,12 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <variant>
 
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/base/quantity.h"
 #include "cli/security/node_security.h"
 #include "cli/words.h"
@@ -121,20 +122,13 @@ Result<std::string> plain_value(const std::string& key, const std::string& text,
 
 GivenSetting given_on_command_line(const std::string& key, const std::string& text) {
   GivenSetting given{key, text, "--set " + key, text};
-  int64_t number_value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number_value);
-  if (error == std::errc() && end == text.data() + text.size())
-    given.value = number_value;
+  if (const std::optional<int64_t> whole = parse_number(text))
+    given.value = *whole;
   else if (text == "true" || text == "false")
     given.value = text == "true";
   else if (text.find(',') != std::string::npos) {
-    std::vector<std::string> list;
-    for (size_t at = 0; at <= text.size();) {
-      const size_t comma = std::min(text.find(',', at), text.size());
-      list.push_back(text.substr(at, comma - at));
-      at = comma + 1;
-    }
-    given.value = std::move(list);
+    const std::vector<std::string_view> list = split_at(text, ",");
+    given.value = std::vector<std::string>(list.begin(), list.end());
   }
   return given;
 }
@@ -232,7 +226,7 @@ std::string in_file(const SettingValue& value) {
   const auto* texts = std::get_if<std::vector<std::string>>(&value);
   if (texts == nullptr) return text_of(value);
   std::string list;
-  for (const std::string& text : *texts) list += (list.empty() ? "" : ", ") + in_quotes(text);
+  for (const std::string& text : *texts) append_item(list, in_quotes(text));
   return "[" + list + "]";
 }
 
@@ -308,7 +302,7 @@ std::string write_node_file(const NodeConfig& config) {
   }
   std::string out;
   for (const auto& [title, lines] : sections)
-    out += fmt::format("{}[{}]\n{}", out.empty() ? "" : "\n", title, lines);
+    append_item(out, fmt::format("[{}]\n{}", title, lines), "\n");
   return out;
 }
 

@@ -8,6 +8,7 @@
 
 #include "admin/words.h"
 #include "api/access/gateway_access.h"
+#include "base/text/strings.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/kafka/directories.h"
@@ -426,7 +427,7 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   };
   std::string listeners;
   for (const auto& [name, at] : config.listeners)
-    listeners += fmt::format("{}{} {}", listeners.empty() ? "" : ", ", name, advertised(at));
+    append_item(listeners, fmt::format("{} {}", name, advertised(at)));
   // A disk that is not mounted looks like a new one.
   std::vector<std::string> empty;
   for (const std::string& path : config.data_dirs)

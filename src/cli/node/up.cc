@@ -17,13 +17,13 @@
 #include <algorithm>
 #include <deque>
 
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/node/node_file.h"
 #include "cli/security/cluster_files.h"
 #include "cli/security/gateway_plan.h"
-#include "cli/words.h"
 #include "client/metadata.h"
 #include "node/startup/identity.h"
 

@@ -5,6 +5,7 @@
 
 #include "admin/dead_letters.h"
 #include "admin/offset_reset.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
 #include "cli/cluster/given_configs.h"

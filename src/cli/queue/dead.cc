@@ -2,10 +2,12 @@
 #include <fmt/core.h>
 
 #include "admin/dead_letters.h"
+#include "base/base64.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "cli/access/refusals.h"
 #include "cli/node/until_stopped.h"
 #include "cli/queue/queue.h"
-#include "cli/words.h"
 #include "client/admin/admin.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"

@@ -9,6 +9,7 @@
 #include "admin/offset_reset.h"
 #include "admin/stalls.h"
 #include "admin/words.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/cluster/given_configs.h"
 #include "cli/commands.h"

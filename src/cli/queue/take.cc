@@ -2,12 +2,12 @@
 // acknowledged only after it has been written, so a failure repeats records and loses none.
 #include <fmt/core.h>
 
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/node/until_stopped.h"
 #include "cli/queue/queue.h"
 #include "cli/records/record_format.h"
 #include "cli/schema/record_coding.h"
-#include "cli/words.h"
 #include "client/share/consumer.h"
 
 namespace taffrail::cli {
@@ -60,7 +60,7 @@ class Taker {
       if (!polled.empty() || (!active_at && !consumer_.assignment().empty()))
         active_at = runtime.now();
       if (idle_s == 0) continue;
-      if (!active_at && runtime.now() >= joined_by)
+      if (!active_at && runtime.now() >= joined)
         return fail(Errc::kTimedOut, fmt::format("queue {} assigned no partition", options_.name));
       was_idle_ = active_at && runtime.now() >= *active_at + Duration::from_ms(idle_s * 1000);
       if (was_idle_) break;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -109,10 +110,7 @@ using Ends = std::map<client::TopicPartition, Offset>;
 Result<> report_out_of_range(Task& task, Session& session, const std::string& from,
                              const std::vector<std::string>& moved) {
   if (moved.empty()) return {};
-  std::string all;
-  for (size_t i = 0; i < std::min<size_t>(moved.size(), 3); ++i)
-    all += (all.empty() ? "" : ", ") + moved[i];
-  if (moved.size() > 3) all += fmt::format(" and {} more partitions", moved.size() - 3);
+  const std::string all = joined_up_to(3, moved) + (moved.size() > 3 ? " partitions" : "");
   return session.out.note(
       task, fmt::format("note: offset {} is out of range: {}; reading from there", from, all));
 }

@@ -7,7 +7,9 @@
 #include <algorithm>
 
 #include "admin/access/grants.h"
+#include "base/nearest_name.h"
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
 #include "cli/commands.h"
@@ -19,7 +21,6 @@
 #include "cli/schema/schema_lookup.h"
 #include "cli/waiting.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/security.h"
 #include "pipe/preview.h"
 
@@ -236,7 +237,7 @@ void suggest_for_missing_topic(Task& task, Out& out, client::Cluster& cluster,
   std::erase_if(names, [&](const std::string& name) {
     return name == options.input || name == options.output || name == options.errors;
   });
-  const std::string near = nearest_word(missing, names);
+  const std::string near = nearest_name(missing, names);
   const std::string question = near.empty() ? "" : fmt::format("did you mean {}? ", near);
   out.suggest(question + (has_input ? "`taffrail topic create` creates a topic; a pipe does not"
                                     : "`taffrail topic ls` lists the topics"));

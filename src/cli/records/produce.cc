@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"

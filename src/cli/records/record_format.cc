@@ -4,6 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/base64.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "cli/base/out.h"
 #include "cli/words.h"
 
@@ -13,7 +16,7 @@ namespace {
 using RecordJson = nlohmann::ordered_json;
 
 std::string coded(std::string_view bytes, FormatPart::Coding coding) {
-  if (coding == FormatPart::kHex) return to_hex(bytes);
+  if (coding == FormatPart::kHex) return to_hex(as_bytes(bytes));
   if (coding == FormatPart::kBase64) return to_base64(bytes);
   return std::string(bytes);
 }
@@ -21,8 +24,7 @@ std::string coded(std::string_view bytes, FormatPart::Coding coding) {
 std::string text_of_headers(const std::vector<client::Header>& headers, FormatPart::Coding coding) {
   std::string out;
   for (const client::Header& h : headers)
-    out +=
-        fmt::format("{}{}={}", out.empty() ? "" : ",", h.key, coded(h.value.value_or(""), coding));
+    append_item(out, fmt::format("{}={}", h.key, coded(h.value.value_or(""), coding)), ",");
   return out;
 }
 

@@ -2,8 +2,9 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
-
+#include "base/base64.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/records/input.h"
 #include "cli/records/place.h"
 #include "cli/records/record_format.h"
@@ -152,9 +153,11 @@ class PiecesInput final : public RecordInput {
   }
 
   Result<> set(const FormatPart& part, std::string_view text, InputRecord& out) {
-    std::optional<std::string> bytes = part.coding == FormatPart::kHex      ? from_hex(text)
-                                       : part.coding == FormatPart::kBase64 ? from_base64(text)
-                                                                            : std::string(text);
+    std::optional<std::string> bytes = part.coding == FormatPart::kHex ? from_hex(text)
+                                       : part.coding == FormatPart::kBase64
+                                           ? from_loose_base64(text)
+                                           : std::string(text);
+    if (part.coding == FormatPart::kHex && bytes->size() * 2 != text.size()) bytes.reset();
     if (!bytes)
       return fail(Errc::kInvalid,
                   fmt::format("\"{}\" is not {}", printable(text),
@@ -167,8 +170,7 @@ class PiecesInput final : public RecordInput {
     if (part.what == 'd') out.record.timestamp_ms = TRY(parse_time(text, host_)).ms;
     if (part.what == 'p') {
       int32_t partition = 0;
-      const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), partition);
-      if (error != std::errc() || end != text.data() + text.size() || partition < 0)
+      if (!read_number_into(text, partition) || partition < 0)
         return fail(Errc::kInvalid,
                     fmt::format("\"{}\" is not a partition number", printable(text)));
       out.partition = partition;

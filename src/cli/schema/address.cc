@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/base64.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -12,7 +14,6 @@
 #include "cli/security/cluster_files.h"
 #include "cli/security/sources.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/admin/cluster_admin.h"
 #include "client/security.h"
 #include "security/exposure.h"
@@ -32,7 +33,7 @@ RegistryLogin fixed_login(std::string header) {
 }
 
 RegistryLogin basic_login(std::string_view user_and_password) {
-  return fixed_login("Basic " + taffrail::to_base64(user_and_password));
+  return fixed_login("Basic " + to_base64(user_and_password));
 }
 
 /// Removes "USER:PASSWORD@" from `url`, and returns it without its percent-encoding.
@@ -42,8 +43,9 @@ std::string take_user_info(std::string& url) {
   if (begin == std::string::npos || at == std::string::npos || at < begin) return {};
   std::string info;
   for (size_t i = begin + 3; i < at; ++i) {
-    const auto byte = url[i] == '%' && i + 2 < at ? from_hex(url.substr(i + 1, 2)) : std::nullopt;
-    info += byte ? byte->front() : url[i];
+    const auto byte = url[i] == '%' && i + 2 < at ? parse_number<uint8_t>(url.substr(i + 1, 2), 16)
+                                                  : std::nullopt;
+    info += byte ? static_cast<char>(*byte) : url[i];
     if (byte) i += 2;
   }
   url.erase(begin + 3, at - begin - 2);
@@ -61,7 +63,7 @@ class RegistryProperties {
   std::string get(std::string_view name) const {
     for (const std::string& key : {std::string(kRegistryPrefix).append(name), std::string(name)})
       if (const auto found = all_.find(key); found != all_.end())
-        return std::string(java_trimmed(found->second));
+        return std::string(trimmed(found->second));
     return {};
   }
 
@@ -79,13 +81,13 @@ class RegistryProperties {
     if (unused.empty()) return {};
     return session_.out.note(
         task, printable(fmt::format("{}: these properties have no effect here: {}", path,
-                                    joined_by(unused, ", "))));
+                                    joined(unused, ", "))));
   }
 
   Result<std::vector<RegistryAddress>> addresses(Task& task, std::string_view urls) const {
     std::vector<RegistryAddress> all;
     for (const std::string& piece : pieces_of(urls, ",")) {
-      std::string text(java_trimmed(piece));
+      std::string text(trimmed(piece));
       const std::string user_info = take_user_info(text);
       Result<http::Url> url = http::Url::parse(text);
       // The text is not repeated, because a mistyped one may still hold a password.
@@ -249,8 +251,7 @@ Result<RegistryLocation> locate_registry(Task& task, Session& session, const std
                                          client::Cluster* cluster, Instant deadline) {
   const std::string& path = session.global.command_config;
   Properties all = path.empty() ? Properties() : TRY(read_client_file(task, session.host, path));
-  const std::string named =
-      urls.empty() ? std::string(java_trimmed(all["schema.registry.url"])) : urls;
+  const std::string named = urls.empty() ? std::string(trimmed(all["schema.registry.url"])) : urls;
   const RegistryProperties properties(session, std::move(all), "--command-config");
   TRY(properties.report_unused(task, path));
   if (!named.empty())

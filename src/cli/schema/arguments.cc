@@ -2,9 +2,10 @@
 
 #include <fmt/core.h>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/kafka/text.h"
 #include "cli/records/input.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {
@@ -74,11 +75,11 @@ Result<SchemaName> parse_schema_name(std::string_view word) {
   if (const size_t colon = word.rfind(':'); colon != std::string_view::npos) {
     const std::string_view end = word.substr(colon + 1);
     const bool is_number = !end.empty() && end.find_first_not_of("0123456789") == end.npos;
-    if (is_number && int_from(end).value_or(0) < 1)
+    if (is_number && parse_java_number<int32_t>(end).value_or(0) < 1)
       return fail(Errc::kInvalid,
                   fmt::format("{}: a version is \"latest\" or a number from 1 to {}",
                               printable(word), INT32_MAX));
-    if (is_number) name.version = int_from(end);
+    if (is_number) name.version = parse_java_number<int32_t>(end);
     if (end == "latest") name.version = registry::kLatest;
     if (name.version || end == "all") name.subject.resize(colon);
   }

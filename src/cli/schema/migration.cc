@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/schema/import_plan.h"
 #include "cli/schema/registry_client.h"
 #include "cli/waiting.h"
-#include "cli/words.h"
 #include "registry/adopt.h"
 
 namespace taffrail::cli {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/kafka/text.h"
@@ -121,8 +122,7 @@ Result<ExitCode> schema_show(Task& task, Session& session, const SchemaCommand& 
     version = TRY(named_version(task, from, options.name));
   const registry::Definition& definition = *version.definition;
   const std::string lines =
-      joined_by(lines_for_terminal(registry::schema_lines(definition.type, definition.text)),
-                "\n") +
+      joined(lines_for_terminal(registry::schema_lines(definition.type, definition.text)), "\n") +
       "\n";
   if (options.only_text) {
     // A file gets a text that means exactly the same, which escaped Protobuf would not.

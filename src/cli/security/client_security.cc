@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/properties.h"
 #include "cli/security/login_modules.h"
 #include "cli/security/sources.h"
-#include "cli/words.h"
 #include "client/security.h"
 
 namespace taffrail::cli {
@@ -121,7 +121,7 @@ class ClientSecurityReader {
 
   std::string get(std::string_view name, const std::string& otherwise = {}) const {
     const auto found = properties_.find(std::string(name));
-    const std::string value(found == properties_.end() ? "" : java_trimmed(found->second));
+    const std::string value(found == properties_.end() ? "" : trimmed(found->second));
     return value.empty() ? otherwise : value;
   }
 
@@ -163,7 +163,7 @@ class ClientSecurityReader {
                     "it must name a file that holds the token, as in file:///run/token; tokens "
                     "are not fetched from an issuer");
     into.bearer_token = [&host, file](Task& t) -> Result<std::string> {
-      return std::string(java_trimmed(TRY(read_source(t, host, file))));
+      return std::string(trimmed(TRY(read_source(t, host, file))));
     };
     if (TRY(into.bearer_token(task)).empty()) return refuse(kUrl, file.path + " is empty");
     return {};

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/text/strings.h"
 #include "cli/kafka/text.h"
-#include "cli/words.h"
 #include "security/exposure.h"
 
 namespace taffrail::cli {

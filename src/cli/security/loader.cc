@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/security/own_certificate.h"
-#include "cli/words.h"
 #include "security/gateway_login.h"
 #include "security/jwt.h"
 #include "security/scram.h"
@@ -28,7 +28,7 @@ std::vector<std::pair<size_t, std::string_view>> lines_with_content(std::string_
   std::vector<std::pair<size_t, std::string_view>> lines;
   for (size_t number = 1; !text.empty(); ++number) {
     const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = java_trimmed(text.substr(0, end));
+    const std::string_view line = trimmed(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (!line.empty() && !line.starts_with('#')) lines.emplace_back(number, line);
   }
@@ -190,8 +190,8 @@ Result<Passwords> parse_users_file(std::string_view text) {
   Passwords passwords;
   for (const auto& [number, line] : lines_with_content(text)) {
     const size_t equals = std::min(line.find('='), line.size());
-    const std::string_view name = java_trimmed(line.substr(0, equals));
-    const std::string_view password = java_trimmed(line.substr(std::min(equals + 1, line.size())));
+    const std::string_view name = trimmed(line.substr(0, equals));
+    const std::string_view password = trimmed(line.substr(std::min(equals + 1, line.size())));
     if (name.empty() || password.empty())
       return fail(Errc::kInvalid, fmt::format("line {} is not NAME=PASSWORD", number));
     if (!passwords.emplace(name, password).second)

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/base64.h"
-#include "cli/words.h"
+#include "base/text/strings.h"
 #include "security/exposure.h"
 #include "security/principal_rules.h"
 
@@ -342,8 +342,6 @@ Result<NodeSecurity> plan_security(Task& task, Host& host, Entropy& entropy,
   return SecurityPlanner(config, directory, kafka).run(task, host, entropy);
 }
 
-std::string new_secret(Entropy& entropy) {
-  return taffrail::to_base64(entropy.bytes(32), Base64::kUrl);
-}
+std::string new_secret(Entropy& entropy) { return to_base64(entropy.bytes(32), Base64::kUrl); }
 
 }  // namespace taffrail::cli

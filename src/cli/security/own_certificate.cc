@@ -7,7 +7,7 @@
 #include <map>
 
 #include "base/ip_address.h"
-#include "cli/words.h"
+#include "base/text/strings.h"
 #include "net/tls.h"
 
 namespace taffrail::cli {

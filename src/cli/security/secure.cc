@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/security/cluster_files.h"
@@ -30,10 +31,8 @@ bool is_ip_address(const std::string& host) {
 
 /// A host also names a directory.
 Result<> check_host(const std::string& host) {
-  const bool is_plain = std::ranges::all_of(host, [&](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '-' || c == '_' || (c == ':' && is_ip_address(host));
-  });
+  const bool is_plain = std::ranges::all_of(
+      host, [&](char c) { return is_alphanumeric(c, ".-_") || (c == ':' && is_ip_address(host)); });
   if (is_plain && !host.starts_with('.') && host.find_first_not_of("0.:") != std::string::npos)
     return {};
   return fail(Errc::kInvalid,

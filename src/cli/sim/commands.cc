@@ -3,9 +3,10 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
-#include <charconv>
 
 #include "base/plant.h"
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "cli/base/quantity.h"
 
 namespace taffrail::cli {
@@ -51,14 +52,11 @@ void add_output_file_option(CLI::App& command, std::string name, std::string& fi
 Result<NumberRange> parse_range(std::string_view option, const std::string& text) {
   NumberRange range;
   const size_t dots = text.find("..");
-  const auto number = [](std::string_view digits, uint64_t& out) {
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), out);
-    return error == std::errc{} && end == digits.data() + digits.size() && !digits.empty();
-  };
+
   const bool good = dots == std::string::npos
-                        ? number(text, range.first)
-                        : number(std::string_view(text).substr(0, dots), range.first) &&
-                              number(std::string_view(text).substr(dots + 2), range.end);
+                        ? read_number_into(text, range.first)
+                        : read_number_into(std::string_view(text).substr(0, dots), range.first) &&
+                              read_number_into(std::string_view(text).substr(dots + 2), range.end);
   if (dots == std::string::npos) range.end = range.first + 1;
   if (!good || range.end <= range.first)
     return fail(Errc::kInvalid,
@@ -88,8 +86,7 @@ Result<> choose_plant(Task& task, Host& host, const std::string& plant) {
 
 std::string joined(const std::map<std::string, uint64_t>& counts) {
   std::string out;
-  for (const auto& [name, n] : counts)
-    out += fmt::format("{}{} {}", out.empty() ? "" : ", ", name, n);
+  for (const auto& [name, n] : counts) append_item(out, fmt::format("{} {}", name, n));
   return out.empty() ? "none" : out;
 }
 

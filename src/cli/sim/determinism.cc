@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <map>
 
+#include "base/text/numbers.h"
 #include "cli/sim/commands.h"
 #include "sim/world/trace.h"
 
@@ -94,7 +95,8 @@ class Runs {
       constexpr std::string_view kSeed = "seed ", kHash = " trace hash ";
       const size_t at = line.find(kHash);
       if (!line.starts_with(kSeed) || at == std::string::npos) continue;
-      out[std::strtoull(line.c_str() + kSeed.size(), nullptr, 10)] = line.substr(at + kHash.size());
+      out[leading_number<uint64_t>(line.substr(kSeed.size())).value_or(0)] =
+          line.substr(at + kHash.size());
     }
     if (out.empty())
       return fail(Errc::kInvalid, fmt::format("{}: ran no seed; it said: {}", variation.name,

@@ -3,8 +3,8 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 
+#include "base/text/numbers.h"
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
 #include "cli/sim/page.h"
@@ -27,8 +27,7 @@ Result<Instant> parse_seconds(const std::string& text) {
   fraction.resize(9, '0');  // Truncate to nanoseconds.
   int64_t ns = 0;
   digits += fraction;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), ns);
-  if (error != std::errc{} || end != digits.data() + digits.size() || ns < 0)
+  if (!read_number_into(digits, ns) || ns < 0)
     return fail(Errc::kInvalid, fmt::format("--from {}: give seconds, as 8.5", text));
   return Instant{ns};
 }

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "base/text/strings.h"
 #include "cli/sim/commands.h"
 #include "sim/explore/campaign_file.h"
 
@@ -55,8 +56,9 @@ std::string failures_as_json(const std::vector<sim::KeptFailure>& failures) {
     // A Value cannot hold the upper half of the seeds.
     const std::string texts =
         render(Fields{{"violation", failure.violation}, {"replay", failure.replay}}, Format::kJson);
-    list += fmt::format("{}{{\"seed\":{},{}", list.empty() ? "" : ",", failure.seed,
-                        texts.substr(1, texts.size() - 2));
+    append_item(list,
+                fmt::format("{{\"seed\":{},{}", failure.seed, texts.substr(1, texts.size() - 2)),
+                ",");
   }
   return "[" + list + "]";
 }

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "cli/words.h"
+#include "base/text/strings.h"
 #include "query/spelling.h"
 
 namespace taffrail::cli {
@@ -32,7 +32,7 @@ size_t terminal_columns(std::string_view text) {
 
 std::string table_text(const query::Cell& cell) {
   if (cell.kind == query::Cell::kNull) return "NULL";
-  if (cell.kind == query::Cell::kBlob) return "\\x" + to_hex(cell.bytes);
+  if (cell.kind == query::Cell::kBlob) return "\\x" + to_hex(as_bytes(cell.bytes));
   if (cell.kind != query::Cell::kJson)
     return query::is_printable_ascii(cell.bytes) ? std::string(cell.bytes) : printable(cell.bytes);
   std::string json;

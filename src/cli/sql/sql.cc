@@ -11,7 +11,6 @@
 #include "cli/schema/schema_lookup.h"
 #include "cli/sql/result_printer.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 
 namespace taffrail::cli {
 namespace {

@@ -1,7 +1,6 @@
 #include "client/admin/config_admin.h"
 
-#include <charconv>
-
+#include "base/text/numbers.h"
 #include "client/admin/admin_calls.h"
 #include "protocol/messages/list_config_resources.h"
 
@@ -19,8 +18,7 @@ Result<std::shared_ptr<KafkaConnection>> ConfigAdmin::connection_for(Task& task,
       of.type == ConfigResourceType::kBroker || of.type == ConfigResourceType::kBrokerLogger;
   if (!of_broker || of.name.empty()) return cluster_.connect_any(task, deadline);
   int32_t id = 0;
-  const auto [end, error] = std::from_chars(of.name.data(), of.name.data() + of.name.size(), id);
-  if (error != std::errc() || end != of.name.data() + of.name.size())
+  if (!read_number_into(of.name, id))
     return fail(Errc::kInvalid, fmt::format("\"{}\" is not a broker id", of.name));
   if (!cluster_.brokers().contains(BrokerId(id))) TRY(cluster_.refresh(task, {}, deadline));
   return cluster_.connect(task, BrokerId(id), deadline);

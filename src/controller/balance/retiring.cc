@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "controller/balance/balance_plan.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/setting_keys.h"
@@ -26,7 +27,7 @@ std::optional<std::string> why_it_cannot_retire(const ClusterImage& image, Broke
     if (takes_replicas(after, id))
       ++staying;
     else if (id != broker && !is_controller_only(image, id))
-      retiring += fmt::format("{}{}", retiring.empty() ? "" : ", ", id.value);
+      append_item(retiring, fmt::to_string(id.value));
   }
   const std::vector<PartitionKey> stuck =
       plan_required_moves(ClusterLayout::with_requirements(after, registered), {})

@@ -3,10 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "controller/balance/balancing.h"
 #include "controller/balance/required_moves.h"
 #include "controller/balance/retiring.h"
@@ -66,10 +67,7 @@ std::string changed_list(std::string_view before, std::string_view value, Op op)
       return true;
     });
   std::string out;
-  for (const std::string_view element : elements) {
-    if (!out.empty()) out += ',';
-    out += element;
-  }
+  for (const std::string_view element : elements) append_item(out, element, ",");
   return out;
 }
 
@@ -224,9 +222,7 @@ std::expected<Target, Refusal> target_of(const ClusterImage& image,
     target.of = Kind::kAllBrokers;
     target.before = &image.cluster_configs();
   } else {
-    const char* end = resource.name.data() + resource.name.size();
-    const auto [stopped, error] = std::from_chars(resource.name.data(), end, target.broker.value);
-    if (error != std::errc{} || stopped != end)
+    if (!read_number_into(resource.name, target.broker.value))
       return refused(ErrorCode::kInvalidRequest, "Invalid broker name: it is not a number.");
     if (image.find_broker(target.broker) == nullptr)
       return refused(ErrorCode::kBrokerIdNotRegistered,
@@ -331,10 +327,8 @@ Altered alter_with_factor(const ClusterImage& image, AlterConfigsCommand::Resour
   const auto refused = [](std::string why) {
     return Altered{std::nullopt, Refusal{ErrorCode::kInvalidConfig, std::move(why)}, {}};
   };
-  int16_t factor = 0;
-  const char* end = text.data() + text.size();
-  if (std::from_chars(text.data(), end, factor).ptr != end || factor < 1 ||
-      std::ranges::count(resource.changes, kReplicasConfig, &Change::name) > 0)
+  const int16_t factor = parse_number<int16_t>(text).value_or(0);
+  if (factor < 1 || std::ranges::count(resource.changes, kReplicasConfig, &Change::name) > 0)
     return refused(fmt::format("{} can only be set, once, to a positive number of replicas.",
                                kReplicasConfig));
   Altered altered = alter_with_placement(image, std::move(resource), context);

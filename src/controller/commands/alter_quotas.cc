@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/ip_address.h"
+#include "base/text/strings.h"
 #include "controller/command_table.h"
 
 namespace taffrail {
@@ -30,12 +31,7 @@ constexpr QuotaKey kQuotaKeys[] = {
 };
 
 /// Host names are not resolved.
-bool may_be_address(std::string_view name) {
-  return std::ranges::all_of(name, [](char c) {
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' ||
-           c == ':' || c == '-' || c == '%' || c == '_';
-  });
-}
+bool may_be_address(std::string_view name) { return is_alphanumeric(name, ".:-%_"); }
 
 /// Nothing, and a refusal, if there is no such entity.
 std::optional<QuotaEntity> entity_of(const AlterQuotasCommand::Entry& entry, ItemReply& reply) {

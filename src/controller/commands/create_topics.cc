@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "controller/balance/new_partitions.h"
 #include "controller/command_table.h"
 #include "controller/configs/setting_keys.h"
@@ -27,10 +28,7 @@ std::optional<std::string> bad_topic_name(std::string_view name) {
         "Topic name is invalid: the length of the name, {}, is longer than the max allowed length "
         "{}",
         name.size(), kNameMax);
-  const bool legal = std::all_of(name.begin(), name.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  });
+  const bool legal = is_alphanumeric(name, "._-");
   if (legal) return std::nullopt;
   return "Topic name is invalid: it contains one or more characters other than ASCII "
          "alphanumerics, '.', '_' and '-'";

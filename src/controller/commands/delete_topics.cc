@@ -2,9 +2,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
+#include "base/text/numbers.h"
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
 
@@ -70,9 +70,7 @@ std::string without_padding(std::string_view name, std::string_view value) {
       text.size() <= kNumberLengthMax)
     return text;
   if (key->type != ConfigType::kDouble) return std::to_string(config_number(text));
-  double number = 0;
-  std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(), number);
-  return fmt::format("{}", number);
+  return fmt::format("{}", parse_java_number<double>(text).value_or(0));
 }
 
 DeletedTopic as_deleted(const TopicRecord& topic, const DeleteTopic& record, int64_t number) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/iso_duration.h"
+#include "base/text/strings.h"
 #include "controller/commands.h"
 #include "controller/configs/config_layers.h"
 #include "controller/configs/features.h"
@@ -18,14 +19,6 @@ namespace {
 constexpr std::string_view kShareResetConfig = "share.auto.offset.reset";
 constexpr std::string_view kBackoffConfig = "taffrail.share.backoff.ms";
 constexpr std::string_view kBackoffMaxConfig = "taffrail.share.backoff.max.ms";
-
-// Kafka trims every value before it parses it.
-std::string_view bare_value(std::string_view value) {
-  constexpr std::string_view kSpaces = " \t\r\n\f\v";
-  const size_t begin = value.find_first_not_of(kSpaces);
-  if (begin == std::string_view::npos) return {};
-  return value.substr(begin, value.find_last_not_of(kSpaces) - begin + 1);
-}
 
 std::optional<std::pair<queue::Config::Reset, Duration>> parse_share_reset(std::string_view text) {
   using enum queue::Config::Reset;
@@ -91,9 +84,9 @@ struct GroupConfigCheck {
     const std::string prefix =
         of_brokers(kDeadLetterPrefixConfig,
                    find_setting(broker_config_keys(), kDeadLetterPrefixConfig)->default_value);
-    if (topic.starts_with(bare_value(prefix))) return std::nullopt;
+    if (topic.starts_with(trimmed(prefix))) return std::nullopt;
     return fmt::format("the name must begin with \"{:.249}\"; see the broker config {}",
-                       bare_value(prefix), kDeadLetterPrefixConfig);
+                       trimmed(prefix), kDeadLetterPrefixConfig);
   }
 
   std::optional<std::string> why_text_is_wrong(std::string_view name, std::string_view text) const {
@@ -112,7 +105,7 @@ struct GroupConfigCheck {
       if (auto why = why_queue_level_is_missing(image, key.name))
         return fail(Errc::kInvalid, *std::move(why));
     TRY(check_range(key, value));
-    if (const auto why = why_text_is_wrong(key.name, bare_value(value)))
+    if (const auto why = why_text_is_wrong(key.name, trimmed(value)))
       return fail(Errc::kInvalid, fmt::format("{}: {}", key.name, *why));
     return {};
   }
@@ -175,7 +168,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
   const ConfigMap& set = image.settings().configs_of_group(group);
   for (const auto& entry : set) {
     const std::string_view name = entry.first;
-    const std::string_view text = bare_value(entry.second);
+    const std::string_view text = trimmed(entry.second);
     const auto time = [text] { return Duration::from_ms(config_number(text)); };
     const auto count = [text] { return static_cast<int32_t>(config_number(text)); };
     if (name == kShareResetConfig)
@@ -197,7 +190,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
   return out;
 }
 
-std::string_view dead_letter_topic_in(std::string_view value) { return bare_value(value); }
+std::string_view dead_letter_topic_in(std::string_view value) { return trimmed(value); }
 
 DeadLetterTarget dead_letter_target(const ClusterImage& image, BrokerId broker,
                                     const ConfigMap& statics, std::string_view name) {

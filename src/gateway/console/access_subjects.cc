@@ -2,6 +2,7 @@
 // differences, and deletions that apply only to the version that the caller has seen.
 #include <fmt/format.h>
 
+#include "base/text/numbers.h"
 #include "gateway/console/access.h"
 #include "gateway/console/paging.h"
 #include "gateway/records/brokers.h"
@@ -112,7 +113,7 @@ Outcome<http::Response> list_version_rows(Task& task, Call& call) {
 }
 
 Outcome<int32_t> version_number(std::string_view text) {
-  const std::optional<int64_t> number = whole_number(text);
+  const std::optional<int64_t> number = parse_number(text);
   if (number && *number > 0 && *number <= INT32_MAX) return static_cast<int32_t>(*number);
   return refuse(400, fmt::format("\"{}\" is not the number of a version.", escaped(text)));
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text/numbers.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/records/brokers.h"
 
@@ -83,7 +84,7 @@ json::Array describe_brokers(Task& task, admin::Survey& survey, const admin::Bro
 }
 
 Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call, admin::Survey& survey) {
-  const std::optional<int64_t> id = whole_number(call.part("broker"));
+  const std::optional<int64_t> id = parse_number(call.part("broker"));
   const admin::BrokerList list = TRY(from_brokers(survey.brokers(task)));
   for (const admin::SurveyedBroker& broker : list.brokers)
     if (id == broker.view.id.value) return broker;

@@ -5,10 +5,10 @@
 
 #include "admin/offset_reset.h"
 #include "base/subject.h"
+#include "base/text/times.h"
 #include "gateway/console/group_handlers.h"
 #include "gateway/console/paging.h"
 #include "gateway/records/brokers.h"
-#include "gateway/records/times.h"
 
 namespace taffrail::gateway::console::group_api {
 namespace {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/text/strings.h"
 #include "gateway/call.h"
 
 namespace taffrail::gateway::console {
@@ -15,8 +16,6 @@ constexpr int64_t kPageItemsDefault = 50;
 constexpr int64_t kPageItemsMax = 1000;
 constexpr size_t kSearchTextSizeMax = 256;
 
-char folded_for_search(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
-
 std::string_view column_of_order(std::string_view order) {
   return order.starts_with('-') ? order.substr(1) : order;
 }
@@ -25,9 +24,7 @@ std::string_view column_of_order(std::string_view order) {
 
 bool Paging::matches(std::string_view name) const {
   if (search.empty()) return true;
-  std::string folded(name);
-  for (char& c : folded) c = folded_for_search(c);
-  return folded.contains(search);
+  return lower_case(name).contains(search);
 }
 
 std::vector<size_t> Paging::visible(std::span<const SortKey> keys) const {
@@ -52,7 +49,7 @@ Outcome<Paging> paging_of(const Call& call, std::initializer_list<std::string_vi
   if (paging.search.size() > kSearchTextSizeMax)
     return refuse(400, fmt::format("The query parameter \"search\" is longer than {} bytes.",
                                    kSearchTextSizeMax));
-  for (char& c : paging.search) c = folded_for_search(c);
+  for (char& c : paging.search) c = lower_case(c);
 
   std::vector<std::string_view> names;
   for (const std::string_view column : columns) names.push_back(column_of_order(column));

@@ -1,6 +1,7 @@
 #include "gateway/console/sessions.h"
 
 #include "base/base64.h"
+#include "base/text/strings.h"
 #include "crypto/digest.h"
 #include "runtime/entropy.h"
 #include "runtime/note.h"
@@ -24,7 +25,7 @@ std::unexpected<Refusal> session_is_over() {
 }  // namespace
 
 bool names_session(std::string_view authorization) {
-  return http::same_word(authorization.substr(0, kSessionScheme.size()), kSessionScheme);
+  return equal_ignoring_case(authorization.substr(0, kSessionScheme.size()), kSessionScheme);
 }
 
 Outcome<std::string> Sessions::start(const std::string& user, const std::string& authorization) {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
 #include "gateway/call.h"
 #include "protocol/messages/list_offsets.h"
 
@@ -94,10 +96,7 @@ Refusal refusal_of(const Error& error) {
 }
 
 Outcome<> check_topic_name(std::string_view name) {
-  const auto is_legal = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  };
+  const auto is_legal = [](char c) { return is_alphanumeric(c, "._-"); };
   if (!name.empty() && name.size() <= kTopicNameSizeMax && name != "." && name != ".." &&
       std::ranges::all_of(name, is_legal))
     return {};
@@ -126,7 +125,7 @@ Outcome<int32_t> partition_in(std::string_view topic, size_t count, int64_t inde
 }
 
 Outcome<int32_t> partition_in(std::string_view topic, size_t count, std::string_view index) {
-  if (const auto number = whole_number(index)) return partition_in(topic, count, *number);
+  if (const auto number = parse_number(index)) return partition_in(topic, count, *number);
   return refuse(rest::kPartitionNotFound,
                 fmt::format("\"{}\" is not the number of a partition", index));
 }

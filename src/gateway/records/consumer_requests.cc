@@ -3,11 +3,13 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "base/text/times.h"
 #include "gateway/consumers.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/consumer_instance.h"
 #include "gateway/records/handlers.h"
-#include "gateway/records/times.h"
 #include "net/http/client.h"
 
 namespace taffrail::gateway::records {
@@ -35,7 +37,7 @@ std::optional<std::string> consumer_setting(const Call& call, std::string_view n
 Outcome<int64_t> consumer_number(const Call& call, std::string_view name, int64_t otherwise,
                                  int64_t min, int64_t max) {
   const auto text = consumer_setting(call, name);
-  const std::optional<int64_t> number = text ? whole_number(*text) : otherwise;
+  const std::optional<int64_t> number = text ? parse_number(*text) : otherwise;
   if (number && *number >= min && *number <= max) return *number;
   return refuse(rest::kInvalidConsumerConfig,
                 fmt::format("{} must be a number from {} to {}", name, min, max));
@@ -62,8 +64,8 @@ Outcome<ConsumerSettings> settings_of(Call& call) {
   if (!settings.from_start && reset != "latest")
     return refuse(rest::kInvalidConsumerConfig, "auto.offset.reset must be earliest or latest");
   const std::string commits = consumer_setting(call, "auto.commit.enable").value_or("true");
-  settings.auto_commit = http::same_word(commits, "true");
-  if (!settings.auto_commit && !http::same_word(commits, "false"))
+  settings.auto_commit = equal_ignoring_case(commits, "true");
+  if (!settings.auto_commit && !equal_ignoring_case(commits, "false"))
     return refuse(rest::kInvalidConsumerConfig, "auto.commit.enable must be true or false");
   const int64_t min_bytes = TRY(consumer_number(call, "fetch.min.bytes", -1, -1, 10'000'000));
   settings.fetch_min_bytes = static_cast<int32_t>(std::max<int64_t>(min_bytes, 1));

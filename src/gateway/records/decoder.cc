@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/schema_id.h"
+#include "base/text/utf8.h"
 #include "gateway/registry_routes.h"
 
 namespace taffrail::gateway {
@@ -31,7 +32,7 @@ bool looks_like_text(std::string_view bytes) {
   const auto is_odd = [](char c) {
     return is_control_byte(c) && c != '\t' && c != '\n' && c != '\r';
   };
-  return std::ranges::none_of(bytes, is_odd) && json::is_utf8(bytes);
+  return std::ranges::none_of(bytes, is_odd) && is_utf8(bytes);
 }
 
 Outcome<> append_compact_json(std::string_view bytes, std::string& out) {
@@ -129,7 +130,7 @@ Decoder::Shown Decoder::show(Task& task, std::string_view bytes, View view, std:
     return {"base64", bytes, 0, compacted.error().message};
   }
   if (view == View::kBase64) return {"base64", bytes};
-  if (json::is_utf8(bytes)) return {"text", bytes};
+  if (is_utf8(bytes)) return {"text", bytes};
   return {"base64", bytes, 0, "it is not UTF-8"};
 }
 
@@ -145,7 +146,7 @@ void Decoder::describe(Task& task, const std::optional<std::string>& bytes, cons
   out.append(R"({"format":")").append(shown.format).append("\",");
   if (shown.schema_id > 0) out += fmt::format(R"("schema_id":{},)", shown.schema_id);
   size_t size = std::min(shown.data.size(), showing.preview_bytes.value_or(SIZE_MAX));
-  while (!is_binary && size < shown.data.size() && (shown.data[size] & 0xc0) == 0x80) ++size;
+  while (!is_binary && size < shown.data.size() && !begins_character(shown.data[size])) ++size;
   if (showing.preview_bytes && shown.schema_id > 0 && size == shown.data.size())
     out += fmt::format(R"("reversible":{},)", is_reversible(task, *bytes, decoded));
   if (showing.preview_bytes)
@@ -177,7 +178,7 @@ void Decoder::describe_record(Task& task, int32_t partition, const client::Consu
   for (const client::Header& header : record.headers) {
     if (out.size() - first + header.key.size() > showing.preview_bytes.value_or(SIZE_MAX)) break;
     if (out.size() > first) out += ',';
-    if (json::is_utf8(header.key))
+    if (is_utf8(header.key))
       json::write_string(out.append(R"({"name":)"), header.key);
     else
       json::write_string(out.append(R"({"name_base64":)"), to_base64(header.key));

@@ -8,11 +8,6 @@
 
 namespace taffrail::gateway {
 
-std::optional<std::string> bytes_of_base64(const std::string& text) {
-  if (text.size() % 4 == 0) return from_base64(text);
-  return from_base64(text + std::string(4 - text.size() % 4, '='));
-}
-
 Outcome<Encoder> Encoder::with_inline_schema(Task& task, Format format, const std::string& text) {
   give_way(task);  // Each record of a stream may bring another schema.
   auto parsed = schema::parse(*schema_type_of(format), text);
@@ -52,7 +47,7 @@ Result<std::optional<std::string>> Encoder::encode(Task& task, const json::Value
     return fail(Errc::kInvalid, fmt::format("the format {} needs a string, but this is {}",
                                             name_of(format), data->kind_name()));
   if (format == Format::kString) return *text;
-  auto decoded = bytes_of_base64(*text);
+  auto decoded = from_loose_base64(*text);
   if (!decoded)
     return fail(Errc::kInvalid, "the format binary needs base64, and this is not base64");
   return decoded;

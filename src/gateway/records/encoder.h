@@ -37,7 +37,4 @@ struct Encoder {
   void stamp(std::optional<std::string>& bytes) const;
 };
 
-/// Standard base64, with or without padding.
-std::optional<std::string> bytes_of_base64(const std::string& text);
-
 }  // namespace taffrail::gateway

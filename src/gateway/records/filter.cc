@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/schema_id.h"
+#include "base/text/utf8.h"
 #include "client/consumer/fetched.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/decoder.h"
@@ -107,7 +108,7 @@ Refusal refusal_of(const query::Failure& failure) {
 std::string failure_as_json(const query::Failure& failure, std::string_view sql) {
   const Refusal why = refusal_of(failure);
   json::Object members{{"error_code", why.code}, {"message", why.message}};
-  const auto begins_character = [](char c) { return (c & 0xc0) != 0x80; };
+
   if (failure.at)
     members.emplace_back("position",
                          1 + std::ranges::count_if(sql.substr(0, *failure.at), begins_character));

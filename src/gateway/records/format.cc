@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "net/http/message.h"
 
 namespace taffrail::gateway {
@@ -17,7 +18,7 @@ std::string_view name_of(Format format) { return kFormatNames[static_cast<size_t
 
 std::optional<Format> format_named(std::string_view name) {
   for (size_t i = 0; i < kFormatNames.size(); ++i)
-    if (http::same_word(name, kFormatNames[i])) return static_cast<Format>(i);
+    if (equal_ignoring_case(name, kFormatNames[i])) return static_cast<Format>(i);
   return std::nullopt;
 }
 
@@ -40,7 +41,7 @@ std::string v2_media_type(Format format) {
 bool lists_media_type(std::string_view header, std::string_view type) {
   for (size_t at = 0; (at = header.find_first_not_of(", \t", at)) != std::string_view::npos;) {
     const size_t end = std::min(header.find_first_of(",; \t", at), header.size());
-    if (http::same_word(header.substr(at, end - at), type)) return true;
+    if (equal_ignoring_case(header.substr(at, end - at), type)) return true;
     at = header.find(',', end);
   }
   return false;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/encoder.h"
 #include "gateway/records/handlers.h"
@@ -151,7 +152,7 @@ Outcome<http::Response> produce_to_topic(Task& task, Call& call) {
 
 Outcome<http::Response> produce_to_partition(Task& task, Call& call) {
   const std::string& text = call.part("partition");
-  const int64_t index = whole_number(text).value_or(-1);
+  const int64_t index = parse_number(text).value_or(-1);
   if (index < 0 || index > INT32_MAX)
     return refuse(rest::kPartitionNotFound,
                   fmt::format("\"{}\" is not the number of a partition", text));

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <map>
 
+#include "base/base64.h"
+#include "base/text/strings.h"
+#include "base/text/times.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/encoder.h"
 #include "gateway/records/handlers.h"
 #include "gateway/records/splitter.h"
-#include "gateway/records/times.h"
 #include "gateway/records/write.h"
 #include "gateway/registry_routes.h"
 
@@ -188,7 +190,7 @@ Outcome<> read_v3_envelope(const json::Value& given, client::PlacedRecord& place
     client::Header& made = placed.record.headers.emplace_back();
     made.key = *header.find("name")->string();
     const json::Value* value = header.find("value");
-    if (value != nullptr && !(made.value = bytes_of_base64(*value->string())))
+    if (value != nullptr && !(made.value = from_loose_base64(*value->string())))
       return refuse(
           400, fmt::format("headers[{}].value must be base64", placed.record.headers.size() - 1));
   }
@@ -197,8 +199,7 @@ Outcome<> read_v3_envelope(const json::Value& given, client::PlacedRecord& place
 
 std::string v3_description(std::string_view side, const Encoder& encoder,
                            const std::optional<std::string>& bytes) {
-  std::string type(name_of(encoder.format));
-  for (char& c : type) c = static_cast<char>(c - 'a' + 'A');
+  std::string type = upper_case(name_of(encoder.format));
   std::string out = fmt::format(R"(,"{}":{{"type":"{}",)", side, type);
   if (encoder.schema) {
     json::write_string(out.append(R"("subject":)"), encoder.version.subject);

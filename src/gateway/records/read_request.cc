@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-#include "gateway/records/times.h"
+#include "base/text/numbers.h"
+#include "base/text/times.h"
 
 namespace taffrail::gateway::records {
 namespace {
@@ -17,7 +18,7 @@ constexpr Duration kPlacingTime = 8_s;
 constexpr int64_t kMillisecondsFrom = 100'000'000'000;
 
 std::optional<WallTime> time_after_at_sign(std::string_view text) {
-  const std::optional<int64_t> number = whole_number(text);
+  const std::optional<int64_t> number = parse_number(text);
   if (!number) return parse_rfc3339(text);
   if (*number < 0) return std::nullopt;
   return WallTime{*number < kMillisecondsFrom ? *number * 1000 : *number};
@@ -38,7 +39,7 @@ Outcome<Extents> extents_of(Task& task, Call& call, const ScanStart& start) {
 // Sets the offsets of the cursor for a `from` that is not a cursor.
 Outcome<> place_cursor(Task& task, Call& call, std::string_view from, ReadRequest& request) {
   Cursor& cursor = request.start.cursor;
-  const std::optional<int64_t> number = whole_number(from);
+  const std::optional<int64_t> number = parse_number(from);
   const auto fill = [&cursor](int64_t offset) {
     std::ranges::fill(cursor.offsets, Offset(offset));
     return Outcome<>();

@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/text/strings.h"
 #include "base/units.h"
 #include "group/consumer/state.h"
 #include "group/effects.h"

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "group/classic/group.h"
 
 namespace taffrail::group {

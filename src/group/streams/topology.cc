@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text/strings.h"
 #include "group/metadata_hash.h"
 
 namespace taffrail::group {
@@ -21,11 +22,7 @@ using PartitionCounts = std::map<std::string, int32_t>;
 
 std::string some_names(const std::set<std::string>& names) {
   constexpr size_t kNamedMax = 3;
-  std::string text;
-  size_t named = 0;
-  for (auto it = names.begin(); it != names.end() && named < kNamedMax; ++it)
-    text += (named++ == 0 ? "" : ", ") + *it;
-  return named == names.size() ? text : fmt::format("{} and {} more", text, names.size() - named);
+  return joined_up_to(kNamedMax, names);
 }
 
 // Derives the partitions of repartition topics; `source_count(name)` gives those of a source topic.

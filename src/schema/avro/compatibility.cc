@@ -12,6 +12,7 @@
 
 #include <utility>
 
+#include "base/text/strings.h"
 #include "schema/avro/avro.h"
 
 namespace taffrail::schema::avro {
@@ -150,7 +151,7 @@ class Comparison {
       charge(symbol);
       if (reader.position_of(symbol)) continue;
       if (++count > 8) return list + ", ...";
-      list += (list.empty() ? "" : ", ") + excerpt(symbol);
+      append_item(list, excerpt(symbol));
     }
     return list;
   }

@@ -3,7 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "base/text/numbers.h"
 
 namespace taffrail::schema::avro {
 namespace {
@@ -27,8 +28,7 @@ Result<std::string> unscaled_digits(std::string_view number, Decimal type) {
   int32_t exponent = 0;
   if (e < number.size()) {
     const std::string_view text = number.substr(e + (number[e + 1] == '+' ? 2 : 1));
-    if (std::from_chars(text.data(), text.data() + text.size(), exponent).ec != std::errc())
-      exponent = text.starts_with('-') ? INT32_MIN : INT32_MAX;
+    if (!read_number_into(text, exponent)) exponent = text.starts_with('-') ? INT32_MIN : INT32_MAX;
   }
   std::string digits(number.substr(0, e));
   int64_t zeros = int64_t{exponent} + type.scale;

@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "base/text/utf8.h"
 #include "schema/avro/avro.h"
 #include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
@@ -87,7 +88,7 @@ class Decoder {
 
   bool read_string(std::string_view& text) {
     if (!read_sized(text) || !has_space(text.size())) return false;
-    if (!json::is_utf8(text)) return refuse("the string is not UTF-8");
+    if (!is_utf8(text)) return refuse("the string is not UTF-8");
     json::write_string(out_, text);
     return true;
   }

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/text/utf8.h"
 #include "schema/avro/avro.h"
 #include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
@@ -174,7 +175,7 @@ class Encoder {
   void write_count(size_t count) { write_long(static_cast<int64_t>(count)); }
 
   bool write_string(const std::string& text) {
-    if (!json::is_utf8(text)) return refuse("the string is not UTF-8");
+    if (!is_utf8(text)) return refuse("the string is not UTF-8");
     write_count(text.size());
     out_ += text;
     return true;
@@ -194,8 +195,7 @@ class Encoder {
   }
 
   bool write_bytes(const Node& type, const std::string& text) {
-    const auto size =
-        static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; }));
+    const auto size = character_count(text);
     if (type.kind == Kind::kBytes) write_count(size);
     if (!write_latin1(text)) return false;
     return type.kind == Kind::kBytes || size == type.size_bytes ||

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text/strings.h"
 #include "schema/avro/avro.h"
 #include "schema/avro/document.h"
 
@@ -296,9 +297,7 @@ class Parser {
     field.aliases = TRY(parse_aliases(value, std::nullopt));
     field.properties = properties_of(value, kReservedInFields);
     if (value.find("order") != nullptr) {
-      std::string order = text_of(value, "order").value_or("");
-      for (char& c : order)
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+      std::string order = lower_case(text_of(value, "order").value_or(""));
       field.order = order == "descending" ? "descending" : order == "ignore" ? "ignore" : "";
       if (field.order.empty() && order != "ascending")
         return refuse(R"("order" must be "ascending", "descending" or "ignore")");

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/text/numbers.h"
+
 namespace taffrail::schema::avro {
 namespace {
 
@@ -47,8 +49,7 @@ void write_shortest(std::string& out, Real value) {
 template <class Real, class Bits>
 std::optional<uint64_t> parse_bits(std::string_view text) {
   Real value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  if (!read_number_into(text, value)) return std::nullopt;
   return std::bit_cast<Bits>(value);
 }
 

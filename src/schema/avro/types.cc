@@ -1,6 +1,7 @@
 #include "schema/avro/types.h"
 
 #include "base/printable.h"
+#include "base/text/utf8.h"
 
 namespace taffrail::schema::avro {
 namespace {
@@ -35,12 +36,7 @@ std::optional<uint32_t> Node::position_of(std::string_view member) const {
   return found->second;
 }
 
-std::string excerpt(std::string_view text) {
-  size_t size = 120;
-  if (text.size() <= size) return printable(text);
-  while (size > 0 && (text[size] & 0xc0) == 0x80) --size;  // A character is not cut in two.
-  return printable(text.substr(0, size)) + "...";
-}
+std::string excerpt(std::string_view text) { return printable(shortened(text, 120)); }
 
 std::string describe(const Node& type) {
   if (is_named(type.kind)) return std::string(word_of(type.kind)) + " " + excerpt(type.name);

@@ -3,9 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <numeric>
 
+#include "base/text/numbers.h"
 #include "schema/json_schema/text.h"
 
 namespace taffrail::schema::json_schema {
@@ -19,8 +19,7 @@ std::string fragment_of(std::string_view uri) {
   for (size_t i = before_fragment(uri).size() + 1; i < uri.size(); ++i) {
     uint8_t byte = 0;
     const char* at = uri.data() + i;
-    const bool escape =
-        *at == '%' && i + 2 < uri.size() && std::from_chars(at + 1, at + 3, byte, 16).ptr == at + 3;
+    const bool escape = *at == '%' && i + 2 < uri.size() && read_number_into({at + 1, 2}, byte, 16);
     out += escape ? static_cast<char>(byte) : *at;
     if (escape) i += 2;
   }
@@ -218,8 +217,7 @@ std::optional<Place> Documents::follow(Place from, std::string_view pointer) con
       if (two == "~0" || two == "~1") ++i;
     }
     if (const json::Array* items = value(*at).array()) {
-      Place position = 0;
-      std::from_chars(token.data(), token.data() + token.size(), position);
+      const Place position = parse_number<Place>(token).value_or(0);
       if (token != std::to_string(position) || position >= items->size()) return std::nullopt;
       at = entries_[*at].first_child + position;
     } else {

@@ -6,6 +6,8 @@
 #include <map>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "schema/json_schema/decimal.h"
 
 namespace taffrail::schema::json_schema {
@@ -96,9 +98,7 @@ std::string key_of(const json::Value& value) {
 }
 
 std::string excerpt(std::string_view text, size_t size_max) {
-  if (text.size() <= size_max) return printable(text);
-  while (size_max > 0 && (text[size_max] & 0xc0) == 0x80) --size_max;
-  return printable(text.substr(0, size_max)) + "...";
+  return printable(shortened(text, size_max));
 }
 
 std::string path_text(std::string_view root, const std::vector<Step>& steps) {
@@ -107,7 +107,7 @@ std::string path_text(std::string_view root, const std::vector<Step>& steps) {
   std::string text = first > 0 ? "(...)" : excerpt(root);
   for (size_t i = first; i < steps.size(); ++i) {
     if (steps[i].kind == Step::kProperty)
-      text += (text.empty() ? "" : ".") + excerpt(steps[i].name);
+      append_item(text, excerpt(steps[i].name), ".");
     else
       text += steps[i].kind == Step::kItem ? fmt::format("[{}]", steps[i].index) : "[]";
   }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text/utf8.h"
 #include "schema/json_schema/model.h"
 #include "schema/json_schema/text.h"
 
@@ -180,8 +181,7 @@ class Validator {
 
   Validity check_string(const Node& node, const std::string& text) {
     if (!node.bounds.empty() && budget_.spend_on_bytes(text.size())) {
-      const auto length = std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
-      if (check_count(node, static_cast<size_t>(length)) == kInvalid) return kInvalid;
+      if (check_count(node, character_count(text)) == kInvalid) return kInvalid;
     }
     const auto matches = node.pattern != nullptr ? node.pattern->search(text, budget_) : true;
     if (matches == false)

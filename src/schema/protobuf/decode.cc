@@ -4,6 +4,8 @@
 #include <map>
 
 #include "base/base64.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "base/varint.h"
 #include "schema/protobuf/builtin.h"
 #include "schema/protobuf/records.h"
@@ -47,8 +49,7 @@ Result<const Message*> take_indexes(const Types& types, const WireReader& reader
   // with `map<>` or normalizes. A record is never a map entry, so such a path has Java's meaning.
   for (const bool count_implied : {true, false})
     if (const Message* found = follow_indexes(types, indexes, count_implied)) return found;
-  std::string path;
-  for (const int64_t index : indexes) path += fmt::format("{}{}", path.empty() ? "" : ", ", index);
+  const std::string path = joined(indexes);
   return fail(Errc::kCorrupt, fmt::format("the schema has no message with the indexes [{}]", path));
 }
 
@@ -246,7 +247,7 @@ class Decoder {
   }
 
   Result<> string(std::string_view text, uint32_t byte) {
-    if (!json::is_utf8(text))
+    if (!is_utf8(text))
       return fail(Errc::kCorrupt, fmt::format("the string at byte {} is not UTF-8", byte));
     json::write_string(out_, text);
     return {};

@@ -6,6 +6,8 @@
 
 #include "base/base64.h"
 #include "base/nearest_name.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "base/varint.h"
 #include "schema/protobuf/records.h"
 #include "schema/protobuf/scalars.h"
@@ -125,7 +127,7 @@ class Encoder {
     } else if (field.kind == Kind::kString) {
       const std::string* text = value.string();
       if (text == nullptr) return wrong_kind("a string", value);
-      if (!json::is_utf8(*text)) return fail(Errc::kInvalid, "the string is not UTF-8");
+      if (!is_utf8(*text)) return fail(Errc::kInvalid, "the string is not UTF-8");
       if (write_zero || !text->empty()) append_sized(out_, field.number, *text);
     } else if (const uint64_t bits = TRY(scalar_bits(field, value)); write_zero || bits != 0) {
       append_tag(out_, field.number, wire_of(field.kind));
@@ -182,7 +184,7 @@ class Encoder {
       if (c == ',')
         append_sized(out_, 1, std::exchange(path, {}));
       else if (c >= 'A' && c <= 'Z')
-        path.append("_").push_back(static_cast<char>(c - 'A' + 'a'));
+        path.append("_").push_back(lower_case(c));
       else
         path += c;
     }

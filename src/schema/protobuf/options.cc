@@ -7,6 +7,8 @@
 #include <map>
 #include <set>
 
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "schema/protobuf/builtin.h"
 #include "schema/protobuf/library.h"
 #include "schema/protobuf/limits.h"
@@ -83,7 +85,7 @@ class OptionReader final : SyntaxErrors {
     if (name.starts_with('('))
       return find_extension(type, owner_.full_name, name.substr(1, name.size() - 2));
     if (const Field* field = type.named(name)) return field;
-    for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    name = lower_case(name);
     const Field* group = type.named(name);
     return group != nullptr && group->kind == Kind::kGroup ? group : nullptr;
   }
@@ -283,7 +285,7 @@ class OptionPrinter {
         continue;
       text.append(text.empty() ? "{ " : ", ").append(TRY(counted(text_name(*field))));
       text += field->is_repeated() ? ": [" : ": ";
-      for (const std::string& item : texts) text.append(&item == &texts[0] ? "" : ", ") += item;
+      text += joined(texts);
       if (field->is_repeated()) text += ']';
     }
     return text.empty() ? "{}" : text + " }";
@@ -313,7 +315,7 @@ Result<std::vector<std::string>> print_options(const OptionOwner& owner, std::st
 }
 
 std::string literal(std::string_view bytes) {
-  const bool is_text = json::is_utf8(bytes);
+  const bool is_text = is_utf8(bytes);
   std::string text = "\"";
   for (const char c : bytes) {
     const auto byte = static_cast<uint8_t>(c);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 
+#include "base/text/strings.h"
 #include "schema/protobuf/options.h"
 
 namespace taffrail::schema::protobuf {
@@ -139,8 +140,7 @@ class Printer {
   }
   std::string option_list(const std::string& owner, const pb::Message& options,
                           std::string list = "") {
-    for (const std::string& text : options_of(owner, options))
-      list.append(list.empty() ? "" : ", ").append(text);
+    for (const std::string& text : options_of(owner, options)) append_item(list, text);
     return list.empty() ? "" : " [" + list + "]";
   }
 
@@ -228,7 +228,7 @@ class Printer {
     const std::string name = qualified(scope.name, proto.name());
     std::string list = proto.has_default_value() ? "default = " + default_text(proto) : "";
     if (proto.has_json_name() && proto.json_name() != default_json_name(proto.name()))
-      list.append(list.empty() ? "" : ", ").append("json_name = " + literal(proto.json_name()));
+      append_item(list, "json_name = " + literal(proto.json_name()));
     const std::string tail =
         fmt::format(" = {}{}", proto.number(), option_list(name, proto.options(), list));
     const bool has_label = is_proto3() ? proto.proto3_optional() : !proto.has_oneof_index();
@@ -239,8 +239,7 @@ class Printer {
     const auto implied = scope.implied.find(proto.type_name());
     const pb::DescriptorProto* type = implied == scope.implied.end() ? nullptr : implied->second;
     if (declares_group(proto)) {
-      std::string lower = type != nullptr ? type->name() : "";
-      for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+      std::string lower = lower_case(type != nullptr ? type->name() : "");
       if (lower != proto.name() || scope.messages_done >= scope.messages.size() ||
           scope.messages[scope.messages_done++] != type)
         return refuse(Errc::kInvalid, fmt::format("no source can declare the group {}", name));

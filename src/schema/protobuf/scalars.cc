@@ -8,12 +8,13 @@
 #include <cmath>
 #include <limits>
 
+#include "base/text/numbers.h"
+#include "base/text/times.h"
 #include "base/varint.h"
 
 namespace taffrail::schema::protobuf {
 namespace {
 
-constexpr int64_t kDaySeconds = 86'400;
 constexpr int32_t kNanosMax = 999'999'999;
 constexpr int64_t kDurationSecondsMax = 315'576'000'000;
 
@@ -34,31 +35,24 @@ void append_real(std::string& out, T number) {
   out += std::isnan(number) ? "\"NaN\"" : number > 0 ? "\"Infinity\"" : "\"-Infinity\"";
 }
 
-template <class T>
-std::optional<T> parse_all(std::string_view text) {
-  T number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 template <class T, class Bits>
 std::optional<uint64_t> real_bits(std::string_view text) {
   using Range = std::numeric_limits<T>;
   if (text == "NaN") return std::bit_cast<Bits>(Range::quiet_NaN());
   if (text == "Infinity") return std::bit_cast<Bits>(Range::infinity());
   if (text == "-Infinity") return std::bit_cast<Bits>(-Range::infinity());
-  const auto number = parse_all<T>(text);
+  const auto number = parse_number<T>(text);
   if (!number || !std::isfinite(*number)) return std::nullopt;
   return std::bit_cast<Bits>(*number);
 }
 
 // Reads a whole number without a sign exactly, also if it is written as 1.0 or 1e3.
 std::optional<uint64_t> parse_magnitude(std::string_view text) {
-  if (const auto plain = parse_all<uint64_t>(text)) return plain;
+  if (const auto plain = parse_number<uint64_t>(text)) return plain;
   int64_t exponent = 0;
   if (const size_t e = text.find_first_of("eE"); e != text.npos) {
-    const auto given = parse_all<int16_t>(text.substr(e + (text.substr(e + 1, 1) == "+" ? 2 : 1)));
+    const auto given =
+        parse_number<int16_t>(text.substr(e + (text.substr(e + 1, 1) == "+" ? 2 : 1)));
     if (!given) return std::nullopt;
     exponent = *given;
     text = text.substr(0, e);
@@ -71,7 +65,7 @@ std::optional<uint64_t> parse_magnitude(std::string_view text) {
   for (; digits.size() > 1 && digits.back() == '0'; ++exponent) digits.pop_back();
   if (digits == "0") return 0;
   if (digits.empty() || exponent < 0 || exponent > 20) return std::nullopt;
-  return parse_all<uint64_t>(digits.append(static_cast<size_t>(exponent), '0'));
+  return parse_number<uint64_t>(digits.append(static_cast<size_t>(exponent), '0'));
 }
 
 std::optional<uint64_t> integer_bits(Kind kind, std::string_view text) {
@@ -97,33 +91,14 @@ std::optional<uint64_t> enum_bits(const Enum& type, std::string_view text) {
   return bits;
 }
 
-// Counts from 1970 in the Gregorian calendar. The year is at least 1, and month 13 is allowed.
-constexpr int64_t days_before(int64_t year, int64_t month) {
-  constexpr int kMonthStarts[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-  const int64_t leap_years = month > 2 ? year : year - 1;
-  return (year - 1) * 365 + leap_years / 4 - leap_years / 100 + leap_years / 400 +
-         kMonthStarts[month - 1] - 719'162;
-}
-constexpr int64_t kFirstSecond = days_before(1, 1) * kDaySeconds;
-constexpr int64_t kEndSecond = days_before(10'000, 1) * kDaySeconds;
-
-std::string fraction_text(int32_t nanos) {
-  std::string text = fmt::format(".{:09}", nanos);
-  while (text.ends_with("000")) text.resize(text.size() - 3);
-  return text == "." ? "" : text;
-}
+constexpr int64_t kFirstSecond = -62'135'596'800;  // The year 1 begins.
+constexpr int64_t kEndSecond = 253'402'300'800;    // The year 10000 begins.
 
 // `text` is empty, or a dot and one to nine digits.
 std::optional<int32_t> parse_fraction(std::string_view text) {
   if (text.empty()) return 0;
   if (text[0] != '.' || text.size() < 2 || text.size() > 10) return std::nullopt;
-  return parse_all<uint32_t>(std::string(text.substr(1)).append(10 - text.size(), '0'));
-}
-
-// In `pattern`, a zero stands for any digit.
-bool has_pattern(std::string_view text, std::string_view pattern) {
-  return std::equal(text.begin(), text.end(), pattern.begin(), pattern.end(),
-                    [](char c, char p) { return p == '0' ? c >= '0' && c <= '9' : c == p; });
+  return parse_number<uint32_t>(std::string(text.substr(1)).append(10 - text.size(), '0'));
 }
 
 }  // namespace
@@ -191,15 +166,7 @@ std::optional<std::string> timestamp_text(Seconds time) {
   if (time.seconds < kFirstSecond || time.seconds >= kEndSecond || time.nanos < 0 ||
       time.nanos > kNanosMax)
     return std::nullopt;
-  const int64_t second = (time.seconds - kFirstSecond) % kDaySeconds;
-  const int64_t day = (time.seconds - second) / kDaySeconds;
-  int64_t year = (day - days_before(1, 1)) / 366 + 1;
-  while (days_before(year + 1, 1) <= day) ++year;
-  int64_t month = 1;
-  while (days_before(year, month + 1) <= day) ++month;
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", year, month,
-                     day - days_before(year, month) + 1, second / 3600, second / 60 % 60,
-                     second % 60, fraction_text(time.nanos));
+  return utc_text(time.seconds, time.nanos);
 }
 
 std::optional<std::string> duration_text(Seconds time) {
@@ -213,30 +180,11 @@ std::optional<std::string> duration_text(Seconds time) {
 }
 
 std::optional<Seconds> parse_timestamp(std::string_view text) {
-  const size_t zone = text.find_first_of("Z+-", 19);
-  if (zone == text.npos || !has_pattern(text.substr(0, 19), "0000-00-00T00:00:00"))
+  const std::optional<DateTime> time = parse_date_time(text);
+  if (!time || !time->is_rfc3339 || time->fraction_digits > 9 || time->seconds < kFirstSecond ||
+      time->seconds >= kEndSecond)
     return std::nullopt;
-  const auto at = [&](size_t begin, size_t size = 2) {
-    return parse_all<int64_t>(text.substr(begin, size)).value_or(0);
-  };
-  int64_t offset = 0;
-  if (text.substr(zone) != "Z") {
-    if (text[zone] == 'Z' || !has_pattern(text.substr(zone + 1), "00:00") || at(zone + 1) > 23 ||
-        at(zone + 4) > 59)
-      return std::nullopt;
-    offset = (at(zone + 1) * 3600 + at(zone + 4) * 60) * (text[zone] == '-' ? -1 : 1);
-  }
-  const auto nanos = parse_fraction(text.substr(19, zone - 19));
-  const int64_t year = at(0, 4);
-  const int64_t month = at(5);
-  if (!nanos || year < 1 || month < 1 || month > 12 || at(11) > 23 || at(14) > 59 || at(17) > 59)
-    return std::nullopt;
-  const int64_t day = days_before(year, month) + at(8) - 1;
-  const int64_t seconds = day * kDaySeconds + at(11) * 3600 + at(14) * 60 + at(17) - offset;
-  if (at(8) < 1 || day >= days_before(year, month + 1) || seconds < kFirstSecond ||
-      seconds >= kEndSecond)
-    return std::nullopt;
-  return Seconds{seconds, *nanos};
+  return Seconds{time->seconds, time->nanos};
 }
 
 std::optional<Seconds> parse_duration(std::string_view text) {
@@ -245,7 +193,7 @@ std::optional<Seconds> parse_duration(std::string_view text) {
   const int sign = text.starts_with('-') ? -1 : 1;
   if (sign < 0) text.remove_prefix(1);
   const size_t dot = std::min(text.find('.'), text.size());
-  const auto seconds = parse_all<uint64_t>(text.substr(0, dot));
+  const auto seconds = parse_number<uint64_t>(text.substr(0, dot));
   const auto nanos = parse_fraction(text.substr(dot));
   if (!seconds || !nanos || *seconds > uint64_t{kDurationSecondsMax}) return std::nullopt;
   return Seconds{sign * static_cast<int64_t>(*seconds), sign * *nanos};

@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "json/json.h"
 #include "schema/protobuf/library.h"
 
@@ -195,14 +197,14 @@ std::string default_json_name(std::string_view name) {
   std::string result;
   bool capital = false;
   for (const char c : name) {
-    if (c != '_') result += capital && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    if (c != '_') result += capital ? upper_case(c) : c;
     capital = c == '_';
   }
   return result;
 }
 
 std::string excerpt(std::string_view text, size_t size_max) {
-  return printable(text.substr(0, size_max)) + (text.size() > size_max ? "..." : "");
+  return printable(shortened(text, size_max));
 }
 
 }  // namespace taffrail::schema::protobuf

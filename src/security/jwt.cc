@@ -4,12 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "base/base64.h"
 #include "base/printable.h"
+#include "base/text/numbers.h"
 #include "crypto/signature.h"
+#include "json/json.h"
 
 namespace taffrail::security {
 namespace jwt {
@@ -17,9 +18,9 @@ namespace {
 
 using crypto::Hash;
 using crypto::Scheme;
-using Json = nlohmann::json;
+using Json = json::Value;
 
-constexpr int kDepthMax = 16;
+constexpr size_t kDepthMax = 16;
 constexpr size_t kKeysMax = 1000;
 /// The header is read before the signature is verified.
 constexpr size_t kHeaderBytesMax = 8 << 10;
@@ -56,57 +57,38 @@ std::unexpected<Error> refuse(std::string why) { return fail(Errc::kRefused, std
 
 std::string shown(std::string_view text) { return '"' + printable(text.substr(0, 100)) + '"'; }
 
-bool is_shallow(std::string_view json) {
-  int depth = 0;
-  bool in_string = false;
-  for (size_t i = 0; i < json.size(); ++i) {
-    const char c = json[i];
-    if (in_string && c == '\\') ++i;
-    if (c == '"') in_string = !in_string;
-    if (in_string) continue;
-    if ((c == '[' || c == '{') && ++depth > kDepthMax) return false;
-    if (c == ']' || c == '}') --depth;
-  }
-  return true;
-}
-
 std::optional<Json> object_of(const std::optional<std::string>& text) {
-  // The parser takes a zero byte for the end of its input.
-  if (!text || text->contains('\0') || !is_shallow(*text)) return std::nullopt;
-  Json parsed = Json::parse(*text, nullptr, false);
-  if (!parsed.is_object()) return std::nullopt;
-  return std::optional<Json>(std::in_place, std::move(parsed));
+  Result<Json> parsed = json::parse(text.value_or(""), {.depth_max = kDepthMax});
+  if (!parsed || parsed->object() == nullptr) return std::nullopt;
+  return *std::move(parsed);
 }
 
 /// Empty if the field is absent or is not a string.
 std::string text_of(const Json& object, const std::string& field) {
-  const auto found = object.find(field);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+  const Json* found = object.find(field);
+  return found != nullptr && found->string() != nullptr ? *found->string() : std::string();
 }
 
 /// Whether the field is `wanted`, or a list that has it.
 bool names(const Json& object, const std::string& field, const std::string& wanted) {
-  const auto found = object.find(field);
-  if (found == object.end()) return false;
-  const auto is_wanted = [&](const Json& item) {
-    return item.is_string() && item.get_ref<const std::string&>() == wanted;
-  };
-  return found->is_array() ? std::any_of(found->begin(), found->end(), is_wanted)
-                           : is_wanted(*found);
+  const Json* found = object.find(field);
+  if (found == nullptr) return false;
+  return found->array() != nullptr ? std::ranges::count(*found->array(), Json(wanted)) > 0
+                                   : *found == Json(wanted);
 }
 
 Result<WallTime> time_of(const Json& claims, const std::string& field) {
-  const auto found = claims.find(field);
-  if (found == claims.end() || !found->is_number() || *found < 0 || *found > kSecondsMax)
+  const Json* found = claims.find(field);
+  const bool is_number = found != nullptr && found->number() != nullptr;
+  const double seconds = is_number ? parse_number<double>(found->number()->text).value_or(-1) : -1;
+  if (seconds < 0 || seconds > kSecondsMax)
     return refuse(fmt::format("the token has no valid {} claim", field));
-  return WallTime{found->get<int64_t>() * 1000};
+  return WallTime{static_cast<int64_t>(seconds) * 1000};
 }
 
 Result<crypto::PublicKey> public_key_of(const Json& jwk) {
   const auto number = [&](const std::string& field) -> Result<std::string> {
-    std::string text = text_of(jwk, field);
-    while (text.ends_with('=')) text.pop_back();  // Some issuers pad.
-    auto bytes = from_base64(text, Base64::kUrl);
+    auto bytes = from_loose_base64(text_of(jwk, field), Base64::kUrl);  // Some issuers pad.
     if (!bytes || bytes->empty()) return fail(Errc::kInvalid, "it has no valid field " + field);
     return *std::move(bytes);
   };
@@ -127,14 +109,14 @@ std::vector<std::string_view> algorithms_of(const Json& jwk) {
   for (const Algorithm& algorithm : kAlgorithms)
     if (algorithm.key_type == text_of(jwk, "kty") &&
         (algorithm.curve.empty() || algorithm.curve == text_of(jwk, "crv")) &&
-        (!jwk.contains("alg") || algorithm.name == text_of(jwk, "alg")))
+        (jwk.find("alg") == nullptr || algorithm.name == text_of(jwk, "alg")))
       allowed.push_back(algorithm.name);
   return allowed;
 }
 
 bool is_for_signatures(const Json& jwk) {
-  return (!jwk.contains("use") || text_of(jwk, "use") == "sig") &&
-         (!jwk.contains("key_ops") || names(jwk, "key_ops", "verify"));
+  return (jwk.find("use") == nullptr || text_of(jwk, "use") == "sig") &&
+         (jwk.find("key_ops") == nullptr || names(jwk, "key_ops", "verify"));
 }
 
 /// A token whose claims have not been read.
@@ -155,7 +137,7 @@ Result<Sealed> split(std::string_view token) {
   const auto header = object_of(from_base64(token.substr(0, first), Base64::kUrl));
   auto signature = from_base64(token.substr(last + 1), Base64::kUrl);
   if (!header || !signature) return refuse("the token is not a signed JWT");
-  if (header->contains("crit")) return refuse("the token demands an unknown extension");
+  if (header->find("crit") != nullptr) return refuse("the token demands an unknown extension");
   const std::string name = text_of(*header, "alg");
   const auto algorithm = std::ranges::find(kAlgorithms, name, &Algorithm::name);
   if (algorithm == kAlgorithms.end())
@@ -173,7 +155,8 @@ Result<Identity> identity_of(const Json& claims, const OauthConfig& config, Wall
     return refuse("the token is for another audience");
   const WallTime expires{TRY(time_of(claims, "exp")).ms + config.clock_skew.ms()};
   if (now >= expires) return refuse("the token has expired");
-  if (claims.contains("nbf") && now.ms + config.clock_skew.ms() < TRY(time_of(claims, "nbf")).ms)
+  if (claims.find("nbf") != nullptr &&
+      now.ms + config.clock_skew.ms() < TRY(time_of(claims, "nbf")).ms)
     return refuse("the token is not valid yet");
   const std::string subject = text_of(claims, config.subject_claim);
   if (subject.empty() || subject.size() > kSubjectBytesMax)
@@ -200,12 +183,13 @@ struct TokenKeys::Key {
 Result<TokenKeys> TokenKeys::parse(std::string_view json) {
   if (json.size() > kKeySetBytesMax) return fail(Errc::kInvalid, "the key set exceeds 1 MiB");
   const auto set = jwt::object_of(std::string(json));
-  if (!set || !set->contains("keys") || !set->at("keys").is_array())
+  const jwt::Json* list = set ? set->find("keys") : nullptr;
+  if (list == nullptr || list->array() == nullptr)
     return fail(Errc::kInvalid, "the key set is not a JSON object with a list named \"keys\"");
-  if (set->at("keys").size() > jwt::kKeysMax)
+  if (list->array()->size() > jwt::kKeysMax)
     return fail(Errc::kInvalid, fmt::format("the key set has more than {} keys", jwt::kKeysMax));
   TokenKeys keys;
-  for (const jwt::Json& jwk : set->at("keys")) {
+  for (const jwt::Json& jwk : *list->array()) {
     if (!jwt::is_for_signatures(jwk)) continue;
     const std::string id = jwt::text_of(jwk, "kid");
     const auto algorithms = jwt::algorithms_of(jwk);

@@ -127,6 +127,7 @@ constexpr Exception kExceptions[] = {
      "Protobuf's float and double are converted between bits and text, and not computed with"},
     {"src/schema/avro/reals.cc", "floating point",
      "Avro's float and double are converted between bits and text, and not computed with"},
+    {"src/security/jwt.cc", "floating point", "a token's times may have a fraction, which is cut"},
     {"src/query/datum.h", "floating point", "SQL has reals; no broker computes with them"},
     {"src/query/guard.cc", "thread",
      "thread_local: SQLite's allocator has no argument that could name the running query"},

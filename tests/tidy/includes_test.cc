@@ -24,7 +24,7 @@ const Edges& allowed() {
       {"protocol_testing", {"protocol"}},
       {"posix", {"runtime"}},
       {"crypto", {"runtime"}},
-      {"security", {"crypto"}},
+      {"security", {"crypto", "json"}},
       {"net", {"crypto"}},
       {"storage", {"runtime", "record"}},
       {"consensus", {"base", "runtime", "storage", "net"}},

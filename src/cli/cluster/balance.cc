@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/text/quantity.h"
 #include "base/text/strings.h"
@@ -11,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "client/admin/balance_admin.h"
+#include "json/json.h"
 
 namespace taffrail::cli {
 namespace {
@@ -70,20 +70,22 @@ Table balance_moves(const BalancingStatus& status, Format format) {
 }
 
 Result<> print_balance_json(Task& task, Out& out, const BalancingStatus& status) {
-  using Json = nlohmann::ordered_json;
-  const auto rows = [](const Table& table) { return Json::parse(render(table, Format::kJson)); };
-  Json all = {{"state", status.state},
-              {"reason", status.reason.empty() ? Json() : Json(status.reason)},
-              {"running_moves", status.running_moves},
-              {"waiting_moves", status.waiting_moves},
-              {"remaining_bytes", status.remaining_bytes}};
-  all["brokers"] = rows(balance_brokers(status));
-  all["moves"] = rows(balance_moves(status, Format::kJson));
-  all["manual_topics"] = status.manual_topics;
-  all["old_topics"] = status.unrecorded_topics;
-  return out.raw(
-      task,
-      escape_json_for_terminal(all.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n");
+  const auto rows = [](const Table& table) {
+    return json::parse(render(table, Format::kJson), {.values_max = SIZE_MAX})
+        .value_or(json::Array());
+  };
+  const auto names = [](const auto& topics) { return json::Array(topics.begin(), topics.end()); };
+  const json::Value all =
+      json::Object{{"state", status.state},
+                   {"reason", status.reason.empty() ? json::Value() : status.reason},
+                   {"running_moves", status.running_moves},
+                   {"waiting_moves", status.waiting_moves},
+                   {"remaining_bytes", status.remaining_bytes},
+                   {"brokers", rows(balance_brokers(status))},
+                   {"moves", rows(balance_moves(status, Format::kJson))},
+                   {"manual_topics", names(status.manual_topics)},
+                   {"old_topics", names(status.unrecorded_topics)}};
+  return out.raw(task, escape_json_for_terminal(all.text()) + "\n");
 }
 
 Result<> print_excluded(Task& task, Out& out, const std::vector<std::string>& topics,

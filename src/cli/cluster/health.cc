@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "admin/bootstrap.h"
@@ -15,6 +14,7 @@
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
+#include "json/json.h"
 
 namespace taffrail::cli {
 namespace {
@@ -147,10 +147,11 @@ class HealthWatch {
   }
 
   static std::string with_time(const std::string& report, WallTime now) {
-    auto findings = nlohmann::ordered_json::parse(report, nullptr, false);
-    if (!findings.is_array()) return report;
-    for (auto& finding : findings) finding["timestamp"] = now.ms;
-    return escape_json_for_terminal(findings.dump()) + "\n";
+    auto findings = json::parse(report, {.values_max = SIZE_MAX});
+    if (!findings || findings->array() == nullptr) return report;
+    for (json::Value& finding : *findings->array())
+      finding.object()->emplace_back("timestamp", now.ms);
+    return escape_json_for_terminal(findings->text()) + "\n";
   }
 
   Session& session_;

@@ -2,18 +2,17 @@
 
 #include <fmt/core.h>
 
-#include <nlohmann/json.hpp>
+#include <map>
 
 #include "base/base64.h"
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "cli/base/out.h"
 #include "cli/words.h"
+#include "json/json.h"
 
 namespace taffrail::cli {
 namespace {
-
-using RecordJson = nlohmann::ordered_json;
 
 std::string coded(std::string_view bytes, FormatPart::Coding coding) {
   if (coding == FormatPart::kHex) return to_hex(as_bytes(bytes));
@@ -29,10 +28,10 @@ std::string text_of_headers(const std::vector<client::Header>& headers, FormatPa
 }
 
 /// Under `name` as text or null, and the bytes beside it where the text cannot show them.
-void put_bytes(RecordJson& object, const std::string& name,
+void put_bytes(json::Object& object, const std::string& name,
                const std::optional<std::string>& bytes) {
-  object[name] = bytes ? RecordJson(*bytes) : RecordJson();
-  if (bytes && !is_utf8(*bytes)) object[name + "_base64"] = to_base64(*bytes);
+  object.emplace_back(name, bytes ? *bytes : json::Value());
+  if (bytes && !is_utf8(*bytes)) object.emplace_back(name + "_base64", to_base64(*bytes));
 }
 
 }  // namespace
@@ -138,25 +137,25 @@ void print_record(const RecordFormat& format, const client::TopicPartition& at,
 
 std::string record_as_json(const client::TopicPartition& at, const client::ConsumedRecord& record,
                            const DecodedRecord& decoded) {
-  RecordJson object;
-  object["topic"] = at.topic;
-  object["partition"] = at.partition;
-  object["offset"] = record.offset.value;
-  object["timestamp"] = record.timestamp_ms;
+  json::Object object{{"topic", at.topic},
+                      {"partition", at.partition},
+                      {"offset", record.offset.value},
+                      {"timestamp", record.timestamp_ms}};
   if (!decoded.key) put_bytes(object, "key", record.key);
   if (!decoded.value) put_bytes(object, "value", record.value);
   // One field for each name, as scripts of the first release read them; `headers` has all.
-  for (const client::Header& h : record.headers)
-    object[json_key("header." + h.key)] = h.value ? RecordJson(*h.value) : RecordJson();
-  RecordJson headers = RecordJson::array();
+  std::map<std::string, size_t> places;
+  json::Array headers;
   for (const client::Header& h : record.headers) {
-    RecordJson& header = headers.emplace_back(RecordJson::object());
+    const auto [place, is_new] = places.emplace(json_key("header." + h.key), object.size());
+    if (is_new) object.emplace_back(place->first, json::Value());
+    object[place->second].second = h.value ? *h.value : json::Value();
+    json::Object& header = *headers.emplace_back(json::Object()).object();
     put_bytes(header, "name", h.key);
     put_bytes(header, "value", h.value);
   }
-  object["headers"] = std::move(headers);
-  std::string line =
-      escape_json_for_terminal(object.dump(-1, ' ', false, RecordJson::error_handler_t::replace));
+  object.emplace_back("headers", std::move(headers));
+  std::string line = escape_json_for_terminal(json::Value(std::move(object)).text());
   // Decoded JSON is inserted as text, so that its numbers keep all their digits.
   const auto insert = [&line](std::string_view name, const Decoded& part) {
     line.insert(line.size() - 1,

@@ -53,13 +53,13 @@ int64_t BrokerFigures::Disk::used_percent() const {
 Result<ClusterFigures> collect_figures(Task& task, client::Cluster& cluster,
                                        const Presence& presence) {
   ClusterFigures figures;
-  Survey survey(cluster);
+  Inquiry inquiry(cluster);
   std::vector<BrokerId> answering;
   for (const BrokerId id : presence.alive_brokers()) {
     BrokerFigures& broker = figures.brokers[id];
     const auto version = presence.versions.find(id);
     if (version == presence.versions.end()) {
-      survey.add_missing(
+      inquiry.missing.insert(
           fmt::format("Broker {} does not respond, so its figures are unknown.", id.value));
       continue;
     }
@@ -68,19 +68,19 @@ Result<ClusterFigures> collect_figures(Task& task, client::Cluster& cluster,
   }
   for (const client::BrokerHealth& health : presence.brokers)
     if (!health.alive)
-      survey.add_missing(fmt::format("Broker {} is not listed, because it is away or cut off.",
-                                     health.broker.id.value));
+      inquiry.missing.insert(fmt::format("Broker {} is not listed, because it is away or cut off.",
+                                         health.broker.id.value));
   if (const Result<> counted = count_leaders(task, cluster, figures); !counted)
-    survey.add_missing(
+    inquiry.missing.insert(
         counted.error().code == Errc::kRefused
             ? "To count leaders, you need Describe on the cluster and on the topic *."
             : fmt::format("The leaders are unknown: {}.", counted.error().text()));
-  for (const auto& [id, directories] : survey.directories(task, answering))
+  for (const auto& [id, directories] : survey_directories(task, inquiry, answering))
     if (!add_disk_use(directories, figures.brokers.at(id)))
-      survey.add_missing(fmt::format(
+      inquiry.missing.insert(fmt::format(
           "A data directory of broker {} has failed, so its disk use is unknown.", id.value));
   if (task.cancelled()) return fail(Errc::kCancelled);
-  figures.missing = survey.missing();
+  figures.missing = inquiry.missing;
   return figures;
 }
 

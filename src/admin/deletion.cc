@@ -46,7 +46,7 @@ Result<> delete_topic_by_id(Task& task, client::Cluster& cluster, const TopicId&
   return std::unexpected(client::kafka_error(done.error_code, done.error_message.value_or("")));
 }
 
-std::map<int32_t, Trimmed> delete_records(Task& task, Survey& survey,
+std::map<int32_t, Trimmed> delete_records(Task& task, Inquiry& inquiry,
                                           const client::TopicView& topic,
                                           const std::map<int32_t, int64_t>& before) {
   std::map<int32_t, Trimmed> results;
@@ -76,7 +76,7 @@ std::map<int32_t, Trimmed> delete_records(Task& task, Survey& survey,
           result->second = trimmed_by(done);
     return {};
   };
-  for (const auto& [id, error] : survey.ask_each(task, leaders, ask, kDeletionTime + 2_s))
+  for (const auto& [id, error] : inquiry.ask_each(task, leaders, ask, kDeletionTime))
     for (const auto& asked : requests.at(id).topics[0].partitions)
       results[asked.partition_index].error = error;
   return results;

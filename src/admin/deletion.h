@@ -23,7 +23,7 @@ struct Trimmed {
 
 /// Deletes the records before an offset in each partition of `before`, with one request to each
 /// leader. The partitions must exist in `topic`. Brokers before version 0.3.0 do not check the id.
-std::map<int32_t, Trimmed> delete_records(Task& task, Survey& survey,
+std::map<int32_t, Trimmed> delete_records(Task& task, Inquiry& inquiry,
                                           const client::TopicView& topic,
                                           const std::map<int32_t, int64_t>& before);
 

@@ -14,34 +14,6 @@ using client::TopicPartition;
 using protocol::IsolationLevel;
 using protocol::ListOffsetsTimestamp;
 
-// `partitions` are ordered by topic, and so is the result.
-Result<std::vector<Result<Offset>>> list_offsets_at(
-    Task& task, Inquiry& inquiry, BrokerId leader, const std::vector<TopicPartition>& partitions,
-    int64_t timestamp, IsolationLevel isolation = IsolationLevel::kReadUncommitted) {
-  protocol::ListOffsetsRequest request;
-  request.isolation_level = isolation;
-  for (const TopicPartition& at : partitions) {
-    if (request.topics.empty() || request.topics.back().name != at.topic)
-      request.topics.emplace_back().name = at.topic;
-    request.topics.back().partitions.push_back({at.partition, -1, timestamp, {}});
-  }
-  const auto connection = TRY(inquiry.cluster().connect(task, leader, inquiry.request_deadline()));
-  const auto response = TRY(connection->call(task, request, inquiry.request_deadline()));
-  std::vector<Result<Offset>> found(partitions.size(), fail(Errc::kCorrupt, "no response"));
-  for (const auto& topic : response.topics)
-    for (const auto& part : topic.partitions) {
-      const TopicPartition at{topic.name, part.partition_index};
-      const auto place = std::ranges::lower_bound(partitions, at);
-      if (place == partitions.end() || *place != at)
-        return client::mismatched_response("ListOffsets");
-      Result<Offset>& result = found[static_cast<size_t>(place - partitions.begin())];
-      result = part.offset;
-      if (part.error_code == protocol::ErrorCode::kNone) continue;
-      result = client::retriable_error(part.error_code, at.text());
-    }
-  return found;
-}
-
 Result<LogRange> leader_in(const Result<const client::TopicView*>& found, const TopicPartition& at,
                            const client::Cluster& cluster) {
   if (!found) return std::unexpected(found.error());
@@ -142,6 +114,27 @@ std::map<BrokerId, Error> Inquiry::ask(Task& task, const std::set<BrokerId>& bro
   return errors;
 }
 
+std::map<BrokerId, Error> Inquiry::ask_each(
+    Task& task, const std::vector<BrokerId>& brokers,
+    const std::function<Result<>(Task&, BrokerId, client::KafkaConnection&, Instant)>& question,
+    Duration extra) {
+  const Instant due = request_deadline() + extra;
+  return ask(task, {brokers.begin(), brokers.end()}, [&](Task& inner, BrokerId id) -> Result<> {
+    const auto connection = TRY(cluster_.connect(inner, id, due));
+    return question(inner, id, *connection, due);
+  });
+}
+
+// A silent broker loses its connection, so the next attempt goes to another broker.
+Result<> Inquiry::retry(Task& task, const std::function<Result<>(Instant)>& attempt) {
+  Result<> result;
+  for (const int quarters : {3, 5, 8}) {
+    result = attempt(std::min(deadline_, cluster_.runtime().now() + request_time_ * quarters / 4));
+    if (result || task.cancelled() || !is_temporary(result.error())) break;
+  }
+  return result;
+}
+
 Result<> Inquiry::ask_any(Task& task, const Question& question) {
   if (cluster_.brokers().empty()) TRY(cluster_.refresh(task, {}, request_deadline()));
   // The broker of an open connection comes first, because the list may name dead brokers.
@@ -160,18 +153,11 @@ Result<> Inquiry::ask_any(Task& task, const Question& question) {
 }
 
 Result<> Inquiry::load_topics(Task& task, const std::set<std::string>& names) {
-  constexpr int kAttempts = 3;
   std::vector<std::string> unseen;
   for (const std::string& name : names)
     if (!topics_.contains(name)) unseen.push_back(name);
   if (unseen.empty()) return {};
-  // A silent broker loses its connection, so the next attempt goes to another broker.
-  for (int attempt = 1;; ++attempt) {
-    const Result<> loaded = cluster_.refresh(task, unseen, request_deadline());
-    if (loaded) break;
-    const Errc why = loaded.error().code;
-    if (attempt == kAttempts || (why != Errc::kTimedOut && why != Errc::kClosed)) return loaded;
-  }
+  TRY(retry(task, [&](Instant due) { return cluster_.refresh(task, unseen, due); }));
   for (const std::string& name : unseen)
     if (const client::TopicView* view = cluster_.find_topic(name)) topics_[name] = *view;
   return {};
@@ -208,6 +194,33 @@ Result<std::set<BrokerId>> Inquiry::coordinators(Task& task, std::string_view na
   return brokers;
 }
 
+Result<std::vector<Result<FoundOffset>>> Inquiry::list_offsets(
+    Task& task, BrokerId leader, const std::vector<TopicPartition>& partitions, int64_t timestamp,
+    IsolationLevel isolation) {
+  protocol::ListOffsetsRequest request;
+  request.isolation_level = isolation;
+  std::map<std::pair<std::string_view, int32_t>, size_t> places;
+  for (const TopicPartition& at : partitions) {
+    if (request.topics.empty() || request.topics.back().name != at.topic)
+      request.topics.emplace_back().name = at.topic;
+    request.topics.back().partitions.push_back({at.partition, -1, timestamp, {}});
+    places[{at.topic, at.partition}] = static_cast<size_t>(&at - partitions.data());
+  }
+  const auto connection = TRY(cluster_.connect(task, leader, request_deadline()));
+  const auto response = TRY(connection->call(task, request, request_deadline()));
+  std::vector<Result<FoundOffset>> found(partitions.size(), fail(Errc::kCorrupt, "no response"));
+  for (const auto& topic : response.topics)
+    for (const auto& part : topic.partitions) {
+      const auto place = places.find({topic.name, part.partition_index});
+      if (place == places.end()) return client::mismatched_response("ListOffsets");
+      const size_t i = place->second;
+      found[i] = FoundOffset{part.offset.value, part.timestamp};
+      if (part.error_code != protocol::ErrorCode::kNone)
+        found[i] = client::retriable_error(part.error_code, partitions[i].text());
+    }
+  return found;
+}
+
 Result<LogRanges> Inquiry::ranges(Task& task, const std::set<TopicPartition>& partitions) {
   std::set<std::string> names;
   for (const TopicPartition& at : partitions) names.insert(at.topic);
@@ -218,21 +231,19 @@ Result<LogRanges> Inquiry::ranges(Task& task, const std::set<TopicPartition>& pa
   const auto led = partitions_by_leader(ranges);
   const auto errors = ask(task, brokers_in(led), [&](Task& inner, BrokerId leader) -> Result<> {
     const std::vector<TopicPartition>& own = led.at(leader);
-    const auto begins =
-        TRY(list_offsets_at(inner, *this, leader, own, ListOffsetsTimestamp::kEarliest));
+    const auto begins = TRY(list_offsets(inner, leader, own, ListOffsetsTimestamp::kEarliest));
     // The end is asked first. Otherwise a new record would look like an open transaction.
-    const auto ends =
-        TRY(list_offsets_at(inner, *this, leader, own, ListOffsetsTimestamp::kLatest));
-    const auto stables = TRY(list_offsets_at(
-        inner, *this, leader, own, ListOffsetsTimestamp::kLatest, IsolationLevel::kReadCommitted));
+    const auto ends = TRY(list_offsets(inner, leader, own, ListOffsetsTimestamp::kLatest));
+    const auto stables = TRY(list_offsets(inner, leader, own, ListOffsetsTimestamp::kLatest,
+                                          IsolationLevel::kReadCommitted));
     for (size_t i = 0; i < own.size(); ++i) {
       Result<LogRange>& range = ranges.at(own[i]);
-      for (const Result<Offset>* offset : {&begins[i], &ends[i], &stables[i]})
+      for (const auto* offset : {&begins[i], &ends[i], &stables[i]})
         if (!*offset) range = std::unexpected(offset->error());
       if (!range) continue;
-      range->begin = *begins[i];
-      range->end = std::max(*ends[i], range->begin);
-      range->stable = std::clamp(*stables[i], range->begin, range->end);
+      range->begin = Offset(begins[i]->offset);
+      range->end = std::max(Offset(ends[i]->offset), range->begin);
+      range->stable = std::clamp(Offset(stables[i]->offset), range->begin, range->end);
     }
     return {};
   });
@@ -253,9 +264,9 @@ Result<std::map<TopicPartition, Offset>> Inquiry::offsets_at(Task& task, const L
     for (std::span<const TopicPartition> left = led.at(leader); !left.empty();) {
       const auto some = left.first(std::min(left.size(), kPartitionsPerRequest));
       left = left.subspan(some.size());
-      auto offsets = TRY(list_offsets_at(inner, *this, leader, {some.begin(), some.end()},
-                                         std::max<int64_t>(time.ms, 0)));
-      for (size_t i = 0; i < some.size(); ++i) found[some[i]] = TRY(offsets[i]);
+      auto offsets = TRY(
+          list_offsets(inner, leader, {some.begin(), some.end()}, std::max<int64_t>(time.ms, 0)));
+      for (size_t i = 0; i < some.size(); ++i) found[some[i]] = Offset(TRY(offsets[i]).offset);
     }
     return {};
   });

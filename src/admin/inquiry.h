@@ -1,4 +1,4 @@
-// The requests of one report on groups or transactions. Brokers are asked at the same time, and a
+// The requests of one report. Brokers are asked at the same time, and a
 // broker that does not respond is not asked again, so that it delays the report only once.
 #pragma once
 
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/metadata.h"
+#include "protocol/enums.h"
 
 namespace taffrail::admin {
 
@@ -25,10 +26,16 @@ using LogRanges = std::map<client::TopicPartition, Result<LogRange>>;
 std::map<BrokerId, std::vector<client::TopicPartition>> partitions_by_leader(
     const LogRanges& ranges);
 
+struct FoundOffset {
+  int64_t offset = -1;  ///< -1 if no record is as late as the time that was asked for.
+  int64_t timestamp = -1;
+};
+
 class Inquiry {
  public:
   /// `cluster` outlives it. A broker has `request_time` for each response.
-  Inquiry(client::Cluster& cluster, Instant deadline, Duration request_time)
+  explicit Inquiry(client::Cluster& cluster, Instant deadline = Instant::never(),
+                   Duration request_time = 2_s)
       : cluster_(cluster), deadline_(deadline), request_time_(request_time) {}
 
   client::Cluster& cluster() { return cluster_; }
@@ -39,6 +46,14 @@ class Inquiry {
   /// Runs `question` for each broker in a fiber of its own, and returns the errors.
   std::map<BrokerId, Error> ask(Task& task, const std::set<BrokerId>& brokers,
                                 const Question& question);
+  /// The same, with a connection to the broker, and a deadline that is `extra` later than usual.
+  std::map<BrokerId, Error> ask_each(
+      Task& task, const std::vector<BrokerId>& brokers,
+      const std::function<Result<>(Task&, BrokerId, client::KafkaConnection&, Instant)>& question,
+      Duration extra = {});
+  bool is_silent(BrokerId broker) const { return unresponsive_.contains(broker); }
+  /// Makes up to three attempts at a request that the client may send to any broker.
+  Result<> retry(Task& task, const std::function<Result<>(Instant)>& attempt);
   /// Tries the brokers in turn until one responds.
   Result<> ask_any(Task& task, const Question& question);
 
@@ -51,6 +66,11 @@ class Inquiry {
   Result<std::set<BrokerId>> coordinators(Task& task, std::string_view name,
                                           std::string_view items);
 
+  /// Sends one ListOffsets. The partitions of a topic must be adjacent, and keep their order.
+  Result<std::vector<Result<FoundOffset>>> list_offsets(
+      Task& task, BrokerId leader, const std::vector<client::TopicPartition>& partitions,
+      int64_t timestamp,
+      protocol::IsolationLevel isolation = protocol::IsolationLevel::kReadUncommitted);
   /// Sends three requests to each leader. Errors of a partition: kNotLeader or kUnavailable if no
   /// leader responds, and those of topic().
   Result<LogRanges> ranges(Task& task, const std::set<client::TopicPartition>& partitions);

@@ -61,15 +61,15 @@ class RecordTally {
 class RetentionPreview {
  public:
   /// With `resumes`, nothing is deleted before the change.
-  explicit RetentionPreview(Survey& survey, bool resumes = false)
-      : survey_(survey), resumes_(resumes) {}
+  explicit RetentionPreview(Inquiry& inquiry, bool resumes = false)
+      : inquiry_(inquiry), resumes_(resumes) {}
 
   /// With `are_inherited`, the topic's own configs override `changes`.
   Result<> add(Task& task, const client::TopicView& topic, const RetentionChanges& changes,
                bool are_inherited) {
     ConfigMap before;
     ConfigMap after;
-    for (const SurveyedConfig& config : TRY(survey_.topic_configs(task, topic.name))) {
+    for (const SurveyedConfig& config : TRY(survey_topic_configs(task, inquiry_, topic.name))) {
       if (!config.value) continue;
       before[config.name] = after[config.name] = *config.value;
       const auto change = changes.find(config.name);
@@ -111,19 +111,20 @@ class RetentionPreview {
       return after.deleted && after.*limit >= 0 &&
              (!before.deleted || before.*limit < 0 || after.*limit < before.*limit);
     };
-    const int64_t now_ms = survey_.cluster().runtime().wall_now().ms;
+    const int64_t now_ms = inquiry_.cluster().runtime().wall_now().ms;
     const bool by_age = tightens(&TopicConfig::retention_ms) && after.retention_ms < now_ms;
     const bool by_size = tightens(&TopicConfig::retention_bytes);
     const bool compacts = after.compacted && !before.compacted;
     if (!by_age && !by_size && !compacts) return;
     std::vector<SurveyedPartition> partitions;
     append_partitions(topic, partitions);
-    survey_.add_offsets(task, partitions);
-    if (by_size) survey_.add_sizes(task, partitions);
+    add_offsets(task, inquiry_, partitions);
+    if (by_size) add_sizes(task, inquiry_, partitions);
     std::vector<std::optional<FoundOffset>> young(partitions.size(), FoundOffset{0});
     // Records that expire while a person reads the answer must count too.
     if (by_age)
-      young = survey_.offsets_at(task, partitions, now_ms - after.retention_ms + kReadingTimeMs);
+      young =
+          survey_offsets(task, inquiry_, partitions, now_ms - after.retention_ms + kReadingTimeMs);
     int64_t deleted = 0;
     int64_t all = 0;
     for (size_t i = 0; i < partitions.size(); ++i) {
@@ -155,7 +156,7 @@ class RetentionPreview {
 
   static constexpr int64_t kReadingTimeMs = 10'000;
 
-  Survey& survey_;
+  Inquiry& inquiry_;
   bool resumes_;
   RecordTally deleted_;
   RecordTally compacted_;
@@ -178,16 +179,17 @@ std::string own_value_after(const protocol::DescribeConfigsResponse::Config& con
 }
 
 // The values that topics inherit after the change. A broker that is down may keep more.
-Result<RetentionChanges> inherited_after(Task& task, Survey& survey, std::optional<BrokerId> broker,
+Result<RetentionChanges> inherited_after(Task& task, Inquiry& inquiry,
+                                         std::optional<BrokerId> broker,
                                          const RetentionChanges& changes) {
   RetentionChanges inherited;
   Error last{Errc::kUnavailable, "no broker is alive"};
-  const BrokerList brokers = TRY(survey.brokers(task));
+  const BrokerList brokers = TRY(survey_brokers(task, inquiry));
   for (const BrokerId id : brokers.alive()) {
     const auto configs =
-        client::ConfigAdmin(survey.cluster())
+        client::ConfigAdmin(inquiry.cluster())
             .describe(task, {protocol::ConfigResourceType::kBroker, std::to_string(id.value)},
-                      survey.cluster().runtime().now() + 2_s);
+                      inquiry.cluster().runtime().now() + 2_s);
     if (!configs) {
       last = configs.error();
       continue;
@@ -226,9 +228,9 @@ Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
                                          const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "");
   if (relevant.empty()) return std::string();
-  Survey survey(cluster);
-  RetentionPreview preview(survey);
-  const client::TopicView view = TRY(survey.topic(task, topic));
+  Inquiry inquiry(cluster);
+  RetentionPreview preview(inquiry);
+  const client::TopicView view = TRY(survey_topic(task, inquiry, topic));
   TRY(preview.add(task, view, relevant, /*are_inherited=*/false));
   return preview.text();
 }
@@ -239,11 +241,11 @@ Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
   const RetentionChanges relevant = changes_of_retention(changes, "log.");
   const bool resumes = !broker && TRY(resumes_retention(task, cluster, changes));
   if (relevant.empty() && !resumes) return std::string();
-  Survey survey(cluster);
-  RetentionPreview preview(survey, resumes);
+  Inquiry inquiry(cluster);
+  RetentionPreview preview(inquiry, resumes);
   RetentionChanges inherited;
-  if (!relevant.empty()) inherited = TRY(inherited_after(task, survey, broker, relevant));
-  for (const client::TopicView& topic : TRY(survey.topics(task))) {
+  if (!relevant.empty()) inherited = TRY(inherited_after(task, inquiry, broker, relevant));
+  for (const client::TopicView& topic : TRY(survey_topics(task, inquiry))) {
     const Result<> added = preview.add(task, topic, inherited, /*are_inherited=*/true);
     if (added || added.error().code == Errc::kNotFound) continue;
     if (added.error().code != Errc::kRefused) return std::unexpected(added.error());

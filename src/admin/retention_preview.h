@@ -16,7 +16,7 @@ namespace taffrail::admin {
 using RetentionChanges = std::map<std::string, std::optional<std::string>>;
 
 // Both return a sentence without its full stop, or an empty text if the change deletes nothing or
-// has an invalid value. The sentence also says what could not be counted. Errors: those of Survey.
+// has an invalid value. The sentence also says what could not be counted. Errors: those of Inquiry.
 
 Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
                                          const std::string& topic, const RetentionChanges& changes);

@@ -15,10 +15,6 @@ namespace {
 using client::KafkaConnection;
 using protocol::ErrorCode;
 
-bool means_silence(const Error& error) {
-  return error.code == Errc::kTimedOut || error.code == Errc::kClosed;
-}
-
 Result<> check_code(ErrorCode code, std::string_view about) {
   if (code == ErrorCode::kNone) return {};
   return std::unexpected(client::kafka_error(code, about));
@@ -59,17 +55,24 @@ Result<std::vector<SurveyedConfig>> ask_for_configs(
   return configs;
 }
 
-/// The request for one leader, and the place of each of its partitions among those of all leaders.
-struct LeaderQuestion {
-  protocol::ListOffsetsRequest request;
-  std::vector<size_t> places;
-};
-
 /// "orders-1", or "orders-1 and 4 more partitions".
 std::string some_partitions(const SurveyedPartition& first, size_t count) {
   const std::string name = fmt::format("{}-{}", first.topic->name, first.view->index);
   if (count == 1) return name;
   return fmt::format("{} and {} more partition{}", name, count - 1, count == 2 ? "" : "s");
+}
+
+void report_missing(Inquiry& inquiry, const std::map<BrokerId, Error>& errors,
+                    std::string_view what, std::string_view right) {
+  for (const auto& [id, error] : errors)
+    if (client::lacks_right(error))
+      inquiry.missing.insert(fmt::format("To see {}, you need {}.", what, right));
+    else if (inquiry.is_silent(id))
+      inquiry.missing.insert(
+          fmt::format("Broker {} does not respond, so its figures are unknown.", id.value));
+    else
+      inquiry.missing.insert(
+          fmt::format("Broker {} did not report {}: {}.", id.value, what, error.text()));
 }
 
 }  // namespace
@@ -86,57 +89,12 @@ void append_partitions(const client::TopicView& topic, std::vector<SurveyedParti
     to.push_back({&topic, &partition});
 }
 
-// A timeout closes the connection, so the next attempt goes to another broker.
-Result<> Survey::ask_any(Task& task, const std::function<Result<>(Instant)>& attempt) {
-  Result<> result;
-  for (const Duration time : {1500_ms, 2500_ms, 4000_ms}) {
-    result = attempt(cluster_.runtime().now() + time);
-    if (result || task.cancelled()) break;
-    if (!means_silence(result.error()) && result.error().code != Errc::kUnavailable) break;
-  }
-  return result;
-}
-
-std::map<BrokerId, Error> Survey::ask_each(Task& task, const std::vector<BrokerId>& brokers,
-                                           const Question& question, Duration time) {
-  const Instant deadline = cluster_.runtime().now() + time;
-  std::map<BrokerId, Error> errors;
-  Scope asking;
-  for (const BrokerId id : brokers) {
-    if (const auto silent = silent_.find(id); silent != silent_.end()) {
-      errors.insert(*silent);
-      continue;
-    }
-    cluster_.runtime().spawn(asking, "admin/survey", [&, id](Task& t) {
-      const auto connection = cluster_.connect(t, id, deadline);
-      const Result<> asked = connection ? question(t, id, **connection, deadline)
-                                        : std::unexpected(connection.error());
-      if (asked) return;
-      errors.emplace(id, asked.error());
-      if (means_silence(asked.error())) silent_.emplace(id, asked.error());
-    });
-  }
-  asking.join(task);
-  return errors;
-}
-
-void Survey::report(const std::map<BrokerId, Error>& errors, std::string_view what,
-                    std::string_view right) {
-  for (const auto& [id, error] : errors)
-    if (client::lacks_right(error))
-      add_missing(fmt::format("To see {}, you need {}.", what, right));
-    else if (is_silent(id))
-      add_missing(fmt::format("Broker {} does not respond, so its figures are unknown.", id.value));
-    else
-      add_missing(fmt::format("Broker {} did not report {}: {}.", id.value, what, error.text()));
-}
-
-Result<BrokerList> Survey::brokers(Task& task) {
+Result<BrokerList> survey_brokers(Task& task, Inquiry& inquiry) {
   BrokerList list;
-  TRY(ask_any(task, [&](Instant deadline) -> Result<> {
+  TRY(inquiry.retry(task, [&](Instant deadline) -> Result<> {
     protocol::DescribeClusterRequest request;
     request.include_fenced_brokers = true;
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
+    const auto connection = TRY(inquiry.cluster().connect_any(task, deadline));
     const auto response = TRY(connection->call(task, request, deadline));
     TRY(check_code(response.error_code, "DescribeCluster"));
     list.cluster_id = response.cluster_id;
@@ -145,7 +103,7 @@ Result<BrokerList> Survey::brokers(Task& task) {
       by_id[b.broker_id] = {{b.broker_id, {b.host, static_cast<uint16_t>(b.port)}, b.rack},
                             !b.is_fenced};
     for (const auto& [id, broker] : by_id) {
-      if (broker.alive) cluster_.learn_broker(id, broker.view.at, broker.view.rack);
+      if (broker.alive) inquiry.cluster().learn_broker(id, broker.view.at, broker.view.rack);
       list.brokers.push_back(broker);
     }
     return {};
@@ -153,28 +111,29 @@ Result<BrokerList> Survey::brokers(Task& task) {
   return list;
 }
 
-Result<> Survey::choose_broker(Task& task) {
-  return ask_any(task, [&](Instant deadline) -> Result<> {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
+Result<> choose_broker(Task& task, Inquiry& inquiry) {
+  return inquiry.retry(task, [&](Instant deadline) -> Result<> {
+    const auto connection = TRY(inquiry.cluster().connect_any(task, deadline));
     TRY(connection->call(task, protocol::DescribeClusterRequest(), deadline));
-    cluster_.prefer(connection->peer());
+    inquiry.cluster().prefer(connection->peer());
     return {};
   });
 }
 
-Result<std::vector<client::TopicView>> Survey::topics(Task& task) {
+Result<std::vector<client::TopicView>> survey_topics(Task& task, Inquiry& inquiry) {
   std::vector<client::TopicView> all;
-  TRY(ask_any(task, [&](Instant deadline) -> Result<> {
-    all = TRY(cluster_.list_topics(task, deadline));
+  TRY(inquiry.retry(task, [&](Instant deadline) -> Result<> {
+    all = TRY(inquiry.cluster().list_topics(task, deadline));
     return {};
   }));
   for (client::TopicView& topic : all) drop_offline_leaders(topic);
   return all;
 }
 
-Result<client::TopicView> Survey::topic(Task& task, const std::string& name) {
-  TRY(ask_any(task, [&](Instant deadline) { return cluster_.refresh(task, {name}, deadline); }));
-  const client::TopicView* found = cluster_.find_topic(name);
+Result<client::TopicView> survey_topic(Task& task, Inquiry& inquiry, const std::string& name) {
+  TRY(inquiry.retry(
+      task, [&](Instant deadline) { return inquiry.cluster().refresh(task, {name}, deadline); }));
+  const client::TopicView* found = inquiry.cluster().find_topic(name);
   if (found == nullptr) return client::mismatched_response("Metadata");
   TRY(check_code(found->error, "topic " + name));
   client::TopicView topic = *found;
@@ -182,10 +141,11 @@ Result<client::TopicView> Survey::topic(Task& task, const std::string& name) {
   return topic;
 }
 
-Result<std::vector<SurveyedConfig>> Survey::topic_configs(Task& task, const std::string& name) {
+Result<std::vector<SurveyedConfig>> survey_topic_configs(Task& task, Inquiry& inquiry,
+                                                         const std::string& name) {
   std::vector<SurveyedConfig> configs;
-  TRY(ask_any(task, [&](Instant deadline) -> Result<> {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
+  TRY(inquiry.retry(task, [&](Instant deadline) -> Result<> {
+    const auto connection = TRY(inquiry.cluster().connect_any(task, deadline));
     configs = TRY(
         ask_for_configs(task, *connection, {protocol::ConfigResourceType::kTopic, name}, deadline));
     return {};
@@ -193,19 +153,20 @@ Result<std::vector<SurveyedConfig>> Survey::topic_configs(Task& task, const std:
   return configs;
 }
 
-Result<std::vector<SurveyedConfig>> Survey::configs_of(Task& task, BrokerId broker) {
+Result<std::vector<SurveyedConfig>> survey_broker_configs(Task& task, Inquiry& inquiry,
+                                                          BrokerId broker) {
   std::vector<SurveyedConfig> configs;
   const auto ask = [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
     configs = TRY(ask_for_configs(t, to, resource_of_broker(id), deadline));
     return {};
   };
-  const auto errors = ask_each(task, {broker}, ask);
+  const auto errors = inquiry.ask_each(task, {broker}, ask);
   if (!errors.empty()) return std::unexpected(errors.begin()->second);
   return configs;
 }
 
-std::map<BrokerId, std::string> Survey::retirements(Task& task,
-                                                    const std::vector<BrokerId>& brokers) {
+std::map<BrokerId, std::string> survey_retirements(Task& task, Inquiry& inquiry,
+                                                   const std::vector<BrokerId>& brokers) {
   std::map<BrokerId, std::string> all;
   const auto ask = [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
     protocol::DescribeConfigsRequest::Resource resource = resource_of_broker(id);
@@ -214,62 +175,54 @@ std::map<BrokerId, std::string> Survey::retirements(Task& task,
     if (!configs.empty() && configs[0].value) all[id] = *configs[0].value;
     return {};
   };
-  report(ask_each(task, brokers, ask), "whether a broker is drained or retiring",
-         "DescribeConfigs on the cluster");
+  report_missing(inquiry, inquiry.ask_each(task, brokers, ask),
+                 "whether a broker is drained or retiring", "DescribeConfigs on the cluster");
   return all;
 }
 
-std::vector<std::optional<FoundOffset>> Survey::offsets_at(
-    Task& task, std::span<const SurveyedPartition> partitions, int64_t timestamp) {
-  std::map<BrokerId, LeaderQuestion> questions;
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    const SurveyedPartition& p = partitions[i];
-    if (p.view->leader == kNoBroker) continue;
-    auto& [request, places] = questions[p.view->leader];
-    if (places.empty() || partitions[places.back()].topic != p.topic)
-      request.topics.emplace_back().name = p.topic->name;
-    request.topics.back().partitions.push_back({p.view->index, -1, timestamp});
-    places.push_back(i);
-  }
-  std::vector<BrokerId> leaders;
-  for (const auto& [id, question] : questions) leaders.push_back(id);
-
-  std::vector<std::optional<FoundOffset>> found(partitions.size());
+std::vector<std::optional<FoundOffset>> survey_offsets(
+    Task& task, Inquiry& inquiry, std::span<const SurveyedPartition> partitions,
+    int64_t timestamp) {
+  std::map<BrokerId, std::vector<size_t>> led;
   std::map<ErrorCode, std::vector<size_t>> refused;
-  const auto ask = [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
-    const auto& [request, places] = questions.at(id);
-    const auto response = TRY(to.call(t, request, deadline));
-    size_t next = 0;
-    for (const auto& topic : response.topics)
-      for (const auto& p : topic.partitions) {
-        if (next == places.size()) return client::mismatched_response("ListOffsets");
-        const size_t place = places[next++];
-        if (topic.name != partitions[place].topic->name ||
-            p.partition_index != partitions[place].view->index)
-          return client::mismatched_response("ListOffsets");
-        if (p.error_code == ErrorCode::kNone)
-          found[place] = {p.offset.value, p.timestamp};
-        else
-          refused[p.error_code].push_back(place);
-      }
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const BrokerId leader = partitions[i].view->leader;
+    (leader == kNoBroker ? refused[ErrorCode::kNone] : led[leader]).push_back(i);
+  }
+  std::vector<std::optional<FoundOffset>> found(partitions.size());
+  const auto ask = [&](Task& inner, BrokerId id) -> Result<> {
+    const std::vector<size_t>& places = led.at(id);
+    std::vector<client::TopicPartition> names;
+    for (const size_t i : places)
+      names.push_back({partitions[i].topic->name, partitions[i].view->index});
+    const auto offsets = TRY(inquiry.list_offsets(inner, id, names, timestamp));
+    for (size_t i = 0; i < places.size(); ++i)
+      if (offsets[i])
+        found[places[i]] = *offsets[i];
+      else if (offsets[i].error().remote_code != 0)
+        refused[client::kafka_code(offsets[i].error())].push_back(places[i]);
+      else
+        return client::mismatched_response("ListOffsets");
     return {};
   };
-  report(ask_each(task, leaders, ask), "offsets", "Describe on the topic");
-  for (size_t i = 0; i < partitions.size(); ++i)
-    if (partitions[i].view->leader == kNoBroker) refused[ErrorCode::kNone].push_back(i);
+  report_missing(inquiry, inquiry.ask(task, brokers_in(led), ask), "offsets",
+                 "Describe on the topic");
   for (const auto& [code, places] : refused)
-    add_missing(fmt::format("The offsets of {} are unknown, because {}.",
-                            some_partitions(partitions[std::ranges::min(places)], places.size()),
-                            code == ErrorCode::kNone ? "there is no leader"
-                                                     : fmt::format("the broker reports {}",
-                                                                   protocol::error_name(code))));
+    inquiry.missing.insert(
+        fmt::format("The offsets of {} are unknown, because {}.",
+                    some_partitions(partitions[std::ranges::min(places)], places.size()),
+                    code == ErrorCode::kNone
+                        ? "there is no leader"
+                        : fmt::format("the broker reports {}", protocol::error_name(code))));
   return found;
 }
 
 // The starts are asked for first, so that none lies after its end.
-void Survey::add_offsets(Task& task, std::span<SurveyedPartition> partitions) {
-  const auto begins = offsets_at(task, partitions, protocol::ListOffsetsTimestamp::kEarliest);
-  const auto ends = offsets_at(task, partitions, protocol::ListOffsetsTimestamp::kLatest);
+void add_offsets(Task& task, Inquiry& inquiry, std::span<SurveyedPartition> partitions) {
+  const auto begins =
+      survey_offsets(task, inquiry, partitions, protocol::ListOffsetsTimestamp::kEarliest);
+  const auto ends =
+      survey_offsets(task, inquiry, partitions, protocol::ListOffsetsTimestamp::kLatest);
   for (size_t i = 0; i < partitions.size(); ++i) {
     if (!begins[i] || !ends[i] || ends[i]->offset < begins[i]->offset) continue;
     partitions[i].begin = begins[i]->offset;
@@ -277,8 +230,9 @@ void Survey::add_offsets(Task& task, std::span<SurveyedPartition> partitions) {
   }
 }
 
-std::map<BrokerId, std::vector<SurveyedDirectory>> Survey::directories(
-    Task& task, const std::vector<BrokerId>& brokers, std::span<const SurveyedPartition> only) {
+std::map<BrokerId, std::vector<SurveyedDirectory>> survey_directories(
+    Task& task, Inquiry& inquiry, const std::vector<BrokerId>& brokers,
+    std::span<const SurveyedPartition> only) {
   protocol::DescribeLogDirsRequest request;
   if (!only.empty()) request.topics.emplace();
   for (size_t i = 0; i < only.size(); ++i) {
@@ -302,12 +256,13 @@ std::map<BrokerId, std::vector<SurveyedDirectory>> Survey::directories(
     }
     return {};
   };
-  report(ask_each(task, brokers, ask), "sizes and disks", "Describe on the cluster");
+  report_missing(inquiry, inquiry.ask_each(task, brokers, ask), "sizes and disks",
+                 "Describe on the cluster");
   return all;
 }
 
-void Survey::add_sizes(Task& task, std::span<SurveyedPartition> partitions,
-                       std::optional<BrokerId> only) {
+void add_sizes(Task& task, Inquiry& inquiry, std::span<SurveyedPartition> partitions,
+               std::optional<BrokerId> only) {
   std::set<BrokerId> holders;
   std::map<std::string_view, std::map<int32_t, SurveyedPartition*>> places;
   for (SurveyedPartition& p : partitions) {
@@ -316,7 +271,7 @@ void Survey::add_sizes(Task& task, std::span<SurveyedPartition> partitions,
       if (only ? id == only : std::ranges::count(p.view->offline, id) == 0) holders.insert(id);
   }
   for (const auto& [id, of_broker] :
-       directories(task, {holders.begin(), holders.end()}, partitions))
+       survey_directories(task, inquiry, {holders.begin(), holders.end()}, partitions))
     for (const SurveyedDirectory& directory : of_broker)
       for (const auto& [name, sizes] : directory.replicas) {
         const auto topic = places.find(name);
@@ -327,7 +282,8 @@ void Survey::add_sizes(Task& task, std::span<SurveyedPartition> partitions,
       }
   for (const SurveyedPartition& p : partitions)
     if (!p.size_bytes && p.view->offline.size() == p.view->replicas.size())
-      return add_missing("The size of a partition is unknown while all of its replicas are down.");
+      return void(inquiry.missing.insert(
+          "The size of a partition is unknown while all of its replicas are down."));
 }
 
 }  // namespace taffrail::admin

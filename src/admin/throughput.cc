@@ -30,7 +30,7 @@ struct HistoryCursor {
 
 /// Moves the cursors to `time`, and returns the number of offsets that they passed. A cursor whose
 /// record is late enough needs no search. Returns nothing if a search fails.
-std::optional<int64_t> advance_cursors(Task& task, Survey& survey,
+std::optional<int64_t> advance_cursors(Task& task, Inquiry& inquiry,
                                        std::vector<HistoryCursor>& cursors, int64_t time) {
   std::vector<HistoryCursor*> behind;
   std::vector<SurveyedPartition> asked;
@@ -39,7 +39,7 @@ std::optional<int64_t> advance_cursors(Task& task, Survey& survey,
     behind.push_back(&cursor);
     asked.push_back(cursor.partition);
   }
-  const auto found = survey.offsets_at(task, asked, time);
+  const auto found = survey_offsets(task, inquiry, asked, time);
   int64_t passed = 0;
   for (size_t i = 0; i < behind.size(); ++i) {
     if (!found[i]) return std::nullopt;
@@ -54,18 +54,21 @@ std::optional<int64_t> advance_cursors(Task& task, Survey& survey,
 
 }  // namespace
 
-Result<ThroughputSample> sample_throughput(Task& task, Survey& survey, Duration time) {
-  Runtime& runtime = survey.cluster().runtime();
-  const std::vector<client::TopicView> topics = TRY(survey.topics(task));
+Result<ThroughputSample> sample_throughput(Task& task, Inquiry& inquiry, Duration time) {
+  Runtime& runtime = inquiry.cluster().runtime();
+  const std::vector<client::TopicView> topics = TRY(survey_topics(task, inquiry));
   const std::vector<SurveyedPartition> partitions = partitions_of_clients(topics);
   const Instant begin = runtime.now();
-  const auto before = survey.offsets_at(task, partitions, protocol::ListOffsetsTimestamp::kLatest);
+  const auto before =
+      survey_offsets(task, inquiry, partitions, protocol::ListOffsetsTimestamp::kLatest);
   TRY(runtime.sleep_until(task, begin + time));
   ThroughputSample sample{runtime.now() - begin, std::nullopt, {}};
-  const auto after = survey.offsets_at(task, partitions, protocol::ListOffsetsTimestamp::kLatest);
+  const auto after =
+      survey_offsets(task, inquiry, partitions, protocol::ListOffsetsTimestamp::kLatest);
   // Offsets are asked for by name, and the name may belong to another topic by now.
   std::set<TopicId> remaining;
-  for (const client::TopicView& topic : TRY(survey.topics(task))) remaining.insert(topic.id);
+  for (const client::TopicView& topic : TRY(survey_topics(task, inquiry)))
+    remaining.insert(topic.id);
 
   if (partitions.empty()) sample.records = 0;
   for (size_t i = 0; i < partitions.size(); ++i) {
@@ -84,16 +87,16 @@ Result<ThroughputSample> sample_throughput(Task& task, Survey& survey, Duration 
   return sample;
 }
 
-Result<ThroughputHistory> throughput_history(Task& task, Survey& survey, Duration time) {
-  Runtime& runtime = survey.cluster().runtime();
-  const std::vector<client::TopicView> topics = TRY(survey.topics(task));
+Result<ThroughputHistory> throughput_history(Task& task, Inquiry& inquiry, Duration time) {
+  Runtime& runtime = inquiry.cluster().runtime();
+  const std::vector<client::TopicView> topics = TRY(survey_topics(task, inquiry));
   std::vector<SurveyedPartition> partitions = partitions_of_clients(topics);
-  survey.add_offsets(task, partitions);
+  add_offsets(task, inquiry, partitions);
   // The clock is read after the ends, so that the records before the ends are in the past.
   ThroughputHistory history{WallTime{runtime.wall_now().ms + 1 - time.ms()}, time, {}};
   const Instant give_up = runtime.now() + kHistoryTimeMax;
   const auto unknown = [&](std::string why) {
-    survey.add_missing(fmt::format("The past throughput is unknown, because {}.", why));
+    inquiry.missing.insert(fmt::format("The past throughput is unknown, because {}.", why));
     history.records.clear();
     return history;
   };
@@ -110,7 +113,7 @@ Result<ThroughputHistory> throughput_history(Task& task, Survey& survey, Duratio
                                cursors.size(), kSearchedPartitionsMax));
   // A negative time has another meaning in ListOffsets.
   const auto advance = [&](int64_t to) {
-    return advance_cursors(task, survey, cursors, std::max<int64_t>(to, 0));
+    return advance_cursors(task, inquiry, cursors, std::max<int64_t>(to, 0));
   };
   if (!advance(history.begin.ms)) return unknown("a search by time failed");
   std::erase_if(cursors, [](const HistoryCursor& cursor) { return cursor.is_done(); });

@@ -203,7 +203,8 @@ TEST(ClusterPages, NothingIsDeletedFromATopicThatHasTakenOverTheName) {
   const std::string old_id = w.read("topics/t", "id");
   client::TopicView old;
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    old = admin::Survey(kafka).topic(task, "t").value();
+    admin::Inquiry inquiry(kafka);
+    old = admin::survey_topic(task, inquiry, "t").value();
   });
   ASSERT_EQ(w.change("DELETE", "topics/t?topic_id=" + old_id).status, 200);
   w.create_topic("t");
@@ -215,9 +216,9 @@ TEST(ClusterPages, NothingIsDeletedFromATopicThatHasTakenOverTheName) {
   EXPECT_EQ(w.change("PATCH", "topics/t/configs", shorter).code(), 409);
   // The brokers check the id too, because the topic may change after the gateway's check.
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    admin::Survey survey(kafka);
-    ASSERT_TRUE(survey.brokers(task));
-    EXPECT_EQ(admin::delete_records(task, survey, old, {{0, 2}}).at(0).outcome,
+    admin::Inquiry inquiry(kafka);
+    ASSERT_TRUE(admin::survey_brokers(task, inquiry));
+    EXPECT_EQ(admin::delete_records(task, inquiry, old, {{0, 2}}).at(0).outcome,
               admin::Trimmed::kNotDeleted);
     EXPECT_FALSE(admin::delete_topic_by_id(task, kafka, old.id, kafka.runtime().now() + 20_s));
   });

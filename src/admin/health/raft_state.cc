@@ -75,15 +75,15 @@ RaftState combined_state(const std::map<BrokerId, OwnReplica>& reports,
 }
 
 /// The brokers that have a replica, and whether each is alive.
-Result<std::map<BrokerId, bool>> holders_of_group(Task& task, Survey& survey,
+Result<std::map<BrokerId, bool>> holders_of_group(Task& task, Inquiry& inquiry,
                                                   const client::TopicPartition& of) {
   std::map<BrokerId, bool> holders;
   if (of.topic == kMetadataTopic && of.partition == 0) {
-    const BrokerList list = TRY(survey.brokers(task));
+    const BrokerList list = TRY(survey_brokers(task, inquiry));
     for (const SurveyedBroker& broker : list.brokers) holders[broker.view.id] = broker.alive;
     return holders;
   }
-  const client::TopicView topic = TRY(survey.topic(task, of.topic));
+  const client::TopicView topic = TRY(survey_topic(task, inquiry, of.topic));
   const client::PartitionView* view = topic.find(of.partition);
   if (view == nullptr)
     return fail(Errc::kNotFound, Cause::kUnknownPartition,
@@ -95,10 +95,10 @@ Result<std::map<BrokerId, bool>> holders_of_group(Task& task, Survey& survey,
 
 }  // namespace
 
-Result<RaftState> raft_state(Task& task, Survey& survey, const client::TopicPartition& of) {
+Result<RaftState> raft_state(Task& task, Inquiry& inquiry, const client::TopicPartition& of) {
   std::map<BrokerId, std::string> problems;
   std::vector<BrokerId> asked;
-  for (const auto& [id, alive] : TRY(holders_of_group(task, survey, of)))
+  for (const auto& [id, alive] : TRY(holders_of_group(task, inquiry, of)))
     if (alive)
       asked.push_back(id);
     else
@@ -110,9 +110,9 @@ Result<RaftState> raft_state(Task& task, Survey& survey, const client::TopicPart
     reports[id] = std::move(report);
     return {};
   };
-  for (const auto& [id, error] : survey.ask_each(task, asked, ask)) {
+  for (const auto& [id, error] : inquiry.ask_each(task, asked, ask)) {
     if (error.code == Errc::kRefused) return std::unexpected(error);
-    problems[id] = survey.is_silent(id) ? "The broker does not respond."
+    problems[id] = inquiry.is_silent(id) ? "The broker does not respond."
                    : error.code == Errc::kUnsupported
                        ? "The broker's version does not report the state of its replicas."
                        : error.text();

@@ -40,8 +40,8 @@ struct RaftState {
   std::vector<RaftReplica> replicas;  ///< By broker and disk.
 };
 
-/// Group 0 is partition 0 of kMetadataTopic. Errors: those of Survey::topic(); kNotFound if there
+/// Group 0 is partition 0 of kMetadataTopic. Errors: those of survey_topic(); kNotFound if there
 /// is no such partition; kRefused without Describe on the cluster.
-Result<RaftState> raft_state(Task& task, Survey& survey, const client::TopicPartition& of);
+Result<RaftState> raft_state(Task& task, Inquiry& inquiry, const client::TopicPartition& of);
 
 }  // namespace taffrail::admin

@@ -372,12 +372,12 @@ Result<ExitCode> topic_raft(Task& task, Session& session, const TopicRaft& optio
                       needs_on_cluster(security::Operation::kDescribe) +
                           needs_on_topics(security::Operation::kDescribe, {options.name}),
                       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
-                        // The survey has short timeouts of its own, so the cluster is awaited
+                        // The inquiry has short timeouts of its own, so the cluster is awaited
                         // first.
                         TRY(cluster.refresh(task, {}, deadline));
-                        admin::Survey survey(cluster);
-                        const admin::RaftState state =
-                            TRY(admin::raft_state(task, survey, {options.name, options.partition}));
+                        admin::Inquiry inquiry(cluster);
+                        const admin::RaftState state = TRY(
+                            admin::raft_state(task, inquiry, {options.name, options.partition}));
                         Table table{{"BROKER", "ROLE", "MEMBERSHIP", "TERM", "LAST INDEX",
                                      "COMMIT INDEX", "LAG", "PROBLEM"},
                                     {}};

@@ -55,10 +55,10 @@ json::Array describe_disks(const Directories& directories) {
   return disks;
 }
 
-json::Array describe_brokers(Task& task, admin::Survey& survey, const admin::BrokerList& list,
+json::Array describe_brokers(Task& task, admin::Inquiry& inquiry, const admin::BrokerList& list,
                              std::map<BrokerId, BrokerShare> shares) {
-  const auto directories = survey.directories(task, list.alive());
-  auto retirements = survey.retirements(task, list.alive());
+  const auto directories = admin::survey_directories(task, inquiry, list.alive());
+  auto retirements = admin::survey_retirements(task, inquiry, list.alive());
   json::Array items;
   for (const auto& [view, alive] : list.brokers) {
     const BrokerShare& share = shares[view.id];
@@ -66,9 +66,9 @@ json::Array describe_brokers(Task& task, admin::Survey& survey, const admin::Bro
     json::Object item;
     put(item, "id", view.id.value);
     put(item, "state",
-        !alive                      ? "down"
-        : survey.is_silent(view.id) ? "unreachable"
-                                    : state_of_responding(retirements[view.id], share));
+        !alive                       ? "down"
+        : inquiry.is_silent(view.id) ? "unreachable"
+                                     : state_of_responding(retirements[view.id], share));
     put(item, "address", view.at.text());
     put(item, "rack", view.rack ? json::Value(*view.rack) : json::Value());
     put(item, "leaders", share.leaders);
@@ -77,15 +77,16 @@ json::Array describe_brokers(Task& task, admin::Survey& survey, const admin::Bro
         disks == directories.end() ? json::Value() : json::Value(describe_disks(disks->second)));
     items.emplace_back(std::move(item));
     if (!alive)
-      survey.add_missing(
+      inquiry.missing.insert(
           fmt::format("Broker {} is down, so its disks are unknown.", view.id.value));
   }
   return items;
 }
 
-Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call, admin::Survey& survey) {
+Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call,
+                                              admin::Inquiry& inquiry) {
   const std::optional<int64_t> id = parse_number(call.part("broker"));
-  const admin::BrokerList list = TRY(from_brokers(survey.brokers(task)));
+  const admin::BrokerList list = TRY(from_brokers(admin::survey_brokers(task, inquiry)));
   for (const admin::SurveyedBroker& broker : list.brokers)
     if (id == broker.view.id.value) return broker;
   return refuse(404, fmt::format("The broker {} is not registered.", escaped(call.part("broker"))));
@@ -95,9 +96,9 @@ Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call, admi
 
 Outcome<http::Response> get_brokers(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"id", "leaders", "replicas"}));
-  admin::Survey survey(call.caller->cluster());
-  auto shares = shares_in(TRY(from_brokers(survey.topics(task))));
-  admin::BrokerList all = TRY(from_brokers(survey.brokers(task)));
+  admin::Inquiry inquiry(call.caller->cluster());
+  auto shares = shares_in(TRY(from_brokers(admin::survey_topics(task, inquiry))));
+  admin::BrokerList all = TRY(from_brokers(admin::survey_brokers(task, inquiry)));
   std::erase_if(all.brokers, [&](const admin::SurveyedBroker& broker) {
     return !paging.matches(broker.view.at.text()) && !paging.matches(broker.view.rack.value_or(""));
   });
@@ -110,29 +111,29 @@ Outcome<http::Response> get_brokers(Task& task, Call& call) {
   }
   admin::BrokerList visible;
   for (const size_t index : paging.visible(keys)) visible.brokers.push_back(all.brokers[index]);
-  json::Array items = describe_brokers(task, survey, visible, std::move(shares));
-  return reply_surveyed(call, page_of(std::move(items), all.brokers.size()), survey);
+  json::Array items = describe_brokers(task, inquiry, visible, std::move(shares));
+  return reply_surveyed(call, page_of(std::move(items), all.brokers.size()), inquiry);
 }
 
 Outcome<http::Response> get_broker(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  auto shares = shares_in(TRY(from_brokers(survey.topics(task))));
+  admin::Inquiry inquiry(call.caller->cluster());
+  auto shares = shares_in(TRY(from_brokers(admin::survey_topics(task, inquiry))));
   admin::BrokerList one;
-  one.brokers.push_back(TRY(broker_in_path(task, call, survey)));
-  json::Array items = describe_brokers(task, survey, one, std::move(shares));
-  return reply_surveyed(call, std::move(*items.front().object()), survey);
+  one.brokers.push_back(TRY(broker_in_path(task, call, inquiry)));
+  json::Array items = describe_brokers(task, inquiry, one, std::move(shares));
+  return reply_surveyed(call, std::move(*items.front().object()), inquiry);
 }
 
 Outcome<http::Response> get_broker_configs(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"name", "source"}));
-  admin::Survey survey(call.caller->cluster());
-  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, inquiry));
   const BrokerId id = broker.view.id;
   if (!broker.alive)
     return refuse(rest::kRetriable,
                   fmt::format("Broker {} is down, and only a broker knows its configs.", id.value));
-  auto configs = survey.configs_of(task, id);
-  if (!configs && survey.is_silent(id))
+  auto configs = admin::survey_broker_configs(task, inquiry, id);
+  if (!configs && inquiry.is_silent(id))
     return refuse(
         rest::kRetriable,
         fmt::format("Broker {} does not respond, and only a broker knows its configs.", id.value));
@@ -144,9 +145,10 @@ Outcome<http::Response> get_broker_configs(Task& task, Call& call) {
 
 Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"topic", "size_bytes"}));
-  admin::Survey survey(call.caller->cluster());
-  const std::vector<client::TopicView> topics = TRY(from_brokers(survey.topics(task)));
-  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const std::vector<client::TopicView> topics =
+      TRY(from_brokers(admin::survey_topics(task, inquiry)));
+  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, inquiry));
   const BrokerId id = broker.view.id;
   std::vector<admin::SurveyedPartition> partitions;
   for (const client::TopicView& topic : topics)
@@ -154,9 +156,9 @@ Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {
       for (const client::PartitionView& p : topic.partitions)
         if (std::ranges::count(p.replicas, id) > 0) partitions.push_back({&topic, &p});
   if (broker.alive)
-    survey.add_sizes(task, partitions, id);
+    admin::add_sizes(task, inquiry, partitions, id);
   else
-    survey.add_missing(
+    inquiry.missing.insert(
         fmt::format("Broker {} is down, so the sizes of its replicas are unknown.", id.value));
   // A row without a key comes last, so users' topics precede the internal ones.
   std::vector<SortKey> keys;
@@ -170,7 +172,7 @@ Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {
     put(item, "size_bytes", number_or_null(partitions[index].size_bytes));
     items.emplace_back(std::move(item));
   }
-  return reply_surveyed(call, page_of(std::move(items), partitions.size()), survey);
+  return reply_surveyed(call, page_of(std::move(items), partitions.size()), inquiry);
 }
 
 }  // namespace taffrail::gateway::console::cluster_api

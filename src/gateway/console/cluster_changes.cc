@@ -62,9 +62,9 @@ Outcome<ConfigChanges> configs_in_body(const Call& call, bool may_remove) {
 }
 
 /// The topic of the path, which must have the id `topic_id` if the request has one.
-Outcome<client::TopicView> topic_to_change(Task& task, const Call& call, admin::Survey& survey) {
-  TRY(from_brokers(survey.choose_broker(task)));
-  client::TopicView topic = TRY(topic_in_path(task, call, survey));
+Outcome<client::TopicView> topic_to_change(Task& task, const Call& call, admin::Inquiry& inquiry) {
+  TRY(from_brokers(admin::choose_broker(task, inquiry)));
+  client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
   std::optional<std::string> id = call.text("topic_id");
   if (const json::Value* member = call.body.find("topic_id")) id = *member->string();
   if (!id || *id == topic.id.text()) return topic;
@@ -75,7 +75,7 @@ Outcome<client::TopicView> topic_to_change(Task& task, const Call& call, admin::
 
 /// Deletion is irreversible, so one wrong partition or offset refuses the whole request.
 Outcome<std::map<int32_t, int64_t>> cuts_in_body(Task& task, const Call& call,
-                                                 admin::Survey& survey,
+                                                 admin::Inquiry& inquiry,
                                                  const client::TopicView& topic) {
   std::map<int32_t, int64_t> cuts;
   std::vector<admin::SurveyedPartition> partitions;
@@ -92,7 +92,7 @@ Outcome<std::map<int32_t, int64_t>> cuts_in_body(Task& task, const Call& call,
     partitions.push_back({&topic, view});
   }
   if (cuts.empty()) return refuse(400, "The member \"partitions\" is empty.");
-  const auto ends = survey.offsets_at(task, partitions, kLatestOffset);
+  const auto ends = admin::survey_offsets(task, inquiry, partitions, kLatestOffset);
   for (size_t i = 0; i < partitions.size(); ++i) {
     const int32_t index = partitions[i].view->index;
     if (!ends[i])
@@ -125,27 +125,28 @@ Outcome<http::Response> create_topic(Task& task, Call& call) {
       static_cast<int16_t>(TRY(count_in_body(call, "replication_factor", INT16_MAX)));
   for (const auto& [name, value] : TRY(configs_in_body(call, false))) topic.configs[name] = *value;
   client::Cluster& cluster = call.caller->cluster();
-  TRY(from_brokers(admin::Survey(cluster).choose_broker(task)));
+  admin::Inquiry inquiry(cluster);
+  TRY(from_brokers(admin::choose_broker(task, inquiry)));
   const auto created = client::Admin(cluster).create_topic(task, topic, change_deadline(call));
   if (!created) return refuse_change(created.error(), Operation::kCreate, topic.name);
   return reply_changed(call, topic.name, created->id);
 }
 
 Outcome<http::Response> delete_topic(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_to_change(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_to_change(task, call, inquiry));
   const Result<> deleted =
-      admin::delete_topic_by_id(task, survey.cluster(), topic.id, change_deadline(call));
+      admin::delete_topic_by_id(task, inquiry.cluster(), topic.id, change_deadline(call));
   if (!deleted) return refuse_change(deleted.error(), Operation::kDelete, topic.name);
   return reply_changed(call, topic.name, topic.id);
 }
 
 Outcome<http::Response> add_partitions(Task& task, Call& call) {
   const int32_t total = TRY(count_in_body(call, "total", INT32_MAX));
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_to_change(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_to_change(task, call, inquiry));
   const Result<> grown =
-      client::Admin(survey.cluster()).grow_topic(task, topic.name, total, change_deadline(call));
+      client::Admin(inquiry.cluster()).grow_topic(task, topic.name, total, change_deadline(call));
   if (!grown) return refuse_change(grown.error(), Operation::kAlter, topic.name);
   return reply_changed(call, topic.name, topic.id);
 }
@@ -153,19 +154,19 @@ Outcome<http::Response> add_partitions(Task& task, Call& call) {
 Outcome<http::Response> change_topic_configs(Task& task, Call& call) {
   const ConfigChanges changes = TRY(configs_in_body(call, true));
   if (changes.empty()) return refuse(400, "The member \"configs\" is empty.");
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_to_change(task, call, survey));
-  const Result<> changed =
-      client::Admin(survey.cluster()).alter_topic(task, topic.name, changes, change_deadline(call));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_to_change(task, call, inquiry));
+  const Result<> changed = client::Admin(inquiry.cluster())
+                               .alter_topic(task, topic.name, changes, change_deadline(call));
   if (!changed) return refuse_change(changed.error(), Operation::kAlterConfigs, topic.name);
   return reply_changed(call, topic.name, topic.id);
 }
 
 Outcome<http::Response> trim_topic(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_to_change(task, call, survey));
-  const auto cuts = TRY(cuts_in_body(task, call, survey, topic));
-  const auto results = admin::delete_records(task, survey, topic, cuts);
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_to_change(task, call, inquiry));
+  const auto cuts = TRY(cuts_in_body(task, call, inquiry, topic));
+  const auto results = admin::delete_records(task, inquiry, topic, cuts);
   json::Array items;
   bool may_have_deleted = false;
   for (const auto& [index, result] : results) {

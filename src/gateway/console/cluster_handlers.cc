@@ -43,11 +43,11 @@ security::Right right_on_topic(security::Operation operation, std::string_view n
   return {operation, security::ResourceType::kTopic, name};
 }
 
-Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Survey& survey) {
+Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Inquiry& inquiry) {
   const std::string& name = call.part("topic");
   if (const auto named = check_topic_name(name); !named)
     return refuse(rest::kNotFound, named.error().message);
-  Result<client::TopicView> topic = survey.topic(task, name);
+  Result<client::TopicView> topic = admin::survey_topic(task, inquiry, name);
   if (topic) return *std::move(topic);
   if (topic.error().code == Errc::kNotFound)
     return refuse(rest::kNotFound, fmt::format("The topic {} does not exist.", name));
@@ -103,9 +103,10 @@ json::Object describe_placement(const admin::SurveyedPartition& partition) {
   return out;
 }
 
-http::Response reply_surveyed(const Call& call, json::Object object, const admin::Survey& survey) {
+http::Response reply_surveyed(const Call& call, json::Object object,
+                              const admin::Inquiry& inquiry) {
   json::Array missing;
-  for (const std::string& sentence : survey.missing()) missing.emplace_back(sentence);
+  for (const std::string& sentence : inquiry.missing) missing.emplace_back(sentence);
   put(object, "missing", std::move(missing));
   return call.reply(std::move(object));
 }

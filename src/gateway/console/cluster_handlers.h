@@ -43,7 +43,7 @@ Outcome<http::Response> get_metadata_raft(Task& task, Call& call);
 Refusal refusal_needing(const Error& error, const security::Right& right);
 security::Right right_on_topic(security::Operation operation, std::string_view name);
 /// The topic of the path's {topic}. Errors: 40401, 40301.
-Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Survey& survey);
+Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Inquiry& inquiry);
 
 /// The console lists the registry's topic with the brokers' internal topics.
 bool is_listed_as_internal(const Call& call, const client::TopicView& topic);
@@ -69,7 +69,7 @@ json::Value broker_or_null(BrokerId id);
 /// The members `topic`, `partition`, `leader`, `replicas`, `in_sync`, `offline` and `health`.
 json::Object describe_placement(const admin::SurveyedPartition& partition);
 /// Replies with `object` and the member `missing`.
-http::Response reply_surveyed(const Call& call, json::Object object, const admin::Survey& survey);
+http::Response reply_surveyed(const Call& call, json::Object object, const admin::Inquiry& inquiry);
 /// Replies with a page of configs, in the order that `paging` asks for.
 http::Response reply_configs(const Call& call, const Paging& paging,
                              std::vector<admin::SurveyedConfig> configs, json::Object more = {});

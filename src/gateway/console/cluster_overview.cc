@@ -27,9 +27,10 @@ Outcome<int64_t> parameter_up_to(const Call& call, std::string_view name, int64_
 }  // namespace
 
 Outcome<http::Response> get_overview(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  const admin::BrokerList list = TRY(from_brokers(survey.brokers(task)));
-  const std::vector<client::TopicView> topics = TRY(from_brokers(survey.topics(task)));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const admin::BrokerList list = TRY(from_brokers(admin::survey_brokers(task, inquiry)));
+  const std::vector<client::TopicView> topics =
+      TRY(from_brokers(admin::survey_topics(task, inquiry)));
   std::vector<admin::SurveyedPartition> partitions;
   int64_t topic_count = 0;
   for (const client::TopicView& topic : topics) {
@@ -37,29 +38,29 @@ Outcome<http::Response> get_overview(Task& task, Call& call) {
     ++topic_count;
     admin::append_partitions(topic, partitions);
   }
-  survey.add_offsets(task, partitions);
-  survey.add_sizes(task, partitions);
+  admin::add_offsets(task, inquiry, partitions);
+  admin::add_sizes(task, inquiry, partitions);
   const Totals totals = totals_of(partitions);
   const std::vector<BrokerId> alive = list.alive();
   json::Object out;
   put(out, "id", list.cluster_id);
   put(out, "brokers", list.brokers.size());
   put(out, "brokers_up",
-      std::ranges::count_if(alive, [&](BrokerId id) { return !survey.is_silent(id); }));
+      std::ranges::count_if(alive, [&](BrokerId id) { return !inquiry.is_silent(id); }));
   put(out, "topics", topic_count);
   put(out, "partitions", totals.partitions);
   put(out, "partitions_without_leader", totals.without_leader);
   put(out, "partitions_under_replicated", totals.under_replicated);
   put(out, "records", number_or_null(totals.records));
   put(out, "size_bytes", number_or_null(totals.size_bytes));
-  return reply_surveyed(call, std::move(out), survey);
+  return reply_surveyed(call, std::move(out), inquiry);
 }
 
 Outcome<http::Response> get_health(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"severity"}));
   client::Cluster& cluster = call.caller->cluster();
-  admin::Survey survey(cluster);
-  TRY(from_brokers(survey.choose_broker(task)));
+  admin::Inquiry inquiry(cluster);
+  TRY(from_brokers(admin::choose_broker(task, inquiry)));
   const Result<admin::Health> health =
       admin::check_health(task, cluster, cluster.runtime().now() + kHealthTime);
   if (!health)
@@ -68,7 +69,7 @@ Outcome<http::Response> get_health(Task& task, Call& call) {
   const Result<> sees_all =
       client::AccessAdmin(cluster).check_that_all_is_visible(task, cluster.runtime().now() + 2_s);
   if (!sees_all)
-    survey.add_missing(
+    inquiry.missing.insert(
         sees_all.error().code == Errc::kRefused
             ? "Only the topics that you may describe were checked. A complete check needs Describe "
               "on all topics."
@@ -98,14 +99,14 @@ Outcome<http::Response> get_health(Task& task, Call& call) {
   // A check that may have overlooked topics cannot show that the cluster is healthy.
   put(out, "healthy", problems == 0 && !sees_all ? json::Value() : json::Value(problems == 0));
   put(out, "problems", problems);
-  return reply_surveyed(call, std::move(out), survey);
+  return reply_surveyed(call, std::move(out), inquiry);
 }
 
 Outcome<http::Response> get_throughput(Task& task, Call& call) {
   const int64_t seconds = TRY(parameter_up_to(call, "seconds", 2, 10));
-  admin::Survey survey(call.caller->cluster());
+  admin::Inquiry inquiry(call.caller->cluster());
   const admin::ThroughputSample sample =
-      TRY(from_brokers(admin::sample_throughput(task, survey, 1_s * seconds)));
+      TRY(from_brokers(admin::sample_throughput(task, inquiry, 1_s * seconds)));
   json::Array busiest;
   for (const auto& [name, records] : sample.topics) {
     if (busiest.size() == kBusiestTopicsMax) break;
@@ -118,14 +119,14 @@ Outcome<http::Response> get_throughput(Task& task, Call& call) {
   put(out, "elapsed_ms", sample.elapsed.ms());
   put(out, "records", number_or_null(sample.records));
   put(out, "busiest_topics", std::move(busiest));
-  return reply_surveyed(call, std::move(out), survey);
+  return reply_surveyed(call, std::move(out), inquiry);
 }
 
 Outcome<http::Response> get_throughput_history(Task& task, Call& call) {
   const int64_t minutes = TRY(parameter_up_to(call, "minutes", 60, 7 * 24 * 60));
-  admin::Survey survey(call.caller->cluster());
+  admin::Inquiry inquiry(call.caller->cluster());
   const admin::ThroughputHistory history =
-      TRY(from_brokers(admin::throughput_history(task, survey, 60_s * minutes)));
+      TRY(from_brokers(admin::throughput_history(task, inquiry, 60_s * minutes)));
   json::Array records;
   for (const int64_t count : history.records) records.emplace_back(count);
   json::Object out;
@@ -134,7 +135,7 @@ Outcome<http::Response> get_throughput_history(Task& task, Call& call) {
   put(out, "records", records.empty() ? json::Value() : json::Value(std::move(records)));
   put(out, "records_ahead",
       history.records.empty() ? json::Value() : json::Value(history.records_ahead));
-  return reply_surveyed(call, std::move(out), survey);
+  return reply_surveyed(call, std::move(out), inquiry);
 }
 
 }  // namespace taffrail::gateway::console::cluster_api

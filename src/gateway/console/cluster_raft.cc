@@ -47,16 +47,16 @@ Outcome<http::Response> reply_raft(const Call& call, const Result<admin::RaftSta
 }  // namespace
 
 Outcome<http::Response> get_partition_raft(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_in_path(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
   const int32_t index =
       TRY(partition_in(topic.name, topic.partitions.size(), call.part("partition")));
-  return reply_raft(call, admin::raft_state(task, survey, {topic.name, index}));
+  return reply_raft(call, admin::raft_state(task, inquiry, {topic.name, index}));
 }
 
 Outcome<http::Response> get_metadata_raft(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  return reply_raft(call, admin::raft_state(task, survey, {kMetadataTopic, 0}));
+  admin::Inquiry inquiry(call.caller->cluster());
+  return reply_raft(call, admin::raft_state(task, inquiry, {kMetadataTopic, 0}));
 }
 
 }  // namespace taffrail::gateway::console::cluster_api

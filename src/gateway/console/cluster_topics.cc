@@ -12,13 +12,13 @@ using admin::SurveyedPartition;
 using TopicList = std::vector<const client::TopicView*>;
 
 /// Measures the partitions of all `topics` with the same requests, or only counts them.
-std::vector<Totals> totals_by_topic(Task& task, admin::Survey& survey, const TopicList& topics,
+std::vector<Totals> totals_by_topic(Task& task, admin::Inquiry& inquiry, const TopicList& topics,
                                     bool measures) {
   std::vector<SurveyedPartition> partitions;
   for (const client::TopicView* topic : topics) admin::append_partitions(*topic, partitions);
   if (measures) {
-    survey.add_offsets(task, partitions);
-    survey.add_sizes(task, partitions);
+    admin::add_offsets(task, inquiry, partitions);
+    admin::add_sizes(task, inquiry, partitions);
   }
   std::vector<Totals> totals;
   std::span<const SurveyedPartition> rest = partitions;
@@ -60,11 +60,11 @@ json::Object describe_topic(const Call& call, const client::TopicView& topic,
 }
 
 /// Null if it is unknown. Many users lack DescribeConfigs, so a refusal is not reported as a gap.
-json::Value cleanup_policy_of(Task& task, admin::Survey& survey, const std::string& topic) {
-  const auto configs = survey.topic_configs(task, topic);
+json::Value cleanup_policy_of(Task& task, admin::Inquiry& inquiry, const std::string& topic) {
+  const auto configs = admin::survey_topic_configs(task, inquiry, topic);
   if (!configs) {
     if (configs.error().code != Errc::kRefused)
-      survey.add_missing("The cleanup policy is unknown: " + configs.error().text() + ".");
+      inquiry.missing.insert("The cleanup policy is unknown: " + configs.error().text() + ".");
     return {};
   }
   const auto found = std::ranges::find(*configs, "cleanup.policy", &admin::SurveyedConfig::name);
@@ -80,8 +80,8 @@ bool is_listed_as_internal(const Call& call, const client::TopicView& topic) {
 Outcome<http::Response> get_topics(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(
       call, {"name", "partitions", "replication_factor", "records", "size_bytes", "health"}));
-  admin::Survey survey(call.caller->cluster());
-  const std::vector<client::TopicView> all = TRY(from_brokers(survey.topics(task)));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const std::vector<client::TopicView> all = TRY(from_brokers(admin::survey_topics(task, inquiry)));
   const bool with_internal = call.flag("internal");
   TopicList topics;
   for (const client::TopicView& topic : all)
@@ -89,7 +89,7 @@ Outcome<http::Response> get_topics(Task& task, Call& call) {
       topics.push_back(&topic);
 
   const bool measures_all = needs_measuring(paging);
-  const std::vector<Totals> totals = totals_by_topic(task, survey, topics, measures_all);
+  const std::vector<Totals> totals = totals_by_topic(task, inquiry, topics, measures_all);
   std::vector<SortKey> keys;
   for (size_t i = 0; i < topics.size(); ++i)
     keys.push_back(paging.column == "name" ? SortKey(topics[i]->name)
@@ -100,32 +100,32 @@ Outcome<http::Response> get_topics(Task& task, Call& call) {
     visible.push_back(topics[index]);
     shown.push_back(totals[index]);
   }
-  if (!measures_all) shown = totals_by_topic(task, survey, visible, true);
+  if (!measures_all) shown = totals_by_topic(task, inquiry, visible, true);
   json::Array items;
   for (size_t i = 0; i < visible.size(); ++i)
     items.emplace_back(describe_topic(call, *visible[i], shown[i]));
-  return reply_surveyed(call, page_of(std::move(items), topics.size()), survey);
+  return reply_surveyed(call, page_of(std::move(items), topics.size()), inquiry);
 }
 
 Outcome<http::Response> get_topic(Task& task, Call& call) {
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_in_path(task, call, survey));
-  const Totals totals = totals_by_topic(task, survey, {&topic}, true).front();
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
+  const Totals totals = totals_by_topic(task, inquiry, {&topic}, true).front();
   json::Object out = describe_topic(call, topic, totals);
-  put(out, "cleanup_policy", cleanup_policy_of(task, survey, topic.name));
-  return reply_surveyed(call, std::move(out), survey);
+  put(out, "cleanup_policy", cleanup_policy_of(task, inquiry, topic.name));
+  return reply_surveyed(call, std::move(out), inquiry);
 }
 
 Outcome<http::Response> get_topic_partitions(Task& task, Call& call) {
   const Paging paging =
       TRY(paging_of(call, {"partition", "leader", "records", "size_bytes", "health"}));
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_in_path(task, call, survey));
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
   std::vector<SurveyedPartition> partitions;
   admin::append_partitions(topic, partitions);
   const auto measure = [&](std::vector<SurveyedPartition>& some) {
-    survey.add_offsets(task, some);
-    survey.add_sizes(task, some);
+    admin::add_offsets(task, inquiry, some);
+    admin::add_sizes(task, inquiry, some);
   };
   if (needs_measuring(paging)) measure(partitions);
   std::vector<SortKey> keys;
@@ -152,14 +152,14 @@ Outcome<http::Response> get_topic_partitions(Task& task, Call& call) {
   }
   json::Object page = page_of(std::move(items), partitions.size());
   put(page, "topic_id", topic.id.text());
-  return reply_surveyed(call, std::move(page), survey);
+  return reply_surveyed(call, std::move(page), inquiry);
 }
 
 Outcome<http::Response> get_topic_configs(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"name", "source"}));
-  admin::Survey survey(call.caller->cluster());
-  const client::TopicView topic = TRY(topic_in_path(task, call, survey));
-  auto configs = survey.topic_configs(task, topic.name);
+  admin::Inquiry inquiry(call.caller->cluster());
+  const client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
+  auto configs = admin::survey_topic_configs(task, inquiry, topic.name);
   if (!configs)
     return std::unexpected(refusal_needing(
         configs.error(), right_on_topic(security::Operation::kDescribeConfigs, topic.name)));

@@ -8,7 +8,9 @@
 
 namespace taffrail::gateway::console::group_api {
 
-admin::Inquiry inquiry_for(Call& call) { return {call.caller->cluster(), call.deadline, 2_s}; }
+admin::Inquiry inquiry_for(Call& call) {
+  return admin::Inquiry(call.caller->cluster(), call.deadline);
+}
 
 http::Response reply_with_gaps(Call& call, json::Object object, const admin::Inquiry& inquiry) {
   object.emplace_back("missing", json::Array(inquiry.missing.begin(), inquiry.missing.end()));

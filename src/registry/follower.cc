@@ -12,12 +12,8 @@ const NoteKind kNoteReload("registry.reload");
 const NoteKind kNoteLoaded("registry.loaded");
 const NoteKind kNoteSkip("registry.skip");
 
-/// Other fibers run after records of this size have been applied.
-constexpr size_t kBytesPerTurn = 1_MiB;
 constexpr uint64_t kSkipsLoggedMax = 20;
 constexpr Duration kFetchWait = 500_ms;
-
-uint64_t digest_of(Offset offset) { return mix64(0, static_cast<uint64_t>(offset.value)); }
 
 }  // namespace
 
@@ -33,7 +29,7 @@ Result<> Follower::read_on(Task& task, client::Cluster& cluster, Duration wait, 
 }
 
 void Follower::watch(std::string token) {
-  watch_ = {load_->topic_id, load_->position, std::move(token), Fate::kOpen};
+  watch_ = {load_->topic_id, position(), std::move(token), Fate::kOpen};
 }
 
 Result<> Follower::follow(Task& task, client::Cluster& cluster, bool confirm, Duration wait,
@@ -51,21 +47,19 @@ Result<> Follower::follow(Task& task, client::Cluster& cluster, bool confirm, Du
   // Only a leader that is confirmed can show that the topic or its log is another one now.
   std::optional<Offset> end;
   if (confirm || !is_settled() || leader->topic_id() != load_->topic_id ||
-      leader->epoch() != load_->leader_epoch) {
+      !load_->reading.follows(*leader)) {
     end = TRY(leader->confirmed_end(task, deadline));
     TRY(check_continuity(task, *leader, *end, deadline));
   }
   for (;;) {
-    load_->leader_epoch = leader->epoch();
     TRY(read_until(task, *leader, end, wait, deadline));
-    if (!load_->doubt || TRY(still_has(task, *leader, *load_->doubt, deadline))) break;
+    if (TRY(load_->reading.resolve_doubt(task, *leader, deadline))) break;
     start_over(load_->topic_id, "compaction has removed records meanwhile", /*is_loss=*/false);
   }
-  load_->doubt.reset();
   if (shown_ == load_) return {};
   runtime_.note(kNoteLoaded, [&](Note& note) {
     note.says("has read {} up to offset {}: {} ids, of which the highest ever was {}", topic_,
-              load_->position.value, load_->table.id_count(), load_->table.highest_id())
+              position().value, load_->table.id_count(), load_->table.highest_id())
         .about(subject::topic(topic_));
   });
   shown_ = load_;
@@ -82,15 +76,11 @@ Result<> Follower::check_continuity(Task& task, const TopicLeader& leader, Offse
                is_replaced);
     return {};
   }
-  const bool is_new_leader = leader.epoch() != load_->leader_epoch;
-  bool is_cut = end < load_->position;
-  if (!is_cut && is_new_leader && load_->record_epoch >= 0)
-    is_cut = !TRY(leader.has_epoch_until(task, load_->record_epoch, load_->position, deadline));
-  if (is_cut) {
+  const Reading::Continuity found = TRY(load_->reading.check(task, leader, end, deadline));
+  if (found == Reading::Continuity::kCut) {
     TRY(leader.fetch(task, end, Duration(), deadline));
     start_over(load_->topic_id, "its log was cut, as by an unclean election", /*is_loss=*/true);
-  } else if (is_new_leader && load_->doubt) {
-    // Replicas compact at different times, so only the one that skipped offsets can end the doubt.
+  } else if (found == Reading::Continuity::kUnprovable) {
     start_over(load_->topic_id, "its leader has changed meanwhile", /*is_loss=*/false);
   }
   return {};
@@ -100,18 +90,20 @@ Result<> Follower::check_continuity(Task& task, const TopicLeader& leader, Offse
 Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::optional<Offset> end,
                               Duration wait, Instant deadline) {
   for (;; wait = kFetchWait) {
-    const Offset from = load_->position;
+    const Offset from = position();
     const TopicLeader::Page page = TRY(leader.fetch(task, from, wait, deadline));
     if (page.start > from) {
-      if (from > load_->start)
+      if (load_->reading.has_begun())
         start_over(load_->topic_id, "records were deleted before they were read", true);
-      load_->leader_epoch = leader.epoch();
-      load_->start = load_->position = page.start;
+      load_->reading = Reading(page.start);
     }
-    TRY(apply(task, page));
+    TRY(load_->reading.take(task, leader, page, [&](const Reading::Records& records) {
+      for (const client::ConsumedRecord& record : records) apply(record);
+      if (watch_.fate == Fate::kOpen && position() > watch_.offset) watch_.fate = Fate::kUnknown;
+    }));
     if (!end) end = page.stable_end;
-    if (load_->position >= *end) return {};
-    if (load_->position > from) continue;
+    if (position() >= *end) return {};
+    if (position() > from) continue;
     // Another writer's transaction may stay open for minutes. Where offsets are checked, the last
     // stable offset may only lag for a moment, and the records after it have been acknowledged.
     const bool is_held_back = from >= page.stable_end;
@@ -123,32 +115,7 @@ Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::option
   }
 }
 
-// A fetch that skips offsets may have missed the tombstone of a record that an earlier fetch
-// brought. Compaction removes a tombstone only after the records that it deletes. So the table is
-// right if the same replica still has all the earlier records afterwards. No clock is involved.
-Result<> Follower::apply(Task& task, const TopicLeader::Page& page) {
-  Load& load = *load_;
-  const Doubt earlier{load.position, load.digest};
-  for (;;) {
-    const Offset from = load.position;
-    const client::Fetched fetched =
-        TRY(client::read_fetched(page.batches, from, page.aborted, nullptr, kBytesPerTurn));
-    if (fetched.next <= from) return {};
-    // A gap means that compaction may have removed a deletion that this reader has not seen.
-    if (fetched.next - from != std::ssize(fetched.records) && earlier.end > load.start)
-      load.doubt = earlier;
-    for (const client::ConsumedRecord& record : fetched.records) apply(record);
-    load.position = fetched.next;
-    load.record_epoch = fetched.leader_epoch;
-    if (watch_.fate == Fate::kOpen && load.position > watch_.offset) watch_.fate = Fate::kUnknown;
-    give_way(task);
-    // The list of aborted transactions is right only for the offset that was fetched.
-    if (!page.aborted.empty()) return {};
-  }
-}
-
 void Follower::apply(const client::ConsumedRecord& record) {
-  load_->digest += digest_of(record.offset);
   if (watch_.fate == Fate::kOpen && record.offset == watch_.offset) {
     const client::Header ours{std::string(kWriteHeader), watch_.token};
     watch_.fate =
@@ -167,34 +134,11 @@ void Follower::apply(const client::ConsumedRecord& record) {
         record.offset.value, topic_, count, escaped(*problem));
 }
 
-Result<bool> Follower::still_has(Task& task, const TopicLeader& leader, Doubt doubt,
-                                 Instant deadline) {
-  uint64_t digest = 0;
-  for (Offset at = load_->start; at < doubt.end;) {
-    const Offset from = at;
-    const TopicLeader::Page page = TRY(leader.fetch(task, from, Duration(), deadline));
-    if (page.start > from) return false;
-    while (at < doubt.end) {
-      const client::Fetched fetched =
-          TRY(client::read_fetched(page.batches, at, page.aborted, nullptr, kBytesPerTurn));
-      if (fetched.next <= at) break;
-      for (const client::ConsumedRecord& record : fetched.records)
-        if (record.offset < doubt.end) digest += digest_of(record.offset);
-      at = fetched.next;
-      if (!page.aborted.empty()) break;
-    }
-    if (at == from)
-      return fail(Errc::kUnavailable,
-                  fmt::format("topic {} cannot be read at offset {}", topic_, at.value));
-  }
-  return digest == doubt.digest;
-}
-
 void Follower::start_over(std::optional<TopicId> topic_id, std::string_view why, bool is_loss) {
   if (!why.empty()) {
     runtime_.note(kNoteReload, [&](Note& note) {
       note.says("drops what it has read of {} up to offset {}, because {}", topic_,
-                load_->position.value, why)
+                position().value, why)
           .about(subject::topic(topic_));
     });
     if (is_loss)

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "registry/reading.h"
 #include "registry/table.h"
-#include "registry/topic.h"
 
 namespace taffrail::registry {
 
@@ -21,8 +21,8 @@ class Follower {
   const Table& table() const { return shown_->table; }
   /// Whether table() is exactly the result of the log before position(), so that a decision may be
   /// appended there.
-  bool is_settled() const { return shown_ == load_ && !load_->doubt; }
-  Offset position() const { return load_->position; }
+  bool is_settled() const { return shown_ == load_ && !load_->reading.is_in_doubt(); }
+  Offset position() const { return load_->reading.position(); }
   /// Nothing if the topic does not exist.
   std::optional<TopicId> topic_id() const { return load_->topic_id; }
 
@@ -45,21 +45,10 @@ class Follower {
   std::optional<TopicId> watched_topic() const { return watch_.topic_id; }
 
  private:
-  /// Records before `end` were applied earlier than a fetch that skipped offsets.
-  struct Doubt {
-    Offset end;
-    uint64_t digest;  ///< A hash of their offsets.
-  };
-  /// One reading of the topic from its start.
   struct Load {
     Table table;
     std::optional<TopicId> topic_id;
-    int32_t leader_epoch = -1;  ///< In this epoch the leader's log has what was read.
-    int32_t record_epoch = -1;  ///< The epoch of the last batch.
-    Offset start{0};
-    Offset position{0};
-    uint64_t digest = 0;
-    std::optional<Doubt> doubt;
+    Reading reading;
   };
   struct Watch {
     std::optional<TopicId> topic_id;
@@ -73,9 +62,7 @@ class Follower {
   Result<> check_continuity(Task& task, const TopicLeader& leader, Offset end, Instant deadline);
   Result<> read_until(Task& task, const TopicLeader& leader, std::optional<Offset> end,
                       Duration wait, Instant deadline);
-  Result<> apply(Task& task, const TopicLeader::Page& page);
   void apply(const client::ConsumedRecord& record);
-  Result<bool> still_has(Task& task, const TopicLeader& leader, Doubt doubt, Instant deadline);
   void start_over(std::optional<TopicId> topic_id, std::string_view why, bool is_loss);
 
   Runtime& runtime_;

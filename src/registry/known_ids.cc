@@ -6,8 +6,8 @@
 #include <set>
 
 #include "client/gateway_options.h"
+#include "registry/reading.h"
 #include "registry/records.h"
-#include "registry/topic.h"
 #include "security/identity.h"
 
 namespace taffrail::registry {
@@ -15,10 +15,6 @@ namespace {
 
 const NoteKind kNoteKnownIds("registry.known_ids");
 const NoteKind kNoteRereadIds("registry.reread_ids");
-
-constexpr size_t kKnownIdsBytesMax = 8 << 20;  ///< The records that are held at a time.
-
-uint64_t hash_of_offset(Offset offset) { return mix64(0, static_cast<uint64_t>(offset.value)); }
 
 /// The versions of the subjects that can belong to a topic.
 class VersionIds {
@@ -111,17 +107,8 @@ class KnownIds final : public SubjectIdsReader {
   }
 
  private:
-  /// The records before `end` were applied earlier than a fetch that skipped offsets.
-  struct Doubt {
-    Offset end;
-    uint64_t digest;  ///< The digest of their offsets from `checked` on.
-    Offset checked;
-  };
-
   Result<> read_to_end(Task& task, Instant deadline);
   Result<> read_from(Task& task, const TopicLeader& leader, Instant deadline);
-  Result<> read_more(Task& task, const TopicLeader& leader, Instant deadline);
-  Result<> resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline);
   void apply(Task& task, const std::vector<client::ConsumedRecord>& records);
   void start_again(Offset from, std::string_view why);
 
@@ -130,26 +117,18 @@ class KnownIds final : public SubjectIdsReader {
   const client::TopicPartition partition_{std::string(security::kSchemasTopic), 0};
   std::optional<client::Cluster> cluster_;
   TopicId topic_id_;
-  Offset start_{0};
-  Offset position_{0};
-  int32_t record_epoch_ = -1;  ///< The leader epoch of the last batch that was read.
-  int32_t leader_epoch_ = -1;  ///< The last leader that was seen to have that batch.
-  uint64_t digest_ = 0;        ///< The sum of the hashes of all applied offsets.
-  std::optional<Doubt> doubt_;
+  Reading reading_;
   VersionIds versions_;
   /// Not updated during a catch-up: a part of the log may hold a version without its deletion.
   std::shared_ptr<const SubjectIds> complete_;
 };
 
 void KnownIds::start_again(Offset from, std::string_view why) {
-  if (position_ > Offset(0))
+  if (reading_.position() > Offset(0))
     runtime_.note(kNoteRereadIds, [&](Note& note) {
       note.says("reads the schema ids again from offset {}, because {}", from.value, why);
     });
-  start_ = position_ = from;
-  digest_ = 0;
-  doubt_.reset();
-  record_epoch_ = -1;
+  reading_ = Reading(from);
   versions_ = {};
 }
 
@@ -160,11 +139,11 @@ Result<> KnownIds::catch_up(Task& task, Instant deadline) {
     options.backoff_max = 250_ms;
     cluster_.emplace(runtime_, std::move(options));
   }
-  const Offset began_at = position_;
+  const Offset began_at = reading_.position();
   if (Result<> read = read_to_end(task, deadline); !read) {
-    if (read.error().code == Errc::kTimedOut && position_ > began_at)
-      return fail(Errc::kTimedOut,
-                  fmt::format("the node is still reading it, at offset {}", position_.value));
+    if (read.error().code == Errc::kTimedOut && reading_.position() > began_at)
+      return fail(Errc::kTimedOut, fmt::format("the node is still reading it, at offset {}",
+                                               reading_.position().value));
     // The authority of the brokers' certificates may have changed.
     if (read.error().code == Errc::kRefused) close(task);
     return read;
@@ -172,7 +151,7 @@ Result<> KnownIds::catch_up(Task& task, Instant deadline) {
   if (auto ids = versions_.ids(task); ids != complete_) {
     complete_ = std::move(ids);
     runtime_.note(kNoteKnownIds, [&](Note& note) {
-      note.says("validates records with the schema ids below offset {}", position_.value);
+      note.says("validates records with the schema ids below offset {}", reading_.position().value);
     });
   }
   return {};
@@ -199,58 +178,20 @@ Result<> KnownIds::read_to_end(Task& task, Instant deadline) {
 Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant deadline) {
   topic_id_ = leader.topic_id();
   const Offset end = TRY(leader.confirmed_end(task, deadline));
-  bool is_cut = end < position_;
-  if (!is_cut && leader.epoch() != leader_epoch_ && record_epoch_ >= 0)
-    is_cut = !TRY(leader.has_epoch_until(task, record_epoch_, position_, deadline));
-  if (is_cut) start_again(Offset(0), "the log has lost records that it had read");
-  if (doubt_ && leader.epoch() != leader_epoch_) start_again(Offset(0), "the leader has changed");
-  leader_epoch_ = leader.epoch();
+  if (TRY(reading_.check(task, leader, end, deadline)) != Reading::Continuity::kWhole)
+    start_again(Offset(0), "the log may have lost records that it had read");
   // ListOffsets names the topic, so even without new records one fetch has to confirm its id.
   do {
-    const Offset before = position_;
-    TRY(read_more(task, leader, deadline));
-    if (position_ == before && position_ < end)
+    const Offset before = reading_.position();
+    const TopicLeader::Page page = TRY(leader.fetch(task, before, Duration(), deadline));
+    if (page.start > before) start_again(page.start, "the log now starts there");
+    TRY(reading_.take(task, leader, page, [&](const auto& records) { apply(task, records); }));
+    if (reading_.position() == before && reading_.position() < end)
       return fail(Errc::kUnavailable, fmt::format("{} has no committed batch at offset {} yet",
                                                   partition_.text(), before.value));
-    if (position_ >= end) TRY(resolve_doubt(task, leader, deadline));
-  } while (position_ < end);
-  return {};
-}
-
-Result<> KnownIds::read_more(Task& task, const TopicLeader& leader, Instant deadline) {
-  const TopicLeader::Page page = TRY(leader.fetch(task, position_, Duration(), deadline));
-  if (page.start > position_) {
-    start_again(page.start, "the log now starts there");
-    return {};
-  }
-  const client::Fetched fetched =
-      TRY(client::read_fetched(page.batches, position_, page.aborted, nullptr, kKnownIdsBytesMax));
-  // A gap means that compaction may have removed a deletion that this reader has not seen.
-  if (fetched.next - position_ != std::ssize(fetched.records) && position_ > start_)
-    doubt_ = {position_, digest_, start_};
-  apply(task, fetched.records);
-  position_ = fetched.next;
-  if (fetched.leader_epoch >= 0) record_epoch_ = fetched.leader_epoch;
-  return {};
-}
-
-// A fetch that skips offsets may have missed the tombstone of a version that an earlier fetch
-// brought. Compaction removes a tombstone only after that version's record, so the ids are right if
-// the same replica still has all the earlier records. The progress is kept after an error.
-Result<> KnownIds::resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline) {
-  if (!doubt_) return {};
-  while (doubt_->checked < doubt_->end) {
-    const Offset from = doubt_->checked;
-    const TopicLeader::Page page = TRY(leader.fetch(task, from, Duration(), deadline));
-    const client::Fetched fetched =
-        TRY(client::read_fetched(page.batches, from, page.aborted, nullptr, kKnownIdsBytesMax));
-    if (fetched.next <= from) break;
-    for (const client::ConsumedRecord& record : fetched.records)
-      if (record.offset < doubt_->end) doubt_->digest -= hash_of_offset(record.offset);
-    doubt_->checked = fetched.next;
-  }
-  if (doubt_->digest != 0) start_again(Offset(0), "compaction has removed records meanwhile");
-  doubt_.reset();
+    if (reading_.position() >= end && !TRY(reading_.resolve_doubt(task, leader, deadline)))
+      start_again(Offset(0), "compaction has removed records meanwhile");
+  } while (reading_.position() < end);
   return {};
 }
 
@@ -259,7 +200,6 @@ void KnownIds::apply(Task& task, const std::vector<client::ConsumedRecord>& reco
   const LowPriority low_priority(task);
   size_t work = 0;
   for (const client::ConsumedRecord& record : records) {
-    digest_ += hash_of_offset(record.offset);
     work += client::held_bytes(record) + versions_.apply(read_record(record.key, record.value));
     if (work < kWorkPerTurn) continue;
     work = 0;

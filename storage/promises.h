@@ -29,10 +29,6 @@ namespace taffrail {
 inline constexpr std::array<std::string_view, 2> kPromiseFiles = {"promises-1", "promises-2"};
 /// An empty file beside them. It tells a directory that has lost both from one that never had any.
 inline constexpr std::string_view kJournaledFile = "journaled";
-/// Ends the error for a directory that has lost its promises.
-inline constexpr std::string_view kLostPromisesHint =
-    "replace the disk: empty this data directory and start the node again, and the other replicas "
-    "will refill it";
 
 /// What a start finds of the journal.
 struct FoundPromises {

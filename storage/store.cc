@@ -206,8 +206,8 @@ void Store::on_failed(const Error& error) {
   if (failed_hook_) {
     failed_hook_(error);
   } else {
-    runtime_.stop_node(
-        fmt::format("storage of {} has failed: {}", options_.directory, error.text()));
+    runtime_.stop_node_for(Cause::kStorageFailed, fmt::format("storage of {} has failed: {}",
+                                                              options_.directory, error.text()));
   }
 }
 

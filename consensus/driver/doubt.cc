@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "consensus/driver/state.h"
 #include "storage/notes.h"
 
@@ -18,9 +19,7 @@ const NoteKind kNoteEndDoubt("raft.end_doubt");
 constexpr Term kStandInTerm(INT32_MAX);
 
 std::string brokers_text(const std::vector<ReplicaId>& replicas) {
-  std::string names;
-  for (const ReplicaId& replica : replicas)
-    names += fmt::format("{}{}", names.empty() ? "" : ", ", replica.node.value);
+  const std::string names = joined(replicas, ", ", [](const auto& one) { return one.node.value; });
   return fmt::format("broker{} {}", replicas.size() == 1 ? "" : "s", names);
 }
 
@@ -87,11 +86,12 @@ std::string RaftDoubts::trouble(RaftGroupState& g) {
              "unclean election makes the surviving replicas the voters";
   }
   if (!g.raft.in_doubt()) return {};
-  const std::string_view lost =
-      g.log.promise().doubts_only_unsynced()
-          ? "its broker stopped uncleanly with write.caching enabled, so records that it "
-            "acknowledged from memory may be missing"
-          : "the end of its log may have been lost in a crash or to damage";
+  const std::string lost = g.log.promise().doubts_only_unsynced()
+                               ? fmt::format(
+                                     "its broker {} enabled, so records that it "
+                                     "acknowledged from memory may be missing",
+                                     wire_phrase::kUncleanStop)
+                               : "the end of its log may have been lost in a crash or to damage";
   if (g.raft.leader())
     return fmt::format("{}: broker {} is sending it the missing entries", lost,
                        g.raft.leader()->node.value);

@@ -100,7 +100,7 @@ void report_dispute(RaftGroupState& g, LogIndex index, const std::optional<Broke
   const std::string difference = difference_at(g, index, other);
   g.history.dispute = std::make_unique<HistoryProgress::Dispute>(
       index, !other,
-      fmt::format("there are two histories: {}. {}", difference,
+      fmt::format("{}: {}. {}", wire_phrase::kTwoHistories, difference,
                   remedy_for_dispute(g.driver.self.node, !other)));
   g.driver.runtime.note(kNoteDispute, [&](Note& note) {
     note.says("finds two histories of {}: {}", g.key.text(), difference)

@@ -251,7 +251,7 @@ Result<Chain> LogRepairs::serve_entries(Task& task, Slice body) {
   const LogIndex end(in.i64());
   const bool with_uncommitted = in.left() == 1 && in.u8() != 0;
   if (!in.done() || end <= first)
-    return fail(Errc::kCorrupt, "the request for entries is malformed");
+    return fail(Errc::kCorrupt, std::string(wire_phrase::kUnknownRequest));
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || !g->quarantine.empty()) return fail(Errc::kNotFound, key.text());
   if (first < g->log.first_index())

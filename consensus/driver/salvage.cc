@@ -24,8 +24,7 @@ auto may_repair(const ReplicaId& other) {
 
 // A replica that is in quarantine, or not open yet, refuses with the same code.
 bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
-  return !answer && answer.error().code == Errc::kNotLeader &&
-         answer.error().message.contains("snapshot is damaged");
+  return !answer && answer.error().cause == Cause::kDamagedSnapshot;
 }
 
 bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
@@ -157,8 +156,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       answer = call_for_held_entries(task, g_, other, first, end);
       TRY(check_leads());
       // Versions before 0.5 refuse this request with the code that otherwise means damage.
-      if (!answer && answer.error().message.contains("request for entries is malformed"))
-        return may_repair(other);
+      if (!answer && answer.error().cause == Cause::kUnknownRequest) return may_repair(other);
     }
     const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
                               has_damaged_compacted_file(task, g_, other);

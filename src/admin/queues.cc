@@ -6,6 +6,7 @@
 
 #include "admin/group_lag.h"
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
 #include "protocol/messages/describe_configs.h"
@@ -202,9 +203,11 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
          fmt::format("The dead-letter topic {} does not exist, so records that are given up stay "
                      "unfinished.",
                      queue.dead_letter_topic()),
-         fmt::format("Run `taffrail topic create {} -C {}=true -C cleanup.policy=delete "
-                     "-C retention.bytes=-1 -C retention.ms=-1`.",
-                     queue.dead_letter_topic(), kDeadLetterEnableConfig),
+         fmt::format("Run `taffrail topic create {} {}`.", queue.dead_letter_topic(),
+                     joined(kDeadLetterConfigs, " ",
+                            [](const auto& config) {
+                              return fmt::format("-C {}={}", config.first, config.second);
+                            })),
          {},
          totals.dying.value_or(0) > 0});
   // A worker would create a deleted queue again.

@@ -68,15 +68,15 @@ std::string ForeignBrokers::trouble(const ClusterId& own,
   if (all.empty()) return {};
   const auto is_seed = [&](const Broker& one) { return std::ranges::count(seeds, one.at) > 0; };
   if (seeds.size() > 1 && std::ranges::any_of(all, is_seed))
-    return "there is a second cluster: " + different_clusters_text(own, all);
+    return fmt::format("{}: {}", wire_phrase::kSecondCluster, different_clusters_text(own, all));
   const Broker& one = all.front();
   return fmt::format(
-      "there is a second cluster: node {}{} belongs to cluster {}, and this node to {}. Records "
+      "{}: node {}{} belongs to cluster {}, and this node to {}. Records "
       "that clients write to one are missing from the other. Stop the node that founded a cluster "
       "by mistake, save its records, empty its data directories, and start it with a running "
       "broker in cluster.seeds",
-      one.node.value, one.at.host.empty() ? "" : " at " + escaped(one.at.text()),
-      one.cluster.text(), own.text());
+      wire_phrase::kSecondCluster, one.node.value,
+      one.at.host.empty() ? "" : " at " + escaped(one.at.text()), one.cluster.text(), own.text());
 }
 
 }  // namespace taffrail

@@ -142,9 +142,9 @@ void Node::State::remember_leaving(Task& task) {
 void Node::State::leave(Task& task) {
   remember_leaving(task);
   if (task.cancelled()) return;
-  const std::string why =
-      fmt::format("broker {} {}: it holds no replicas any more", config_.id.value, kHasLeft);
-  if (!node_.on_left) return runtime_.stop_node(why);
+  const std::string why = fmt::format(
+      "broker {} has left the cluster: it holds no replicas any more", config_.id.value);
+  if (!node_.on_left) return runtime_.stop_node_for(Cause::kLeftCluster, why);
   runtime_.log().info("node", "{}", why);
   node_.on_left();
 }

@@ -155,7 +155,7 @@ std::optional<Fault> Appender::refuse_misplaced(const BatchView& batch) const {
   };
   if (batch.is_transactional())
     return invalid(
-        fmt::format("a topic with {} does not accept transactions", kCheckOffsetsConfig));
+        fmt::format("a topic with {} {}", kCheckOffsetsConfig, wire_phrase::kTransactionsRefused));
   const Offset end = p_.log.next_offset();
   if (batch.base_offset() == end) return std::nullopt;
   return invalid(fmt::format(

@@ -273,7 +273,7 @@ Slice Snapshots::make_note(size_t max) const {
 // A member whose log ends before this log's start needs that start and the state, which it cuts.
 // The remaining entries are replicated as usual.
 Result<std::pair<EntryId, Slice>> Snapshots::make_for_member(Task& task) {
-  if (state_missing_) return fail(Errc::kNotLeader, "this replica's snapshot is damaged too");
+  if (state_missing_) return fail(Errc::kNotLeader, std::string(wire_phrase::kDamagedSnapshot));
   for (;;) {
     const EntryId prefix = p_.log.prefix();
     if (p_.applier.last().index < prefix.index)

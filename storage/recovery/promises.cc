@@ -18,10 +18,12 @@ Result<> Recovery::check_promises() const {
   const bool damaged = !scan_.damage.empty() || scan_.all_damaged;
   if (journal_.expected && !journal_.complete && damaged)
     return fail(
-        Errc::kCorrupt,
+        Errc::kCorrupt, Cause::kUnusableDirectory,
         fmt::format("{}: the write-ahead log is damaged ({}), and so are both copies of the "
-                    "journal of terms and votes. This node could vote twice in one election, so {}",
-                    directory, report_.damage.front().text(), kLostPromisesHint));
+                    "journal of terms and votes. This node could vote twice in one election, so "
+                    "replace the disk: empty this data directory and start the node again, and the "
+                    "other replicas will refill it",
+                    directory, report_.damage.front().text()));
   for (const Damage& flaw : journal_.flaws)
     runtime_.log().warn("storage", "{}; this copy of the journal is rewritten from {}", flaw.text(),
                         journal_.complete ? "the other copy" : "the write-ahead log");

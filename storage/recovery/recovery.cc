@@ -3,11 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <tuple>
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/text/numbers.h"
 #include "runtime/at_once.h"
 #include "storage/checkpointer.h"
 #include "storage/compaction/compacted_file.h"
@@ -28,10 +28,8 @@ const NoteKind kNoteDropSegment("recovery.delete");
 std::optional<LogIndex> parse_quarantine_file(std::string_view name) {
   if (!name.starts_with(kQuarantineFilePrefix)) return std::nullopt;
   name.remove_prefix(kQuarantineFilePrefix.size());
-  int64_t index = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), index);
-  if (error != std::errc() || end != name.data() + name.size() || index < 0 || index == INT64_MAX)
-    return std::nullopt;
+  const int64_t index = parse_number(name).value_or(-1);
+  if (index < 0 || index == INT64_MAX) return std::nullopt;
   return LogIndex(index);
 }
 

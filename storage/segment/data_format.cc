@@ -2,11 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
-
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "base/text/numbers.h"
 
 namespace taffrail {
 namespace {
@@ -66,8 +65,7 @@ std::vector<RunHeader> find_runs(uint64_t file, uint64_t position, ByteView byte
 std::string data_file_name(uint64_t number) { return fmt::format("{:016x}.data", number); }
 
 std::optional<uint64_t> parse_data_file_name(std::string_view name) {
-  uint64_t number = 0;
-  std::from_chars(name.data(), name.data() + name.size(), number, 16);
+  const uint64_t number = leading_number<uint64_t>(name, 16).value_or(0);
   if (number == 0 || name != data_file_name(number)) return std::nullopt;
   return number;
 }

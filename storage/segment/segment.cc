@@ -3,10 +3,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/text/numbers.h"
 #include "record/batch.h"
 #include "storage/read_damaged.h"
 #include "storage/segment/data_files.h"
@@ -50,9 +50,8 @@ std::string Segment::file_name(LogIndex first, Kind kind) {
 
 std::optional<LogIndex> Segment::parse_file_name(std::string_view name, Kind kind) {
   if (name.size() < 24 || name.substr(20) != ending_of(kind)) return std::nullopt;
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + 20, value);
-  if (error != std::errc{} || end != name.data() + 20 || value < 0) return std::nullopt;
+  const int64_t value = parse_number(name.substr(0, 20)).value_or(-1);
+  if (value < 0) return std::nullopt;
   return LogIndex(value);
 }
 

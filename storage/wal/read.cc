@@ -2,10 +2,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
 #include "base/crc32c.h"
+#include "base/text/numbers.h"
 #include "storage/read_damaged.h"
 #include "storage/wal/scan.h"
 
@@ -347,10 +347,8 @@ Slice ScannedFrame::payload_in(ByteView bytes) const {
 
 std::optional<uint64_t> parse_wal_file_name(std::string_view name) {
   if (name.size() != 20 || name.substr(16) != ".wal") return std::nullopt;
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + 16, number, 16);
-  if (error != std::errc{} || end != name.data() + 16 || number == 0 || number > UINT64_MAX / 2)
-    return std::nullopt;
+  const uint64_t number = parse_number<uint64_t>(name.substr(0, 16), 16).value_or(0);
+  if (number == 0 || number > UINT64_MAX / 2) return std::nullopt;
   return number;
 }
 

@@ -59,10 +59,12 @@ Result<> discard_foreign_files(std::vector<WalFileScan>& files, const WalOwner& 
   for (WalFileScan& file : files) {
     if (!file.other) continue;
     if (!any_ours && (not_ours > 1 || file.other->disk != owner.disk))
-      return fail(Errc::kCorrupt,
-                  fmt::format("{} belongs to disk {}, shard {}, not to disk {}, shard {}: {}",
-                              file.file, file.other->disk.text(), file.other->shard,
-                              owner.disk.text(), owner.shard, kForeignWalHint));
+      return fail(
+          Errc::kCorrupt, Cause::kUnusableDirectory,
+          fmt::format(
+              "{} belongs to disk {}, shard {}, not to disk {}, shard {}: was it copied here?",
+              file.file, file.other->disk.text(), file.other->shard, owner.disk.text(),
+              owner.shard));
     file.header.reset();
     file.groups.clear();
     file.frames.clear();

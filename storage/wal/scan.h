@@ -16,9 +16,6 @@
 
 namespace taffrail {
 
-/// Ends the error for a log of another disk or shard.
-inline constexpr std::string_view kForeignWalHint = "was it copied here?";
-
 /// A valid frame and its position.
 struct ScannedFrame {
   WalFrame frame;

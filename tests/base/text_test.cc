@@ -93,9 +93,9 @@ TEST(DateTimes, MayBeShortUnlessTheFullFormIsAskedFor) {
 TEST(Quantities, HaveTheUnitsOfFlagsQueriesAndScenarios) {
   for (const char* text : {"1.5min", "1.5m", "90s", "90000000us", "90000000000ns"})
     EXPECT_EQ(parse_quantity(text, BaseUnit::kSeconds).value_or(0), 90) << text;
-  EXPECT_EQ(size_text(1), "1 KiB");
+  EXPECT_EQ(size_text(1), "1 B");
   EXPECT_EQ(size_text(2_MiB), "2 MiB");
-  EXPECT_EQ(size_text(1536_MiB), "1536 MiB");
+  EXPECT_EQ(size_text(1536_MiB), "1.5 GiB");
 }
 
 TEST(Errors, KeepTheirCauseUnderContextsAndOtherCodes) {

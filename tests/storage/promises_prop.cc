@@ -57,7 +57,7 @@ class PromiseStory {
       const Result<> opened = try_open(world_, options_);
       if (!opened && !world_.disk.stopped()) {
         ++seen_.refusals;
-        return opened.error().message.contains(kLostPromisesHint) && log_hit_ &&
+        return opened.error().cause == Cause::kUnusableDirectory && log_hit_ &&
                        (copies_hit_.size() == 2 || (!copies_hit_.empty() && rewriting_) ||
                         !ever_opened_)
                    ? ""

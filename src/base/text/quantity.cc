@@ -104,11 +104,11 @@ Result<int64_t> parse_quantity(std::string_view text, BaseUnit base) {
 }
 
 std::string size_text(uint64_t bytes) {
-  for (const auto& [name, shift] : {std::pair{"GiB", 30}, {"MiB", 20}})
-    if (const uint64_t count = bytes >> shift;
-        count >= 10 || (count > 0 && count << shift == bytes))
-      return fmt::format("{} {}", count, name);
-  return fmt::format("{} KiB", (bytes + 1023) >> 10);
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  size_t unit = 0;
+  for (; bytes >= 1024 * 1024; ++unit) bytes /= 1024;
+  const std::string tenths = bytes % 1024 == 0 ? "" : fmt::format(".{}", bytes % 1024 * 10 / 1024);
+  return fmt::format("{}{} {}iB", bytes / 1024, tenths, "KMGTPE"[unit]);
 }
 
 }  // namespace taffrail

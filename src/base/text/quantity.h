@@ -17,7 +17,7 @@ enum class BaseUnit : uint8_t { kNanoseconds, kMilliseconds, kSeconds, kBytes };
 /// in `base` or exceeds INT64_MAX.
 Result<int64_t> parse_quantity(std::string_view text, BaseUnit base);
 
-/// A size for people, rounded to at least two digits or to a whole KiB: "12 MiB".
+/// A size for people, rounded down: "12 MiB", "1.5 GiB".
 std::string size_text(uint64_t bytes);
 
 }  // namespace taffrail

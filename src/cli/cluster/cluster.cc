@@ -2,19 +2,12 @@
 #include <fmt/core.h>
 
 #include "admin/broker_figures.h"
+#include "base/text/quantity.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
 
 namespace taffrail::cli {
 namespace {
-
-/// "512 B", "1.5 GiB". The fraction is rounded down.
-std::string size_for_people(int64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  size_t unit = 0;
-  for (; bytes >= 1024 * 1024; ++unit) bytes /= 1024;
-  return fmt::format("{}.{} {}iB", bytes / 1024, bytes % 1024 * 10 / 1024, "KMGTPE"[unit]);
-}
 
 template <class T>
 Value value_or_null(const std::optional<T>& value) {
@@ -32,8 +25,8 @@ std::vector<Value> figures_for_people(const admin::BrokerFigures& figures) {
   const std::string unknown = "unknown";
   const auto& disk = figures.fullest_disk;
   return {figures.version.value_or(unknown), figures.leaders ? Value(*figures.leaders) : unknown,
-          figures.size_bytes ? size_for_people(*figures.size_bytes) : unknown,
-          disk ? fmt::format("{}% of {}", disk->used_percent(), size_for_people(disk->total_bytes))
+          figures.size_bytes ? size_text(*figures.size_bytes) : unknown,
+          disk ? fmt::format("{}% of {}", disk->used_percent(), size_text(disk->total_bytes))
                : unknown};
 }
 

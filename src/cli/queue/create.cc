@@ -130,10 +130,7 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
       TRY(admin.create_topic(task,
                              {.name = name,
                               .partitions = 1,
-                              .configs = {{enable, "true"},
-                                          {"cleanup.policy", "delete"},
-                                          {"retention.bytes", "-1"},
-                                          {"retention.ms", "-1"}}},
+                              .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}},
                              step_deadline(session)));
   TRY(note_two_replicas(task, session, name, made));
   return admin::await_topic(task, cluster, name, step_deadline(session));

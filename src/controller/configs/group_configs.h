@@ -6,6 +6,7 @@
 // means the same on every broker, and stays in force when a bound moves.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -55,11 +56,17 @@ struct DeadLetterTarget {
   /// Null if they may not. It is valid until the image changes.
   const TopicRecord* topic = nullptr;
   std::string problem = {};  ///< Why they may not, and what an operator can do.
-  /// The topic is missing, and the broker is to create it with `kDeadLetterEnableConfig`.
+  /// The topic is missing, and the broker is to create it with `kDeadLetterConfigs`.
   bool is_to_be_created = false;
 };
 /// The topic config by which a topic's owner allows dead letters.
 inline constexpr std::string_view kDeadLetterEnableConfig = "errors.deadletterqueue.group.enable";
+/// The configs of a new dead-letter topic, which keeps each letter until an operator removes it.
+inline constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kDeadLetterConfigs{
+    {{kDeadLetterEnableConfig, "true"},
+     {"cleanup.policy", "delete"},
+     {"retention.bytes", "-1"},
+     {"retention.ms", "-1"}}};
 /// `name` is a queue::Config::dead_letter_topic, and `statics` is the static configuration of
 /// `broker`.
 DeadLetterTarget dead_letter_target(const ClusterImage& image, BrokerId broker,

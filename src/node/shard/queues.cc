@@ -42,11 +42,8 @@ void ShardQueues::create_dead_letter_topic(const std::string& name) {
   if (!broker_.topics_underway().insert(name).second) return;
   broker_.run("queue/dead-letter-topic", [this, name](Task& task) {
     CreateTopicsCommand command;
-    command.topics.push_back({.name = name,
-                              .configs = {{std::string(kDeadLetterEnableConfig), "true"},
-                                          {"cleanup.policy", "delete"},
-                                          {"retention.bytes", "-1"},
-                                          {"retention.ms", "-1"}}});
+    command.topics.push_back(
+        {.name = name, .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}});
     const auto reply = broker_.controller().submit(task, command, broker_.runtime().now() + 5_s);
     broker_.topics_underway().erase(name);
     if (!reply) return;
@@ -79,8 +76,7 @@ Result<> ShardQueues::write_dead_letters(Task& task, DeadLetters letters) {
                          letters.source.partition % static_cast<int32_t>(topic->partitions.size())};
   const Result<> sent = exchange_.send_dead_letters(task, key, std::move(letters.batch));
   if (sent) return {};
-  return fail(sent.error().code,
-              fmt::format("{}-{}: {}", letters.topic, key.partition, sent.error().message));
+  return fail(sent.error(), fmt::format("{}-{}", letters.topic, key.partition));
 }
 
 Result<> ShardQueues::take_census(Task& task, PartitionKey partition,

@@ -372,7 +372,12 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                   // The other seeds must not take this node for an empty one, and found a cluster
                   // with it.
                   if (!is_empty || !asker.cluster.is_zero()) return Chain{answer};
-                  if (!forbidden.empty()) return fail(Errc::kBusy, forbidden);
+                  if (!forbidden.empty())
+                    return fail(Errc::kBusy,
+                                limits.belongs_to.is_zero() || limits.is_declared
+                                    ? Cause::kNone
+                                    : Cause::kFirstDirectoryEmpty,
+                                forbidden);
                   if (heard->was_dialled())
                     return fail(Errc::kBusy, "it is joining a cluster that dials it");
                   if (runtime.now() < heard->until)
@@ -403,7 +408,10 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
       continue;
     }
     if (decision.kind == FoundingDecision::Kind::kFound && !forbidden.empty())
-      return fail(Errc::kInvalid, forbidden);
+      return fail(Errc::kInvalid,
+                  limits.belongs_to.is_zero() || limits.is_declared ? Cause::kNone
+                                                                    : Cause::kFirstDirectoryEmpty,
+                  forbidden);
     if (decision.kind == FoundingDecision::Kind::kWait) {
       if (decision.waiting_for != said)
         runtime.log().info("node", "waiting for {}", decision.waiting_for);

@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <charconv>
-
 #include "base/crc32c.h"
+#include "base/text/numbers.h"
 #include "settings/node_config.h"
 
 namespace taffrail {
@@ -28,17 +27,13 @@ std::string_view take_line(std::string_view& text) {
   return line;
 }
 
-bool number(std::string_view text, int32_t& out) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return error == std::errc{} && end == text.data() + text.size();
-}
-
 Error damaged(std::string_view what) {
   return {
       Errc::kCorrupt,
       fmt::format("{}: {}. Restore the file from a backup. Or, if other brokers have replicas of "
                   "all its data, empty the data directory, and the node joins as a new broker",
-                  kIdentityFile, what)};
+                  kIdentityFile, what),
+      Cause::kUnusableDirectory};
 }
 
 // `first` is the first line of the file `all`.
@@ -95,7 +90,7 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
         space == std::string_view::npos ? std::string_view{} : line.substr(space + 1);
     bool good = true;
     if (word == "node") {
-      good = number(rest, identity.replica.node.value);
+      good = read_number_into(rest, identity.replica.node.value);
     } else if (word == "disk") {
       identity.replica.disk = Uuid::parse(rest);
       good = !identity.replica.disk.is_zero();
@@ -109,9 +104,9 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
       const size_t of = rest.find(" of ");
       int32_t which = 0;
       int32_t count = 0;
-      good = of != std::string_view::npos && number(rest.substr(0, of), which) &&
-             number(rest.substr(of + 4), count) && which >= 1 && which <= count && count > 1 &&
-             count <= static_cast<int32_t>(kDirectoriesMax) && first != kFirstLine &&
+      good = of != std::string_view::npos && read_number_into(rest.substr(0, of), which) &&
+             read_number_into(rest.substr(of + 4), count) && which >= 1 && which <= count &&
+             count > 1 && count <= static_cast<int32_t>(kDirectoriesMax) && first != kFirstLine &&
              first != kMovingLine;
       identity.directory = static_cast<uint32_t>(which - 1);
       identity.directories = static_cast<uint32_t>(count);
@@ -121,11 +116,11 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
              identity.more_disks.size() < identity.directories;
     } else if (word == "shards") {
       int32_t count = 0;
-      good = number(rest, count) && count > 0;
+      good = read_number_into(rest, count) && count > 0;
       identity.shards = static_cast<uint32_t>(count);
     } else if (word == "moving") {
       int32_t count = 0;
-      good = number(rest, count) && count > 0 && first != kFirstLine;
+      good = read_number_into(rest, count) && count > 0 && first != kFirstLine;
       identity.moving = static_cast<uint32_t>(count);
     } else if (word == "voter") {
       const size_t second = rest.find(' ');
@@ -135,7 +130,7 @@ Result<NodeIdentity> NodeIdentity::decode(std::string_view text) {
         FoundingVoter voter;
         const auto endpoint = Endpoint::parse(rest.substr(third + 1));
         voter.replica.disk = Uuid::parse(rest.substr(second + 1, third - second - 1));
-        good = number(rest.substr(0, second), voter.replica.node.value) && endpoint &&
+        good = read_number_into(rest.substr(0, second), voter.replica.node.value) && endpoint &&
                !voter.replica.disk.is_zero();
         if (good) {
           voter.internal = *endpoint;
@@ -163,7 +158,7 @@ Result<NodeIdentity> load_file(Task& task, Disk& disk, std::string_view file) {
   const Result<std::string> text = read_file(task, disk, file, 64_KiB);
   if (text) return NodeIdentity::decode(*text);
   if (text.error().code == Errc::kTooLarge) return std::unexpected(damaged(text.error().message));
-  if (text.error().code == Errc::kIo) return fail(Errc::kIo, damaged(text.error().message).message);
+  if (text.error().code == Errc::kIo) return fail(Errc::kIo, damaged(text.error().message));
   return std::unexpected(text.error());
 }
 
@@ -251,11 +246,13 @@ Result<NodeIdentity> load_identity(Task& task, Runtime& runtime, BrokerId id) {
 }
 
 Error decommissioned(BrokerId id, const std::vector<std::string>& directories) {
-  return {Errc::kFenced,
-          fmt::format("broker {} {}; empty {} to let it join as a new broker", id.value,
-                      kWasDecommissioned,
-                      directories.empty() ? "its data directory"
-                                          : fmt::format("{}", fmt::join(directories, " and ")))};
+  return {
+      Errc::kFenced,
+      fmt::format("broker {} was decommissioned; empty {} to let it join as a new broker", id.value,
+
+                  directories.empty() ? "its data directory"
+                                      : fmt::format("{}", fmt::join(directories, " and "))),
+      Cause::kLeftCluster};
 }
 
 // Write the copy first: nothing acts on the change until the main file has it.

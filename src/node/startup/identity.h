@@ -13,10 +13,6 @@
 
 namespace taffrail {
 
-/// What a broker says when it stops for good, and at each later start.
-inline constexpr std::string_view kHasLeft = "has left the cluster";
-inline constexpr std::string_view kWasDecommissioned = "was decommissioned";
-
 /// A founding voter of group 0, and where it was found then.
 struct FoundingVoter {
   ReplicaId replica;

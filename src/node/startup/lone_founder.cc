@@ -19,12 +19,13 @@ Result<> check_lone_founder(Task& task, Runtime& runtime, const NodeConfig& conf
   if (members.all_voters() != std::vector{identity.replica}) return {};
 
   const auto refuse = [](std::string_view why) {
-    return fail(Errc::kCorrupt,
-                fmt::format("{}. If the cluster has other nodes, empty this node's data "
-                            "directories and start it with one of those nodes in cluster.seeds; it "
-                            "then copies its data from them. If it is the only node, start it with "
-                            "--unclean; topics that are missing from the metadata are then deleted",
-                            why));
+    return fail(
+        Errc::kCorrupt, Cause::kUnusableDirectory,
+        fmt::format("{}. If the cluster has other nodes, empty this node's data "
+                    "directories and start it with one of those nodes in cluster.seeds; it "
+                    "then copies its data from them. If it is the only node, start it with "
+                    "--unclean; the logs of topics that the metadata lacks then become strays",
+                    why));
   };
   if (metadata.last_index() == LogIndex{})
     return refuse("this node's copy of the cluster's metadata is lost");

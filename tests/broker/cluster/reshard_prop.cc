@@ -211,7 +211,7 @@ class ReshardStory {
   std::string run() {
     write();
     std::string problem = start(shards_);
-    if (problem.contains(kLostPromisesHint) && has_lost_a_journal()) {
+    if (problem.contains("could vote twice in one election") && has_lost_a_journal()) {
       ++seen.lost_journals;
       return "";
     }

@@ -162,8 +162,16 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   bool is_damaged = false;
   for (const std::string& directory : plan.config.data_dirs)
     is_damaged |= TRY(report_damage(task, session, directory));
-  // Several nodes may be given the same file on a shared disk at once.
-  const std::string unfinished = fmt::format("{}.{}.new", path, plan.config.id.value);
+  // Several nodes may be given the same file on a shared disk at once. Only the command that has
+  // created the unfinished file may rename it, so none replaces the archive of another.
+  const std::string unfinished = path + ".new";
+  if (auto claimed = disk.open(task, unfinished, OpenMode::kCreate); !claimed) {
+    if (claimed.error().code != Errc::kExists) return std::unexpected(claimed.error());
+    return fail(Errc::kExists,
+                fmt::format("another backup is writing /{}, or was killed. Give each node its own "
+                            "archive, and delete that file if no backup is running",
+                            printable(unfinished)));
+  }
   Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan, is_damaged);
   if (const Result<> still = check_unused(task, disk, path); !still)
     size = std::unexpected(still.error());

@@ -246,8 +246,10 @@ std::map<BrokerId, std::vector<SurveyedDirectory>> survey_directories(
     TRY(check_code(response.error_code, "DescribeLogDirs"));
     std::vector<SurveyedDirectory>& of_broker = all[id];
     for (const auto& d : response.results) {
+      const int64_t reserved = std::max<int64_t>(std::min(d.reserved_bytes, d.total_bytes), 0);
       of_broker.push_back({d.log_dir, d.error_code != ErrorCode::kNone, d.is_full,
-                           unless_negative(d.total_bytes), unless_negative(d.usable_bytes)});
+                           unless_negative(d.total_bytes - reserved),
+                           unless_negative(d.usable_bytes)});
       for (const auto& topic : d.topics) {
         auto& sizes = of_broker.back().replicas[topic.name];
         for (const auto& p : topic.partitions)

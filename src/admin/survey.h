@@ -38,7 +38,7 @@ struct SurveyedDirectory {
   std::string path;
   bool has_failed = false;
   bool is_full = false;
-  std::optional<int64_t> total_bytes = {};  ///< The size of its file system.
+  std::optional<int64_t> total_bytes = {};  ///< Without the blocks that the file system reserves.
   std::optional<int64_t> free_bytes = {};
   /// The sizes of its replicas, by topic, as pairs of partition and bytes.
   std::map<std::string, std::vector<std::pair<int32_t, int64_t>>> replicas = {};

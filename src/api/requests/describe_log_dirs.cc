@@ -147,6 +147,7 @@ Outcome<protocol::DescribeLogDirsResponse> describe_log_dirs(
       if (one->space) {
         directory.total_bytes = static_cast<int64_t>(one->space->total);
         directory.usable_bytes = static_cast<int64_t>(one->space->free);
+        directory.reserved_bytes = static_cast<int64_t>(one->space->reserved);
       }
     }
     for (; !wanted.empty(); pace.step()) wanted.erase(wanted.begin());

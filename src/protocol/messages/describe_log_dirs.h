@@ -56,6 +56,7 @@ struct DescribeLogDirsResponse {
   static constexpr int16_t kFullTag = 10'001;
   static constexpr int16_t kCleanableTag = 10'002;
   static constexpr int16_t kCompactedAtTag = 10'003;
+  static constexpr int16_t kReservedTag = 10'004;
   static constexpr int16_t kReplicasTag = 10'010;
   static constexpr int16_t kNoticesTag = 10'011;
   static constexpr int16_t kShareGroupsTag = 10'012;
@@ -165,7 +166,8 @@ struct DescribeLogDirsResponse {
     int64_t usable_bytes = -1;
     bool is_cordoned = false;
     std::vector<Trouble> troubles = {};
-    bool is_full = false;  ///< Taffrail's own: it takes no more records until there is space.
+    bool is_full = false;        ///< Taffrail's own: it takes no more records until there is space.
+    int64_t reserved_bytes = 0;  ///< Taffrail's own: the part that is neither used nor usable.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -177,6 +179,7 @@ struct DescribeLogDirsResponse {
       walk("is_cordoned", self.is_cordoned, since(5).ignorable());
       walk("troubles", self.troubles, since(2).tag(kTroublesTag).ignorable());
       walk("is_full", self.is_full, since(2).tag(kFullTag).ignorable());
+      walk("reserved_bytes", self.reserved_bytes, since(2).tag(kReservedTag).ignorable());
     }
     bool operator==(const Directory&) const = default;
   };

@@ -1,5 +1,5 @@
 // taffrail-bench: runs workloads against brokers of this tree and against the ceiling in turn, and
-// prints both. What `taffrail bench` starts; docs/operate/performance.md tells what the figures
+// prints both. What `taffrail bench` starts; bench/README.md tells what the figures
 // mean.
 #include <fmt/core.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-// The workloads by name; docs/operate/performance.md tells what each is.
+// The workloads by name; bench/README.md tells what each is.
 #pragma once
 
 #include <functional>

@@ -32,7 +32,7 @@ endif()
 file(INSTALL ${made}/taffrail.fish DESTINATION ${prefix}/share/fish/vendor_completions.d)
 file(INSTALL ${made}/taffrail.service DESTINATION ${prefix}/lib/systemd/system)
 file(INSTALL ${made}/taffrail.conf DESTINATION ${prefix}/lib/sysusers.d)
-file(INSTALL ${made}/copyright ${source}/README.md ${source}/docs DESTINATION ${prefix}/share/doc/taffrail)
+file(INSTALL ${made}/copyright ${source}/README.md ${source}/CHANGELOG.md ${source}/docs DESTINATION ${prefix}/share/doc/taffrail)
 file(INSTALL ${source}/deploy/monitoring DESTINATION ${prefix}/share/taffrail)
 # An existing configuration is kept.
 if(NOT EXISTS $ENV{DESTDIR}${etc}/taffrail/node.toml)

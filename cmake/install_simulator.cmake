@@ -29,7 +29,7 @@ find_dependency(fmt)
 find_dependency(spdlog)
 include(${CMAKE_CURRENT_LIST_DIR}/TaffrailTargets.cmake)
 ]])
-# A project that asks for an earlier version is accepted. docs/operate/upgrading.md lists the changes of the interface.
+# A project that asks for an earlier version is accepted. CHANGELOG.md lists the changes of the interface.
 include(CMakePackageConfigHelpers)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/TaffrailConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/TaffrailConfig.cmake ${PROJECT_BINARY_DIR}/TaffrailConfigVersion.cmake

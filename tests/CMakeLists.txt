@@ -76,6 +76,7 @@ endif()
 # The commands of the manual, each page in a network of its own.
 add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/run $<TARGET_FILE:taffrail>)
 set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
+add_test(NAME manual_names COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/names $<TARGET_FILE:taffrail>)
 
 add_executable(taffrail_without_simulator)
 target_link_libraries(taffrail_without_simulator PRIVATE main without_simulator)

@@ -52,7 +52,7 @@ struct Use {
 };
 
 /// What the budget counts for a request until it is answered: its size, and what its items take
-/// beyond half of what every request may take uncounted (docs/reference/limits.md).
+/// beyond half of what every request may take uncounted (docs/internals/bounds.md).
 ByteCount memory_held(const ServedApi& api, ByteCount size, size_t items) {
   if (api.waits == handlers::Waits::kInGroup) return 0;
   const ByteCount for_items = items * api.lists.item_bytes;

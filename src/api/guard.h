@@ -95,7 +95,7 @@ class Guard {
   const Access access;
 
  private:
-  /// An item of a few bytes must not cause a response of hundreds (docs/reference/limits.md).
+  /// An item of a few bytes must not cause a response of hundreds (docs/internals/bounds.md).
   static constexpr size_t kMessagesMax = 1000;
   Denial deny(const security::Right& right);
 

@@ -266,7 +266,7 @@ int16_t replicas_by_default(const ClusterImage& image, const QuorumView& quorum,
 
 /// What one request may create, over all its topics: past it, POLICY_VIOLATION as in Kafka.
 inline constexpr int64_t kNewPartitionsMax = 10'000;
-// With these limits (docs/reference/limits.md), a snapshot fits into a message between brokers.
+// With these limits (docs/internals/bounds.md), a snapshot fits into a message between brokers.
 inline constexpr size_t kRulesMax = 250'000;
 inline constexpr ByteCount kRulesTextMax = 32_MiB;
 inline constexpr size_t kRulesDeletedMax = 50'000;  ///< By one request.

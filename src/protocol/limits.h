@@ -1,5 +1,5 @@
 // What one request may hold, and the codec as a broker needs it to keep to that
-// (docs/reference/limits.md).
+// (docs/internals/bounds.md).
 #pragma once
 
 #include <cstdint>

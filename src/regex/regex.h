@@ -1,5 +1,5 @@
 // Regular expressions that clients send: RE2's (KIP-848). Matching takes time in proportion to the
-// size of the compiled expression times the length of the name. docs/reference/limits.md lists the
+// size of the compiled expression times the length of the name. docs/internals/bounds.md lists the
 // limits.
 #pragma once
 

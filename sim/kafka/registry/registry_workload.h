@@ -1,5 +1,5 @@
 // Gateways under faults, and clients that use their schema registry over HTTP
-// (docs/reference/scenarios.md).
+// (docs/internals/simulator.md).
 #pragma once
 
 #include <memory>

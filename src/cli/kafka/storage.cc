@@ -14,8 +14,8 @@ namespace {
 
 constexpr const char* kStorageUsage =
     "usage: kafka-storage random-uuid\n"
-    "       kafka-storage info --config FILE\n"
-    "       kafka-storage format --config FILE --cluster-id ID [--ignore-formatted]\n"
+    "       kafka-storage info -c|--config FILE\n"
+    "       kafka-storage format -c|--config FILE -t|--cluster-id ID [--ignore-formatted]\n"
     "                     [--standalone | --no-initial-controllers | --initial-controllers LIST]\n";
 
 struct StorageOption {

@@ -16,7 +16,7 @@ namespace taffrail::group {
 
 using Subtopologies = std::vector<protocol::StreamsSubtopology>;
 
-// The limits of a topology (docs/reference/limits.md).
+// The limits of a topology (docs/internals/bounds.md).
 inline constexpr size_t kSubtopologiesMax = 1000;
 inline constexpr size_t kSubtopologyIdBytesMax = 64;
 /// A topic counts once for each list of a subtopology that names it.

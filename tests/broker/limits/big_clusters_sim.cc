@@ -1,7 +1,7 @@
-// Goal: the messages, bytes and table entries of a cluster grow as docs/operate/sizing.md says.
-// Method: clusters of 10 and of 20 brokers, with 12 partitions for each broker, in a world without
-// jitter. The brokers' counters are compared with formulas, which hold whichever replica wins an
-// election.
+// Goal: the messages, bytes and table entries of a cluster grow as docs/internals/large-clusters.md
+// says. Method: clusters of 10 and of 20 brokers, with 12 partitions for each broker, in a world
+// without jitter. The brokers' counters are compared with formulas, which hold whichever replica
+// wins an election.
 #include <gtest/gtest.h>
 
 #include <iterator>

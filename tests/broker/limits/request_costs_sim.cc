@@ -1,4 +1,4 @@
-// Goal: no request takes more memory than docs/reference/limits.md says, or works long without
+// Goal: no request takes more memory than docs/internals/bounds.md says, or works long without
 // letting others run. Method: every request is generated from its list of fields, with long names,
 // repeated items and long lists, and handed to a broker's dispatcher. The heap is metered
 // meanwhile, and the allocations of one event of the world stand for the time that it holds its

@@ -1,4 +1,4 @@
-// Goal: what docs/reference/limits.md refuses is refused in the way that it says and harms nobody
+// Goal: what docs/internals/bounds.md refuses is refused in the way that it says and harms nobody
 // else, and the large requests of real clients are served. Method: each request is sent to a
 // simulated broker, which must go on serving afterwards.
 #include <gtest/gtest.h>

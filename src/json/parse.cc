@@ -52,7 +52,7 @@ class Builder {
         fmt::format("invalid JSON at line {}, ", std::ranges::count(before, '\n') + 1);
     error_ = {Errc::kInvalid, fmt::format("{}column {}: {}", line, before.size() - line_start + 1,
                                           printable(reason))};
-    if (line_start == 0) error_.detail_at = static_cast<uint32_t>(line.size());
+    if (line_start == 0) error_->detail_at = static_cast<uint32_t>(line.size());
     return false;
   }
   Result<Value> take() {

@@ -60,7 +60,7 @@ class Taker {
       if (!polled.empty() || (!active_at && !consumer_.assignment().empty()))
         active_at = runtime.now();
       if (idle_s == 0) continue;
-      if (!active_at && runtime.now() >= joined)
+      if (!active_at && runtime.now() >= joined_by)
         return fail(Errc::kTimedOut, fmt::format("queue {} assigned no partition", options_.name));
       was_idle_ = active_at && runtime.now() >= *active_at + Duration::from_ms(idle_s * 1000);
       if (was_idle_) break;

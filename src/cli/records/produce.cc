@@ -283,13 +283,13 @@ Result<std::string> warning_of_new_topic(Task& task, client::Cluster& cluster,
 }
 
 /// Either the single record of the command line, or an input of records.
-struct Source {
+struct RecordSource {
   client::Record one;
   std::unique_ptr<RecordInput> input;
 };
 
-Result<Source> source_of(Task& task, Session& session, const Produce& options,
-                         client::Cluster& cluster, Instant deadline) {
+Result<RecordSource> source_of(Task& task, Session& session, const Produce& options,
+                               client::Cluster& cluster, Instant deadline) {
   client::Record pattern = TRY(line_pattern_of(options));
   const std::string warning = TRY(warning_of_new_topic(task, cluster, options.topic, deadline));
   if (!warning.empty()) TRY(session.out.note(task, warning));
@@ -300,18 +300,19 @@ Result<Source> source_of(Task& task, Session& session, const Produce& options,
     if (!options.tombstone || (options.value && !options.value->empty()))
       pattern.value = options.value;
     if (encoder) TRY(encoder->encode(pattern));
-    return Source{std::move(pattern), nullptr};
+    return RecordSource{std::move(pattern), nullptr};
   }
   auto input = TRY(make_record_input(session, options, std::move(pattern), kRecordMax));
   if (encoder) input = encoded_input(std::move(input), std::move(encoder));
   if (options.files.empty() && session.host.is_terminal(Stream::kInput))
     TRY(session.out.note(task, "type one record per line; press Ctrl-D to finish"));
-  return Source{{}, std::move(input)};
+  return RecordSource{{}, std::move(input)};
 }
 
 /// Returns how many records the open transaction has, once every one is delivered.
 Result<uint64_t> fill_transaction(Task& task, Session& session, const Produce& options,
-                                  client::TransactionalProducer& producer, const Source& source) {
+                                  client::TransactionalProducer& producer,
+                                  const RecordSource& source) {
   if (!source.input) {
     const auto delivery = TRY(producer.send(task, options.topic, options.partition, source.one));
     TRY(delivery.wait(task));
@@ -337,7 +338,7 @@ void await_markers(Task& task, client::Cluster& cluster, const std::string& id, 
 
 Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& options,
                                   client::Cluster& cluster, client::TransactionalProducer& producer,
-                                  const Source& source) {
+                                  const RecordSource& source) {
   const Duration timeout = Duration::from_ms(session.global.timeout_s * 1000);
   if (const Result<> ready = producer.init(task, session.runtime.now() + timeout); !ready)
     return fail(ready.error(),
@@ -379,7 +380,7 @@ Result<ExitCode> produce_with(Task& task, Session& session, const Produce& optio
                               Instant deadline) {
   // Connecting first reports an unreachable cluster at once, not after the delivery timeout.
   const auto broker = TRY(cluster.connect_any(task, deadline));
-  Source source = TRY(source_of(task, session, options, cluster, deadline));
+  RecordSource source = TRY(source_of(task, session, options, cluster, deadline));
   if (!options.txn.empty()) {
     const bool has_version_2 = broker->version_of(protocol::ApiKey::kEndTxn).value_or(5) >= 5;
     client::TransactionalProducer producer(

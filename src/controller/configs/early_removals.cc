@@ -10,11 +10,11 @@ namespace taffrail {
 namespace {
 
 bool removes_config(const AlterConfigsCommand::Resource& resource, std::string_view name) {
-  using Op = AlterConfigsCommand::Op;
   bool removed = false;
   for (const AlterConfigsCommand::Change& change : resource.changes)
-    if (change.op == Op::kDeleteAll || change.name == name)
-      removed = change.op == Op::kDeleteAll || change.op == Op::kDelete;
+    if (change.op == AlterConfigsCommand::Op::kDeleteAll || change.name == name)
+      removed = change.op == AlterConfigsCommand::Op::kDeleteAll ||
+                change.op == AlterConfigsCommand::Op::kDelete;
   return removed;
 }
 

@@ -372,12 +372,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
                   // The other seeds must not take this node for an empty one, and found a cluster
                   // with it.
                   if (!is_empty || !asker.cluster.is_zero()) return Chain{answer};
-                  if (!forbidden.empty())
-                    return fail(Errc::kBusy,
-                                limits.belongs_to.is_zero() || limits.is_declared
-                                    ? Cause::kNone
-                                    : Cause::kFirstDirectoryEmpty,
-                                forbidden);
+                  if (!forbidden.empty()) return fail(Errc::kBusy, forbidden);
                   if (heard->was_dialled())
                     return fail(Errc::kBusy, "it is joining a cluster that dials it");
                   if (runtime.now() < heard->until)

@@ -161,11 +161,11 @@ constexpr std::array kKeys = {
 static_assert(std::ranges::is_sorted(kKeys, {}, &TopicConfigKey::name));
 
 std::optional<int64_t> parse_long(std::string_view value) {
-  return parse_java_number(trimmed(value));
+  return parse_java_number(without_blanks(value));
 }
 
 std::optional<double> parse_double(std::string_view value) {
-  return parse_java_number<double>(trimmed(value));
+  return parse_java_number<double>(without_blanks(value));
 }
 
 // The value comes from a client, so it is shown truncated and on one line.
@@ -287,9 +287,9 @@ bool is_retired_topic_config(std::string_view name) {
 }
 
 std::vector<std::string_view> config_list(std::string_view value) {
-  if (trimmed(value).empty()) return {};
+  if (without_blanks(value).empty()) return {};
   std::vector<std::string_view> elements = split_at(value, ",");
-  for (std::string_view& element : elements) element = trimmed(element);
+  for (std::string_view& element : elements) element = without_blanks(element);
   return elements;
 }
 
@@ -309,12 +309,12 @@ Result<> check_config(const TopicConfigKey& key, std::string_view value) {
   const std::string_view name = key.name;
   switch (key.type) {
     case kBoolean:
-      if (!equal_ignoring_case(trimmed(value), "true") &&
-          !equal_ignoring_case(trimmed(value), "false"))
+      if (!equal_ignoring_case(without_blanks(value), "true") &&
+          !equal_ignoring_case(without_blanks(value), "false"))
         return wrong(name, value, "is neither true nor false");
       return {};
     case kString:
-      if (!key.choices.empty() && !in_list(trimmed(value), key.choices))
+      if (!key.choices.empty() && !in_list(without_blanks(value), key.choices))
         return wrong(name, value, fmt::format("is not one of {}", key.range()));
       return {};
     case kList:
@@ -367,7 +367,7 @@ ConfigMap with_cluster_defaults(const ConfigMap& topic, const ConfigMap& cluster
 
 bool is_config_true(const ConfigMap& set, std::string_view name) {
   const auto it = set.find(name);
-  return it != set.end() && equal_ignoring_case(trimmed(it->second), "true");
+  return it != set.end() && equal_ignoring_case(without_blanks(it->second), "true");
 }
 
 bool validates_schema_ids(const ConfigMap& set) {
@@ -424,13 +424,14 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   out.retention_bytes = std::max<int64_t>(out.retention_bytes, -1);
 
   if (const auto it = set.find("message.timestamp.type"); it != set.end())
-    if (trimmed(it->second) == "LogAppendTime") out.timestamp_type = TimestampType::kLogAppendTime;
+    if (without_blanks(it->second) == "LogAppendTime")
+      out.timestamp_type = TimestampType::kLogAppendTime;
 
   // Kafka's codec numbers (record batch attributes, bits 0 to 2).
   constexpr std::array<std::string_view, 5> kByNumber = {"uncompressed", "gzip", "snappy", "lz4",
                                                          "zstd"};
   if (const auto it = set.find("compression.type"); it != set.end()) {
-    const auto codec = std::ranges::find(kByNumber, trimmed(it->second));
+    const auto codec = std::ranges::find(kByNumber, without_blanks(it->second));
     if (codec != kByNumber.end()) out.compression = static_cast<int8_t>(codec - kByNumber.begin());
   }
   if (const auto it = set.find("cleanup.policy"); it != set.end()) {

@@ -35,6 +35,7 @@ TEST(Strings, ChangeOnlyAscii) {
   EXPECT_TRUE(is_alphanumeric("aZ9.", "."));
   EXPECT_FALSE(is_alphanumeric(std::string_view("a\0", 2), "."));
   EXPECT_EQ(trimmed("\t a b\xa0\r\n"), "a b\xa0");
+  EXPECT_EQ(without_blanks(" -1\x1f\n"), "-1\x1f");
 }
 
 TEST(Strings, KeepEmptyPiecesWhenSplitAndJoined) {

@@ -425,6 +425,26 @@ class Resets final : public ClientObserver {
   std::vector<std::pair<int64_t, int64_t>> seen;
 };
 
+// A pipe stops for this cause, while it may skip records that retention has deleted.
+TEST(Consumer, TellsATruncatedLogFromDeletedRecords) {
+  Fixture f(6);
+  auto& log = f.brokers.log("t");
+  for (const char* value : {"a", "lost"}) f.brokers.append(log, batch({value}));
+  ConsumerOptions strict;
+  strict.reset = ResetTo::kFail;
+  f.run(strict, [&](Task& task, Runtime& runtime, Consumer& consumer) {
+    consumer.assign({"t", 0}, StartAt::offset(Offset(0)));
+    EXPECT_THAT(read(task, runtime, consumer, 2), ElementsAre("a", "lost"));
+    log.batches.pop_back();
+    log.next = Offset(1);
+    f.brokers.move_leader("t", 0, BrokerId(2));
+    f.brokers.append(log, batch({"b"}));
+    const auto polled = consumer.poll(task, runtime.now() + 10_s);
+    ASSERT_FALSE(polled);
+    EXPECT_EQ(polled.error().cause, Cause::kLogTruncated);
+  });
+}
+
 TEST(Consumer, ALostPlaceIsLeftAsTheResetRuleSaysAndReported) {
   Fixture f(6);
   auto& log = f.brokers.log("t");
@@ -448,6 +468,7 @@ TEST(Consumer, ALostPlaceIsLeftAsTheResetRuleSaysAndReported) {
     const auto polled = consumer.poll(task, runtime.now() + 10_s);
     ASSERT_FALSE(polled);
     EXPECT_EQ(polled.error().code, Errc::kOutOfRange);
+    EXPECT_EQ(polled.error().cause, Cause::kNone);
   });
 }
 

@@ -33,6 +33,13 @@ constexpr std::string_view trimmed(std::string_view text) {
   return text;
 }
 
+/// Removes only white space. Stored configs use this, because every release must read them alike.
+constexpr std::string_view without_blanks(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n\f\v";
+  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
+  return text.empty() ? text : text.substr(text.find_first_not_of(kBlanks));
+}
+
 /// Returns one piece more than `text` has separators. `separator` must not be empty.
 std::vector<std::string_view> split_at(std::string_view text, std::string_view separator);
 

@@ -84,9 +84,9 @@ struct GroupConfigCheck {
     const std::string prefix =
         of_brokers(kDeadLetterPrefixConfig,
                    find_setting(broker_config_keys(), kDeadLetterPrefixConfig)->default_value);
-    if (topic.starts_with(trimmed(prefix))) return std::nullopt;
+    if (topic.starts_with(without_blanks(prefix))) return std::nullopt;
     return fmt::format("the name must begin with \"{:.249}\"; see the broker config {}",
-                       trimmed(prefix), kDeadLetterPrefixConfig);
+                       without_blanks(prefix), kDeadLetterPrefixConfig);
   }
 
   std::optional<std::string> why_text_is_wrong(std::string_view name, std::string_view text) const {
@@ -105,7 +105,7 @@ struct GroupConfigCheck {
       if (auto why = why_queue_level_is_missing(image, key.name))
         return fail(Errc::kInvalid, *std::move(why));
     TRY(check_range(key, value));
-    if (const auto why = why_text_is_wrong(key.name, trimmed(value)))
+    if (const auto why = why_text_is_wrong(key.name, without_blanks(value)))
       return fail(Errc::kInvalid, fmt::format("{}: {}", key.name, *why));
     return {};
   }
@@ -168,7 +168,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
   const ConfigMap& set = image.settings().configs_of_group(group);
   for (const auto& entry : set) {
     const std::string_view name = entry.first;
-    const std::string_view text = trimmed(entry.second);
+    const std::string_view text = without_blanks(entry.second);
     const auto time = [text] { return Duration::from_ms(config_number(text)); };
     const auto count = [text] { return static_cast<int32_t>(config_number(text)); };
     if (name == kShareResetConfig)
@@ -190,7 +190,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
   return out;
 }
 
-std::string_view dead_letter_topic_in(std::string_view value) { return trimmed(value); }
+std::string_view dead_letter_topic_in(std::string_view value) { return without_blanks(value); }
 
 DeadLetterTarget dead_letter_target(const ClusterImage& image, BrokerId broker,
                                     const ConfigMap& statics, std::string_view name) {

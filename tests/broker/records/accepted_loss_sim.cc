@@ -656,7 +656,7 @@ TEST(UncleanElection, ReportsABatchThatSurvivesOnlyAsACompactedCopy) {
           const int64_t now = wire.runtime().wall_now().ms;
           batch.add(now, key, "v");
           if (key == "ROTS") batch.add(now, "deleted", "v");
-          if (key == "KEPT") batch.add(now, "deleted", std::nullopt);
+          if (key == "KEPT") batch.add(now, as_bytes("deleted"), std::nullopt);
           if (key == "KEPT") batch.add(now, "LAST", "old");
           wire.produce("c", batch.finish());
         },

@@ -38,8 +38,7 @@ Result<> delete_topic_by_id(Task& task, client::Cluster& cluster, const TopicId&
   protocol::DeleteTopicsRequest request;
   request.timeout_ms = static_cast<int32_t>(kDeletionTime.ms());
   request.topics.emplace_back().topic_id = id;
-  const auto connection = TRY(cluster.connect_any(task, deadline));
-  const auto response = TRY(connection->call(task, request, deadline));
+  const auto response = TRY(cluster.call_any(task, request, deadline));
   if (response.responses.size() != 1) return client::mismatched_response("DeleteTopics");
   const auto& done = response.responses[0];
   if (done.error_code == protocol::ErrorCode::kNone) return {};

@@ -85,9 +85,7 @@ Result<size_t> fetch_for_probes(Task& task, Inquiry& inquiry, BrokerId leader,
     part.partition_max_bytes = probe->size_bytes;
     waiting[probe->at].push_back(probe);
   }
-  const auto connection = TRY(inquiry.cluster().connect(task, leader, inquiry.request_deadline()));
-  const auto response =
-      TRY(connection->call(task, request, inquiry.request_deadline(), kLastFetchWithNames));
+  const auto response = TRY(inquiry.call(task, leader, request, kLastFetchWithNames));
   if (response.error_code != protocol::ErrorCode::kNone)
     return std::unexpected(client::kafka_error(response.error_code, "Fetch"));
   size_t bytes = 0;

@@ -50,8 +50,7 @@ Result<> await_topic(Task& task, client::Cluster& cluster, const std::string& na
   const auto await = [&](Task& inner, BrokerId broker) -> Result<> {
     const Instant give_up = inquiry.request_deadline();
     for (;;) {
-      const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
-      const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
+      const auto response = TRY(inquiry.call(inner, broker, request));
       if (response.topics.empty() || cluster.runtime().now() >= give_up ||
           response.topics[0].error_code != protocol::ErrorCode::kUnknownTopicOrPartition)
         return {};
@@ -71,8 +70,7 @@ int64_t most_partitions(Task& task, client::Cluster& cluster, const std::string&
   Inquiry inquiry(cluster, deadline, 1_s);
   int64_t most = 0;
   inquiry.ask(task, brokers_in(cluster.brokers()), [&](Task& inner, BrokerId broker) -> Result<> {
-    const auto connection = TRY(cluster.connect(inner, broker, inquiry.request_deadline()));
-    const auto response = TRY(connection->call(inner, request, inquiry.request_deadline()));
+    const auto response = TRY(inquiry.call(inner, broker, request));
     for (const auto& told : response.topics)
       most = std::max<int64_t>(most, std::ssize(told.partitions));
     return {};
@@ -206,8 +204,7 @@ Result<std::vector<Result<FoundOffset>>> Inquiry::list_offsets(
     request.topics.back().partitions.push_back({at.partition, -1, timestamp, {}});
     places[{at.topic, at.partition}] = static_cast<size_t>(&at - partitions.data());
   }
-  const auto connection = TRY(cluster_.connect(task, leader, request_deadline()));
-  const auto response = TRY(connection->call(task, request, request_deadline()));
+  const auto response = TRY(call(task, leader, request));
   std::vector<Result<FoundOffset>> found(partitions.size(), fail(Errc::kCorrupt, "no response"));
   for (const auto& topic : response.topics)
     for (const auto& part : topic.partitions) {

@@ -42,6 +42,14 @@ class Inquiry {
   /// The deadline for a request that is sent now.
   Instant request_deadline() const;
 
+  /// Sends `request` to `broker`. Connecting and responding each have a deadline of their own.
+  template <class Request>
+  Result<typename Request::Response> call(Task& task, BrokerId broker, const Request& request,
+                                          int16_t version_max = INT16_MAX) {
+    const auto connection = TRY(cluster_.connect(task, broker, request_deadline()));
+    return connection->call(task, request, request_deadline(), version_max);
+  }
+
   using Question = std::function<Result<>(Task&, BrokerId)>;
   /// Runs `question` for each broker in a fiber of its own, and returns the errors.
   std::map<BrokerId, Error> ask(Task& task, const std::set<BrokerId>& brokers,

@@ -65,8 +65,7 @@ Result<std::vector<Result<QueueConfigs>>> queue_configs_at(Task& task, Inquiry& 
   protocol::DescribeConfigsRequest request;
   for (const std::string& group : groups)
     request.resources.push_back({protocol::ConfigResourceType::kGroup, group, std::nullopt, {}});
-  const auto connection = TRY(inquiry.cluster().connect(task, broker, inquiry.request_deadline()));
-  const auto response = TRY(connection->call(task, request, inquiry.request_deadline()));
+  const auto response = TRY(inquiry.call(task, broker, request));
   std::map<std::string, Result<QueueConfigs>> by_name;
   for (const auto& result : response.results) {
     Result<QueueConfigs>& own = by_name[result.resource_name];

@@ -66,9 +66,8 @@ Result<int64_t> await_empty_broker(Task& task, client::Cluster& cluster, BrokerI
 using MovesOff = std::map<client::TopicPartition, std::vector<BrokerId>>;
 Result<MovesOff> find_moves_off(Task& task, client::Cluster& cluster, BrokerId leaving,
                                 Instant deadline) {
-  const auto connection = TRY(cluster.connect_any(task, deadline));
   const auto answer =
-      TRY(connection->call(task, protocol::ListPartitionReassignmentsRequest(), deadline));
+      TRY(cluster.call_any(task, protocol::ListPartitionReassignmentsRequest(), deadline));
   if (answer.error_code != protocol::ErrorCode::kNone)
     return std::unexpected(client::kafka_error(answer.error_code, "the reassignments"));
   MovesOff moves;

@@ -94,8 +94,7 @@ Result<BrokerList> survey_brokers(Task& task, Inquiry& inquiry) {
   TRY(inquiry.retry(task, [&](Instant deadline) -> Result<> {
     protocol::DescribeClusterRequest request;
     request.include_fenced_brokers = true;
-    const auto connection = TRY(inquiry.cluster().connect_any(task, deadline));
-    const auto response = TRY(connection->call(task, request, deadline));
+    const auto response = TRY(inquiry.cluster().call_any(task, request, deadline));
     TRY(check_code(response.error_code, "DescribeCluster"));
     list.cluster_id = response.cluster_id;
     std::map<BrokerId, SurveyedBroker> by_id;

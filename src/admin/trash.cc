@@ -12,8 +12,7 @@ Result<TrashReply> ask_trash(Task& task, client::Cluster& cluster, BrokerId brok
   protocol::DescribeLogDirsRequest message;
   message.topics.emplace();
   message.trash = encode_trash_request(request);
-  const auto connection = TRY(cluster.connect(task, broker, deadline));
-  const auto response = TRY(connection->call(task, message, deadline));
+  const auto response = TRY(cluster.call(task, broker, message, deadline));
   if (response.error_code == protocol::ErrorCode::kClusterAuthorizationFailed)
     return fail(Errc::kRefused, "only a super user has access to the trash");
   if (response.trash.empty())

@@ -19,8 +19,7 @@ Result<Offset> end_at_election(Task& task, client::Cluster& cluster,
     protocol::OffsetForLeaderEpochRequest request;
     request.replica_id = kNoBroker;
     request.topics.push_back({at.topic, {{at.partition, leader.epoch, leader.epoch - 1}}});
-    const auto connection = TRY(cluster.connect(task, leader.broker, deadline));
-    const auto response = TRY(connection->call(task, request, deadline));
+    const auto response = TRY(cluster.call(task, leader.broker, request, deadline));
     if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
       return client::mismatched_response("OffsetForLeaderEpoch");
     const auto& answer = response.topics[0].partitions[0];

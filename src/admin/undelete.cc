@@ -334,13 +334,12 @@ Result<> Undeletion::fill(Task& task, const ConfigMap& configs) {
 Result<bool> Undeletion::leader_checks_offsets(Task& task, size_t partition, Instant deadline) {
   const client::LeaderView leader =
       TRY(cluster_.leader(task, {name_, static_cast<int32_t>(partition)}, deadline, false));
-  const auto connection = TRY(cluster_.connect(task, leader.broker, deadline));
   protocol::DescribeConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = protocol::ConfigResourceType::kTopic;
   resource.resource_name = name_;
   resource.configuration_keys = {std::string(kCheckOffsetsConfig)};
-  const auto response = TRY(connection->call(task, request, deadline));
+  const auto response = TRY(cluster_.call(task, leader.broker, request, deadline));
   for (const auto& result : response.results)
     for (const auto& config : result.configs)
       if (config.name == kCheckOffsetsConfig) return config.value == "true";

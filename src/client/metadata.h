@@ -140,6 +140,20 @@ class Cluster {
   /// last broker's own reason; kRefused, without a second round, if a broker rejects the client and
   /// none accepts it; kCancelled.
   Result<std::shared_ptr<KafkaConnection>> connect_any(Task& task, Instant deadline);
+  /// Sends `request` once, to `broker` or else to any. `deadline` covers connecting too. Errors: as
+  /// connect() or connect_any(), and as KafkaConnection::call.
+  template <class Request>
+  Result<typename Request::Response> call(Task& task, std::optional<BrokerId> broker,
+                                          const Request& request, Instant deadline) {
+    const auto connection =
+        TRY(broker ? connect(task, *broker, deadline) : connect_any(task, deadline));
+    return connection->call(task, request, deadline);
+  }
+  template <class Request>
+  Result<typename Request::Response> call_any(Task& task, const Request& request,
+                                              Instant deadline) {
+    return call(task, std::nullopt, request, deadline);
+  }
   /// How far the latest connect_any() got.
   Contact contact() const { return contact_; }
 

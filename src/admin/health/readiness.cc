@@ -31,8 +31,7 @@ Result<ReplicaReports> ask_for_reports(Task& task, client::Cluster& cluster, Bro
   protocol::DescribeLogDirsRequest request;
   request.topics.emplace();
   request.include_replicas = true;
-  const auto connection = TRY(cluster.connect(task, broker, deadline));
-  const auto answer = TRY(connection->call(task, request, deadline));
+  const auto answer = TRY(cluster.call(task, broker, request, deadline));
   if (answer.error_code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);
   ReplicaReports reports;
   for (const ReplicaReport& replica : answer.replicas)

@@ -133,9 +133,7 @@ void check_required_replicas(Task& task, client::Cluster& cluster,
     resource.configuration_keys.emplace().emplace_back(kConfig);
   }
   if (replicas.empty()) return;
-  const auto connection = cluster.connect_any(task, deadline);
-  const auto answer = connection ? (*connection)->call(task, request, deadline)
-                                 : std::unexpected(connection.error());
+  const auto answer = cluster.call_any(task, request, deadline);
   if (!answer) return findings.note("not checked", kConfig, printable(answer.error().text()));
   for (const auto& result : answer->results)
     for (const auto& config : result.configs) {

@@ -15,8 +15,7 @@ Result<> ask_for_sizes(Task& task, client::Cluster& cluster, BrokerId broker,
                        ReplicaSizes& sizes) {
   protocol::DescribeLogDirsRequest request;
   request.topics.emplace().push_back(std::move(wanted));
-  const auto connection = TRY(cluster.connect(task, broker, deadline));
-  const auto answer = TRY(connection->call(task, request, deadline));
+  const auto answer = TRY(cluster.call(task, broker, request, deadline));
   for (const auto& directory : answer.results)
     for (const auto& topic : directory.topics)
       for (const auto& partition : topic.partitions) sizes[partition.partition_index] = partition;

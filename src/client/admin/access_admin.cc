@@ -27,9 +27,7 @@ template <class Request, class Read>
 auto ask_about_access(Task& task, Cluster& cluster, std::optional<BrokerId> broker,
                       const Request& request, Instant deadline, Read read) {
   const auto once = [&]() -> decltype(read(typename Request::Response())) {
-    const auto connection = TRY(broker ? cluster.connect(task, *broker, deadline)
-                                       : cluster.connect_any(task, deadline));
-    return read(TRY(connection->call(task, request, deadline)));
+    return read(TRY(cluster.call(task, broker, request, deadline)));
   };
   return broker ? once() : calls::until_level_allows(task, cluster, deadline, once);
 }

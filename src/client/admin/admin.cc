@@ -21,20 +21,13 @@ using calls::until_settled;
 using calls::verdict;
 using protocol::ErrorCode;
 
-template <class Request>
-Result<typename Request::Response> Admin::ask(Task& task, const Request& request,
-                                              Instant deadline) {
-  const auto connection = TRY(cluster_.connect_any(task, deadline));
-  return connection->call(task, request, deadline);
-}
-
 Result<> Admin::move_partition(Task& task, const TopicPartition& of,
                                const std::optional<std::vector<BrokerId>>& to, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::AlterPartitionReassignmentsRequest request;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     request.topics.push_back({of.topic, {{of.partition, to, {}}}, {}});
-    const auto answer = TRY(ask(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     TRY(verdict(answer, of.text()));
     if (answer.responses.size() != 1 || answer.responses[0].partitions.size() != 1)
       return mismatched_response("AlterPartitionReassignments");
@@ -58,7 +51,7 @@ Result<> Admin::elect(Task& task, const TopicPartition& of, int8_t type, Instant
   request.election_type = type;
   request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
   request.topic_partitions.emplace().push_back({of.topic, {of.partition}, {}});
-  const auto answer = TRY(ask(task, request, deadline));
+  const auto answer = TRY(cluster_.call_any(task, request, deadline));
   if (answer.replica_election_results.size() != 1 ||
       answer.replica_election_results[0].partition_result.size() != 1)
     return mismatched_response("ElectLeaders");
@@ -85,7 +78,7 @@ Result<CreatedTopic> Admin::create_topic(Task& task, const NewTopic& topic, Inst
       config.name = name;
       config.value = value;
     }
-    const auto answer = TRY(ask(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.topics.size() != 1) return mismatched_response("CreateTopics");
     TRY(verdict(answer.topics[0], "topic " + topic.name));
     const auto& made = answer.topics[0];
@@ -128,7 +121,7 @@ Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, I
       topic.assignments.emplace();
       for (const auto& brokers : *replicas) topic.assignments->push_back({brokers, {}});
     }
-    const auto answer = TRY(ask(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.results.size() != 1) return mismatched_response("CreatePartitions");
     return verdict(answer.results[0], "topic " + name);
   });
@@ -138,8 +131,8 @@ Result<> Admin::alter_topic(Task& task, const std::string& name,
                             const std::map<std::string, std::optional<std::string>>& changes,
                             Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
-    const auto answer =
-        TRY(ask(task, alteration(protocol::ConfigResourceType::kTopic, name, changes), deadline));
+    const auto answer = TRY(cluster_.call_any(
+        task, alteration(protocol::ConfigResourceType::kTopic, name, changes), deadline));
     if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
     return verdict(answer.responses[0], "topic " + name);
   });
@@ -152,7 +145,7 @@ Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::st
     auto& resource = request.resources.emplace_back();
     resource.resource_type = protocol::ConfigResourceType::kTopic;
     resource.resource_name = name;
-    const auto answer = TRY(ask(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
     TRY(verdict(answer.results[0], "topic " + name));
     std::vector<ConfigEntry> entries;
@@ -166,7 +159,7 @@ Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::st
 
 Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<ClusterView> {
-    const auto answer = TRY(ask(task, protocol::DescribeClusterRequest(), deadline));
+    const auto answer = TRY(cluster_.call_any(task, protocol::DescribeClusterRequest(), deadline));
     TRY(verdict(answer, "DescribeCluster"));
     ClusterView view{answer.cluster_id, answer.controller_id, {}};
     for (const auto& b : answer.brokers)
@@ -182,12 +175,6 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
                                   Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<Offset> {
     const LeaderView leader = TRY(cluster_.leader(task, of, deadline));
-    const auto connected = cluster_.connect(task, leader.broker, deadline);
-    // A broker that cannot be reached may not lead any more: the others know.
-    if (!connected) {
-      cluster_.forget_leader(of, leader.epoch);
-      return fail(again(connected.error().code), connected.error());
-    }
     protocol::ListOffsetsRequest request;
     request.isolation_level = isolation_;
     auto& topic = request.topics.emplace_back();
@@ -196,7 +183,8 @@ Result<Offset> Admin::find_offset(Task& task, const TopicPartition& of, int64_t 
     part.partition_index = of.partition;
     part.current_leader_epoch = leader.epoch;
     part.timestamp = what;
-    const auto answer = (*connected)->call(task, request, deadline);
+    const auto answer = cluster_.call(task, leader.broker, request, deadline);
+    // A broker that cannot be reached may not lead any more: the others know.
     if (!answer) {
       cluster_.forget_leader(of, leader.epoch);
       return fail(again(answer.error().code), answer.error());

@@ -108,8 +108,6 @@ class Admin {
  private:
   Result<> elect(Task& task, const TopicPartition& of, int8_t type, Instant deadline,
                  std::string* lost);
-  template <class Request>
-  Result<typename Request::Response> ask(Task& task, const Request& request, Instant deadline);
 
   Cluster& cluster_;
   protocol::IsolationLevel isolation_;

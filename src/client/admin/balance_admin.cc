@@ -41,10 +41,9 @@ Result<protocol::BalancingStatus> BalanceAdmin::excluded_topics(Task& task, Inst
 }
 
 Result<ReplicaMoves> BalanceAdmin::moves(Task& task, Instant deadline) {
-  const auto connection = TRY(cluster_.connect_any(task, deadline));
   protocol::ListPartitionReassignmentsRequest request;
   request.topics = std::nullopt;
-  const auto answer = TRY(connection->call(task, request, deadline));
+  const auto answer = TRY(cluster_.call_any(task, request, deadline));
   TRY(calls::verdict(answer, "the reassignments"));
   ReplicaMoves all;
   for (const auto& topic : answer.topics)
@@ -76,8 +75,7 @@ Result<> BalanceAdmin::set_included(Task& task, const std::vector<std::string>& 
                                                     {{kBalanceKey, included ? "true" : "false"}})
                                       .resources.front());
     TRY(calls::until_settled(task, cluster_, deadline, [&]() -> Result<> {
-      const auto connection = TRY(cluster_.connect_any(task, deadline));
-      const auto answer = TRY(connection->call(task, request, deadline));
+      const auto answer = TRY(cluster_.call_any(task, request, deadline));
       if (answer.responses.size() != request.resources.size())
         return mismatched_response("IncrementalAlterConfigs");
       for (const auto& one : answer.responses) TRY(calls::verdict(one, one.resource_name));

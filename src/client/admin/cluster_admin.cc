@@ -43,9 +43,7 @@ Result<protocol::DescribeClusterResponse> ClusterAdmin::contacts(Task& task,
     protocol::DescribeClusterRequest request;
     request.include_fenced_brokers = true;
     request.include_contacts = true;
-    const auto connection = TRY(broker ? cluster_.connect(task, *broker, deadline)
-                                       : cluster_.connect_any(task, deadline));
-    auto answer = TRY(connection->call(task, request, deadline));
+    auto answer = TRY(cluster_.call(task, broker, request, deadline));
     TRY(verdict(answer, "DescribeCluster"));
     return answer;
   };
@@ -86,8 +84,7 @@ Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<MetadataQuorum> {
     protocol::DescribeQuorumRequest request;
     request.topics.push_back({kMetadataTopic, {{0, {}}}, {}});
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    const auto answer = TRY(connection->call(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     TRY(verdict(answer, "the cluster's metadata"));
     if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
       return mismatched_response("DescribeQuorum");
@@ -114,9 +111,7 @@ Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional
     resource.resource_type = protocol::ConfigResourceType::kBroker;
     resource.resource_name = name_of(broker);
     if (broker && !cluster_.brokers().contains(*broker)) TRY(cluster_.refresh(task, {}, deadline));
-    const auto connection = TRY(broker ? cluster_.connect(task, *broker, deadline)
-                                       : cluster_.connect_any(task, deadline));
-    const auto answer = TRY(connection->call(task, request, deadline));
+    const auto answer = TRY(cluster_.call(task, broker, request, deadline));
     if (answer.results.size() != 1) return mismatched_response("DescribeConfigs");
     TRY(verdict(answer.results[0], shown(broker)));
     std::vector<ConfigEntry> entries;
@@ -171,8 +166,7 @@ Result<> ClusterAdmin::alter_configs(
     Task& task, std::optional<BrokerId> broker,
     const std::map<std::string, std::optional<std::string>>& changes, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    const auto answer = TRY(connection->call(
+    const auto answer = TRY(cluster_.call_any(
         task, alteration(protocol::ConfigResourceType::kBroker, name_of(broker), changes),
         deadline));
     if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
@@ -184,9 +178,8 @@ Result<> ClusterAdmin::alter_configs(
 
 Result<> ClusterAdmin::unregister(Task& task, BrokerId broker, Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
     const auto answer =
-        TRY(connection->call(task, protocol::UnregisterBrokerRequest{broker, {}}, deadline));
+        TRY(cluster_.call_any(task, protocol::UnregisterBrokerRequest{broker, {}}, deadline));
     if (answer.error_code == ErrorCode::kBrokerIdNotRegistered)
       return fail(Errc::kNotFound, fmt::format("broker {} is not registered", broker.value));
     return verdict(answer, shown(broker));

@@ -59,8 +59,7 @@ Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceTy
   return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<std::string>> {
     protocol::ListConfigResourcesRequest request;
     request.resource_types = {type};
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    const auto answer = TRY(connection->call(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.error_code != protocol::ErrorCode::kNone)
       return std::unexpected(kafka_error(answer.error_code, "ListConfigResources"));
     std::vector<std::string> names;
@@ -75,8 +74,7 @@ Result<std::vector<ConfigAdmin::QuotaEntry>> ConfigAdmin::quotas(Task& task,
                                                                  const QuotaFilter& filter,
                                                                  Instant deadline) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<std::vector<QuotaEntry>> {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    auto answer = TRY(connection->call(task, filter, deadline));
+    auto answer = TRY(cluster_.call_any(task, filter, deadline));
     TRY(verdict(answer, "quotas"));
     return std::move(answer.entries).value_or(std::vector<QuotaEntry>());
   });
@@ -86,8 +84,7 @@ Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instan
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::AlterClientQuotasRequest request;
     request.entries.push_back(change);
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
-    const auto answer = TRY(connection->call(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.entries.size() != 1) return mismatched_response("AlterClientQuotas");
     return verdict(answer.entries[0], "quotas");
   });

@@ -162,8 +162,7 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
 
 Result<std::vector<GroupListing>> GroupAdmin::list_at(Task& task, BrokerId broker,
                                                       Instant deadline) {
-  const auto connection = TRY(cluster_.connect(task, broker, deadline));
-  auto answer = TRY(connection->call(task, protocol::ListGroupsRequest(), deadline));
+  auto answer = TRY(cluster_.call(task, broker, protocol::ListGroupsRequest(), deadline));
   TRY(group_verdict(answer.error_code,
                     fmt::format("listing the groups of broker {}", broker.value)));
   std::vector<GroupListing> listed;
@@ -177,10 +176,9 @@ Result<std::vector<GroupListing>> GroupAdmin::list_at(Task& task, BrokerId broke
 Result<std::vector<Result<BrokerId>>> GroupAdmin::find_at(Task& task, BrokerId broker,
                                                           const std::vector<std::string>& groups,
                                                           Instant deadline) {
-  const auto connection = TRY(cluster_.connect(task, broker, deadline));
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = groups;
-  const auto answer = TRY(connection->call(task, request, deadline));
+  const auto answer = TRY(cluster_.call(task, broker, request, deadline));
   ByName<BrokerId> found(groups, "FindCoordinator");
   for (const auto& one : answer.coordinators) {
     const Result<> known = group_verdict(one.error_code, one.key);

@@ -67,10 +67,9 @@ Result<GroupDescription> calls::share_description(
 
 Result<std::vector<Result<GroupDescription>>> QueueAdmin::describe_at(
     Task& task, BrokerId broker, const std::vector<std::string>& groups, Instant deadline) {
-  const auto connection = TRY(cluster_.connect(task, broker, deadline));
   protocol::ShareGroupDescribeRequest request;
   request.group_ids = groups;
-  const auto response = TRY(connection->call(task, request, deadline));
+  const auto response = TRY(cluster_.call(task, broker, request, deadline));
   ByName<GroupDescription> found(groups, "ShareGroupDescribe");
   for (const auto& group : response.groups)
     found.set(group.group_id, calls::share_description(group, broker));
@@ -79,11 +78,10 @@ Result<std::vector<Result<GroupDescription>>> QueueAdmin::describe_at(
 
 Result<std::vector<Result<QueueStates>>> QueueAdmin::states_at(
     Task& task, BrokerId broker, const std::vector<std::string>& groups, Instant deadline) {
-  const auto connection = TRY(cluster_.connect(task, broker, deadline));
   protocol::DescribeShareGroupOffsetsRequest request;
   request.include_queues = true;
   for (const std::string& group : groups) request.groups.push_back({group, std::nullopt, {}});
-  const auto response = TRY(connection->call(task, request, deadline));
+  const auto response = TRY(cluster_.call(task, broker, request, deadline));
   ByName<QueueStates> found(groups, "DescribeShareGroupOffsets");
   for (const auto& group : response.groups) found.set(group.group_id, states_in(group));
   return std::move(found.results);

@@ -39,8 +39,7 @@ Result<typename Request::Response> ask_about_tokens(Task& task, Cluster& cluster
                                                     const Request& request, Instant deadline) {
   return calls::until_level_allows(
       task, cluster, deadline, [&]() -> Result<typename Request::Response> {
-        const auto connection = TRY(cluster.connect_any(task, deadline));
-        auto answer = TRY(connection->call(task, request, deadline));
+        auto answer = TRY(cluster.call_any(task, request, deadline));
         if (answer.error_code == ErrorCode::kNone) return answer;
         return std::unexpected(
             kafka_error(answer.error_code, "tokens", why_token_failed(answer.error_code)));

@@ -26,9 +26,7 @@ Result<> accepted(ErrorCode code, std::string_view about) {
 template <class Request>
 Result<typename Request::Response> ask_broker(Task& task, Cluster& cluster, BrokerId broker,
                                               const Request& request, Instant deadline) {
-  const auto connected = cluster.connect(task, broker, deadline);
-  if (!connected) return fail(calls::again(connected.error().code), connected.error());
-  auto answer = (*connected)->call(task, request, deadline);
+  auto answer = cluster.call(task, broker, request, deadline);
   if (!answer) return fail(calls::again(answer.error().code), answer.error());
   return answer;
 }

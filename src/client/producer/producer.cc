@@ -309,10 +309,9 @@ Result<> Producer::identify(Task& task, Partition& p, Instant deadline) {
         Errc::kInvalid,
         "the producer's transaction has ended, or another producer took over its transactional id");
   if (!identity_) {
-    const auto connection = TRY(cluster_.connect_any(task, deadline));
     protocol::InitProducerIdRequest request;
     request.transaction_timeout_ms = 60'000;
-    const auto answer = TRY(connection->call(task, request, deadline));
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.error_code != ErrorCode::kNone)
       return std::unexpected(kafka_error(answer.error_code, "InitProducerId"));
     identity_ = {answer.producer_id, answer.producer_epoch};

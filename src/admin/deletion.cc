@@ -41,8 +41,7 @@ Result<> delete_topic_by_id(Task& task, client::Cluster& cluster, const TopicId&
   const auto response = TRY(cluster.call_any(task, request, deadline));
   if (response.responses.size() != 1) return client::mismatched_response("DeleteTopics");
   const auto& done = response.responses[0];
-  if (done.error_code == protocol::ErrorCode::kNone) return {};
-  return std::unexpected(client::kafka_error(done.error_code, done.error_message.value_or("")));
+  return client::check_code(done.error_code, done.error_message.value_or(""));
 }
 
 std::map<int32_t, Trimmed> delete_records(Task& task, Inquiry& inquiry,

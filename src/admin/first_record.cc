@@ -86,8 +86,7 @@ Result<size_t> fetch_for_probes(Task& task, Inquiry& inquiry, BrokerId leader,
     waiting[probe->at].push_back(probe);
   }
   const auto response = TRY(inquiry.call(task, leader, request, kLastFetchWithNames));
-  if (response.error_code != protocol::ErrorCode::kNone)
-    return std::unexpected(client::kafka_error(response.error_code, "Fetch"));
+  TRY(client::check_code(response.error_code, "Fetch"));
   size_t bytes = 0;
   for (const auto& topic : response.responses)
     for (const auto& part : topic.partitions) {

@@ -68,8 +68,7 @@ Result<MovesOff> find_moves_off(Task& task, client::Cluster& cluster, BrokerId l
                                 Instant deadline) {
   const auto answer =
       TRY(cluster.call_any(task, protocol::ListPartitionReassignmentsRequest(), deadline));
-  if (answer.error_code != protocol::ErrorCode::kNone)
-    return std::unexpected(client::kafka_error(answer.error_code, "the reassignments"));
+  TRY(client::check_code(answer.error_code, "the reassignments"));
   MovesOff moves;
   for (const auto& topic : answer.topics)
     for (const auto& p : topic.partitions)

@@ -12,13 +12,9 @@
 namespace taffrail::admin {
 namespace {
 
+using client::check_code;
 using client::KafkaConnection;
 using protocol::ErrorCode;
-
-Result<> check_code(ErrorCode code, std::string_view about) {
-  if (code == ErrorCode::kNone) return {};
-  return std::unexpected(client::kafka_error(code, about));
-}
 
 // The client's cache keeps the last leader that it knew, also when that broker is down.
 void drop_offline_leaders(client::TopicView& topic) {

@@ -116,8 +116,7 @@ Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
       continue;
     }
     const auto body = TRY(read<protocol::ApiVersionsResponse>(body_of(frame, *pending)));
-    if (body.error_code != ErrorCode::kNone)
-      return std::unexpected(kafka_error(body.error_code, "ApiVersions"));
+    TRY(check_code(body.error_code, "ApiVersions"));
     for (const auto& api : body.api_keys)
       spoken_[static_cast<ApiKey>(api.api_key)] = {api.min_version, api.max_version};
     return {};

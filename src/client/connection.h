@@ -30,6 +30,8 @@ struct SaltedPassword;
 /// is never retried.
 /// `said` is the broker's message, which becomes the error's detail.
 Error kafka_error(protocol::ErrorCode code, std::string_view about, std::string_view said = {});
+/// Succeeds for kNone, and fails with kafka_error() otherwise.
+Result<> check_code(protocol::ErrorCode code, std::string_view about, std::string_view said = {});
 /// As kafka_error(), but kUnavailable for every code that Kafka calls retriable.
 std::unexpected<Error> retriable_error(protocol::ErrorCode code, std::string_view about);
 /// The code with which a broker has reported the error, or kNone if no broker has.

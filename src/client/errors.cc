@@ -79,6 +79,11 @@ Error kafka_error(ErrorCode code, std::string_view about, std::string_view said)
   return error;
 }
 
+Result<> check_code(ErrorCode code, std::string_view about, std::string_view said) {
+  if (code == ErrorCode::kNone) return {};
+  return std::unexpected(kafka_error(code, about, said));
+}
+
 std::unexpected<Error> retriable_error(ErrorCode code, std::string_view about) {
   return fail(protocol::is_retriable(code) ? Errc::kUnavailable : errc_of(code),
               kafka_error(code, about));

@@ -52,8 +52,7 @@ Result<> list_endpoints(Task& task, const ToolRun& run) {
   request.include_fenced_brokers = run.given.has("include-fenced-brokers");
   const auto connection = TRY(run.cluster.connect_any(task, run.deadline()));
   auto answer = TRY(connection->call(task, request, run.deadline()));
-  if (answer.error_code != protocol::ErrorCode::kNone)
-    return std::unexpected(client::kafka_error(answer.error_code, ""));
+  TRY(client::check_code(answer.error_code, ""));
   std::ranges::sort(answer.brokers, {}, [](const auto& each) { return each.broker_id; });
   size_t host_width = 0;
   std::optional<size_t> rack_width;

@@ -20,8 +20,7 @@ inline int32_t timeout_ms(Runtime& runtime, Instant deadline) {
 
 template <class Answer>
 Result<> verdict(const Answer& answer, std::string_view about) {
-  if (answer.error_code == protocol::ErrorCode::kNone) return {};
-  return std::unexpected(kafka_error(answer.error_code, about, answer.error_message.value_or("")));
+  return check_code(answer.error_code, about, answer.error_message.value_or(""));
 }
 
 // Sets these configs of one resource; those without a value go back to their default.

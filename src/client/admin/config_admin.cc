@@ -60,8 +60,7 @@ Result<std::vector<std::string>> ConfigAdmin::names(Task& task, ConfigResourceTy
     protocol::ListConfigResourcesRequest request;
     request.resource_types = {type};
     const auto answer = TRY(cluster_.call_any(task, request, deadline));
-    if (answer.error_code != protocol::ErrorCode::kNone)
-      return std::unexpected(kafka_error(answer.error_code, "ListConfigResources"));
+    TRY(check_code(answer.error_code, "ListConfigResources"));
     std::vector<std::string> names;
     for (const auto& resource : answer.config_resources)
       if (resource.resource_type == type) names.push_back(resource.resource_name);

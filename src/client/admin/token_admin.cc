@@ -40,9 +40,8 @@ Result<typename Request::Response> ask_about_tokens(Task& task, Cluster& cluster
   return calls::until_level_allows(
       task, cluster, deadline, [&]() -> Result<typename Request::Response> {
         auto answer = TRY(cluster.call_any(task, request, deadline));
-        if (answer.error_code == ErrorCode::kNone) return answer;
-        return std::unexpected(
-            kafka_error(answer.error_code, "tokens", why_token_failed(answer.error_code)));
+        TRY(check_code(answer.error_code, "tokens", why_token_failed(answer.error_code)));
+        return answer;
       });
 }
 

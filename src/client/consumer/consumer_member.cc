@@ -151,8 +151,7 @@ Result<> ConsumerMember::leave(Task& task, Instant deadline) {
                     answer ? std::optional(answer->error_code) : std::nullopt,
                     request.member_epoch);
   if (!answer) return std::unexpected(answer.error());
-  if (answer->error_code != ErrorCode::kNone)
-    return std::unexpected(kafka_error(answer->error_code, options_.group));
+  TRY(check_code(answer->error_code, options_.group));
   place_.generation = Request::kJoin;
   return {};
 }

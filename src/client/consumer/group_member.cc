@@ -266,8 +266,7 @@ Result<> GroupMember::leave(Task& task, Instant deadline) {
   const auto answer = TRY(link_.ask(task, request, deadline));
   place_.member.clear();
   place_.generation = -1;
-  if (answer.error_code != ErrorCode::kNone)
-    return std::unexpected(kafka_error(answer.error_code, options_.group));
+  TRY(check_code(answer.error_code, options_.group));
   return {};
 }
 

@@ -312,8 +312,7 @@ Result<> Producer::identify(Task& task, Partition& p, Instant deadline) {
     protocol::InitProducerIdRequest request;
     request.transaction_timeout_ms = 60'000;
     const auto answer = TRY(cluster_.call_any(task, request, deadline));
-    if (answer.error_code != ErrorCode::kNone)
-      return std::unexpected(kafka_error(answer.error_code, "InitProducerId"));
+    TRY(check_code(answer.error_code, "InitProducerId"));
     identity_ = {answer.producer_id, answer.producer_epoch};
   }
   p.identity = identity_;

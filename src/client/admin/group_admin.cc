@@ -6,7 +6,7 @@
 #include <set>
 
 #include "client/admin/admin.h"
-#include "client/consumer/group_calls.h"
+#include "client/admin/group_calls.h"
 #include "protocol/messages/commit_age.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"

@@ -1,7 +1,7 @@
 #include "client/admin/queue_admin.h"
 
 #include "client/admin/admin_calls.h"
-#include "client/consumer/group_calls.h"
+#include "client/admin/group_calls.h"
 #include "protocol/messages/alter_share_group_offsets.h"
 #include "protocol/messages/delete_share_group_offsets.h"
 

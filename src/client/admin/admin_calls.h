@@ -1,4 +1,4 @@
-// How the calls of admin.cc and cluster_admin.cc are made. Only those include this.
+// How the admin calls build their requests, and when they repeat them.
 #pragma once
 
 #include <fmt/core.h>
@@ -41,17 +41,20 @@ inline protocol::IncrementalAlterConfigsRequest alteration(
   return request;
 }
 
-// Repeats `attempt` while the broker returns a retriable error.
+inline bool is_unsettled(Errc code) {
+  return code == Errc::kUnavailable || code == Errc::kNotLeader;
+}
+
+// Repeats `attempt` while it fails with a retriable error.
 template <class Attempt>
-auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attempt)
-    -> decltype(attempt()) {
+auto until_settled(Task& task, Cluster& cluster, Instant deadline, Attempt attempt,
+                   bool (*is_retriable)(Errc) = is_unsettled) -> decltype(attempt()) {
   Backoff pause = cluster.backoff();
   for (;;) {
     auto result = attempt();
     if (result) return result;
-    const Errc why = result.error().code;
     const Instant next = cluster.runtime().now() + pause.next();
-    if ((why != Errc::kUnavailable && why != Errc::kNotLeader) || next >= deadline) return result;
+    if (!is_retriable(result.error().code) || next >= deadline) return result;
     TRY(cluster.runtime().sleep_until(task, next));
   }
 }

@@ -148,13 +148,7 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
     }
     return listed;
   };
-  Result<std::vector<GroupListing>> asked = ask_all();
-  for (Backoff pause = cluster_.backoff(); !asked; asked = ask_all()) {
-    const Instant next = cluster_.runtime().now() + pause.next();
-    if (!may_pass(asked.error().code) || next >= deadline) return asked;
-    TRY(cluster_.runtime().sleep_until(task, next));
-  }
-  std::vector<GroupListing> all = *std::move(asked);
+  auto all = TRY(calls::until_settled(task, cluster_, deadline, ask_all, may_pass));
   std::sort(all.begin(), all.end(),
             [](const GroupListing& a, const GroupListing& b) { return a.group < b.group; });
   return all;

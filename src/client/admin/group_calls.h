@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/admin_calls.h"
 #include "client/admin/group_admin.h"
 #include "client/coordinator_link.h"
 #include "protocol/messages/share_group_describe.h"
@@ -69,14 +70,7 @@ auto at_coordinator(Task& task, Cluster& cluster, const std::string& group, Inst
     const auto connection = TRY(cluster.connect(task, found.node, deadline));
     return attempt(*connection, found.node);
   };
-  for (Backoff pause = cluster.backoff();;) {
-    Outcome result = once();
-    if (result) return result;
-    const Instant next = cluster.runtime().now() + pause.next();
-    if (!may_pass(result.error().code) || next >= deadline) return result;
-    if (const Result<> slept = cluster.runtime().sleep_until(task, next); !slept)
-      return Outcome(std::unexpected(slept.error()));
-  }
+  return until_settled(task, cluster, deadline, once, may_pass);
 }
 
 Result<GroupDescription> share_description(

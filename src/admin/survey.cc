@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_log_dirs.h"
@@ -55,7 +56,7 @@ Result<std::vector<SurveyedConfig>> ask_for_configs(
 std::string some_partitions(const SurveyedPartition& first, size_t count) {
   const std::string name = fmt::format("{}-{}", first.topic->name, first.view->index);
   if (count == 1) return name;
-  return fmt::format("{} and {} more partition{}", name, count - 1, count == 2 ? "" : "s");
+  return fmt::format("{} and {}", name, count_of(count - 1, "more partition"));
 }
 
 void report_missing(Inquiry& inquiry, const std::map<BrokerId, Error>& errors,

@@ -28,7 +28,7 @@ std::string partitions_text(const std::vector<client::TopicPartition>& partition
   std::string out;
   const std::string* topic = nullptr;
   for (const auto& at : partitions) {
-    if (topic == nullptr || *topic != at.topic) append_item(out, fmt::to_string(at.topic));
+    if (topic == nullptr || *topic != at.topic) append_item(out, at.topic);
     topic = &at.topic;
     out += fmt::format(" {}", at.partition);
   }

@@ -36,8 +36,7 @@ TopicView view_of(const protocol::MetadataResponse::Topic& t) {
     part.in_sync = p.isr_nodes;
     part.offline = p.offline_replicas;
   }
-  std::sort(view.partitions.begin(), view.partitions.end(),
-            [](const PartitionView& a, const PartitionView& b) { return a.index < b.index; });
+  std::ranges::sort(view.partitions, {}, &PartitionView::index);
   return view;
 }
 
@@ -275,8 +274,7 @@ Result<std::vector<TopicView>> Cluster::list_topics(Task& task, Instant deadline
   keep(answer);
   std::vector<TopicView> all;
   for (const auto& t : answer.topics) all.push_back(keep_topic(view_of(t)));
-  std::sort(all.begin(), all.end(),
-            [](const TopicView& a, const TopicView& b) { return a.name < b.name; });
+  std::ranges::sort(all, {}, &TopicView::name);
   return all;
 }
 

@@ -60,8 +60,7 @@ Result<ExitCode> cluster_health(Task& task, Session& session) {
         admin::check_bootstrap(task, cluster, health.findings);
         const size_t wrong = TRY(print_findings(task, session, health.findings));
         if (wrong > 0) {
-          TRY(session.out.note(
-              task, wrong == 1 ? "1 problem found" : fmt::format("{} problems found", wrong)));
+          TRY(session.out.note(task, count_of(wrong, "problem") + " found"));
           return ExitCode::kUnhealthy;
         }
         TRY(session.out.say(task, fmt::format("healthy: {}, {}", count_of(health.brokers, "broker"),

@@ -258,11 +258,8 @@ Result<> act_on_topics(Task& task, const ToolRun& run) {
   const KafkaArguments& given = run.given;
   if (given.has("create")) return create_for_kafka(task, run);
   const auto topics = TRY(topics_for(task, run));
-  if (given.has("list")) {
-    std::vector<std::string> names;
-    for (const client::TopicView& topic : topics) names.push_back(topic.name);
-    return run.print(task, joined(names, "\n") + "\n");
-  }
+  if (given.has("list"))
+    return run.print(task, joined(topics, "\n", &client::TopicView::name) + "\n");
   if (given.has("describe")) {
     const PartitionMoves moves = TRY(moves_under_way(task, run));
     for (const client::TopicView& topic : topics) TRY(describe_for_kafka(task, run, topic, moves));

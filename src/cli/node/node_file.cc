@@ -225,9 +225,7 @@ std::string in_file(const SettingValue& value) {
   if (const auto* text = std::get_if<std::string>(&value)) return in_quotes(*text);
   const auto* texts = std::get_if<std::vector<std::string>>(&value);
   if (texts == nullptr) return text_of(value);
-  std::string list;
-  for (const std::string& text : *texts) append_item(list, in_quotes(text));
-  return "[" + list + "]";
+  return "[" + joined(*texts, ", ", in_quotes) + "]";
 }
 
 Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,

@@ -151,8 +151,7 @@ Result<std::vector<ConfigEntry>> Admin::describe_topic(Task& task, const std::st
     std::vector<ConfigEntry> entries;
     for (const auto& c : answer.results[0].configs)
       entries.push_back({c.name, c.value, c.config_source, c.read_only, c.is_sensitive});
-    std::sort(entries.begin(), entries.end(),
-              [](const ConfigEntry& a, const ConfigEntry& b) { return a.name < b.name; });
+    std::ranges::sort(entries, {}, &ConfigEntry::name);
     return entries;
   });
 }
@@ -164,8 +163,7 @@ Result<ClusterView> Admin::describe_cluster(Task& task, Instant deadline) {
     ClusterView view{answer.cluster_id, answer.controller_id, {}};
     for (const auto& b : answer.brokers)
       view.brokers.push_back({b.broker_id, {b.host, static_cast<uint16_t>(b.port)}, b.rack});
-    std::sort(view.brokers.begin(), view.brokers.end(),
-              [](const BrokerView& a, const BrokerView& b) { return a.id < b.id; });
+    std::ranges::sort(view.brokers, {}, &BrokerView::id);
     return view;
   });
 }

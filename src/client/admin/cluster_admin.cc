@@ -117,8 +117,7 @@ Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional
     std::vector<ConfigEntry> entries;
     for (const auto& c : answer.results[0].configs)
       entries.push_back({c.name, c.value, c.config_source, c.read_only, c.is_sensitive});
-    std::sort(entries.begin(), entries.end(),
-              [](const ConfigEntry& a, const ConfigEntry& b) { return a.name < b.name; });
+    std::ranges::sort(entries, {}, &ConfigEntry::name);
     return entries;
   });
 }

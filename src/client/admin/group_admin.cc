@@ -149,8 +149,7 @@ Result<std::vector<GroupListing>> GroupAdmin::list(Task& task, Instant deadline)
     return listed;
   };
   auto all = TRY(calls::until_settled(task, cluster_, deadline, ask_all, may_pass));
-  std::sort(all.begin(), all.end(),
-            [](const GroupListing& a, const GroupListing& b) { return a.group < b.group; });
+  std::ranges::sort(all, {}, &GroupListing::group);
   return all;
 }
 

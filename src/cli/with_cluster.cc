@@ -55,8 +55,7 @@ Result<ExitCode> with_cluster(
   const GlobalOptions& global = session.global;
   client::Cluster cluster(session.runtime,
                           TRY(cluster_options_of_file(task, session, global.command_config)));
-  const Instant deadline = session.runtime.now() + Duration::from_ms(global.timeout_s * 1000);
-  const Result<ExitCode> code = body(cluster, deadline);
+  const Result<ExitCode> code = body(cluster, session.deadline());
   if (session.out.suggestion().empty()) suggest_next_step(session.out, cluster, code);
   if (!code && code.error().code == Errc::kRefused && global.command_config.empty() &&
       cluster.brokers().empty())

@@ -9,7 +9,7 @@ namespace taffrail::cli {
 Result<> await_every_broker(Task& task, Session& session,
                             const std::vector<admin::RegisteredBroker>& brokers,
                             const admin::AwaitedChange& change) {
-  const Instant deadline = session.runtime.now() + 1_s * session.global.timeout_s;
+  const Instant deadline = session.deadline();
   size_t failures = 0;
   for (const admin::UnconfirmedBroker& broker :
        TRY(admin::await_every_broker(task, session.runtime, brokers, change, deadline))) {

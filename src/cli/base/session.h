@@ -31,6 +31,10 @@ struct Session {
   const GlobalOptions& global;
   /// If set, it replaces the note that no broker is reachable and that the client keeps trying.
   std::function<void(Task&, const Error&)> on_unreachable = nullptr;
+
+  Duration timeout() const { return Duration::from_ms(global.timeout_s * 1000); }
+  /// The deadline of a step that begins now.
+  Instant deadline() const { return runtime.now() + timeout(); }
 };
 
 using CommandBody = std::function<Result<ExitCode>(Task&, Session&)>;

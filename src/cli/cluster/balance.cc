@@ -150,7 +150,7 @@ Result<BalancingStatus> await_balance(Task& task, Session& session, client::Bala
   std::string state;
   for (Instant next_report;;) {
     const Instant now = session.runtime.now();
-    BalancingStatus status = TRY(admin.describe(task, now + 1_s * session.global.timeout_s));
+    BalancingStatus status = TRY(admin.describe(task, now + session.timeout()));
     if (status.state != "balancing" && status.state != "paused" && status.running_moves == 0)
       return status;
     const std::string summary = balance_summary(status);

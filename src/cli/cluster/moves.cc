@@ -63,7 +63,7 @@ Result<> elect_and_report_loss(Task& task, Session& session, client::Admin& elec
 }
 
 Result<> print_unclean_report(Task& task, Session& session, admin::UncleanReport& report) {
-  const Instant deadline = session.runtime.now() + 1_s * session.global.timeout_s;
+  const Instant deadline = session.deadline();
   for (const std::string& line : report.finish(task, deadline)) TRY(session.out.note(task, line));
   return {};
 }
@@ -79,7 +79,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
   for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
       continue;
-    const Instant until = session.runtime.now() + 1_s * session.global.timeout_s;
+    const Instant until = session.deadline();
     const Result<> done = unclean ? elect_and_report_loss(task, session, elections, p.at, until)
                                   : elections.elect_preferred(task, p.at, until);
     if (task.cancelled()) return fail(Errc::kCancelled);
@@ -132,7 +132,7 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
         if (!options.back && !options.yes) {
           TRY(confirm_fewer_replicas(task, session, cluster, options, deadline));
           // The time that a person took to answer does not count.
-          deadline = session.runtime.now() + 1_s * session.global.timeout_s;
+          deadline = session.deadline();
         }
         TRY(client::Admin(cluster).move_partition(task, at, to, deadline));
         if (options.back) {

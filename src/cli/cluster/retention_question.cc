@@ -26,7 +26,7 @@ Result<Instant> confirm_retention(Task& task, Session& session, const Result<std
   } else if (!loss.empty()) {
     TRY(host.write(task, Stream::kError, fmt::format("warning: {}\n", loss)));
   }
-  return session.runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
+  return session.deadline();
 }
 
 }  // namespace taffrail::cli

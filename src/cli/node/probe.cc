@@ -32,7 +32,7 @@ Result<ExitCode> probe(Task& task, Session& session, const ProbeOptions& options
   const Endpoint at =
       TRY(address.empty() ? find_own_site(task, session.host) : Endpoint::parse(address));
   Runtime& runtime = session.runtime;
-  const Instant deadline = runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
+  const Instant deadline = runtime.now() + session.timeout();
   const char* path = options.caught_up ? "/health/caught-up" : "/health/ready";
   const http::Response response = TRY(http::get(task, runtime, at, path, deadline));
   TRY(session.out.raw(task, response.body));

@@ -111,7 +111,7 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
                                    const std::string& name) {
   const std::string enable(kDeadLetterEnableConfig);
   client::Admin admin(cluster);
-  const auto existing = admin.describe_topic(task, name, step_deadline(session));
+  const auto existing = admin.describe_topic(task, name, session.deadline());
   if (existing) {
     for (const client::ConfigEntry& config : *existing)
       if (deletes_dead_letters(config))
@@ -121,7 +121,7 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
                                         name, config.name, *config.value))));
     for (const client::ConfigEntry& config : *existing)
       if (config.name == enable && config.value == "true") return {};
-    TRY(admin.alter_topic(task, name, {{enable, "true"}}, step_deadline(session)));
+    TRY(admin.alter_topic(task, name, {{enable, "true"}}, session.deadline()));
     return session.out.note(
         task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
   }
@@ -131,9 +131,9 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
                              {.name = name,
                               .partitions = 1,
                               .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}},
-                             step_deadline(session)));
+                             session.deadline()));
   TRY(note_two_replicas(task, session, name, made));
-  return admin::await_topic(task, cluster, name, step_deadline(session));
+  return admin::await_topic(task, cluster, name, session.deadline());
 }
 
 // The brokers have refused some value, so this looks for one beyond the default of its bound.
@@ -169,7 +169,7 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
                 "the name of the dead-letter topic is too long, because a redrive adds "
                 "\".redriven\" to it; name a shorter one with --dead-letters");
   const Result<> altered = client::ConfigAdmin(cluster).alter(
-      task, {protocol::ConfigResourceType::kGroup, name}, changes, step_deadline(session));
+      task, {protocol::ConfigResourceType::kGroup, name}, changes, session.deadline());
   if (!altered && altered.error().cause == Cause::kBadDeadLetterTopic)
     session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
   if (!altered && altered.error().cause == Cause::kConfigOutOfBounds)
@@ -182,9 +182,9 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
 Result<bool> check_queue_topics(Task& task, Session& session, client::Cluster& cluster,
                                 const QueueCreate& options) {
   for (const std::string& topic : options.topics)
-    TRY(cluster.topic(task, topic, step_deadline(session)));
+    TRY(cluster.topic(task, topic, session.deadline()));
   if (!options.topics.empty()) return false;
-  const auto own = cluster.topic(task, options.name, step_deadline(session));
+  const auto own = cluster.topic(task, options.name, session.deadline());
   if (!own && own.error().code == Errc::kNotFound) return true;
   if (!own && own.error().code == Errc::kInvalid)
     session.out.suggest("this name cannot be that of a topic; name the topic with --topic");
@@ -198,7 +198,7 @@ Result<bool> check_queue_topics(Task& task, Session& session, client::Cluster& c
 // Configs outlive their group and a failed `create`. An old filter would finish records unnoticed.
 Result<> note_inherited_configs(Task& task, Session& session, client::Cluster& cluster,
                                 const std::string& name, const ConfigChanges& changes) {
-  const auto queue = admin::read_queue(task, cluster, name, step_deadline(session));
+  const auto queue = admin::read_queue(task, cluster, name, session.deadline());
   if (!queue || !queue->configs) return {};
   for (const auto& [key, config] : *queue->configs)
     if (config.is_set && !changes.contains(key))
@@ -217,7 +217,7 @@ Texts texts_of_changes(const ConfigChanges& changes) {
 
 Result<> check_name_is_free(Task& task, Session& session, client::Cluster& cluster,
                             const std::string& name) {
-  const auto existing = admin::describe_queue(task, cluster, name, step_deadline(session));
+  const auto existing = admin::describe_queue(task, cluster, name, session.deadline());
   if (existing) {
     session.out.suggest(
         "`taffrail queue alter` changes its configs, and `taffrail queue seek` its position");
@@ -247,9 +247,9 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
                                                  .configs = {{"cleanup.policy", "delete"},
                                                              {"taffrail.share.headers", "true"},
                                                              {"taffrail.share.retain", "true"}}},
-                                                step_deadline(session)));
+                                                session.deadline()));
     TRY(note_two_replicas(task, session, name, made));
-    TRY(admin::await_topic(task, cluster, name, step_deadline(session)));
+    TRY(admin::await_topic(task, cluster, name, session.deadline()));
   }
   if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
     TRY(session.out.note(task, "note: the topic is new, so the queue begins at its first record"));
@@ -257,8 +257,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   for (const std::string& topic : topics) request.topics[topic];
   std::map<client::TopicPartition, Offset> offsets;
   int64_t skipped = 0;
-  for (const auto& change :
-       TRY(admin::plan_reset(task, cluster, request, step_deadline(session)))) {
+  for (const auto& change : TRY(admin::plan_reset(task, cluster, request, session.deadline()))) {
     offsets[change.at] = change.to;
     skipped += change.to - change.log.begin;
     if (change.asked)
@@ -271,7 +270,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   if (const Result<> is_free = check_name_is_free(task, session, cluster, name); !is_free)
     return fail(is_free.error(), "the configs were set, but not the position");
   const Result<> opened =
-      client::QueueAdmin(cluster).set_offsets(task, name, offsets, step_deadline(session));
+      client::QueueAdmin(cluster).set_offsets(task, name, offsets, session.deadline());
   // The coordinator goes on opening the queue after it has responded.
   if (!opened && admin::is_temporary(opened.error()))
     session.out.suggest(queue_command("show", name) + " shows whether the queue has opened since");

@@ -33,7 +33,7 @@ Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::Queue
                                             Needs& needs) {
   if (!queue.configs) return std::unexpected(queue.configs.error());
   const admin::DeadLetters letters{queue.listing.group, queue.dead_letter_topic(),
-                                   Duration::from_ms(session.global.timeout_s * 1000)};
+                                   session.timeout()};
   if (letters.topic.empty()) {
     session.out.suggest(
         queue_command("alter", letters.group, "--dead-letters dlq." + letters.group) +
@@ -125,7 +125,7 @@ Result<ExitCode> queue_dead(Task& task, Session& session, const QueueDead& optio
 
 Result<> note_ignored_group_header(Task& task, Session& session, client::Cluster& cluster,
                                    const std::string& topic) {
-  const auto configs = client::Admin(cluster).describe_topic(task, topic, step_deadline(session));
+  const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline());
   if (!configs) return {};
   for (const client::ConfigEntry& config : *configs)
     if (config.name == "taffrail.share.headers" && lower_case(config.value.value_or("")) == "true")
@@ -139,7 +139,7 @@ Result<> note_ignored_group_header(Task& task, Session& session, client::Cluster
 Result<> check_not_compacted(Task& task, Session& session, client::Cluster& cluster,
                              const std::string& topic) {
   for (const client::ConfigEntry& config :
-       TRY(client::Admin(cluster).describe_topic(task, topic, step_deadline(session)))) {
+       TRY(client::Admin(cluster).describe_topic(task, topic, session.deadline()))) {
     if (config.name != "cleanup.policy" || !config.value.value_or("").contains("compact")) continue;
     session.out.suggest("--allow-compacted sends the letters back nevertheless");
     return fail(Errc::kInvalid, fmt::format("topic {} is compacted, so a copy would replace the "

@@ -162,7 +162,7 @@ Result<ExitCode> queue_ls(Task& task, Session& session, const bool& only_names) 
           for (const client::GroupListing& group : groups) names.rows.push_back({group.group});
           return list_names(task, session, names);
         }
-        admin::Inquiry inquiry(cluster, step_deadline(session), admin::kQueueRequestTime);
+        admin::Inquiry inquiry(cluster, session.deadline(), admin::kQueueRequestTime);
         const Table table = queues_table(admin::read_queues(task, inquiry, std::move(groups)));
         if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
         if (table.rows.empty())
@@ -258,7 +258,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   }
   Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
   std::map<client::TopicPartition, Offset> offsets;
-  auto plan = admin::plan_reset(task, cluster, request, step_deadline(session));
+  auto plan = admin::plan_reset(task, cluster, request, session.deadline());
   if (!plan && plan.error().cause == Cause::kUnknownPartition)
     session.out.suggest(queue_command("show", options.name) + " lists the partitions");
   for (const auto& change : TRY(std::move(plan))) {
@@ -282,8 +282,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
       TRY(check_no_stuck_letters(options.name, partition));
   }
   if (!options.dry_run) {
-    TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets,
-                                                step_deadline(session)));
+    TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets, session.deadline()));
     // The coordinator itself opens the new partitions of the queue's earlier topics.
     std::vector<std::string> added = options.topics;
     for (const std::string& topic : queue.topics()) std::erase(added, topic);
@@ -320,13 +319,13 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
         return fail(Errc::kInvalid, fmt::format("queue {} does not read topic {}{}", options.name,
                                                 topic, did_you_mean(topic, queue.topics())));
     TRY(client::QueueAdmin(cluster).forget_topics(task, options.name, options.topics,
-                                                  step_deadline(session)));
+                                                  session.deadline()));
     for (const std::string& topic : options.topics)
       TRY(session.out.fields(task, {{"queue", options.name}, {"removed", topic}}));
     return ExitCode::kOk;
   }
   const Result<> removed =
-      client::GroupAdmin(cluster).remove(task, options.name, step_deadline(session));
+      client::GroupAdmin(cluster).remove(task, options.name, session.deadline());
   // A request that is repeated after a lost response finds no group.
   if (!removed && removed.error().code != Errc::kNotFound) return std::unexpected(removed.error());
   TRY(session.out.fields(task, {{"removed", options.name}}));
@@ -338,8 +337,7 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
       if (config.is_set) changes[name] = std::nullopt;
   if (!changes.empty())
     cleared = client::ConfigAdmin(cluster).alter(
-        task, {protocol::ConfigResourceType::kGroup, options.name}, changes,
-        step_deadline(session));
+        task, {protocol::ConfigResourceType::kGroup, options.name}, changes, session.deadline());
   if (!cleared)
     TRY(session.out.note(task, "warning: the group's configs were not removed: " +
                                    printable(cleared.error().text())));
@@ -347,7 +345,7 @@ Result<ExitCode> remove_queue(Task& task, Session& session, client::Cluster& clu
   if (const admin::DeadLetters letters{options.name, queue.dead_letter_topic(), {}};
       !letters.topic.empty() && !queue.lacks_dead_letter_topic) {
     kept.push_back(letters.topic);
-    if (cluster.topic(task, letters.progress_topic(), step_deadline(session)))
+    if (cluster.topic(task, letters.progress_topic(), session.deadline()))
       kept.push_back(letters.progress_topic());
   }
   if (!kept.empty())
@@ -390,10 +388,6 @@ void add_queue_name(Subcommand command, std::string& name) {
       .completes(kGroupNames);
 }
 
-Instant step_deadline(const Session& session) {
-  return session.runtime.now() + Duration::from_ms(session.global.timeout_s * 1000);
-}
-
 std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
   return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, admin::shell_word(name),
                                rest.empty() ? "" : " ", rest));
@@ -406,15 +400,15 @@ Result<std::map<client::TopicPartition, Offset>> open_missed_partitions(
   std::map<client::TopicPartition, Offset> missed;
   const auto open = [&]() -> Result<> {
     for (const std::string& topic : topics) {
-      const int64_t reported = admin::most_partitions(task, cluster, topic, step_deadline(session));
+      const int64_t reported = admin::most_partitions(task, cluster, topic, session.deadline());
       // This waits longer, and fails if no broker responds.
-      TRY(cluster.refresh(task, {topic}, step_deadline(session)));
-      const int64_t refreshed = TRY(cluster.partition_count(task, topic, step_deadline(session)));
+      TRY(cluster.refresh(task, {topic}, session.deadline()));
+      const int64_t refreshed = TRY(cluster.partition_count(task, topic, session.deadline()));
       for (int32_t index = 0; index < std::max(reported, refreshed); ++index)
         if (!opened.contains({topic, index})) missed[{topic, index}] = Offset(0);
     }
     if (missed.empty()) return {};
-    return client::QueueAdmin(cluster).set_offsets(task, name, missed, step_deadline(session));
+    return client::QueueAdmin(cluster).set_offsets(task, name, missed, session.deadline());
   };
   const Result<> done = open();
   if (done) return missed;
@@ -427,7 +421,7 @@ Result<std::map<client::TopicPartition, Offset>> open_missed_partitions(
 Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,
                             const std::vector<std::string>& topics) {
   for (const std::string& topic : topics) {
-    const auto configs = client::Admin(cluster).describe_topic(task, topic, step_deadline(session));
+    const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline());
     if (!configs) continue;
     // Brokers list the configs taffrail.* only where they are set.
     std::map<std::string, std::string> values;
@@ -469,7 +463,7 @@ void suggest_for_queue(Session& session, const Error& error) {
 
 Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Cluster& cluster,
                                       const std::string& name) {
-  auto queue = admin::read_queue(task, cluster, name, step_deadline(session));
+  auto queue = admin::read_queue(task, cluster, name, session.deadline());
   if (!queue) suggest_for_queue(session, queue.error());
   return queue;
 }

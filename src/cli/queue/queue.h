@@ -18,8 +18,6 @@ void add_queue_take(Subcommand queue);
 void add_queue_dead(Subcommand queue);
 
 void add_queue_name(Subcommand command, std::string& name);
-/// The deadline for a step that begins now.
-Instant step_deadline(const Session& session);
 /// Suggests the next step for an error of admin::describe_queue().
 void suggest_for_queue(Session& session, const Error& error);
 /// admin::read_queue() with such a suggestion.

@@ -47,7 +47,7 @@ class Taker {
     // A released record would come back at once and use up its attempts, so all records are held
     // until the end, which must come before their locks do.
     const int64_t idle_s = options_.idle_s == 0 && options_.releases ? 1 : options_.idle_s;
-    const Instant joined_by = step_deadline(session_);
+    const Instant joined_by = session_.deadline();
     std::optional<Instant> active_at;
     for (uint64_t left = options_.count == 0 ? UINT64_MAX : options_.count;
          left > 0 && !session_.stop.is_set();) {
@@ -124,7 +124,7 @@ class Taker {
   }
 
   Result<> confirm(Task& task) {
-    for (const auto& [at, result] : TRY(consumer_.commit(task, step_deadline(session_))))
+    for (const auto& [at, result] : TRY(consumer_.commit(task, session_.deadline())))
       if (!result) TRY(warn(task, at, result.error()));
     return {};
   }

@@ -198,8 +198,7 @@ class Silence {
 /// counts, because a slow reader of the output may hold the command up for any time.
 class ReadStall {
  public:
-  explicit ReadStall(const Session& session)
-      : limit_(Duration::from_ms(session.global.timeout_s * 1000)) {}
+  explicit ReadStall(const Session& session) : limit_(session.timeout()) {}
 
   /// `reader` is a consumer or a member, whose last poll took `waited`.
   Result<> check(const auto& reader, const Ends& ends, Duration waited) {
@@ -416,7 +415,7 @@ std::string waits_for(const client::GroupMember& member, const std::string& grou
 void suggest_if_queue(Task& task, Session& session, client::Cluster& cluster,
                       const std::string& group, const Error& error) {
   if (client::kafka_code(error) == protocol::ErrorCode::kInconsistentGroupProtocol &&
-      admin::describe_queue(task, cluster, group, step_deadline(session)))
+      admin::describe_queue(task, cluster, group, session.deadline()))
     session.out.suggest("this group is a queue; read it with " + queue_command("take", group) +
                         ", or name another group");
 }

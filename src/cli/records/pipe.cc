@@ -67,7 +67,7 @@ Result<> finish_pipe_flags(PipeFlags& flags) {
 Result<pipe::Options> options_of_pipe(Session& session, client::Cluster& cluster,
                                       const PipeFlags& flags) {
   pipe::Options options = flags.options;
-  options.request_timeout = Duration::from_ms(session.global.timeout_s * 1000);
+  options.request_timeout = session.timeout();
   options.report = [&session](Task& task, const std::string& text) {
     (void)session.out.note(task, printable("note: " + text));
   };

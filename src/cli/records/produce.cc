@@ -339,7 +339,7 @@ void await_markers(Task& task, client::Cluster& cluster, const std::string& id, 
 Result<ExitCode> send_transaction(Task& task, Session& session, const Produce& options,
                                   client::Cluster& cluster, client::TransactionalProducer& producer,
                                   const RecordSource& source) {
-  const Duration timeout = Duration::from_ms(session.global.timeout_s * 1000);
+  const Duration timeout = session.timeout();
   if (const Result<> ready = producer.init(task, session.runtime.now() + timeout); !ready)
     return fail(ready.error(),
                 ready.error().code == Errc::kTimedOut
@@ -405,7 +405,7 @@ Result<ExitCode> produce(Task& task, Session& session, const Produce& options) {
   client::ProducerOptions producer_opts = TRY(producer_options(options));
   if (options.value || options.is_lone_tombstone()) {
     producer_opts.linger = {};
-    producer_opts.delivery_timeout = Duration::from_ms(session.global.timeout_s * 1000);
+    producer_opts.delivery_timeout = session.timeout();
   }
   Needs needs = needs_on_topics(security::Operation::kWrite, {options.topic});
   if (!options.txn.empty()) needs = needs + needs_on_txn(security::Operation::kWrite, options.txn);

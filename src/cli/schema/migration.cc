@@ -325,7 +325,7 @@ Result<> report_import(Task& task, Session& session, const RegistryContents& sou
 Result<ExitCode> schema_import(Task& task, Session& session, const SchemaImport& options) {
   RegistryClient from(
       session, TRY(locate_import_source(task, session, options.source, options.source_config)),
-      Duration::from_ms(session.global.timeout_s * 1000), /*retries=*/true);
+      session.timeout(), /*retries=*/true);
   RegistryClient to = TRY(RegistryClient::open(task, session, options.registry));
   RegistryContents before = TRY(read_registry(task, to, [](const auto&) { return true; }));
   if (before.settings.at(std::nullopt).mode == "IMPORT")

@@ -112,7 +112,7 @@ RegistryClient::RegistryClient(Session& session, RegistryLocation location, Dura
 
 Result<RegistryClient> RegistryClient::open(Task& task, Session& session, const std::string& urls,
                                             client::Cluster* cluster) {
-  const Duration timeout = Duration::from_ms(session.global.timeout_s * 1000);
+  const Duration timeout = session.timeout();
   return RegistryClient(
       session, TRY(locate_registry(task, session, urls, cluster, session.runtime.now() + timeout)),
       timeout, /*retries=*/true);

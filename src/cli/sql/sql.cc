@@ -74,7 +74,7 @@ class SqlShell {
         limits_(options.limits),
         format_(options.exact ? ResultFormat::kExactCsv : result_format(options.output)),
         follows_(options.follows) {
-    limits_.broker_time_max = Duration::from_ms(session.global.timeout_s * 1000);
+    limits_.broker_time_max = session.timeout();
     limits_.shares_loop = false;
   }
 

@@ -64,4 +64,10 @@ Result<ExitCode> with_cluster(
   return code;
 }
 
+std::vector<int64_t> ids_of(const std::vector<BrokerId>& brokers) {
+  std::vector<int64_t> ids;
+  for (const BrokerId b : brokers) ids.push_back(b.value);
+  return ids;
+}
+
 }  // namespace taffrail::cli

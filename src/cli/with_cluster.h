@@ -22,5 +22,7 @@ void suggest_next_step(Out& out, const client::Cluster& cluster, const Result<Ex
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text);
 /// Prints the first column of `table`, one name on each line.
 Result<ExitCode> list_names(Task& task, Session& session, const Table& table);
+/// The brokers as a cell of a table.
+std::vector<int64_t> ids_of(const std::vector<BrokerId>& brokers);
 
 }  // namespace taffrail::cli

@@ -158,11 +158,9 @@ Result<ExitCode> user_ls(Task& task, Session& session, const bool& only_names) {
           table.rows.push_back({name, fmt::format("{}", fmt::join(mechanisms, ","))});
         }
         if (only_names) return list_names(task, session, table);
-        if (table.rows.empty())
-          TRY(session.out.note(task,
-                               "no stored users yet; `taffrail user add NAME` adds a user. The "
-                               "users of security.users_file are not listed"));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table,
+                             "no stored users yet; `taffrail user add NAME` adds a user. The "
+                             "users of security.users_file are not listed"));
         return ExitCode::kOk;
       });
 }

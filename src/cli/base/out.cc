@@ -121,6 +121,11 @@ std::string render(const Fields& fields, Format format) {
   return out;
 }
 
+Result<> Out::rows(Task& task, const Table& list, std::string_view if_empty) {
+  if (list.rows.empty() && !if_empty.empty()) TRY(note(task, if_empty));
+  return list.rows.empty() && !json() ? Result<>() : table(task, list);
+}
+
 Result<> Out::raw(Task& task, std::string_view text) {
   if (collected_ != nullptr) {
     *collected_ += text;

@@ -25,6 +25,12 @@ using Value = std::variant<std::monostate, bool, int64_t, std::string, std::vect
 /// In the order in which they are shown.
 using Fields = std::vector<std::pair<std::string, Value>>;
 
+template <class T>
+Value value_or_null(const std::optional<T>& value) {
+  return value ? Value(*value) : Value();
+}
+inline Value text_or_null(const std::string& text) { return text.empty() ? Value() : Value(text); }
+
 struct Table {
   std::vector<std::string> columns;  ///< In JSON the keys, in lower case with '_'.
   std::vector<std::vector<Value>> rows;
@@ -48,6 +54,8 @@ class Out {
   // Errors of all: as Host::write. kClosed: nobody reads any more.
   Result<> table(Task& task, const Table& table) { return raw(task, render(table, format_)); }
   Result<> fields(Task& task, const Fields& fields) { return raw(task, render(fields, format_)); }
+  /// As table(), but prints no heading without rows. It then notes `if_empty`, if that is given.
+  Result<> rows(Task& task, const Table& list, std::string_view if_empty = {});
   /// Writes `text` unchanged to standard output.
   Result<> raw(Task& task, std::string_view text);
   /// Returns an Out that appends to `into`, which must outlive it. With JSON it omits notes.

@@ -54,16 +54,12 @@ Table balance_moves(const BalancingStatus& status, Format format) {
   const auto size = [&](int64_t bytes) {
     return bytes < 0 ? Value() : is_json ? Value(bytes) : Value(size_text(bytes));
   };
-  const auto ids = [](const std::vector<BrokerId>& brokers) {
-    std::vector<int64_t> numbers;
-    for (const BrokerId id : brokers) numbers.push_back(id.value);
-    return numbers;
-  };
   Table table{{"TOPIC", "PARTITION", "FROM", "TO", "GOAL", "STATE", "BYTES", "COPIED"}, {}};
   for (const BalancingStatus::Move& move : status.moves) {
     if (!is_json && table.rows.size() == kMovesPrinted) break;
-    table.rows.push_back({move.topic, int64_t{move.partition_index}, ids(move.from), ids(move.to),
-                          move.goal, std::string(move.is_running ? "running" : "waiting"),
+    table.rows.push_back({move.topic, int64_t{move.partition_index}, ids_of(move.from),
+                          ids_of(move.to), move.goal,
+                          std::string(move.is_running ? "running" : "waiting"),
                           size(move.total_bytes), size(move.copied_bytes)});
   }
   return table;

@@ -9,11 +9,6 @@
 namespace taffrail::cli {
 namespace {
 
-template <class T>
-Value value_or_null(const std::optional<T>& value) {
-  return value ? Value(*value) : Value();
-}
-
 std::vector<Value> figures_for_json(const admin::BrokerFigures& figures) {
   const auto& disk = figures.fullest_disk;
   return {value_or_null(figures.version), value_or_null(figures.leaders),

@@ -32,7 +32,6 @@ struct GroupSeek {
 };
 
 Value number_of(std::optional<Offset> offset) { return offset ? Value(offset->value) : Value(); }
-Value number_of(std::optional<int64_t> number) { return number ? Value(*number) : Value(); }
 Value seconds_of(std::optional<int64_t> ms) { return ms ? Value(*ms / 1000) : Value(); }
 
 // Waits for the group's coordinator until `deadline`. If it `explains`, it adds the lag in time and
@@ -99,9 +98,8 @@ Table partitions_table(const admin::GroupLag& group, bool explains) {
   if (explains) table.columns.insert(table.columns.end(), {"LAG SECONDS", "STALL"});
   for (const admin::PartitionLag& p : group.partitions) {
     table.rows.push_back({p.at.topic, int64_t{p.at.partition}, number_of(p.committed),
-                          p.log ? Value(p.log->end.value) : Value(), number_of(p.lag()),
-                          p.member.empty() ? Value() : Value(p.member), seconds_of(p.lag_ms),
-                          cause_of(p.stall)});
+                          p.log ? Value(p.log->end.value) : Value(), value_or_null(p.lag()),
+                          text_or_null(p.member), seconds_of(p.lag_ms), cause_of(p.stall)});
     table.rows.back().resize(table.columns.size());
   }
   return table;
@@ -113,9 +111,9 @@ Table members_table(const admin::GroupLag& group) {
   Table table{{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS", "LAG", "LAG SECONDS"}, {}};
   for (const auto& m : group.description->members) {
     const admin::LagTotals totals = admin::totals_of(group, owned[m.id]);
-    table.rows.push_back({m.id, m.instance ? Value(*m.instance) : Value(), m.client, m.host,
+    table.rows.push_back({m.id, value_or_null(m.instance), m.client, m.host,
                           admin::partitions_text(m.partitions),
-                          totals.is_lag_complete ? number_of(totals.lag) : Value(),
+                          totals.is_lag_complete ? value_or_null(totals.lag) : Value(),
                           totals.is_lag_ms_complete ? seconds_of(totals.lag_ms) : Value()});
   }
   return table;
@@ -129,10 +127,8 @@ Result<ExitCode> group_ls(Task& task, Session& session, const bool& only_names) 
           table.rows.push_back(
               {g.group, g.type, g.state, g.protocol_type, int64_t{g.coordinator.value}});
         if (only_names) return list_names(task, session, table);
-        if (table.rows.empty())
-          TRY(session.out.note(
-              task, "no groups yet; `taffrail consume TOPIC --group NAME` creates a group"));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(
+            task, table, "no groups yet; `taffrail consume TOPIC --group NAME` creates a group"));
         return ExitCode::kOk;
       });
 }
@@ -155,7 +151,7 @@ Result<ExitCode> group_show(Task& task, Session& session, const GroupShow& optio
             fmt::format("group {}  type {}  state {}  protocol {}  coordinator {}", printable(name),
                         group.type, group.state, protocol.empty() ? "-" : printable(protocol),
                         group.coordinator.value)));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table));
         TRY(print_progress(task, session, measured));
         if (group.type == "share")
           TRY(session.out.say(
@@ -172,7 +168,7 @@ Result<ExitCode> group_lag(Task& task, Session& session, const std::string& name
         const admin::GroupLag group =
             TRY(measure_group(task, cluster, name, /*explains=*/false, deadline));
         const Table table = partitions_table(group, /*explains=*/false);
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table));
         const int64_t total = admin::totals_of(group, group.partitions).lag.value_or(0);
         TRY(session.out.say(
             task, fmt::format("total lag: {}", count_of(static_cast<uint64_t>(total), "record"))));

@@ -47,7 +47,7 @@ Result<size_t> print_findings(Task& task, Session& session, const Findings& find
     if (session.out.json())
       table.rows.back().emplace_back(std::string(line.wrong ? "problem" : "note"));
   }
-  if (!lines.empty() || session.out.json()) TRY(session.out.table(task, table));
+  TRY(session.out.rows(task, table));
   return static_cast<size_t>(std::ranges::count(lines, true, &Finding::wrong));
 }
 

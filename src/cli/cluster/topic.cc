@@ -66,12 +66,6 @@ struct TopicRaft {
   int32_t partition = 0;
 };
 
-std::vector<int64_t> ids_of(const std::vector<BrokerId>& brokers) {
-  std::vector<int64_t> ids;
-  for (const BrokerId b : brokers) ids.push_back(b.value);
-  return ids;
-}
-
 Value leader_of(const client::PartitionView& p) {
   return p.leader == kNoBroker ? Value() : Value(int64_t{p.leader.value});
 }
@@ -160,10 +154,8 @@ Result<ExitCode> topic_ls(Task& task, Session& session, const TopicListing& opti
                                 static_cast<int64_t>(replicas), without});
         }
         if (options.names) return list_names(task, session, table);
-        if (table.rows.empty())
-          TRY(session.out.note(task,
-                               "no topics yet; `taffrail topic create NAME` creates a topic"));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table,
+                             "no topics yet; `taffrail topic create NAME` creates a topic"));
         return ExitCode::kOk;
       });
 }
@@ -353,7 +345,6 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
 }
 
 std::vector<Value> row_of_replica(const admin::RaftReplica& replica) {
-  const auto number = [](std::optional<int64_t> n) { return n ? Value(*n) : Value(); };
   const auto own = [&](int64_t admin::RaftReplica::Own::* field) {
     return replica.own ? Value(*replica.own.*field) : Value();
   };
@@ -363,8 +354,8 @@ std::vector<Value> row_of_replica(const admin::RaftReplica& replica) {
           own(&admin::RaftReplica::Own::term),
           own(&admin::RaftReplica::Own::last_index),
           own(&admin::RaftReplica::Own::commit_index),
-          number(replica.lag),
-          replica.problem.empty() ? Value() : Value(replica.problem)};
+          value_or_null(replica.lag),
+          text_or_null(replica.problem)};
 }
 
 Result<ExitCode> topic_raft(Task& task, Session& session, const TopicRaft& options) {

@@ -57,7 +57,7 @@ Table table_of_trash(const Host& host, const std::vector<ClosedLog>& logs) {
   Table table{{"TOPIC", "ID", "STATE", "PARTITIONS", "BROKERS", "BYTES", "SINCE", "UNTIL"}, {}};
   for (const auto& [which, row] : rows) {
     const auto& [name, id, fate] = which;
-    table.rows.push_back({name.empty() ? Value() : Value(name), id.text(), word_of_fate(fate),
+    table.rows.push_back({text_or_null(name), id.text(), word_of_fate(fate),
                           static_cast<int64_t>(row.partitions.size()),
                           std::vector(row.brokers.begin(), row.brokers.end()), row.size_bytes,
                           shown(row.since), shown(row.until)});

@@ -52,13 +52,11 @@ Result<ExitCode> txn_ls(Task& task, Session& session, const TxnListing& options)
           table.rows.push_back(
               {t.id, t.state, t.producer.value, open_ms(t), int64_t{t.coordinator.value}});
         if (options.names) return list_names(task, session, table);
-        if (table.rows.empty())
-          TRY(session.out.note(
-              task,
-              options.only_open
-                  ? "no transaction is open"
-                  : "no transactions yet; `taffrail produce TOPIC --txn ID` runs a transaction"));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(
+            task, table,
+            options.only_open
+                ? "no transaction is open"
+                : "no transactions yet; `taffrail produce TOPIC --txn ID` runs a transaction"));
         return ExitCode::kOk;
       });
 }
@@ -85,7 +83,7 @@ Result<ExitCode> txn_hanging(Task& task, Session& session) {
   return with_cluster(
       task, session, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const std::vector<OpenTxn> hanging = TRY(TxnAdmin(cluster).hanging(task, deadline));
-        if (!hanging.empty() || session.out.json()) TRY(session.out.table(task, table_of(hanging)));
+        TRY(session.out.rows(task, table_of(hanging)));
         TRY(session.out.note(
             task, hanging.empty() ? "no hanging transactions"
                                   : "abort each with `taffrail txn abort --producer PRODUCER`"));

@@ -478,13 +478,11 @@ Result<ExitCode> serve_check(Task& task, Session& session, const Serve& options)
   return ExitCode::kOk;
 }
 
-Value text_or_nothing(const std::string& text) { return text.empty() ? Value() : Value(text); }
-
 Table table_of_settings() {
   Table table{{"KEY", "KAFKA", "TYPE", "RANGE", "DEFAULT", "MEANING"}, {}};
   for (const NodeSetting& key : node_settings())
-    table.rows.push_back({key.key, text_or_nothing(key.kafka), key.kind, text_or_nothing(key.range),
-                          text_or_nothing(key.standard), key.help});
+    table.rows.push_back({key.key, text_or_null(key.kafka), key.kind, text_or_null(key.range),
+                          text_or_null(key.standard), key.help});
   return table;
 }
 

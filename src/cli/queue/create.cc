@@ -280,7 +280,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   Fields fields{{"queue", name},
                 {"topics", fmt::format("{}", fmt::join(topics, ","))},
                 {"partitions", int64_t{std::ssize(offsets)}},
-                {"dead letters", letters.empty() ? Value() : Value(letters)}};
+                {"dead letters", text_or_null(letters)}};
   if (const ConfigChanges given = TRY(queue_changes(options)); !given.empty())
     fields.emplace_back("configs", texts_of_changes(given));
   TRY(session.out.fields(task, fields));

@@ -67,7 +67,7 @@ Fields letter_fields(const admin::DeadLetter& letter) {
                 {"topic", letter.source.topic},
                 {"partition", int64_t{letter.source.partition}},
                 {"offset", letter.source_offset.value},
-                {"deliveries", known_number(letter.deliveries)},
+                {"deliveries", value_or_null(letter.deliveries)},
                 {"reason", letter.reason},
                 {"copied", letter.is_complete},
                 {"pending", letter.is_pending}};
@@ -96,7 +96,7 @@ Result<> print_dead_letters(Task& task, Session& session, client::Cluster& clust
     table.rows.push_back(
         {session.host.format_time(WallTime{letter.timestamp_ms}, Zone::kLocal).substr(0, 19),
          letter.source.topic.substr(0, kTopicNameBytesShown), int64_t{letter.source.partition},
-         letter.source_offset.value, known_number(letter.deliveries),
+         letter.source_offset.value, value_or_null(letter.deliveries),
          shown_bytes(letter.reason, /*is_json=*/false),
          shown_bytes(letter.copy.key, /*is_json=*/false),
          letter.is_complete ? shown_bytes(letter.copy.value, /*is_json=*/false)

@@ -55,9 +55,9 @@ std::vector<Value> with_totals(std::vector<Value> row, const admin::QueueTotals&
                                const std::string& stall) {
   // A sum that lacks a partition would look like the whole.
   for (const auto& count : {totals.lag, totals.fresh, totals.locked, totals.waiting, totals.dying})
-    row.push_back(totals.is_complete ? known_number(count) : Value());
+    row.push_back(totals.is_complete ? value_or_null(count) : Value());
   row.push_back(totals.oldest_age_ms ? Value(*totals.oldest_age_ms / 1000) : Value());
-  row.push_back(stall.empty() ? Value() : Value(stall));
+  row.push_back(text_or_null(stall));
   return row;
 }
 
@@ -165,10 +165,8 @@ Result<ExitCode> queue_ls(Task& task, Session& session, const bool& only_names) 
         admin::Inquiry inquiry(cluster, session.deadline(), admin::kQueueRequestTime);
         const Table table = queues_table(admin::read_queues(task, inquiry, std::move(groups)));
         if (task.cancelled()) return fail(Errc::kCancelled, "interrupted");
-        if (table.rows.empty())
-          TRY(session.out.note(task,
-                               "no queues yet; `taffrail queue create NAME` creates a queue"));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table,
+                             "no queues yet; `taffrail queue create NAME` creates a queue"));
         return ExitCode::kOk;
       });
 }
@@ -191,7 +189,7 @@ Result<ExitCode> queue_show(Task& task, Session& session, const QueueShow& optio
                                         : letters.empty() ? "off"
                                                           : printable(letters),
                                         queue.listing.coordinator.value)));
-        if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+        TRY(session.out.rows(task, table));
         TRY(print_queue_progress(task, session, queue));
         TRY(note_unsafe_topics(task, session, cluster, queue.topics()));
         return ExitCode::kOk;

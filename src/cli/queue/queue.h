@@ -41,8 +41,4 @@ std::string queue_command(std::string_view verb, const std::string& name,
 Result<> note_unsafe_topics(Task& task, Session& session, client::Cluster& cluster,
                             const std::vector<std::string>& topics);
 
-inline Value known_number(std::optional<int64_t> number) {
-  return number ? Value(*number) : Value();
-}
-
 }  // namespace taffrail::cli

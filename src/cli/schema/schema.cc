@@ -94,9 +94,8 @@ Result<ExitCode> schema_ls(Task& task, Session& session, const SchemaCommand& op
     if (!added && (options.word || added.error().code != Errc::kNotFound))
       return std::unexpected(added.error());
   }
-  if (table.rows.empty())
-    TRY(session.out.note(task, "no schemas yet; `taffrail schema add SUBJECT FILE` registers one"));
-  if (!table.rows.empty() || session.out.json()) TRY(session.out.table(task, table));
+  TRY(session.out.rows(task, table,
+                       "no schemas yet; `taffrail schema add SUBJECT FILE` registers one"));
   return ExitCode::kOk;
 }
 

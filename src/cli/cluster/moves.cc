@@ -108,12 +108,7 @@ Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& c
   const std::string what = fmt::format(
       "{}-{} has {} replicas and will have {}: the other copies are deleted",
       printable(options.name), options.partition, now->replicas.size(), options.brokers.size());
-  if (!session.host.is_terminal(Stream::kInput) || !session.host.is_terminal(Stream::kError))
-    return session.host.write(task, Stream::kError, fmt::format("warning: {}\n", what));
-  TRY(session.host.write(task, Stream::kError, fmt::format("{}. Continue? [y/N] ", what)));
-  const std::string answer =
-      lower_case(TRY(PieceReader(session.host).next(task, "\n")).value_or(""));
-  if (answer == "y" || answer == "yes") return {};
+  if (TRY(accepts_loss(task, session.host, what, options.yes))) return {};
   return fail(Errc::kRefused, "nothing was moved; --yes skips the question");
 }
 

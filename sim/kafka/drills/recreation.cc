@@ -5,13 +5,12 @@
 #include "base/internal_topics.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"
-#include "coordinator/kinds.h"
-#include "group/service.h"
 #include "node/shard/shard.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
+#include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/checkers/recreation_rules.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"
@@ -221,19 +220,7 @@ Result<> Recreation::fetch(Client& c, client::CoordinatorLink& link, const std::
 // No client is told an offset of a deleted topic, so only the coordinator's table shows it.
 std::optional<Violation> Recreation::check_swept() {
   (void)look();
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    if (!cluster_.serving(i)) continue;
-    for (BrokerShard* shard : cluster_.node(i)->shards())
-      for (const group::Service* service : shard->coordinators().all<group::Service>())
-        for (const auto& [group, stored] : service->table().groups())
-          for (const auto& [at, value] : stored.offsets)
-            if (at.topic == kTopic && !value.topic_id.is_zero() && value.topic_id != rules_.topic())
-              return violated(
-                  "stale-offset",
-                  "broker {} keeps an offset of group {} for topic {}, which is deleted", i + 1,
-                  group, value.topic_id.text());
-  }
-  return std::nullopt;
+  return find_stale_offset(cluster_, kTopic, rules_.topic());
 }
 
 std::optional<Violation> Recreation::finish() {

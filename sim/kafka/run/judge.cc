@@ -7,6 +7,7 @@
 #include "consensus/driver/counts.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"

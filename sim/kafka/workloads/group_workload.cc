@@ -11,13 +11,10 @@
 #include "client/admin/group_admin.h"
 #include "client/consumer/consumer_member.h"
 #include "client/consumer/group_member.h"
-#include "coordinator/kinds.h"
-#include "group/service.h"
-#include "node/shard/shard.h"
+#include "controller/controller.h"
 #include "protocol/messages/offset_fetch.h"
 #include "sim/kafka/checkers/facts.h"
-#include "sim/kafka/checkers/inspect.h"
-#include "sim/kafka/queues/queue_options.h"
+#include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
 
@@ -548,143 +545,12 @@ std::optional<std::string> GroupWorkload::await_expiry(Duration spread) {
       100_s);
   if (problem) return problem;
   cluster_.world().run_for(time + time / 2);
-  size_t led = 0;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    if (!cluster_.serving(i)) continue;
-    for (BrokerShard* shard : cluster_.node(i)->shards())
-      for (const group::Service* service : shard->coordinators().all<group::Service>()) {
-        if (service->coordinator() == nullptr) continue;
-        ++led;
-        for (const auto& [id, stored] : service->table().groups())
-          if (!id.starts_with(kQueueGroupPrefix))
-            return fmt::format("group {} has {} offsets, long after they were to go", id,
-                               stored.offsets.size());
-      }
-  }
-  if (led == 0) return "nobody coordinates";
-  return std::nullopt;
+  return find_unexpired_group(cluster_);
 }
 
 void GroupWorkload::expect_expiry(Duration spread) {
   if (options_.retention > Duration{})
     history_.offsets_expire(std::max(options_.retention - spread, Duration{}));
-}
-
-namespace {
-
-/// Checks I-G6 on the log: what an entry removes had no members and was retained long enough. `now`
-/// is the wall time of the entry's writer.
-std::optional<std::string> expired_early(const group::Table& before, const group::Table& after,
-                                         WallTime now, Duration retention, uint64_t& expired) {
-  for (const auto& [id, had] : before.groups()) {
-    const group::StoredGroup* has = after.find(id);
-    for (const auto& [at, value] : had.offsets) {
-      if (has != nullptr && has->offsets.contains(at)) continue;
-      ++expired;
-      const size_t members =
-          had.consumers.members.size() + (had.state ? had.state->members.size() : 0);
-      if (members > 0)
-        return fmt::format("the offset of partition {} of group {} is gone, which has {} members",
-                           at.partition, id, members);
-      // The queues' clients delete their own groups on purpose.
-      if (id.starts_with(kQueueGroupPrefix)) continue;
-      const bool classic = had.state && !had.state->protocol_type.empty();
-      const int64_t since = classic ? had.state->current_state_timestamp : value.commit_timestamp;
-      if (now.ms - since < retention.ms())
-        return fmt::format(
-            "the offset of partition {} of group {} is gone after {} ms, it was to be kept for {}",
-            at.partition, id, now.ms - since, retention.ms());
-    }
-  }
-  return std::nullopt;
-}
-
-/// I-G1 as the log has it: what one member of a consumer group has, or is to give up, no other has.
-std::optional<std::string> doubly_held(const group::Table& table) {
-  for (const auto& [id, stored] : table.groups()) {
-    std::map<std::pair<TopicId, int32_t>, std::string> holders;
-    for (const auto& [name, member] : stored.consumers.members) {
-      if (!member.current) continue;
-      for (const auto* list :
-           {&member.current->assigned_partitions, &member.current->partitions_pending_revocation})
-        for (const auto& topic : *list)
-          for (const int32_t partition : topic.partitions)
-            if (const auto [it, fresh] =
-                    holders.emplace(std::pair{topic.topic_id, partition}, name);
-                !fresh)
-              return fmt::format("partition {} of a topic of {} is held by {} and by {}", partition,
-                                 id, it->second, name);
-    }
-  }
-  return std::nullopt;
-}
-
-// Looks at the groups after each entry that was applied, also those that compaction has removed.
-void check_group_steps(const PartitionKey& key, const AppliedLog& log, Duration retention,
-                       GroupReplicas& result) {
-  const auto report = [&](LogIndex index, Violation wrong) {
-    result.violations.push_back(
-        in_partition(std::move(wrong).about(entry_at(index.value)), key.text()));
-  };
-  group::Table table;
-  for (const auto& [index, entry] : log) {
-    if (entry.meta.kind != EntryKind::kBatch) continue;
-    const auto batch = BatchView::parse(entry.payload);
-    std::optional<group::Table> before;
-    if (retention > Duration{}) before = table;
-    if (!batch || !table.apply(*batch))
-      report(index, violated("I-G5 replay", "entry {} cannot be read", index.value));
-    if (batch && before)
-      if (const auto early =
-              expired_early(*before, table, {batch->max_timestamp()}, retention, result.expired))
-        report(index, violated("I-G6 expiry", "at entry {}, {}", index.value, *early));
-    if (const auto twice = doubly_held(table))
-      report(index, violated("I-G1 one owner", "at entry {}, {}", index.value, *twice));
-  }
-}
-
-Result<Slice> replayed_groups(const std::vector<Entry>& batches) {
-  group::Table table;
-  for (const Entry& entry : batches) TRY(table.apply(TRY(BatchView::parse(entry.payload))));
-  return table.save();
-}
-
-}  // namespace
-
-GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& applied,
-                                   Duration retention) {
-  GroupReplicas result;
-  std::vector<Violation>& out = result.violations;
-  std::map<PartitionKey, std::map<LogIndex, std::pair<uint32_t, Slice>>> seen;
-  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
-    if (!cluster.serving(i)) continue;
-    inspect_on(cluster.world(), cluster.broker(i), [&](Task& task, Runtime&) {
-      taffrail::Node* node = cluster.node(i);
-      if (node == nullptr) return;
-      for (BrokerShard* shard : node->shards())
-        for (group::Service* service : shard->coordinators().all<group::Service>()) {
-          const PartitionKey key = service->partition().key();
-          Log& log = service->partition().log();
-          const LogIndex end = service->partition().applied().index;
-          const Slice live = service->save();
-          const auto batches = read_for_replay(task, log, end);
-          // What happened during the reads is another state.
-          if (service->partition().applied().index != end) continue;
-          if (batches && replayed_groups(*batches).value_or(Slice()) != live)
-            out.push_back(violated("I-G5 replay",
-                                   "the groups of broker {}, {}-{}, are not what its log says",
-                                   i + 1, service->partition().topic_name(), key.partition));
-          const auto [it, fresh] = seen[key].try_emplace(end, i, live);
-          if (!fresh && it->second.second != live)
-            out.push_back(violated(
-                "I-G5 replay", "brokers {} and {} disagree on the groups of {}-{}",
-                it->second.first + 1, i + 1, service->partition().topic_name(), key.partition));
-        }
-    });
-  }
-  for (const auto& [key, log] : applied)
-    if (seen.contains(key)) check_group_steps(key, log, retention, result);
-  return result;
 }
 
 }  // namespace taffrail::sim

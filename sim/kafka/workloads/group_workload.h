@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "sim/kafka/checkers/group_history.h"
-#include "sim/kafka/checkers/keyed_log.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::sim {
@@ -81,17 +80,5 @@ class GroupWorkload {
   std::shared_ptr<Progress> progress_;
   std::pair<Instant, Instant> away_;  ///< From when until when no member is there.
 };
-
-struct GroupReplicas {
-  std::vector<Violation> violations;
-  uint64_t expired = 0;  ///< Offsets that expired in the log.
-};
-
-/// I-G5 in a settled cluster: the groups of every replica are what a replay of its log gives, and
-/// the same on all that have applied as much. I-G1 and I-G6 at each entry of each log: nobody holds
-/// what another has, and where offsets expire, after `retention`, those that go had their time.
-/// Workloads that delete offsets otherwise are none of these.
-GroupReplicas check_group_replicas(SimCluster& cluster, const AppliedLogs& applied,
-                                   Duration retention);
 
 }  // namespace taffrail::sim

@@ -6,13 +6,11 @@
 #include "admin/health/restart.h"
 #include "base/internal_topics.h"
 #include "controller/controller.h"
-#include "coordinator/kinds.h"
-#include "group/service.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
-#include "node/shard/shard.h"
+#include "partition/partition.h"
 #include "protocol/messages/find_coordinator.h"
-#include "record/builder.h"
+#include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/watches/presence_watch.h"
 #include "sim/kafka/workloads/client_activity.h"
@@ -100,24 +98,13 @@ void Inspector::create_offsets_topic(Client& c) {
       (void)(*connection)->call(c.task, request, c.in(2_s), 3);
 }
 
-// The key of an offset, cut short, stands for a record of a later release that only this broker
-// cannot read. It is applied and not stored, so a restart ends the trouble.
 bool Inspector::confuse(uint32_t broker) {
   const PartitionKey key{id_of_topic(kOffsetsTopic), 0};
   if (!cluster_.serving(broker) || key.topic.is_zero()) return false;
-  for (BrokerShard* shard : cluster_.node(broker)->shards()) {
-    group::Service* coordinator = shard->coordinators().find<group::Service>(key);
-    if (coordinator == nullptr) continue;
-    const uint8_t bytes[] = {0, 1, 0x7f};
-    BatchBuilder builder;
-    builder.add(0, ByteView(bytes), ByteView(bytes));
-    const Slice batch = builder.finish();
-    coordinator->apply(*BatchView::parse(batch.view()), {});
-    confused_ = begin_trouble(broker);
-    confused_in_ = key;
-    return true;
-  }
-  return false;
+  if (!apply_unreadable_record(*cluster_.node(broker), key)) return false;
+  confused_ = begin_trouble(broker);
+  confused_in_ = key;
+  return true;
 }
 
 // As the brokers of a cluster do whose seed has founded another: they go on dialling it by its id.

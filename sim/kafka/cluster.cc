@@ -104,7 +104,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
 NodeConfig SimCluster::config_of(uint32_t i, NodeId machine) const {
   NodeConfig config = options_.config;
   const std::string& name = world_.name(machine);
-  config.id = BrokerId(static_cast<int32_t>(i) + 1);
+  config.id = id_of_broker(i);
   ListenerConfig& listener = config.listeners["PLAINTEXT"];
   listener.bind = listener.advertised = {name, kKafkaPort};
   config.internal = {{name, internal_ports_[i]}, {name, internal_ports_[i]}};
@@ -265,7 +265,7 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
     image = &mine;
   }
   for (uint32_t i = 0; i < options_.brokers; ++i) {
-    const BrokerId id(static_cast<int32_t>(i) + 1);
+    const BrokerId id = id_of_broker(i);
     if (left(i) && image->find_broker(id) != nullptr)
       return fmt::format("broker {} has left, and is still registered", id.value);
     if (counts[i] && !left(i) && retirement_of(*image, id) == Retirement::kReplicas)

@@ -38,6 +38,9 @@ struct ClusterOptions {
   uint32_t controllers = 0;  ///< So many of the first `brokers` are controllers only.
 };
 
+/// The id of the broker that the simulator numbers `i`, from 0.
+inline BrokerId id_of_broker(uint32_t i) { return BrokerId(static_cast<int32_t>(i) + 1); }
+
 class SimCluster {
  public:
   static constexpr uint16_t kKafkaPort = 9092;
@@ -50,6 +53,7 @@ class SimCluster {
 
   World& world() { return world_; }
   uint32_t broker_count() const { return options_.brokers; }
+  uint32_t client_count() const { return options_.clients; }
   uint32_t controller_count() const { return options_.controllers; }
   /// Shards of its last start, or of the next one if that was set meanwhile.
   uint32_t shards_of(uint32_t i) const { return shards_[i]; }
@@ -75,6 +79,7 @@ class SimCluster {
   uint32_t seed_count() const { return options_.seeds == 0 ? options_.brokers : options_.seeds; }
   NodeId broker(uint32_t i) const { return brokers_[i]; }
   NodeId client(uint32_t i) const { return clients_[i]; }
+  NodeId last_client() const { return clients_.back(); }
   std::vector<NodeId> machines() const;
   /// The broker's node, if its process is up and was built; null otherwise.
   taffrail::Node* node(uint32_t i) const;

@@ -60,7 +60,7 @@ bool HarmBudget::allows(uint32_t broker, Harm harm) {
   const Controller* controller = cluster_.newest_controller();
   if (controller == nullptr) return false;
   look();
-  const BrokerId victim(static_cast<int32_t>(broker) + 1);
+  const BrokerId victim = id_of_broker(broker);
   const auto survived = [&](const PartitionKey& key, const PartitionRecord* assigned) {
     return std::ranges::all_of(memberships(key, assigned), [&](const auto& voters) {
       size_t harmed = 0;
@@ -84,8 +84,8 @@ void HarmBudget::harmed(uint32_t broker, Harm harm) {
             damage.lasting || harm == Harm::kLasting,
             {}};
   if (harm != Harm::kLoss) return;
-  const BrokerRecord* record = cluster_.node(broker)->controller()->image().find_broker(
-      BrokerId(static_cast<int32_t>(broker) + 1));
+  const BrokerRecord* record =
+      cluster_.node(broker)->controller()->image().find_broker(id_of_broker(broker));
   for (uint32_t d = 0; record != nullptr && d < record->directories(); ++d)
     lost_.insert(record->replica_in(d));
 }

@@ -41,7 +41,6 @@ class LossDrillRun final : public ClientActivity {
   static constexpr const char* kName = "drill";
   static constexpr const char* kUncommitted = "uncommitted";
 
-  static BrokerId id_of_broker(uint32_t i) { return BrokerId(static_cast<int32_t>(i) + 1); }
   uint32_t any_broker() {
     return static_cast<uint32_t>(draws_.draw(cluster_.broker_count(), "broker"));
   }

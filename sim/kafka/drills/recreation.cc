@@ -81,7 +81,7 @@ void Recreation::coordinate_on_late_broker() {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.serving(i) &&
         cluster_.node(i)->context().controller().image().find_topic(rules_.topic()) == nullptr)
-      late = BrokerId(static_cast<int32_t>(i) + 1);
+      late = id_of_broker(i);
   if (!late || !std::exchange(may_move_, false)) return;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     if (!cluster_.serving(i)) continue;

@@ -20,7 +20,7 @@ class StuckItems final : public ClientActivity {
 
  private:
   void work(Client& c) {
-    const BrokerId gone(static_cast<int32_t>(*broker_that_goes(scenario_)) + 1);
+    const BrokerId gone = id_of_broker(*broker_that_goes(scenario_));
     if (!create(c, {.name = kStuckName, .replicas = {{gone}}})) return;
     client::TransactionalProducer producer(c.view, {kStuckName, 60_s});
     const bool transacts = scenario_.transactions > 0 || has_drawn_transactions(scenario_);

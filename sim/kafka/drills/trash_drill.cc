@@ -134,7 +134,7 @@ uint32_t TrashDrill::harm() {
     if (draws_.hits(1, 2, "damage") && damage_segment(broker)) continue;
     as_client([this, broker](Client& c) -> Result<> {
       TRY(connect(c, broker));
-      TRY(admin::ask_trash(c.task, c.view, BrokerId(static_cast<int32_t>(broker) + 1),
+      TRY(admin::ask_trash(c.task, c.view, id_of_broker(broker),
                            {TrashRequest::Action::kPurge, {id_, 0}}, c.in(30_s)));
       return {};
     });

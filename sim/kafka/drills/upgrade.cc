@@ -79,7 +79,7 @@ std::optional<uint32_t> RollingUpgrade::outdated_member() const {
       return fault.kind == KafkaFault::kRetire && std::ranges::count(fault.nodes, i) > 0;
     };
     if (!upgraded_.contains(i) && std::ranges::none_of(nemesis_.faults(), retires) &&
-        controller->image().find_broker(BrokerId(static_cast<int32_t>(i) + 1)) != nullptr)
+        controller->image().find_broker(id_of_broker(i)) != nullptr)
       return i;
   }
   return std::nullopt;

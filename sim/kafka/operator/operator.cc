@@ -96,7 +96,7 @@ void SimulatedOperator::work(Client& c, const Fault& fault) {
   uint32_t broker = any_broker(c);
   if (errand == Errand::kRoll) return roll(c, fault);
   if (errand == Errand::kBackup) return back_up(c, broker);
-  if (errand == Errand::kSurvey) return survey(c, BrokerId(static_cast<int32_t>(broker) + 1));
+  if (errand == Errand::kSurvey) return survey(c, id_of_broker(broker));
   if (errand == Errand::kDrain) return set_for_a_while(c, fault, "taffrail.retire", "leaders");
   if (errand == Errand::kMoves && c.draws.hits(1, 4, "a throttle"))
     for (const char* side : {"leader", "follower"})
@@ -147,7 +147,7 @@ void SimulatedOperator::write_to_desk(Client& c, const std::string& topic) {
 
 void SimulatedOperator::set_for_a_while(Client& c, const Fault& fault, const std::string& name,
                                         const std::string& value) {
-  const BrokerId broker(static_cast<int32_t>(any_broker(c)) + 1);
+  const BrokerId broker = id_of_broker(any_broker(c));
   temporary_.push_back(
       {broker, name, std::min(world_.now() + fault.duration, Instant{} + options_.length)});
   send(c, any_broker(c), broker_config_order(broker, name, value));
@@ -172,8 +172,7 @@ std::optional<Violation> SimulatedOperator::look() {
 // The rolling restart of the manual.
 void SimulatedOperator::roll(Client& c, const Fault& fault) {
   for (uint32_t i = 0; i < cluster_.broker_count() && rest(c, 150_ms);) {
-    const auto findings =
-        admin::check_restart(c.task, c.view, BrokerId(static_cast<int32_t>(i) + 1), c.in(1_s));
+    const auto findings = admin::check_restart(c.task, c.view, id_of_broker(i), c.in(1_s));
     if (!findings || !findings->all.empty()) continue;
     const uint64_t life = world_.incarnation(cluster_.broker(i));
     world_.after({}, [this, id = fault.id, i] {

@@ -21,7 +21,7 @@ bool misses_running_broker(SimCluster& cluster, const std::vector<uint32_t>& bro
     const std::vector<BrokerId> alive = cluster.node(one)->context().alive_brokers();
     for (const uint32_t other : brokers)
       if (other >= cluster.controller_count() && cluster.serving(other) &&
-          std::ranges::count(alive, BrokerId(static_cast<int32_t>(other) + 1)) == 0)
+          std::ranges::count(alive, id_of_broker(other)) == 0)
         return true;
   }
   return false;

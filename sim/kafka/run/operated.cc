@@ -21,7 +21,7 @@ namespace {
 // The groups in which `broker` votes, and which another broker leads.
 std::vector<PartitionKey> groups_to_take_over(SimCluster& cluster, uint32_t broker) {
   std::vector<PartitionKey> keys;
-  const BrokerId id(static_cast<int32_t>(broker) + 1);
+  const BrokerId id = id_of_broker(broker);
   if (!cluster.serving(broker) || !takes_replicas(cluster.newest_controller()->image(), id))
     return keys;
   if (cluster.controller_count() == 0) keys.push_back(kMetadataPartition);
@@ -69,7 +69,7 @@ void Run::operate(const std::function<void(Task&, client::Cluster&)>& work) {
 void Run::rotate_leaders() {
   if (!settings_.on("end.rotation") || failed() || unavailable_ || no_topic_) return;
   for (const uint32_t i : brokers_among(nemesis_.core())) {
-    const BrokerId id(static_cast<int32_t>(i) + 1);
+    const BrokerId id = id_of_broker(i);
     std::vector<PartitionKey> left = groups_to_take_over(cluster_, i);
     for (const Instant limit = world_.now() + 60_s; !left.empty() && check();) {
       if (world_.now() > limit)

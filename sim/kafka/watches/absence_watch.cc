@@ -67,7 +67,7 @@ std::optional<Violation> AbsenceWatch::look() {
         absence.log_ends[{led->key(), led->group()->term()}] = led->log().last_index();
     }
     for (const Partition* led : leaders)
-      if (auto wrong = check(BrokerId(static_cast<int32_t>(i) + 1), absence, *led)) return wrong;
+      if (auto wrong = check(id_of_broker(i), absence, *led)) return wrong;
   }
   return std::nullopt;
 }

@@ -91,13 +91,13 @@ void BalanceWatch::judge_start(const ClusterImage& image, const PartitionKey& ke
     if (absence.noticed_after && index > *absence.noticed_after &&
         !cluster_.world().up(cluster_.broker(i)) &&
         cluster_.world().incarnation(cluster_.broker(i)) == absence.life &&
-        image.find_broker(BrokerId(static_cast<int32_t>(i) + 1)) != nullptr &&
-        !is_controller_only(image, BrokerId(static_cast<int32_t>(i) + 1)))
+        image.find_broker(id_of_broker(i)) != nullptr &&
+        !is_controller_only(image, id_of_broker(i)))
       blame(violated("balance-while-away", "the balancer moves {} while broker {} is down",
                      key.text(), i + 1),
             key);
   if (broker_without_space) {
-    const BrokerId full(static_cast<int32_t>(*broker_without_space) + 1);
+    const BrokerId full = id_of_broker(*broker_without_space);
     if (std::ranges::count(record.replicas, full, &ReplicaId::node) >
         std::ranges::count(record.original, full, &ReplicaId::node))
       blame(violated("balance-fills-disk", "the balancer moves {} to broker {}, which has no space",
@@ -151,7 +151,7 @@ std::optional<Violation> BalanceWatch::check_now() {
       if (cluster_.serving(other))
         is_noticed =
             is_noticed && std::ranges::count(cluster_.node(other)->context().alive_brokers(),
-                                             BrokerId(static_cast<int32_t>(i) + 1)) == 0;
+                                             id_of_broker(i)) == 0;
     if (is_noticed) absence.noticed_after = metadata_end_;
   }
   return wrong_;

@@ -11,7 +11,7 @@ std::optional<Violation> find_unreturned_leader(SimCluster& cluster,
   for (const uint32_t i : healed) {
     if (!cluster.serving(i)) continue;
     const Controller& controller = *cluster.node(i)->controller();
-    const BrokerId id(static_cast<int32_t>(i) + 1);
+    const BrokerId id = id_of_broker(i);
     if (controller.leader() == kNoBroker || !takes_replicas(controller.image(), id)) continue;
     for (const Partition* partition : cluster.node(i)->partitions()) {
       const PartitionRecord* record = controller.image().find_partition(partition->key());

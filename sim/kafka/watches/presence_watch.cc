@@ -95,8 +95,7 @@ std::optional<Violation> PresenceWatch::judge_group(const admin::Findings& findi
   bool possible = false;
   bool certain = false;
   std::vector<ReplicaId> everybody;
-  for (uint32_t i = 0; i < machines_.size(); ++i)
-    everybody.push_back({BrokerId(static_cast<int32_t>(i) + 1), {}});
+  for (uint32_t i = 0; i < machines_.size(); ++i) everybody.push_back({id_of_broker(i), {}});
   for (uint32_t i = 0; i < machines_.size(); ++i) {
     if (!machines_[i].up || contacts_among(i, members) * 2 <= members.size()) continue;
     possible = true;

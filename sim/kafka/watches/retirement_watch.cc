@@ -13,7 +13,7 @@ std::string RetirementWatch::find_waiting(const ClusterImage& image) const {
   };
   const auto has_heir = [&](const PartitionRecord& partition) {
     for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-      if (const BrokerId id(static_cast<int32_t>(i) + 1);
+      if (const BrokerId id = id_of_broker(i);
           cluster_.serving(i) && takes_replicas(image, id) &&
           std::ranges::count(partition.replicas, id, &ReplicaId::node) == 0)
         return true;

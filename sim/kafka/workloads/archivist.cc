@@ -39,7 +39,7 @@ void Archivist::work(Client& c) {
   }
   client::Admin admin(c.view);
   for (uint32_t heir = keepers_; heir < cluster_.broker_count(); ++heir) {
-    std::vector<BrokerId> replicas{BrokerId(static_cast<int32_t>(heir) + 1)};
+    std::vector<BrokerId> replicas{id_of_broker(heir)};
     if (c.draws.hits(1, 2, "the first replica stays")) replicas.emplace_back(1);
     while (cluster_.leader_of({topic_, 0}) != heir && !cluster_.left(heir)) {
       if (!rest(c, 150_ms)) return;

@@ -47,7 +47,7 @@ bool ClientActivity::create(Client& c, const client::NewTopic& topic) const {
 }
 
 Result<ClientActivity::Connection> ClientActivity::connect(Client& c, uint32_t broker) const {
-  const BrokerId id(static_cast<int32_t>(broker) + 1);
+  const BrokerId id = id_of_broker(broker);
   c.view.learn_broker(id, cluster_.bootstrap().bootstrap[broker], std::nullopt);
   return c.view.connect(c.task, id, c.in(1_s));
 }

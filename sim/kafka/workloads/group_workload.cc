@@ -193,8 +193,7 @@ void GroupWorkload::start() {
                            --progress->running;
                          });
   ++progress_->running;
-  const auto last = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count() - 1);
-  cluster_.world().spawn(cluster_.client(last), "workload/counter",
+  cluster_.world().spawn(cluster_.last_client(), "workload/counter",
                          [this, progress = progress_](Task& task, Runtime& runtime) {
                            if (options_.has_counter) run_counter(task, runtime, progress);
                            --progress->running;
@@ -203,12 +202,11 @@ void GroupWorkload::start() {
     ++progress_->running;
     cluster_.world().spawn(cluster_.client(0), fmt::format("workload/passer-by-{}", i),
                            [this, progress = progress_, i](Task& task, Runtime& runtime) {
-                             run_passer_by(task, runtime, progress,
-                                           BrokerId(static_cast<int32_t>(i + 1)));
+                             run_passer_by(task, runtime, progress, id_of_broker(i));
                              --progress->running;
                            });
   }
-  const size_t machines = cluster_.machines().size() - cluster_.broker_count();
+  const size_t machines = cluster_.client_count();
   for (uint32_t i = 0; i < options_.members; ++i) {
     const NodeId at = cluster_.client(static_cast<uint32_t>(i % machines));
     bool newer = options_.protocol == GroupProtocol::kConsumer;

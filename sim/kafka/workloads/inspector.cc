@@ -114,7 +114,7 @@ void Inspector::dial(Client& c, uint32_t broker, Instant until) {
   hello.from.cluster = {c.draws.draw(UINT64_MAX, "its cluster"), 1};
   hello.from.replica = {BrokerId(static_cast<int32_t>(broker) + 2), {1, 1}};
   hello.from.incarnation = 1;
-  hello.meant = BrokerId(static_cast<int32_t>(broker) + 1);
+  hello.meant = id_of_broker(broker);
   const Endpoint at = cluster_.internal(broker);
   while (rest(c, 100_ms) && world_.now() < until) {
     const Trouble trouble = begin_trouble(broker);
@@ -202,8 +202,7 @@ std::vector<Inspector::Committed> Inspector::committed_now() const {
 void Inspector::ask_restart(Client& c, uint32_t broker) {
   const Instant asked = world_.now();
   const std::vector<Committed> before = committed_now();
-  const auto findings =
-      admin::check_restart(c.task, c.view, BrokerId(static_cast<int32_t>(broker) + 1), c.in(6_s));
+  const auto findings = admin::check_restart(c.task, c.view, id_of_broker(broker), c.in(6_s));
   if (!findings || !findings->all.empty()) return;
   blame(presence_.judge_restart(broker, asked));
   for (const Committed& partition : before) {

@@ -237,7 +237,7 @@ void RawClients::greet(Task& task, Runtime& runtime, std::shared_ptr<Progress> p
     founded = founded || cluster_.newest_controller() != nullptr;
     if (!founded) continue;
     const auto whom = static_cast<uint32_t>(draws.draw(cluster_.broker_count(), "whom"));
-    const BrokerId named(static_cast<int32_t>(whom + 1));
+    const BrokerId named = id_of_broker(whom);
     hello.from.replica.node =
         BrokerId(static_cast<int32_t>(1 + draws.draw(cluster_.broker_count(), "who")));
     hello.from.replica.disk = {draws.draw(UINT64_MAX, "its disk"), 1};

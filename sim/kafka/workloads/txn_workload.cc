@@ -42,7 +42,7 @@ Stream& TxnWorkload::draws(uint32_t which) {
 }
 
 void TxnWorkload::spawn(std::string name, Client client) {
-  const size_t machines = cluster_.machines().size() - cluster_.broker_count();
+  const size_t machines = cluster_.client_count();
   const NodeId machine = cluster_.client(static_cast<uint32_t>(running_++ % machines));
   cluster_.world().spawn(machine, std::move(name),
                          [this, client = std::move(client)](Task& task, Runtime& runtime) {

@@ -160,8 +160,7 @@ void Workload::start() {
     const uint32_t count = options_.operations / writers;
     const uint64_t first = next_id;
     next_id += count;
-    const NodeId at = cluster_.client(
-        w % static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count()));
+    const NodeId at = cluster_.client(w % cluster_.client_count());
     world.spawn(
         at, fmt::format("workload/writer-{}", w),
         [this, progress = progress_, w, options, bursts, count, first](Task& task,
@@ -239,9 +238,8 @@ void Workload::start() {
 // values of one setting the earlier may well be written last.
 void Workload::administrate() {
   World& world = cluster_.world();
-  const auto clients = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count());
   world.spawn(
-      cluster_.client(clients - 1), "workload/settings",
+      cluster_.last_client(), "workload/settings",
       [this, progress = progress_, settings = settings_](Task& task, Runtime& runtime) {
         Stream& draws = cluster_.world().stream(StreamKind::kWorkload, kAdminStream, 1);
         client::Cluster view(runtime, cluster_.bootstrap());
@@ -338,9 +336,8 @@ std::optional<std::string> Workload::check_settings(Task& task, client::Cluster&
 
 void Workload::change(int32_t partition, const std::vector<uint32_t>& brokers,
                       std::function<void()> done) {
-  const auto clients = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count());
   cluster_.world().spawn(
-      cluster_.client(clients - 1), "workload/change",
+      cluster_.last_client(), "workload/change",
       [this, partition, brokers, done = std::move(done)](Task& task, Runtime& runtime) {
         client::Cluster view(runtime, cluster_.bootstrap());
         client::Admin admin(view);
@@ -356,8 +353,7 @@ void Workload::change(int32_t partition, const std::vector<uint32_t>& brokers,
 }
 
 void Workload::retire(uint32_t broker, int64_t how, std::function<void()> done) {
-  const auto clients = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count());
-  cluster_.world().spawn(cluster_.client(clients - 1), "workload/retire",
+  cluster_.world().spawn(cluster_.last_client(), "workload/retire",
                          [this, broker, how, done = std::move(done)](Task& task, Runtime& runtime) {
                            client::Cluster view(runtime, cluster_.bootstrap());
                            client::ClusterAdmin admin(view);
@@ -373,8 +369,7 @@ void Workload::retire(uint32_t broker, int64_t how, std::function<void()> done) 
 }
 
 void Workload::go_without(client::ClusterOptions as_operator) {
-  const auto clients = static_cast<uint32_t>(cluster_.machines().size() - cluster_.broker_count());
-  cluster_.world().spawn(cluster_.client(clients - 1), "workload/go-without",
+  cluster_.world().spawn(cluster_.last_client(), "workload/go-without",
                          [this, as_operator](Task& task, Runtime& runtime) {
                            client::Cluster view(runtime, as_operator);
                            client::Admin admin(view);

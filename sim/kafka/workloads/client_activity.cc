@@ -16,7 +16,7 @@ void ClientActivity::count(std::map<std::string, uint64_t>& reached) const {
 void ClientActivity::spawn(std::string name, std::function<void(Client&)> body) {
   Stream& draws = world_.stream(StreamKind::kWorkload, next_stream_++);
   ++running_;
-  world_.spawn(cluster_.client(0), std::move(name),
+  world_.spawn(next_machine(), std::move(name),
                [this, body = std::move(body), &draws](Task& task, Runtime& runtime) {
                  client::ClusterOptions options = access_ ? *access_ : cluster_.bootstrap();
                  options.connection.client_id = client_id_;

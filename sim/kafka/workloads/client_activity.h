@@ -35,6 +35,8 @@ class ClientActivity : public Activity {
       : cluster_(cluster), world_(cluster.world()), next_stream_(first_stream), length_(length) {}
 
   void spawn(std::string name, std::function<void(Client&)> body);
+  /// Chooses the machine for each client that is spawned.
+  virtual NodeId next_machine() { return cluster_.client(0); }
   /// Runs the world until all clients have ended.
   std::optional<Violation> await_clients();
   /// Waits for `mean` on average. False if the client has to end.

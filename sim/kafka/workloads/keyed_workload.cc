@@ -10,6 +10,7 @@
 #include "partition/partition.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/workloads/client_activity.h"
 #include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim {
@@ -65,29 +66,20 @@ struct KeyedHistory final : client::ClientObserver {
   std::vector<Read> finals;  ///< Each partition from its start to its end, after the faults.
 };
 
-class KeyedWorkload final : public Activity {
+class KeyedWorkload final : public ClientActivity {
  public:
   KeyedWorkload(SimCluster& cluster, const AppliedLogs& applied, const KeyedOptions& options)
-      : cluster_(cluster), applied_(applied), options_(options) {}
+      : ClientActivity(cluster, kFirstKeyedStream, options.spread),
+        applied_(applied),
+        options_(options) {}
 
   void start() override;
   std::optional<Violation> finish() override;
-  void stop() override { stopping_ = true; }
-  bool stopped() const override { return running_ == 0; }
   std::vector<Violation> judge() override;
   void count(std::map<std::string, uint64_t>& reached) const override;
 
  private:
-  struct Client {
-    Task& task;
-    Runtime& runtime;
-    client::Cluster& view;
-    Stream& draws;
-    Instant in(Duration time) const { return runtime.now() + time; }
-  };
-  void spawn(const char* name, void (KeyedWorkload::*body)(Client&));
-  /// Waits for `mean` on average. False if the client has to end.
-  bool rest(Client& c, Duration mean) const;
+  NodeId next_machine() override { return cluster_.client(clients_++ % cluster_.client_count()); }
   bool await_topic(Client& c) const;
   void administer(Client& c);
   client::ProducerOptions drawn_producer(Client& c) const;
@@ -100,50 +92,26 @@ class KeyedWorkload final : public Activity {
   Result<> read_partition(Client& c, int32_t partition, Instant deadline);
   std::optional<Violation> judge_partition(int32_t partition, const KeyedLog& log) const;
 
-  bool writes_on() const { return cluster_.world().now() < Instant{} + options_.spread; }
   /// Between two calls of send_some(), which sends three records on average.
   Duration write_pause() const {
     return options_.spread * (3 * kKeyedWriters) / std::max<int64_t>(options_.operations, 1);
   }
 
-  SimCluster& cluster_;
   const AppliedLogs& applied_;
   const KeyedOptions options_;
   KeyedHistory history_;
   std::optional<TopicId> topic_;  ///< Once it exists.
   uint64_t next_id_ = 0;
   uint32_t clients_ = 0;
-  uint32_t running_ = 0;
-  bool stopping_ = false;
   std::string unread_;  ///< Why the final read did not end.
 };
 
-void KeyedWorkload::spawn(const char* name, void (KeyedWorkload::*body)(Client&)) {
-  World& world = cluster_.world();
-  const auto machines = static_cast<uint32_t>(cluster_.machines().size()) - cluster_.broker_count();
-  Stream& draws = world.stream(StreamKind::kWorkload, kFirstKeyedStream + clients_);
-  ++running_;
-  world.spawn(cluster_.client(clients_++ % machines), fmt::format("keyed/{}", name),
-              [this, body, &draws](Task& task, Runtime& runtime) {
-                client::Cluster view(runtime, cluster_.bootstrap());
-                Client c{task, runtime, view, draws};
-                (this->*body)(c);
-                view.close(task);
-                --running_;
-              });
-}
-
 void KeyedWorkload::start() {
-  spawn("admin", &KeyedWorkload::administer);
-  spawn("writer", &KeyedWorkload::write);
-  spawn("writer",
-        options_.transactions ? &KeyedWorkload::write_transactions : &KeyedWorkload::write);
-  spawn("reader", &KeyedWorkload::scan);
-}
-
-bool KeyedWorkload::rest(Client& c, Duration mean) const {
-  const Duration pause{c.draws.draw_between(1, std::max<int64_t>(2 * mean.ns, 1), "pause")};
-  return c.runtime.sleep_for(c.task, pause) && !stopping_ && writes_on();
+  spawn("keyed/admin", [this](Client& c) { administer(c); });
+  spawn("keyed/writer", [this](Client& c) { write(c); });
+  spawn("keyed/writer",
+        [this](Client& c) { options_.transactions ? write_transactions(c) : write(c); });
+  spawn("keyed/reader", [this](Client& c) { scan(c); });
 }
 
 bool KeyedWorkload::await_topic(Client& c) const {
@@ -274,11 +242,11 @@ void KeyedWorkload::read_finally(Client& c) {
 }
 
 std::optional<Violation> KeyedWorkload::finish() {
-  const auto await_clients = [this] {
-    return cluster_.world().run_until([this] { return stopped(); }, 90_s + options_.spread);
+  const auto await_all = [this] {
+    return world_.run_until([this] { return stopped(); }, 90_s + options_.spread);
   };
-  if (await_clients() && topic_) spawn("final-reader", &KeyedWorkload::read_finally);
-  if (!await_clients()) unread_ = "the clients of the compacted topic did not end";
+  if (await_all() && topic_) spawn("keyed/final-reader", [this](Client& c) { read_finally(c); });
+  if (!await_all()) unread_ = "the clients of the compacted topic did not end";
   if (!unread_.empty()) return Violation("liveness", unread_);
   return std::nullopt;
 }

@@ -11,6 +11,7 @@
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {
 namespace {
@@ -95,11 +96,8 @@ Result<Offset> Prober::write(Task& task, client::Cluster& view, Duration wait) {
     time = view.runtime().wall_now().ms + draws.draw_between(-1'000, 1'000, "early or late");
     batch.add(time, "key", "value");
   }
-  protocol::ProduceRequest request;
-  request.acks = -1;
+  protocol::ProduceRequest request = produce_request(place, batch.finish());
   request.timeout_ms = static_cast<int32_t>(wait.ms());
-  request.topic_data.emplace_back().name = place.topic;
-  request.topic_data[0].partition_data.emplace_back().records = protocol::Records(batch.finish());
   const auto answer = TRY(ask_leader(task, view, request, wait));
   const auto& told = answer.responses.at(0).partition_responses.at(0);
   if (told.error_code != protocol::ErrorCode::kNone) return fail(Errc::kUnavailable);

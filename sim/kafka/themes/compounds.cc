@@ -5,6 +5,7 @@
 #include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/fault_draws.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
@@ -17,13 +18,9 @@ bool has_length(Errand errand) {
 }
 bool sends_orders(Errand errand) { return has_length(errand) && errand <= Errand::kVoters; }
 
-class CompoundDraws {
+class CompoundDraws : public FaultDraws {
  public:
-  CompoundDraws(Scenario& scenario, uint32_t first_id)
-      : s_(scenario),
-        next_id_(first_id),
-        draws_(tape_.stream({.kind = StreamKind::kFaultPlan, .a = first_id})) {}
-  ~CompoundDraws() { std::ranges::stable_sort(s_.faults, {}, &Fault::at); }
+  using FaultDraws::FaultDraws;
 
   bool one_in(uint64_t cases) { return draws_.hits(1, cases, "a turn of the plan"); }
   void add_compounds();
@@ -43,12 +40,6 @@ class CompoundDraws {
   int64_t any_log();
   bool prepare_restore();
   void add(FaultKind kind, Instant at, Duration length, const Trigger& when, uint32_t spared);
-
-  Scenario& s_;
-  uint32_t next_id_;
-  Trace unused_;
-  Tape tape_{s_.seed, unused_};
-  Stream& draws_;
 };
 
 // A fault matters most if it ends just before a timeout, or just after it.

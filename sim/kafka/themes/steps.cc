@@ -8,6 +8,7 @@
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/fault_draws.h"
 #include "sim/kafka/themes/queues.h"
 
 namespace taffrail::sim {
@@ -20,24 +21,17 @@ constexpr uint32_t kFirstUpgrade = 6600;
 constexpr uint32_t kFirstLaneFault = 6800;
 constexpr uint32_t kFirstQueueFault = 6900;
 
-// Adds faults with consecutive ids, and draws them from the stream of the first id. It sorts
-// the faults by time when it is destroyed.
-class StepDraws {
+class StepDraws : public FaultDraws {
  public:
-  StepDraws(Scenario& scenario, uint32_t first_id)
-      : scenario_(scenario),
-        next_id_(first_id),
-        draws_(tape_.stream({.kind = StreamKind::kFaultPlan, .a = first_id})) {}
-  ~StepDraws() { std::ranges::stable_sort(scenario_.faults, {}, &Fault::at); }
+  using FaultDraws::FaultDraws;
 
   Stream& draws() { return draws_; }
   /// The fault begins after the cluster has started, and leaves it time for the awaited step.
   Fault& add(FaultKind kind) {
-    const int64_t length = scenario_.length.ms();
+    const int64_t length = s_.length.ms();
     const int64_t at =
         draws_.draw_between(std::min<int64_t>(2'000, length / 2), length * 3 / 4, "when");
-    return scenario_.faults.emplace_back(
-        Fault{next_id_++, kind, Instant{} + Duration::from_ms(at)});
+    return s_.faults.emplace_back(Fault{next_id_++, kind, Instant{} + Duration::from_ms(at)});
   }
   /// About as long as a sync, a heartbeat or an election.
   Duration length() {
@@ -45,16 +39,7 @@ class StepDraws {
     const int64_t least = kMilliseconds[draws_.draw(3, "how long, roughly")];
     return Duration::from_ms(draws_.draw_between(least, 2 * least, "how long"));
   }
-  uint32_t broker() {
-    return static_cast<uint32_t>(draws_.draw(scenario_.brokers, "which broker"));
-  }
-
- private:
-  Scenario& scenario_;
-  uint32_t next_id_;
-  Trace unused_;
-  Tape tape_{scenario_.seed, unused_};
-  Stream& draws_;
+  uint32_t broker() { return static_cast<uint32_t>(draws_.draw(s_.brokers, "which broker")); }
 };
 
 // Whether the note is a step of that part, and the scenario has the work that leads to it.

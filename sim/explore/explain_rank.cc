@@ -67,8 +67,7 @@ std::string shape_of(const RecordedNote& note) {
 
 bool contains_word(std::string_view text, std::string_view word) {
   const auto is_in_name = [&](size_t at) {
-    const char c = at < text.size() ? text[at] : ' ';
-    return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-';
+    return at < text.size() && is_alphanumeric(text[at], "_-");
   };
   if (word.empty()) return false;
   for (size_t at = text.find(word); at != std::string_view::npos; at = text.find(word, at + 1))

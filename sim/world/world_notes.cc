@@ -4,6 +4,8 @@
 #include <map>
 #include <string>
 
+#include "base/text/strings.h"
+
 namespace taffrail::sim {
 namespace {
 
@@ -76,7 +78,7 @@ bool is_made_only_in_recordings(const NoteKind& kind) {
 
 void note_started(World& world, NodeId node, uint32_t shards) {
   world.note(kNoteStart, node, [&](Note& note) {
-    note.says("starts with {} shard{}", shards, shards == 1 ? "" : "s").value("shards", shards);
+    note.says("starts with {}", count_of(shards, "shard")).value("shards", shards);
   });
 }
 

@@ -8,10 +8,7 @@
 namespace taffrail::query {
 namespace {
 
-bool is_word_byte(char c) {
-  return (lower_case(c) >= 'a' && lower_case(c) <= 'z') || is_digit(c) || c == '_' || c == '$' ||
-         static_cast<uint8_t>(c) >= 0x80;
-}
+bool is_word_byte(char c) { return is_alphanumeric(c, "_$") || static_cast<uint8_t>(c) >= 0x80; }
 
 // The length of the spaces and whole comments with which `text` begins.
 size_t blank_length(std::string_view text) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/strings.h"
 #include "sim/kafka/checkers/facts.h"
 
 namespace taffrail::sim {
@@ -37,9 +38,7 @@ std::vector<std::string_view> marks_in(ByteView bytes) {
 
 std::string lacks_text(const std::vector<Right>& any_of) {
   if (any_of.empty()) return "no right permits that";
-  std::string text = "the rules do not give ";
-  for (const Right& right : any_of) text += (&right == &any_of[0] ? "" : " or ") + right.text();
-  return text;
+  return "the rules do not give " + joined(any_of, " or ", &Right::text);
 }
 
 std::string answer_text(const AccessItem& item, ErrorCode code) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/text/strings.h"
 #include "sim/world/recording.h"
 
 namespace taffrail::sim {
@@ -30,12 +31,10 @@ bool is_partition_name(std::string_view word) {
 }
 
 std::string cause_in(std::string_view text) {
-  std::string cause;
-  for (const std::string& word : words_in(text.substr(0, text.find_first_of(",:;")))) {
-    if (!cause.empty()) cause += ' ';
-    cause += is_all_digits(word) ? "N" : is_partition_name(word) ? "PARTITION" : word;
-  }
-  return cause;
+  return joined(words_in(text.substr(0, text.find_first_of(",:;"))), " ",
+                [](const std::string& word) {
+                  return is_all_digits(word) ? "N" : is_partition_name(word) ? "PARTITION" : word;
+                });
 }
 
 }  // namespace

@@ -36,11 +36,8 @@ std::optional<std::string> text_of(const json::Value& object, std::string_view a
 
 /// Java allows the letters of all scripts, so everything beyond ASCII counts as a letter.
 bool is_valid_name(std::string_view name) {
-  const auto is_letter = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || (c & 0x80) != 0;
-  };
-  return !name.empty() && is_letter(name[0]) &&
-         std::ranges::all_of(name, [&](char c) { return is_letter(c) || (c >= '0' && c <= '9'); });
+  const auto is_allowed = [](char c) { return is_alphanumeric(c, "_") || (c & 0x80) != 0; };
+  return !name.empty() && !is_digit(name[0]) && std::ranges::all_of(name, is_allowed);
 }
 
 json::Value sorted_properties(const Node& type) {

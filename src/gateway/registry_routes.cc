@@ -297,19 +297,8 @@ Reply delete_version(Task& task, Call& call) {
 }
 
 Reply delete_subject(Task& task, Call& call) {
-  std::set<int32_t> numbers;
-  for (registry::DeletedVersions part{.numbers = {}, .is_complete = false}; !part.is_complete;) {
-    Outcome<> done = call.services.registry.change(task, call.deadline, [&](const Table& table) {
-      return registry::decide_delete_subject(table, call.part("subject"), call.flag("permanent"),
-                                             part);
-    });
-    if (!done && !numbers.empty())
-      done.error().message =
-          fmt::format("The {} highest versions were deleted. As for the others: {}", numbers.size(),
-                      done.error().message);
-    TRY(done);
-    numbers.insert(part.numbers.begin(), part.numbers.end());
-  }
+  const std::set<int32_t> numbers = TRY(call.services.registry.delete_subject(
+      task, call.deadline, call.part("subject"), call.flag("permanent")));
   return call.reply(json::Array(numbers.begin(), numbers.end()));
 }
 

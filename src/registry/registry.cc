@@ -4,6 +4,7 @@
 
 #include "base/text/strings.h"
 #include "registry/candidate.h"
+#include "registry/decisions.h"
 #include "registry/rights.h"
 #include "registry/store.h"
 
@@ -216,6 +217,25 @@ Outcome<> Registry::change(Task& task, Instant deadline,
                            const std::function<Outcome<Batch>(const Table&)>& decide) {
   TRY(state_->store.catch_up(task, deadline));
   return state_->store.commit(task, deadline, decide);
+}
+
+Outcome<std::set<int32_t>> Registry::delete_subject(Task& task, Instant deadline,
+                                                    const std::string& subject, bool permanent,
+                                                    const DeletionCheck& may_delete) {
+  std::set<int32_t> numbers;
+  for (DeletedVersions part{.numbers = {}, .is_complete = false}; !part.is_complete;) {
+    Outcome<> done = change(task, deadline, [&](const Table& table) -> Outcome<Batch> {
+      if (may_delete) TRY(may_delete(table, numbers));
+      return decide_delete_subject(table, subject, permanent, part);
+    });
+    if (!done && !numbers.empty())
+      done.error().message =
+          fmt::format("The {} highest versions were deleted. As for the others: {}", numbers.size(),
+                      done.error().message);
+    TRY(done);
+    numbers.insert(part.numbers.begin(), part.numbers.end());
+  }
+  return numbers;
 }
 
 Outcome<Status> Registry::status(Task& task, Instant deadline) {

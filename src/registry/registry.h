@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -100,6 +101,11 @@ class Registry {
   /// times, and its last result counts.
   Outcome<> change(Task& task, Instant deadline,
                    const std::function<Outcome<Batch>(const Table&)>& decide);
+  using DeletionCheck = std::function<Outcome<>(const Table&, const std::set<int32_t>& deleted)>;
+  /// Returns the deleted versions. It may take several batches, and asks `may_delete` before each.
+  Outcome<std::set<int32_t>> delete_subject(Task& task, Instant deadline,
+                                            const std::string& subject, bool permanent,
+                                            const DeletionCheck& may_delete = nullptr);
   Outcome<Status> status(Task& task, Instant deadline);
   /// The id of the brokers' cluster.
   Outcome<std::string> cluster_id(Task& task, Instant deadline);

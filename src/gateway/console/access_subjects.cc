@@ -207,25 +207,17 @@ Outcome<http::Response> delete_shown_subject(Task& task, Call& call) {
   const std::string& subject = call.part("subject");
   const int64_t highest = *call.integer("version");
   const int64_t id = *call.integer("id");
-  std::set<int32_t> numbers;
-  registry::DeletedVersions part{.numbers = {}, .is_complete = false};
-  const auto decide = [&](const registry::Table& table) -> Outcome<registry::Batch> {
+  const auto check_unchanged = [&](const registry::Table& table,
+                                   const std::set<int32_t>& gone) -> Outcome<> {
     TRY(registry::require_subject(table, subject, /*deleted=*/true));
     const registry::Version& top = table.versions(subject).rbegin()->second;
     // A permanent deletion may take several batches, and begins with the highest versions.
-    if (numbers.empty() ? top.version != highest || top.id != id : top.version >= *numbers.begin())
+    if (gone.empty() ? top.version != highest || top.id != id : top.version >= *gone.begin())
       return refuse_changed_subject();
-    return registry::decide_delete_subject(table, subject, call.flag("permanent"), part);
+    return {};
   };
-  while (!part.is_complete) {
-    Outcome<> done = call.services.registry.change(task, call.deadline, decide);
-    if (!done && !numbers.empty())
-      done.error().message =
-          fmt::format("The {} highest versions were deleted. As for the others: {}", numbers.size(),
-                      done.error().message);
-    TRY(done);
-    numbers.insert(part.numbers.begin(), part.numbers.end());
-  }
+  const std::set<int32_t> numbers = TRY(call.services.registry.delete_subject(
+      task, call.deadline, subject, call.flag("permanent"), check_unchanged));
   return call.reply(json::Object{{"versions", json::Array(numbers.begin(), numbers.end())}});
 }
 

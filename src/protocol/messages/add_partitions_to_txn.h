@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,17 +22,7 @@ struct AddPartitionsToTxnRequest {
                             .flexible_from = 3};
   using Response = AddPartitionsToTxnResponse;
 
-  struct Topic {
-    std::string name = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionsByName;
 
   struct Transaction {
     std::string transactional_id = {};

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,19 +22,7 @@ struct AddRaftVoterRequest {
                             .flexible_from = 0};
   using Response = AddRaftVoterResponse;
 
-  struct Listener {
-    std::string name = {};
-    std::string host = {};
-    uint16_t port = 0;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("host", self.host);
-      walk("port", self.port);
-    }
-    bool operator==(const Listener&) const = default;
-  };
+  using Listener = VoterListener;
 
   std::optional<std::string> cluster_id = {};
   int32_t timeout_ms = 0;

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,17 +22,7 @@ struct AlterClientQuotasRequest {
                             .flexible_from = 1};
   using Response = AlterClientQuotasResponse;
 
-  struct Entity {
-    std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("entity_type", self.entity_type);
-      walk("entity_name", self.entity_name);
-    }
-    bool operator==(const Entity&) const = default;
-  };
+  using Entity = QuotaEntityPart;
 
   struct Op {
     std::string key = {};
@@ -76,17 +67,7 @@ struct AlterClientQuotasResponse {
                             .versions = {0, 1},
                             .flexible_from = 1};
 
-  struct Entity {
-    std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("entity_type", self.entity_type);
-      walk("entity_name", self.entity_name);
-    }
-    bool operator==(const Entity&) const = default;
-  };
+  using Entity = QuotaEntityPart;
 
   struct Entry {
     ErrorCode error_code = ErrorCode::kNone;

@@ -7,6 +7,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -19,17 +20,7 @@ struct AlterReplicaLogDirsRequest {
                             .flexible_from = 2};
   using Response = AlterReplicaLogDirsResponse;
 
-  struct Topic {
-    std::string name = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionsByName;
 
   struct Dir {
     std::string path = {};
@@ -56,17 +47,7 @@ struct AlterReplicaLogDirsResponse {
                             .versions = {1, 2},
                             .flexible_from = 2};
 
-  struct Partition {
-    int32_t partition_index = 0;
-    ErrorCode error_code = ErrorCode::kNone;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("partition_index", self.partition_index);
-      walk("error_code", self.error_code);
-    }
-    bool operator==(const Partition&) const = default;
-  };
+  using Partition = PartitionError;
 
   struct Topic {
     std::string topic_name = {};

@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -63,19 +64,7 @@ struct AlterShareGroupOffsetsResponse {
                             .versions = {0, 0},
                             .flexible_from = 0};
 
-  struct Partition {
-    int32_t partition_index = 0;
-    ErrorCode error_code = ErrorCode::kNone;
-    std::optional<std::string> error_message = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("partition_index", self.partition_index);
-      walk("error_code", self.error_code);
-      walk("error_message", self.error_message);
-    }
-    bool operator==(const Partition&) const = default;
-  };
+  using Partition = PartitionErrorWithMessage;
 
   struct Topic {
     std::string topic_name = {};

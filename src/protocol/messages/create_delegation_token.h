@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -23,17 +24,7 @@ struct CreateDelegationTokenRequest {
                             .flexible_from = 2};
   using Response = CreateDelegationTokenResponse;
 
-  struct Renewer {
-    std::string principal_type = {};
-    std::string principal_name = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("principal_type", self.principal_type);
-      walk("principal_name", self.principal_name);
-    }
-    bool operator==(const Renewer&) const = default;
-  };
+  using Renewer = TokenPrincipal;
 
   std::optional<std::string> owner_principal_type = std::string();
   std::optional<std::string> owner_principal_name = std::string();

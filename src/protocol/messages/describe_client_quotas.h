@@ -10,6 +10,7 @@
 #include "protocol/enums.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -53,17 +54,7 @@ struct DescribeClientQuotasResponse {
                             .versions = {0, 1},
                             .flexible_from = 1};
 
-  struct Entity {
-    std::string entity_type = {};
-    std::optional<std::string> entity_name = {};  ///< Null: the default entity.
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("entity_type", self.entity_type);
-      walk("entity_name", self.entity_name);
-    }
-    bool operator==(const Entity&) const = default;
-  };
+  using Entity = QuotaEntityPart;
 
   struct Value {
     std::string key = {};

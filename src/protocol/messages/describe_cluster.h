@@ -10,6 +10,7 @@
 #include "protocol/enums.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -72,19 +73,7 @@ struct DescribeClusterResponse {
   };
 
   /// Taffrail's own: a finding that a controller makes about itself.
-  struct Notice {
-    std::string what = {};
-    std::string why = {};
-    bool is_problem = false;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("what", self.what);
-      walk("why", self.why);
-      walk("is_problem", self.is_problem);
-    }
-    bool operator==(const Notice&) const = default;
-  };
+  using Notice = HealthNotice;
 
   /// Taffrail's own: a node that is a controller only, which clients cannot ask.
   struct Controller {

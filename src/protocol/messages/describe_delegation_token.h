@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,17 +22,7 @@ struct DescribeDelegationTokenRequest {
                             .flexible_from = 2};
   using Response = DescribeDelegationTokenResponse;
 
-  struct Owner {
-    std::string principal_type = {};
-    std::string principal_name = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("principal_type", self.principal_type);
-      walk("principal_name", self.principal_name);
-    }
-    bool operator==(const Owner&) const = default;
-  };
+  using Owner = TokenPrincipal;
 
   std::optional<std::vector<Owner>> owners = std::vector<Owner>();  ///< Null: all.
   UnknownTags unknown_tags = {};
@@ -47,17 +38,7 @@ struct DescribeDelegationTokenResponse {
                             .versions = {1, 3},
                             .flexible_from = 2};
 
-  struct Renewer {
-    std::string principal_type = {};
-    std::string principal_name = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("principal_type", self.principal_type);
-      walk("principal_name", self.principal_name);
-    }
-    bool operator==(const Renewer&) const = default;
-  };
+  using Renewer = TokenPrincipal;
 
   struct Token {
     std::string principal_type = {};

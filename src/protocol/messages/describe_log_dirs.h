@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -25,17 +26,7 @@ struct DescribeLogDirsRequest {
   static constexpr int16_t kIncludeReplicasTag = 10'010;
   static constexpr int16_t kTrashTag = 10'020;
 
-  struct Topic {
-    std::string topic = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("topic", self.topic);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionsOfTopic;
 
   std::optional<std::vector<Topic>> topics = {};  ///< Null: all.
   bool include_replicas = false;  ///< Taffrail's own: asks for DescribeLogDirsResponse::replicas.
@@ -117,19 +108,7 @@ struct DescribeLogDirsResponse {
   };
 
   /// Taffrail's own: a finding about the broker's security, for `cluster health`.
-  struct Notice {
-    std::string what = {};  ///< The name of the finding.
-    std::string why = {};
-    bool is_problem = false;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("what", self.what);
-      walk("why", self.why);
-      walk("is_problem", self.is_problem);
-    }
-    bool operator==(const Notice&) const = default;
-  };
+  using Notice = HealthNotice;
 
   /// Taffrail's own: how far a replica has come.
   struct Replica {

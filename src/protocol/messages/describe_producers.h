@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,17 +22,7 @@ struct DescribeProducersRequest {
                             .flexible_from = 0};
   using Response = DescribeProducersResponse;
 
-  struct Topic {
-    std::string name = {};
-    std::vector<int32_t> partition_indexes = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("partition_indexes", self.partition_indexes);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionIndexesByName;
 
   std::vector<Topic> topics = {};
   UnknownTags unknown_tags = {};

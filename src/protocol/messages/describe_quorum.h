@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -116,19 +117,7 @@ struct DescribeQuorumResponse {
     bool operator==(const Topic&) const = default;
   };
 
-  struct Listener {
-    std::string name = {};
-    std::string host = {};
-    uint16_t port = 0;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("host", self.host);
-      walk("port", self.port);
-    }
-    bool operator==(const Listener&) const = default;
-  };
+  using Listener = VoterListener;
 
   struct Node {
     BrokerId node_id = kNoBroker;

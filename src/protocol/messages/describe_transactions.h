@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -33,17 +34,7 @@ struct DescribeTransactionsResponse {
                             .versions = {0, 0},
                             .flexible_from = 0};
 
-  struct Topic {
-    std::string topic = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("topic", self.topic);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionsOfTopic;
 
   struct State {
     ErrorCode error_code = ErrorCode::kNone;

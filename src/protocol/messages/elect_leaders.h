@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -22,17 +23,7 @@ struct ElectLeadersRequest {
                             .flexible_from = 2};
   using Response = ElectLeadersResponse;
 
-  struct Topic {
-    std::string topic = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("topic", self.topic);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionsOfTopic;
 
   int8_t election_type = 0;                                 ///< 0: preferred; 1: unclean.
   std::optional<std::vector<Topic>> topic_partitions = {};  ///< Null: all.

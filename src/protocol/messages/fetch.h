@@ -11,6 +11,7 @@
 #include "protocol/enums.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -142,17 +143,7 @@ struct FetchResponse {
   };
 
   /// With NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH: the current leader.
-  struct Leader {
-    BrokerId leader_id = kNoBroker;
-    int32_t leader_epoch = -1;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("leader_id", self.leader_id, since(12));
-      walk("leader_epoch", self.leader_epoch, since(12));
-    }
-    bool operator==(const Leader&) const = default;
-  };
+  using Leader = CurrentLeader;
 
   /// The snapshot to fetch first if the log no longer reaches back far enough.
   struct SnapshotId {
@@ -227,21 +218,7 @@ struct FetchResponse {
     bool operator==(const Topic&) const = default;
   };
 
-  struct Node {
-    BrokerId node_id = kNoBroker;
-    std::string host = {};
-    int32_t port = 0;
-    std::optional<std::string> rack = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("node_id", self.node_id, since(16));
-      walk("host", self.host, since(16));
-      walk("port", self.port, since(16));
-      walk("rack", self.rack, since(16));
-    }
-    bool operator==(const Node&) const = default;
-  };
+  using Node = NodeEndpoint;
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;  ///< Error of the request as a whole, from v7 on.

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -96,17 +97,7 @@ struct ListPartitionReassignmentsRequest {
   static constexpr int16_t kIncludeExcludedTag = 10'010;
   static constexpr int16_t kIncludePlanTag = 10'011;
 
-  struct Topic {
-    std::string name = {};
-    std::vector<int32_t> partition_indexes = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("partition_indexes", self.partition_indexes);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionIndexesByName;
 
   int32_t timeout_ms = 60000;
   std::optional<std::vector<Topic>> topics = {};  ///< Null: all.

@@ -7,6 +7,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -58,17 +59,7 @@ struct OffsetDeleteResponse {
                             .flexible_from = Api::kNever};
 
   struct Topic {
-    struct Partition {
-      int32_t partition_index = 0;
-      ErrorCode error_code = ErrorCode::kNone;
-      UnknownTags unknown_tags = {};
-
-      static void fields(auto& self, auto& walk) {
-        walk("partition_index", self.partition_index);
-        walk("error_code", self.error_code);
-      }
-      bool operator==(const Partition&) const = default;
-    };
+    using Partition = PartitionError;
 
     std::string name = {};
     std::vector<Partition> partitions = {};

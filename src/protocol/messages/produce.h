@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -82,17 +83,7 @@ struct ProduceResponse {
   };
 
   /// With NOT_LEADER_OR_FOLLOWER: the current leader, so that no Metadata request is needed.
-  struct Leader {
-    BrokerId leader_id = kNoBroker;
-    int32_t leader_epoch = -1;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("leader_id", self.leader_id, since(10));
-      walk("leader_epoch", self.leader_epoch, since(10));
-    }
-    bool operator==(const Leader&) const = default;
-  };
+  using Leader = CurrentLeader;
 
   struct Partition {
     int32_t index = 0;
@@ -132,21 +123,7 @@ struct ProduceResponse {
     bool operator==(const Topic&) const = default;
   };
 
-  struct Node {
-    BrokerId node_id = kNoBroker;
-    std::string host = {};
-    int32_t port = 0;
-    std::optional<std::string> rack = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("node_id", self.node_id, since(10));
-      walk("host", self.host, since(10));
-      walk("port", self.port, since(10));
-      walk("rack", self.rack, since(10));
-    }
-    bool operator==(const Node&) const = default;
-  };
+  using Node = NodeEndpoint;
 
   std::vector<Topic> responses = {};
   int32_t throttle_time_ms = 0;           ///< How long the client shall stay quiet; 0: not at all.

@@ -9,7 +9,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
-#include "protocol/messages/assigned_topic.h"
+#include "protocol/messages/common_types.h"
 #include "protocol/messages/share_session.h"
 
 namespace taffrail::protocol {

@@ -9,7 +9,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
-#include "protocol/messages/assigned_topic.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -49,13 +49,7 @@ struct ShareGroupHeartbeatResponse {
                             .versions = {1, 1},
                             .flexible_from = 0};
 
-  struct Assignment {
-    std::vector<AssignedTopic> topic_partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) { walk("topic_partitions", self.topic_partitions); }
-    bool operator==(const Assignment&) const = default;
-  };
+  using Assignment = HeartbeatAssignment;
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

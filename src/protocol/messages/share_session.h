@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -66,33 +67,7 @@ struct ShareTopic {
 
 /// A partition's current leader, with NOT_LEADER_OR_FOLLOWER. Kafka's default is broker 0, but a
 /// client may follow any id other than -1.
-struct ShareLeader {
-  BrokerId leader_id = kNoBroker;
-  int32_t leader_epoch = -1;
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) {
-    walk("leader_id", self.leader_id);
-    walk("leader_epoch", self.leader_epoch);
-  }
-  bool operator==(const ShareLeader&) const = default;
-};
-
-/// The address of a leader that the response names.
-struct ShareNode {
-  BrokerId node_id = kNoBroker;
-  std::string host = {};
-  int32_t port = 0;
-  std::optional<std::string> rack = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) {
-    walk("node_id", self.node_id);
-    walk("host", self.host);
-    walk("port", self.port);
-    walk("rack", self.rack);
-  }
-  bool operator==(const ShareNode&) const = default;
-};
+using ShareLeader = CurrentLeader;
+using ShareNode = NodeEndpoint;
 
 }  // namespace taffrail::protocol

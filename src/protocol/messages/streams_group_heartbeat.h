@@ -9,6 +9,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 #include "protocol/messages/streams_types.h"
 
 namespace taffrail::protocol {
@@ -109,17 +110,7 @@ struct StreamsGroupHeartbeatResponse {
                             .versions = {0, 0},
                             .flexible_from = 0};
 
-  struct TopicPartitions {
-    std::string topic = {};
-    std::vector<int32_t> partitions = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("topic", self.topic);
-      walk("partitions", self.partitions);
-    }
-    bool operator==(const TopicPartitions&) const = default;
-  };
+  using TopicPartitions = PartitionsOfTopic;
 
   struct EndpointPartitions {
     StreamsEndpoint user_endpoint = {};

@@ -10,6 +10,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -83,17 +84,7 @@ struct TxnOffsetCommitResponse {
                             .flexible_from = 3};
 
   struct Topic {
-    struct Partition {
-      int32_t partition_index = 0;
-      ErrorCode error_code = ErrorCode::kNone;
-      UnknownTags unknown_tags = {};
-
-      static void fields(auto& self, auto& walk) {
-        walk("partition_index", self.partition_index);
-        walk("error_code", self.error_code);
-      }
-      bool operator==(const Partition&) const = default;
-    };
+    using Partition = PartitionError;
 
     std::string name = {};
     TopicId topic_id = {};

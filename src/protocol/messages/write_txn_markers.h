@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 
@@ -21,17 +22,7 @@ struct WriteTxnMarkersRequest {
                             .flexible_from = 1};
   using Response = WriteTxnMarkersResponse;
 
-  struct Topic {
-    std::string name = {};
-    std::vector<int32_t> partition_indexes = {};
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("name", self.name);
-      walk("partition_indexes", self.partition_indexes);
-    }
-    bool operator==(const Topic&) const = default;
-  };
+  using Topic = PartitionIndexesByName;
 
   struct Marker {
     ProducerId producer_id{0};
@@ -66,17 +57,7 @@ struct WriteTxnMarkersResponse {
                             .versions = {1, 2},
                             .flexible_from = 1};
 
-  struct Partition {
-    int32_t partition_index = 0;
-    ErrorCode error_code = ErrorCode::kNone;
-    UnknownTags unknown_tags = {};
-
-    static void fields(auto& self, auto& walk) {
-      walk("partition_index", self.partition_index);
-      walk("error_code", self.error_code);
-    }
-    bool operator==(const Partition&) const = default;
-  };
+  using Partition = PartitionError;
 
   struct Topic {
     std::string name = {};

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "protocol/fields.h"
-#include "protocol/messages/assigned_topic.h"
+#include "protocol/messages/common_types.h"
 
 namespace taffrail::protocol {
 

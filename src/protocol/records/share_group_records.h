@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "protocol/fields.h"
-#include "protocol/messages/assigned_topic.h"
+#include "protocol/messages/common_types.h"
 #include "protocol/records/group_record_keys.h"
 
 namespace taffrail::protocol {

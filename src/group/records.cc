@@ -74,87 +74,53 @@ Result<protocol::OffsetCommitValue> decode_offset(ByteView bytes, protocol::Orig
   return value;
 }
 
-// The type number and key of each consumer group record.
-template <class R>
-struct Layout;
-template <>
-struct Layout<EpochRecord> {
-  static constexpr int16_t kType = 3;
-  using Key = protocol::ConsumerGroupMetadataKey;
-};
-template <>
-struct Layout<MemberRecord> {
-  static constexpr int16_t kType = 5;
-  using Key = protocol::ConsumerGroupMemberMetadataKey;
-};
-template <>
-struct Layout<TargetEpochRecord> {
-  static constexpr int16_t kType = 6;
-  using Key = protocol::ConsumerGroupTargetAssignmentMetadataKey;
-};
-template <>
-struct Layout<TargetRecord> {
-  static constexpr int16_t kType = 7;
-  using Key = protocol::ConsumerGroupTargetAssignmentMemberKey;
-};
-template <>
-struct Layout<CurrentRecord> {
-  static constexpr int16_t kType = 8;
-  using Key = protocol::ConsumerGroupCurrentMemberAssignmentKey;
-};
-template <>
-struct Layout<ShareMemberRecord> {
-  static constexpr int16_t kType = 10;
-  using Key = protocol::MemberRecordKey;
-};
-template <>
-struct Layout<ShareEpochRecord> {
-  static constexpr int16_t kType = 11;
-  using Key = protocol::GroupRecordKey;
-};
-template <>
-struct Layout<ShareTargetEpochRecord> {
-  static constexpr int16_t kType = 12;
-  using Key = protocol::GroupRecordKey;
-};
-template <>
-struct Layout<ShareTargetRecord> {
-  static constexpr int16_t kType = 13;
-  using Key = protocol::MemberRecordKey;
-};
-template <>
-struct Layout<ShareCurrentRecord> {
-  static constexpr int16_t kType = 14;
-  using Key = protocol::MemberRecordKey;
-};
-template <>
-struct Layout<ShareQueuesRecord> {
-  static constexpr int16_t kType = 15;
-  using Key = protocol::GroupRecordKey;
-};
-template <>
-struct Layout<RegexRecord> {
-  static constexpr int16_t kType = 16;
-  using Key = protocol::ConsumerGroupRegularExpressionKey;
-};
-
 template <int16_t type, class K>
-struct StreamsLayout {
+struct KeyLayout {
   static constexpr int16_t kType = type;
   using Key = K;
 };
+
+// The type number and key of each record of a consumer, share or streams group.
+template <class R>
+struct Layout;
 template <>
-struct Layout<StreamsEpochRecord> : StreamsLayout<17, protocol::GroupRecordKey> {};
+struct Layout<EpochRecord> : KeyLayout<3, protocol::ConsumerGroupMetadataKey> {};
 template <>
-struct Layout<StreamsMemberRecord> : StreamsLayout<19, protocol::MemberRecordKey> {};
+struct Layout<MemberRecord> : KeyLayout<5, protocol::ConsumerGroupMemberMetadataKey> {};
 template <>
-struct Layout<StreamsTargetEpochRecord> : StreamsLayout<20, protocol::GroupRecordKey> {};
+struct Layout<TargetEpochRecord>
+    : KeyLayout<6, protocol::ConsumerGroupTargetAssignmentMetadataKey> {};
 template <>
-struct Layout<StreamsTargetRecord> : StreamsLayout<21, protocol::MemberRecordKey> {};
+struct Layout<TargetRecord> : KeyLayout<7, protocol::ConsumerGroupTargetAssignmentMemberKey> {};
 template <>
-struct Layout<StreamsCurrentRecord> : StreamsLayout<22, protocol::MemberRecordKey> {};
+struct Layout<CurrentRecord> : KeyLayout<8, protocol::ConsumerGroupCurrentMemberAssignmentKey> {};
 template <>
-struct Layout<StreamsTopologyRecord> : StreamsLayout<23, protocol::GroupRecordKey> {};
+struct Layout<ShareMemberRecord> : KeyLayout<10, protocol::MemberRecordKey> {};
+template <>
+struct Layout<ShareEpochRecord> : KeyLayout<11, protocol::GroupRecordKey> {};
+template <>
+struct Layout<ShareTargetEpochRecord> : KeyLayout<12, protocol::GroupRecordKey> {};
+template <>
+struct Layout<ShareTargetRecord> : KeyLayout<13, protocol::MemberRecordKey> {};
+template <>
+struct Layout<ShareCurrentRecord> : KeyLayout<14, protocol::MemberRecordKey> {};
+template <>
+struct Layout<ShareQueuesRecord> : KeyLayout<15, protocol::GroupRecordKey> {};
+template <>
+struct Layout<RegexRecord> : KeyLayout<16, protocol::ConsumerGroupRegularExpressionKey> {};
+
+template <>
+struct Layout<StreamsEpochRecord> : KeyLayout<17, protocol::GroupRecordKey> {};
+template <>
+struct Layout<StreamsMemberRecord> : KeyLayout<19, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsTargetEpochRecord> : KeyLayout<20, protocol::GroupRecordKey> {};
+template <>
+struct Layout<StreamsTargetRecord> : KeyLayout<21, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsCurrentRecord> : KeyLayout<22, protocol::MemberRecordKey> {};
+template <>
+struct Layout<StreamsTopologyRecord> : KeyLayout<23, protocol::GroupRecordKey> {};
 
 template <class R>
 std::pair<Slice, std::optional<Slice>> encode_consumer(const R& record) {

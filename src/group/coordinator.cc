@@ -615,7 +615,7 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   std::optional<std::set<std::string>> subscribed;
   if (!simple && state == State::kEmpty) empty_since = stored.state->current_state_timestamp;
   if (stored.consumers.epoch && stored.consumers.members.empty())
-    empty_since = group::empty_since(*stored.consumers.epoch);
+    empty_since = group::empty_since(stored.consumers.epoch->unknown_tags);
   if (stored.streams.epoch && stored.streams.members.empty())
     empty_since = group::empty_since(stored.streams.epoch->unknown_tags);
   if (live != nullptr && live->streams() != nullptr)

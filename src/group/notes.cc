@@ -152,7 +152,7 @@ struct AppendedRecords {
         stored->state ? stored->state->members.size() : stored->consumers.members.size();
     if (members > 0) return fmt::format("has {} members", members);
     const int64_t since = stored->state ? stored->state->current_state_timestamp
-                                        : empty_since(*stored->consumers.epoch);
+                                        : empty_since(stored->consumers.epoch->unknown_tags);
     return since < 0 ? "is empty" : fmt::format("has been empty for {} ms", wall.ms - since);
   }
 

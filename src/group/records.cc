@@ -247,19 +247,11 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   }
 }
 
-int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch) {
-  return empty_since(epoch.unknown_tags);
-}
-
 int64_t empty_since(const protocol::UnknownTags& tags) {
   for (const auto& tag : tags.all())
     if (tag.number == kEmptySinceTag && tag.data.size() == sizeof(int64_t))
       return ByteReader(as_bytes(tag.data)).i64();
   return -1;
-}
-
-void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms) {
-  set_empty_since(epoch.unknown_tags, time_ms);
 }
 
 void set_empty_since(protocol::UnknownTags& tags, int64_t time_ms) {

@@ -90,10 +90,8 @@ using Record = std::variant<OffsetRecord, StateRecord, EpochRecord, TargetEpochR
 
 const std::string& group_of(const Record& record);
 
-/// When the last member left a consumer group, in ms since 1970; -1 if `epoch` does not say.
-int64_t empty_since(const protocol::ConsumerGroupMetadataValue& epoch);
-void set_empty_since(protocol::ConsumerGroupMetadataValue& epoch, int64_t time_ms);
-/// The same, in the tagged fields of any group's epoch record.
+/// When the last member left a group, in ms since 1970; -1 if the tagged fields of its epoch record
+/// do not say.
 int64_t empty_since(const protocol::UnknownTags& tags);
 void set_empty_since(protocol::UnknownTags& tags, int64_t time_ms);
 

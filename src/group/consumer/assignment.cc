@@ -85,7 +85,7 @@ void ConsumerGroup::renew_epoch(bool bump, WallTime wall, Effects& out) {
   // The first epoch is 1, before anybody reads anything.
   const bool first = !state_.epoch && !bump && hash == 0;
   protocol::ConsumerGroupMetadataValue value{first ? 1 : epoch() + 1, hash, {}};
-  if (state_.members.empty()) set_empty_since(value, wall.ms);
+  if (state_.members.empty()) set_empty_since(value.unknown_tags, wall.ms);
   emit(EpochRecord{id_, std::move(value)}, out);
 }
 

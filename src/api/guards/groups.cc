@@ -29,15 +29,6 @@ Ruling<Response> guard_member(Guard& guard, const std::string& group) {
   return guard.filled<Response>(*denial);
 }
 
-template <class Out>
-std::optional<Out> refused_group(Guard& guard, Operation operation, const std::string& group) {
-  const auto denial = guard.check(on_group_id(operation, group));
-  if (!denial) return std::nullopt;
-  Out out = guard.filled<Out>(*denial);
-  out.group_id = group;
-  return out;
-}
-
 std::optional<Denial> check_coordinator_key(Guard& guard, protocol::CoordinatorType type,
                                             const std::string& key) {
   using enum protocol::CoordinatorType;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,16 @@ namespace taffrail::handlers {
 
 using security::on_cluster;
 using security::Operation;
+
+/// The answer for a group on which the client lacks `operation`; nothing if it is permitted.
+template <class Out>
+std::optional<Out> refused_group(Guard& guard, Operation operation, const std::string& group) {
+  const auto denial = guard.check(on_group_id(operation, group));
+  if (!denial) return std::nullopt;
+  Out out = guard.filled<Out>(*denial);
+  out.group_id = group;
+  return out;
+}
 
 /// The answers to the refused items of a list.
 template <class Out>

@@ -108,16 +108,11 @@ Ruling<OffsetFetchResponse> describes_offsets(Guard& guard, OffsetFetchRequest& 
   // The handler answers only the first mention of a group.
   keep_first(message.groups, [](const auto& group) { return ItemKey{.name = group.group_id}; });
   std::map<std::string, FetchedTopics<Group::Topic>> topics;
-  auto ruling = refuse_items(
-      message.groups, &OffsetFetchResponse::groups, [&](auto& group) -> std::optional<Group> {
-        if (const auto denial = guard.check(on_group_id(Operation::kDescribe, group.group_id))) {
-          Group out = guard.filled<Group>(*denial);
-          out.group_id = group.group_id;
-          return out;
-        }
-        topics.try_emplace(group.group_id, guard, group.topics);
-        return std::nullopt;
-      });
+  auto ruling = refuse_items(message.groups, &OffsetFetchResponse::groups, [&](auto& group) {
+    auto out = refused_group<Group>(guard, Operation::kDescribe, group.group_id);
+    if (!out) topics.try_emplace(group.group_id, guard, group.topics);
+    return out;
+  });
   return with_filter(std::move(ruling), [access = guard.access, topics = std::move(topics)](
                                             Pace& pace, OffsetFetchResponse& response) mutable {
     for (Group& group : response.groups) {

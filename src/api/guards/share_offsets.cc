@@ -38,16 +38,11 @@ Ruling<protocol::DescribeShareGroupOffsetsResponse> describes_offsets(
     return refused_topic<Response::Topic>(guard, topic, *denial);
   };
   std::map<std::string, RefusedItems<Response::Topic>> named;
-  auto ruling = refuse_items(
-      message.groups, &Response::groups, [&](auto& group) -> std::optional<Response::Group> {
-        if (const auto denial = guard.check(on_group_id(Operation::kDescribe, group.group_id))) {
-          auto out = guard.filled<Response::Group>(*denial);
-          out.group_id = group.group_id;
-          return out;
-        }
-        if (group.topics) named.try_emplace(group.group_id, *group.topics, refusal_of_topic);
-        return std::nullopt;
-      });
+  auto ruling = refuse_items(message.groups, &Response::groups, [&](auto& group) {
+    auto out = refused_group<Response::Group>(guard, Operation::kDescribe, group.group_id);
+    if (!out && group.topics) named.try_emplace(group.group_id, *group.topics, refusal_of_topic);
+    return out;
+  });
   return with_filter(std::move(ruling), [access = guard.access, named = std::move(named)](
                                             Pace& pace, Response& response) mutable {
     for (Response::Group& group : response.groups) {

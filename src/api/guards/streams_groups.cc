@@ -49,12 +49,8 @@ Ruling<protocol::StreamsGroupHeartbeatResponse> reads_group(
 Ruling<StreamsGroupDescribeResponse> describes_groups(
     Guard& guard, protocol::StreamsGroupDescribeRequest& message) {
   using Group = StreamsGroupDescribeResponse::DescribedGroup;
-  const auto refusal = [&](const std::string& id) -> std::optional<Group> {
-    const auto denial = guard.check(on_group_id(Operation::kDescribe, id));
-    if (!denial) return std::nullopt;
-    Group out = guard.filled<Group>(*denial);
-    out.group_id = id;
-    return out;
+  const auto refusal = [&](const std::string& id) {
+    return refused_group<Group>(guard, Operation::kDescribe, id);
   };
   return with_filter(
       refuse_items(message.group_ids, &StreamsGroupDescribeResponse::groups, refusal),

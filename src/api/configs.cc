@@ -219,6 +219,17 @@ void take_first_synonym(Config& config) {
   config.config_source = config.synonyms.front().source;
 }
 
+/// The description of a key. Its only synonym is its value in `set`, if it has one.
+Config config_as_set(const TopicConfigKey& key, const ConfigMap& set, ConfigSource source) {
+  Config config;
+  config.name = key.name;
+  config.config_type = wire_type(key.type);
+  config.documentation = doc_of(key);
+  if (const auto it = set.find(key.name); it != set.end())
+    config.synonyms.push_back({std::string(key.name), it->second, source, {}});
+  return config;
+}
+
 }  // namespace
 
 std::vector<Config> topic_configs(BrokerContext& broker, const ConfigMap& set) {
@@ -230,13 +241,7 @@ std::vector<Config> topic_configs(BrokerContext& broker, const ConfigMap& set) {
          key.name == kWriteCachingConfig) &&
         !set.contains(key.name))
       continue;
-    Config config;
-    config.name = key.name;
-    config.config_type = wire_type(key.type);
-    config.documentation = doc_of(key);
-    if (const auto it = set.find(key.name); it != set.end())
-      config.synonyms.push_back(
-          {std::string(key.name), it->second, ConfigSource::kTopicConfig, {}});
+    Config config = config_as_set(key, set, ConfigSource::kTopicConfig);
     add_inherited_synonyms(broker, key, config);
     take_first_synonym(config);
     out.push_back(std::move(config));
@@ -250,13 +255,7 @@ std::vector<Config> group_configs(BrokerContext& broker, const std::string& grou
   std::vector<Config> out;
   for (const TopicConfigKey& key : group_config_keys()) {
     if (key.name.starts_with("taffrail.") && !set.contains(key.name)) continue;  // As for topics.
-    Config config;
-    config.name = key.name;
-    config.config_type = wire_type(key.type);
-    config.documentation = doc_of(key);
-    if (const auto it = set.find(key.name); it != set.end())
-      config.synonyms.push_back(
-          {std::string(key.name), it->second, ConfigSource::kGroupConfig, {}});
+    Config config = config_as_set(key, set, ConfigSource::kGroupConfig);
     const auto setting =
         std::ranges::find(of_broker.all(), key.broker_synonym, &StaticConfig::name);
     if (setting != of_broker.all().end()) {

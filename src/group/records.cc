@@ -2,10 +2,13 @@
 
 #include <fmt/core.h>
 
-#include "base/check.h"
 #include "protocol/limits.h"
+#include "protocol/records/prefixed.h"
 
 namespace taffrail::group {
+
+using protocol::with_prefix;
+
 namespace {
 
 constexpr int16_t kLegacyOffsetType = 0;
@@ -19,30 +22,6 @@ constexpr int16_t kStateValueVersion = 3;
 constexpr uint32_t kExpiryTag = 10'000;
 /// Likewise, the time at which a consumer group became empty, in the record of its epoch.
 constexpr uint32_t kEmptySinceTag = 10'000;
-
-template <class M>
-Slice with_prefix(int16_t prefix, const M& message, int16_t version) {
-  const Result<protocol::Chain> body = protocol::encode(message, version);
-  // Names and metadata came through the wire's own limits, and these versions have every field.
-  CHECK(body.has_value(), "a group's record encodes");
-  ByteWriter out;
-  out.i16(prefix);
-  for (const Slice& piece : body->pieces) out.bytes(piece);
-  return Slice(out.view());
-}
-
-template <class M>
-Result<M> value_of(ByteView bytes, protocol::Origin origin) {
-  ByteReader in(bytes);
-  const int16_t version = in.i16();
-  if (!in.ok())
-    return fail(Errc::kCorrupt,
-                fmt::format("the {} is too short: {} bytes", M::kApi.name, bytes.size()));
-  if (!M::kApi.versions.contains(version))
-    return fail(Errc::kUnsupported,
-                fmt::format("{} v{} is not supported by this version", M::kApi.name, version));
-  return protocol::decode<M>(Slice(bytes.subspan(2)), version, origin);
-}
 
 Slice encode_offset(const protocol::OffsetCommitValue& value) {
   if (value.expire_timestamp < 0)
@@ -58,7 +37,7 @@ Slice encode_offset(const protocol::OffsetCommitValue& value) {
 }
 
 Result<protocol::OffsetCommitValue> decode_offset(ByteView bytes, protocol::Origin origin) {
-  auto value = TRY(value_of<protocol::OffsetCommitValue>(bytes, origin));
+  auto value = TRY(protocol::decode_versioned<protocol::OffsetCommitValue>(bytes, origin));
   if (!value.unknown_tags.contains(kExpiryTag)) return value;
   const protocol::UnknownTags tags = std::exchange(value.unknown_tags, {});
   for (const auto& tag : tags.all()) {
@@ -151,7 +130,8 @@ Result<std::optional<Record>> decode_consumer(const Slice& body,
       record.name = std::move(key.regular_expression);
   }
   if (value)
-    record.value = TRY(value_of<typename decltype(record.value)::value_type>(*value, origin));
+    record.value = TRY(
+        protocol::decode_versioned<typename decltype(record.value)::value_type>(*value, origin));
   return record;
 }
 
@@ -202,7 +182,8 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   if (type == kStateType) {
     auto found = TRY(protocol::decode<protocol::GroupMetadataKey>(body, 0));
     StateRecord record{std::move(found.group), {}};
-    if (value) record.value = TRY(value_of<protocol::GroupMetadataValue>(*value, origin));
+    if (value)
+      record.value = TRY(protocol::decode_versioned<protocol::GroupMetadataValue>(*value, origin));
     return record;
   }
   switch (type) {

@@ -2,30 +2,20 @@
 
 #include <fmt/core.h>
 
-#include "base/check.h"
 #include "protocol/codec.h"
+#include "protocol/records/prefixed.h"
 #include "protocol/records/transaction_records.h"
 
 namespace taffrail::txn {
 
 using protocol::TransactionLogKey;
 using protocol::TransactionLogValue;
+using protocol::with_prefix;
 
 namespace {
 
 constexpr int16_t kKeyType = 0;
 constexpr int16_t kValueVersion = 1;
-
-template <class M>
-Slice with_prefix(int16_t prefix, const M& message, int16_t version) {
-  const Result<protocol::Chain> body = protocol::encode(message, version);
-  // Names came through the wire's own limits, and this version has every field.
-  CHECK(body.has_value(), "a transaction's record encodes");
-  ByteWriter out;
-  out.i16(prefix);
-  for (const Slice& piece : body->pieces) out.bytes(piece);
-  return Slice(out.view());
-}
 
 TransactionLogValue value_of(const Transaction& transaction) {
   TransactionLogValue value;
@@ -114,16 +104,8 @@ Result<std::optional<Record>> decode(ByteView key, const std::optional<ByteView>
   Record record;
   record.id = TRY(protocol::decode<TransactionLogKey>(Slice(key.subspan(2)), 0)).transactional_id;
   if (!value) return record;
-  ByteReader body(*value);
-  const int16_t version = body.i16();
-  if (!body.ok())
-    return fail(Errc::kCorrupt,
-                fmt::format("the TransactionLogValue is too short: {} bytes", value->size()));
-  if (!TransactionLogValue::kApi.versions.contains(version))
-    return fail(Errc::kUnsupported,
-                fmt::format("TransactionLogValue v{} is not supported by this version", version));
-  record.transaction = TRY(transaction_of(
-      TRY(protocol::decode<TransactionLogValue>(Slice(value->subspan(2)), version, origin))));
+  record.transaction =
+      TRY(transaction_of(TRY(protocol::decode_versioned<TransactionLogValue>(*value, origin))));
   return record;
 }
 

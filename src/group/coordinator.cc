@@ -362,9 +362,6 @@ Effects Coordinator::describe(const Call& call, const std::string& group) {
 ErrorCode Coordinator::check(const Call& call,
                              const protocol::ConsumerGroupHeartbeatRequest& request) {
   using Request = protocol::ConsumerGroupHeartbeatRequest;
-  const auto is_blank = [](const std::string& text) {
-    return text.find_first_not_of(" \t\r\n\f\v") == std::string::npos;
-  };
   const int32_t epoch = request.member_epoch;
   const bool joins = epoch == Request::kJoin;
   if (is_blank(request.group_id)) return ErrorCode::kInvalidRequest;

@@ -37,6 +37,11 @@ struct Call {
   WallTime wall;
 };
 
+/// Whether an id in a request is empty or only white space.
+inline bool is_blank(const std::string& id) {
+  return id.find_first_not_of(" \t\r\n\f\v") == std::string::npos;
+}
+
 /// One code for each partition that was asked about, in that order.
 struct OffsetsReply {
   /// Error of the whole; then `items` may be empty.

@@ -29,9 +29,6 @@ Effects only_answer(const Call& call, const std::string& group, Answer answer) {
 
 /// Why the heartbeat is invalid; nothing if it is valid.
 std::optional<std::string> flaw_of(const ShareGroup::Request& request) {
-  const auto is_blank = [](const std::string& text) {
-    return text.find_first_not_of(" \t\r\n\f\v") == std::string::npos;
-  };
   if (is_blank(request.member_id) || utf16_units(request.member_id) > kShareMemberIdMax)
     return fmt::format("The member id must have 1 to {} characters.", kShareMemberIdMax);
   if (is_blank(request.group_id) || request.group_id.size() > kShareGroupIdMax)

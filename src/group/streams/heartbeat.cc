@@ -16,10 +16,6 @@ namespace {
 constexpr size_t kProcessIdBytesMax = 255;
 constexpr size_t kEndpointHostBytesMax = 255;
 
-bool has_no_text(const std::string& text) {
-  return text.find_first_not_of(" \t\r\n\f\v") == std::string::npos;
-}
-
 // Kafka 4.3 refuses the same features.
 const char* unsupported_feature(const StreamsGroup::Request& request) {
   if (request.instance_id) return "Streams groups do not support static members.";
@@ -44,14 +40,14 @@ bool fits_a_member(const std::vector<protocol::StreamsTaskIds>& list) {
 }
 
 const char* invalid_field(const StreamsGroup::Request& request) {
-  if (has_no_text(request.member_id)) return "MemberId must not be empty.";
+  if (is_blank(request.member_id)) return "MemberId must not be empty.";
   if (request.member_id.size() > StreamsGroup::kMemberIdBytesMax) return "MemberId is too long.";
   if (request.process_id && request.process_id->size() > kProcessIdBytesMax)
     return "ProcessId is too long.";
   if (request.user_endpoint && request.user_endpoint->host.size() > kEndpointHostBytesMax)
     return "The host of UserEndpoint is too long.";
-  if (has_no_text(request.group_id)) return "GroupId must not be empty.";
-  if (request.rack_id && has_no_text(*request.rack_id)) return "RackId must not be empty.";
+  if (is_blank(request.group_id)) return "GroupId must not be empty.";
+  if (request.rack_id && is_blank(*request.rack_id)) return "RackId must not be empty.";
   if (request.member_epoch < StreamsGroup::Request::kLeave)
     return "MemberEpoch must not be below -1.";
   const bool reports = request.active_tasks.has_value();

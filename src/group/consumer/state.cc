@@ -6,26 +6,10 @@
 namespace taffrail::group {
 namespace {
 
-template <class R, class Values>
-R record_of(const R& like, Values value) {
-  R out = like;
-  out.value = std::move(value);
-  return out;
-}
-
 /// The place of a member's record.
-template <class M>
-auto& slot(M& m, const MemberRecord&) {
-  return m.meta;
-}
-template <class M>
-auto& slot(M& m, const TargetRecord&) {
-  return m.target;
-}
-template <class M>
-auto& slot(M& m, const CurrentRecord&) {
-  return m.current;
-}
+auto& slot(auto& m, const MemberRecord&) { return m.meta; }
+auto& slot(auto& m, const TargetRecord&) { return m.target; }
+auto& slot(auto& m, const CurrentRecord&) { return m.current; }
 
 template <class R>
 concept OfMember = std::same_as<R, MemberRecord> || std::same_as<R, TargetRecord> ||
@@ -59,17 +43,17 @@ Record ConsumerState::before(const Record& record) const {
   return std::visit(
       [this]<class R>(const R& r) -> Record {
         if constexpr (std::same_as<R, EpochRecord>) {
-          return record_of(r, epoch);
+          return R{r.group, epoch};
         } else if constexpr (std::same_as<R, TargetEpochRecord>) {
-          return record_of(r, target_epoch);
+          return R{r.group, target_epoch};
         } else if constexpr (std::same_as<R, RegexRecord>) {
           const auto it = regexes.find(r.name);
-          return record_of(
-              r, it == regexes.end() ? decltype(r.value)() : decltype(r.value)(it->second));
+          if (it == regexes.end()) return R{r.group, r.name, {}};
+          return R{r.group, r.name, it->second};
         } else if constexpr (OfMember<R>) {
           const auto it = members.find(r.name);
-          if (it == members.end()) return record_of(r, decltype(r.value)());
-          return record_of(r, slot(it->second, r));
+          if (it == members.end()) return R{r.group, r.name, {}};
+          return R{r.group, r.name, slot(it->second, r)};
         } else {
           return r;
         }

@@ -36,6 +36,13 @@ struct Api {
   int16_t flexible_from;
 
   static constexpr int16_t kNever = INT16_MAX;
+
+  /// A response has the key and the versions of its request.
+  constexpr Api response(const char* named) const { return {key, named, versions, flexible_from}; }
+  /// The key of a coordinator's record has one version, and no tagged fields.
+  static constexpr Api record_key(const char* named) {
+    return {ApiKey::kNone, named, {0, 0}, kNever};
+  }
 };
 
 /// When a field is on the wire, and how.

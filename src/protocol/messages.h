@@ -82,186 +82,57 @@
 
 namespace taffrail::protocol {
 
+template <class... Message>
+void visit_messages(auto& visit) {
+  (visit.template operator()<Message>(), ...);
+}
+
+template <class... Request>
+void visit_apis(auto& visit) {
+  (visit_messages<Request, typename Request::Response>(visit), ...);
+}
+
 /// Calls `visit.template operator()<M>()` for each request and response, the two headers, and the
 /// records of coordinators.
 template <class Visit>
 void for_each_message(Visit&& visit) {
-  visit.template operator()<RequestHeader>();
-  visit.template operator()<ResponseHeader>();
-  visit.template operator()<OffsetCommitKey>();
-  visit.template operator()<OffsetCommitValue>();
-  visit.template operator()<GroupMetadataKey>();
-  visit.template operator()<GroupMetadataValue>();
-  visit.template operator()<ConsumerGroupMetadataKey>();
-  visit.template operator()<ConsumerGroupMetadataValue>();
-  visit.template operator()<ConsumerGroupMemberMetadataKey>();
-  visit.template operator()<ConsumerGroupMemberMetadataValue>();
-  visit.template operator()<ConsumerGroupTargetAssignmentMetadataKey>();
-  visit.template operator()<ConsumerGroupTargetAssignmentMetadataValue>();
-  visit.template operator()<ConsumerGroupTargetAssignmentMemberKey>();
-  visit.template operator()<ConsumerGroupTargetAssignmentMemberValue>();
-  visit.template operator()<ConsumerGroupCurrentMemberAssignmentKey>();
-  visit.template operator()<ConsumerGroupCurrentMemberAssignmentValue>();
-  visit.template operator()<ConsumerGroupRegularExpressionKey>();
-  visit.template operator()<ConsumerGroupRegularExpressionValue>();
-  visit.template operator()<GroupRecordKey>();
-  visit.template operator()<MemberRecordKey>();
-  visit.template operator()<ShareGroupMemberMetadataValue>();
-  visit.template operator()<ShareGroupMetadataValue>();
-  visit.template operator()<ShareGroupTargetAssignmentMetadataValue>();
-  visit.template operator()<ShareGroupTargetAssignmentMemberValue>();
-  visit.template operator()<ShareGroupCurrentMemberAssignmentValue>();
-  visit.template operator()<ShareGroupStatePartitionMetadataValue>();
-  visit.template operator()<StreamsGroupMetadataValue>();
-  visit.template operator()<StreamsGroupMemberMetadataValue>();
-  visit.template operator()<StreamsGroupTargetAssignmentMetadataValue>();
-  visit.template operator()<StreamsGroupTargetAssignmentMemberValue>();
-  visit.template operator()<StreamsGroupCurrentMemberAssignmentValue>();
-  visit.template operator()<StreamsGroupTopologyValue>();
-  visit.template operator()<AddOffsetsToTxnRequest>();
-  visit.template operator()<AddOffsetsToTxnResponse>();
-  visit.template operator()<AddPartitionsToTxnRequest>();
-  visit.template operator()<AddPartitionsToTxnResponse>();
-  visit.template operator()<AddRaftVoterRequest>();
-  visit.template operator()<AddRaftVoterResponse>();
-  visit.template operator()<AlterClientQuotasRequest>();
-  visit.template operator()<AlterClientQuotasResponse>();
-  visit.template operator()<AlterConfigsRequest>();
-  visit.template operator()<AlterConfigsResponse>();
-  visit.template operator()<AlterPartitionReassignmentsRequest>();
-  visit.template operator()<AlterPartitionReassignmentsResponse>();
-  visit.template operator()<AlterReplicaLogDirsRequest>();
-  visit.template operator()<AlterReplicaLogDirsResponse>();
-  visit.template operator()<AlterShareGroupOffsetsRequest>();
-  visit.template operator()<AlterShareGroupOffsetsResponse>();
-  visit.template operator()<AlterUserScramCredentialsRequest>();
-  visit.template operator()<AlterUserScramCredentialsResponse>();
-  visit.template operator()<ApiVersionsRequest>();
-  visit.template operator()<ApiVersionsResponse>();
-  visit.template operator()<ConsumerGroupDescribeRequest>();
-  visit.template operator()<ConsumerGroupDescribeResponse>();
-  visit.template operator()<ConsumerGroupHeartbeatRequest>();
-  visit.template operator()<ConsumerGroupHeartbeatResponse>();
-  visit.template operator()<CreateAclsRequest>();
-  visit.template operator()<CreateAclsResponse>();
-  visit.template operator()<CreateDelegationTokenRequest>();
-  visit.template operator()<CreateDelegationTokenResponse>();
-  visit.template operator()<CreatePartitionsRequest>();
-  visit.template operator()<CreatePartitionsResponse>();
-  visit.template operator()<CreateTopicsRequest>();
-  visit.template operator()<CreateTopicsResponse>();
-  visit.template operator()<DeleteAclsRequest>();
-  visit.template operator()<DeleteAclsResponse>();
-  visit.template operator()<DeleteGroupsRequest>();
-  visit.template operator()<DeleteGroupsResponse>();
-  visit.template operator()<DeleteRecordsRequest>();
-  visit.template operator()<DeleteRecordsResponse>();
-  visit.template operator()<DeleteShareGroupOffsetsRequest>();
-  visit.template operator()<DeleteShareGroupOffsetsResponse>();
-  visit.template operator()<DeleteTopicsRequest>();
-  visit.template operator()<DeleteTopicsResponse>();
-  visit.template operator()<DescribeAclsRequest>();
-  visit.template operator()<DescribeAclsResponse>();
-  visit.template operator()<DescribeClientQuotasRequest>();
-  visit.template operator()<DescribeClientQuotasResponse>();
-  visit.template operator()<DescribeClusterRequest>();
-  visit.template operator()<DescribeClusterResponse>();
-  visit.template operator()<DescribeConfigsRequest>();
-  visit.template operator()<DescribeConfigsResponse>();
-  visit.template operator()<DescribeDelegationTokenRequest>();
-  visit.template operator()<DescribeDelegationTokenResponse>();
-  visit.template operator()<DescribeGroupsRequest>();
-  visit.template operator()<DescribeGroupsResponse>();
-  visit.template operator()<DescribeLogDirsRequest>();
-  visit.template operator()<DescribeLogDirsResponse>();
-  visit.template operator()<DescribeProducersRequest>();
-  visit.template operator()<DescribeProducersResponse>();
-  visit.template operator()<DescribeQuorumRequest>();
-  visit.template operator()<DescribeQuorumResponse>();
-  visit.template operator()<DescribeShareGroupOffsetsRequest>();
-  visit.template operator()<DescribeShareGroupOffsetsResponse>();
-  visit.template operator()<DescribeTopicPartitionsRequest>();
-  visit.template operator()<DescribeTopicPartitionsResponse>();
-  visit.template operator()<DescribeTransactionsRequest>();
-  visit.template operator()<DescribeTransactionsResponse>();
-  visit.template operator()<DescribeUserScramCredentialsRequest>();
-  visit.template operator()<DescribeUserScramCredentialsResponse>();
-  visit.template operator()<ElectLeadersRequest>();
-  visit.template operator()<ElectLeadersResponse>();
-  visit.template operator()<EndTxnRequest>();
-  visit.template operator()<EndTxnResponse>();
-  visit.template operator()<ExpireDelegationTokenRequest>();
-  visit.template operator()<ExpireDelegationTokenResponse>();
-  visit.template operator()<FetchRequest>();
-  visit.template operator()<FetchResponse>();
-  visit.template operator()<FindCoordinatorRequest>();
-  visit.template operator()<FindCoordinatorResponse>();
-  visit.template operator()<GetTelemetrySubscriptionsRequest>();
-  visit.template operator()<GetTelemetrySubscriptionsResponse>();
-  visit.template operator()<HeartbeatRequest>();
-  visit.template operator()<HeartbeatResponse>();
-  visit.template operator()<IncrementalAlterConfigsRequest>();
-  visit.template operator()<IncrementalAlterConfigsResponse>();
-  visit.template operator()<InitProducerIdRequest>();
-  visit.template operator()<InitProducerIdResponse>();
-  visit.template operator()<JoinGroupRequest>();
-  visit.template operator()<JoinGroupResponse>();
-  visit.template operator()<LeaveGroupRequest>();
-  visit.template operator()<LeaveGroupResponse>();
-  visit.template operator()<ListConfigResourcesRequest>();
-  visit.template operator()<ListConfigResourcesResponse>();
-  visit.template operator()<ListGroupsRequest>();
-  visit.template operator()<ListGroupsResponse>();
-  visit.template operator()<ListOffsetsRequest>();
-  visit.template operator()<ListOffsetsResponse>();
-  visit.template operator()<ListPartitionReassignmentsRequest>();
-  visit.template operator()<ListPartitionReassignmentsResponse>();
-  visit.template operator()<ListTransactionsRequest>();
-  visit.template operator()<ListTransactionsResponse>();
-  visit.template operator()<MetadataRequest>();
-  visit.template operator()<MetadataResponse>();
-  visit.template operator()<OffsetCommitRequest>();
-  visit.template operator()<OffsetCommitResponse>();
-  visit.template operator()<OffsetDeleteRequest>();
-  visit.template operator()<OffsetDeleteResponse>();
-  visit.template operator()<OffsetFetchRequest>();
-  visit.template operator()<OffsetFetchResponse>();
-  visit.template operator()<OffsetForLeaderEpochRequest>();
-  visit.template operator()<OffsetForLeaderEpochResponse>();
-  visit.template operator()<ProduceRequest>();
-  visit.template operator()<ProduceResponse>();
-  visit.template operator()<PushTelemetryRequest>();
-  visit.template operator()<PushTelemetryResponse>();
-  visit.template operator()<RemoveRaftVoterRequest>();
-  visit.template operator()<RemoveRaftVoterResponse>();
-  visit.template operator()<RenewDelegationTokenRequest>();
-  visit.template operator()<RenewDelegationTokenResponse>();
-  visit.template operator()<SaslAuthenticateRequest>();
-  visit.template operator()<SaslAuthenticateResponse>();
-  visit.template operator()<SaslHandshakeRequest>();
-  visit.template operator()<SaslHandshakeResponse>();
-  visit.template operator()<ShareAcknowledgeRequest>();
-  visit.template operator()<ShareAcknowledgeResponse>();
-  visit.template operator()<ShareFetchRequest>();
-  visit.template operator()<ShareFetchResponse>();
-  visit.template operator()<ShareGroupDescribeRequest>();
-  visit.template operator()<ShareGroupDescribeResponse>();
-  visit.template operator()<ShareGroupHeartbeatRequest>();
-  visit.template operator()<ShareGroupHeartbeatResponse>();
-  visit.template operator()<StreamsGroupDescribeRequest>();
-  visit.template operator()<StreamsGroupDescribeResponse>();
-  visit.template operator()<StreamsGroupHeartbeatRequest>();
-  visit.template operator()<StreamsGroupHeartbeatResponse>();
-  visit.template operator()<SyncGroupRequest>();
-  visit.template operator()<SyncGroupResponse>();
-  visit.template operator()<TxnOffsetCommitRequest>();
-  visit.template operator()<TxnOffsetCommitResponse>();
-  visit.template operator()<UnregisterBrokerRequest>();
-  visit.template operator()<UnregisterBrokerResponse>();
-  visit.template operator()<UpdateFeaturesRequest>();
-  visit.template operator()<UpdateFeaturesResponse>();
-  visit.template operator()<WriteTxnMarkersRequest>();
-  visit.template operator()<WriteTxnMarkersResponse>();
+  visit_messages<RequestHeader, ResponseHeader, OffsetCommitKey, OffsetCommitValue,
+                 GroupMetadataKey, GroupMetadataValue, ConsumerGroupMetadataKey,
+                 ConsumerGroupMetadataValue, ConsumerGroupMemberMetadataKey,
+                 ConsumerGroupMemberMetadataValue, ConsumerGroupTargetAssignmentMetadataKey,
+                 ConsumerGroupTargetAssignmentMetadataValue, ConsumerGroupTargetAssignmentMemberKey,
+                 ConsumerGroupTargetAssignmentMemberValue, ConsumerGroupCurrentMemberAssignmentKey,
+                 ConsumerGroupCurrentMemberAssignmentValue, ConsumerGroupRegularExpressionKey,
+                 ConsumerGroupRegularExpressionValue, GroupRecordKey, MemberRecordKey,
+                 ShareGroupMemberMetadataValue, ShareGroupMetadataValue,
+                 ShareGroupTargetAssignmentMetadataValue, ShareGroupTargetAssignmentMemberValue,
+                 ShareGroupCurrentMemberAssignmentValue, ShareGroupStatePartitionMetadataValue,
+                 StreamsGroupMetadataValue, StreamsGroupMemberMetadataValue,
+                 StreamsGroupTargetAssignmentMetadataValue, StreamsGroupTargetAssignmentMemberValue,
+                 StreamsGroupCurrentMemberAssignmentValue, StreamsGroupTopologyValue>(visit);
+  visit_apis<AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
+             AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
+             AlterReplicaLogDirsRequest, AlterShareGroupOffsetsRequest,
+             AlterUserScramCredentialsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
+             ConsumerGroupHeartbeatRequest, CreateAclsRequest, CreateDelegationTokenRequest,
+             CreatePartitionsRequest, CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest,
+             DeleteRecordsRequest, DeleteShareGroupOffsetsRequest, DeleteTopicsRequest,
+             DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+             DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest,
+             DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
+             DescribeShareGroupOffsetsRequest, DescribeTopicPartitionsRequest,
+             DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
+             EndTxnRequest, ExpireDelegationTokenRequest, FetchRequest, FindCoordinatorRequest,
+             GetTelemetrySubscriptionsRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
+             InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
+             ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
+             ListTransactionsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
+             OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, PushTelemetryRequest,
+             RemoveRaftVoterRequest, RenewDelegationTokenRequest, SaslAuthenticateRequest,
+             SaslHandshakeRequest, ShareAcknowledgeRequest, ShareFetchRequest,
+             ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, StreamsGroupDescribeRequest,
+             StreamsGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
+             UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest>(visit);
 }
 
 }  // namespace taffrail::protocol

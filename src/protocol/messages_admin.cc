@@ -13,34 +13,15 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(CreateTopicsRequest);
-TAFFRAIL_RESPONSE(CreateTopicsResponse);
-
-TAFFRAIL_REQUEST(DeleteTopicsRequest);
-TAFFRAIL_RESPONSE(DeleteTopicsResponse);
-
-TAFFRAIL_REQUEST(AlterConfigsRequest);
-TAFFRAIL_RESPONSE(AlterConfigsResponse);
-
-TAFFRAIL_REQUEST(DeleteRecordsRequest);
-TAFFRAIL_RESPONSE(DeleteRecordsResponse);
-
-TAFFRAIL_REQUEST(AlterReplicaLogDirsRequest);
-TAFFRAIL_RESPONSE(AlterReplicaLogDirsResponse);
-
-TAFFRAIL_REQUEST(DescribeLogDirsRequest);
-TAFFRAIL_RESPONSE(DescribeLogDirsResponse);
-
-TAFFRAIL_REQUEST(DescribeProducersRequest);
-TAFFRAIL_RESPONSE(DescribeProducersResponse);
-
-TAFFRAIL_REQUEST(CreatePartitionsRequest);
-TAFFRAIL_RESPONSE(CreatePartitionsResponse);
-
-TAFFRAIL_REQUEST(DescribeConfigsRequest);
-TAFFRAIL_RESPONSE(DescribeConfigsResponse);
-
-TAFFRAIL_REQUEST(IncrementalAlterConfigsRequest);
-TAFFRAIL_RESPONSE(IncrementalAlterConfigsResponse);
+TAFFRAIL_API(CreateTopicsRequest);
+TAFFRAIL_API(DeleteTopicsRequest);
+TAFFRAIL_API(AlterConfigsRequest);
+TAFFRAIL_API(DeleteRecordsRequest);
+TAFFRAIL_API(AlterReplicaLogDirsRequest);
+TAFFRAIL_API(DescribeLogDirsRequest);
+TAFFRAIL_API(DescribeProducersRequest);
+TAFFRAIL_API(CreatePartitionsRequest);
+TAFFRAIL_API(DescribeConfigsRequest);
+TAFFRAIL_API(IncrementalAlterConfigsRequest);
 
 }  // namespace taffrail::protocol

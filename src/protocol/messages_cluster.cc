@@ -11,25 +11,12 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(ApiVersionsRequest);
-TAFFRAIL_RESPONSE(ApiVersionsResponse);
-
-TAFFRAIL_REQUEST(MetadataRequest);
-TAFFRAIL_RESPONSE(MetadataResponse);
-
-TAFFRAIL_REQUEST(DescribeClusterRequest);
-TAFFRAIL_RESPONSE(DescribeClusterResponse);
-
-TAFFRAIL_REQUEST(DescribeTopicPartitionsRequest);
-TAFFRAIL_RESPONSE(DescribeTopicPartitionsResponse);
-
-TAFFRAIL_REQUEST(FindCoordinatorRequest);
-TAFFRAIL_RESPONSE(FindCoordinatorResponse);
-
-TAFFRAIL_REQUEST(GetTelemetrySubscriptionsRequest);
-TAFFRAIL_RESPONSE(GetTelemetrySubscriptionsResponse);
-
-TAFFRAIL_REQUEST(PushTelemetryRequest);
-TAFFRAIL_RESPONSE(PushTelemetryResponse);
+TAFFRAIL_API(ApiVersionsRequest);
+TAFFRAIL_API(MetadataRequest);
+TAFFRAIL_API(DescribeClusterRequest);
+TAFFRAIL_API(DescribeTopicPartitionsRequest);
+TAFFRAIL_API(FindCoordinatorRequest);
+TAFFRAIL_API(GetTelemetrySubscriptionsRequest);
+TAFFRAIL_API(PushTelemetryRequest);
 
 }  // namespace taffrail::protocol

@@ -10,25 +10,12 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(ProduceRequest);
-TAFFRAIL_RESPONSE(ProduceResponse);
-
-TAFFRAIL_REQUEST(FetchRequest);
-TAFFRAIL_RESPONSE(FetchResponse);
-
-TAFFRAIL_REQUEST(ShareFetchRequest);
-TAFFRAIL_RESPONSE(ShareFetchResponse);
-
-TAFFRAIL_REQUEST(ShareAcknowledgeRequest);
-TAFFRAIL_RESPONSE(ShareAcknowledgeResponse);
-
-TAFFRAIL_REQUEST(ListOffsetsRequest);
-TAFFRAIL_RESPONSE(ListOffsetsResponse);
-
-TAFFRAIL_REQUEST(OffsetForLeaderEpochRequest);
-TAFFRAIL_RESPONSE(OffsetForLeaderEpochResponse);
-
-TAFFRAIL_REQUEST(InitProducerIdRequest);
-TAFFRAIL_RESPONSE(InitProducerIdResponse);
+TAFFRAIL_API(ProduceRequest);
+TAFFRAIL_API(FetchRequest);
+TAFFRAIL_API(ShareFetchRequest);
+TAFFRAIL_API(ShareAcknowledgeRequest);
+TAFFRAIL_API(ListOffsetsRequest);
+TAFFRAIL_API(OffsetForLeaderEpochRequest);
+TAFFRAIL_API(InitProducerIdRequest);
 
 }  // namespace taffrail::protocol

@@ -18,41 +18,18 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(JoinGroupRequest);
-TAFFRAIL_RESPONSE(JoinGroupResponse);
-
-TAFFRAIL_REQUEST(SyncGroupRequest);
-TAFFRAIL_RESPONSE(SyncGroupResponse);
-
-TAFFRAIL_REQUEST(HeartbeatRequest);
-TAFFRAIL_RESPONSE(HeartbeatResponse);
-
-TAFFRAIL_REQUEST(LeaveGroupRequest);
-TAFFRAIL_RESPONSE(LeaveGroupResponse);
-
-TAFFRAIL_REQUEST(OffsetCommitRequest);
-TAFFRAIL_RESPONSE(OffsetCommitResponse);
-
-TAFFRAIL_REQUEST(OffsetFetchRequest);
-TAFFRAIL_RESPONSE(OffsetFetchResponse);
-
-TAFFRAIL_REQUEST(OffsetDeleteRequest);
-TAFFRAIL_RESPONSE(OffsetDeleteResponse);
-
-TAFFRAIL_REQUEST(DescribeGroupsRequest);
-TAFFRAIL_RESPONSE(DescribeGroupsResponse);
-
-TAFFRAIL_REQUEST(ListGroupsRequest);
-TAFFRAIL_RESPONSE(ListGroupsResponse);
-
-TAFFRAIL_REQUEST(DeleteGroupsRequest);
-TAFFRAIL_RESPONSE(DeleteGroupsResponse);
-
-TAFFRAIL_REQUEST(ConsumerGroupHeartbeatRequest);
-TAFFRAIL_RESPONSE(ConsumerGroupHeartbeatResponse);
-
-TAFFRAIL_REQUEST(ConsumerGroupDescribeRequest);
-TAFFRAIL_RESPONSE(ConsumerGroupDescribeResponse);
+TAFFRAIL_API(JoinGroupRequest);
+TAFFRAIL_API(SyncGroupRequest);
+TAFFRAIL_API(HeartbeatRequest);
+TAFFRAIL_API(LeaveGroupRequest);
+TAFFRAIL_API(OffsetCommitRequest);
+TAFFRAIL_API(OffsetFetchRequest);
+TAFFRAIL_API(OffsetDeleteRequest);
+TAFFRAIL_API(DescribeGroupsRequest);
+TAFFRAIL_API(ListGroupsRequest);
+TAFFRAIL_API(DeleteGroupsRequest);
+TAFFRAIL_API(ConsumerGroupHeartbeatRequest);
+TAFFRAIL_API(ConsumerGroupDescribeRequest);
 
 TAFFRAIL_MESSAGE(OffsetCommitKey);
 TAFFRAIL_MESSAGE(OffsetCommitValue);

@@ -6,13 +6,8 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(AlterPartitionReassignmentsRequest);
-TAFFRAIL_RESPONSE(AlterPartitionReassignmentsResponse);
-
-TAFFRAIL_REQUEST(ListPartitionReassignmentsRequest);
-TAFFRAIL_RESPONSE(ListPartitionReassignmentsResponse);
-
-TAFFRAIL_REQUEST(ElectLeadersRequest);
-TAFFRAIL_RESPONSE(ElectLeadersResponse);
+TAFFRAIL_API(AlterPartitionReassignmentsRequest);
+TAFFRAIL_API(ListPartitionReassignmentsRequest);
+TAFFRAIL_API(ElectLeadersRequest);
 
 }  // namespace taffrail::protocol

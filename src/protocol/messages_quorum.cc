@@ -11,28 +11,13 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(AddRaftVoterRequest);
-TAFFRAIL_RESPONSE(AddRaftVoterResponse);
-
-TAFFRAIL_REQUEST(AlterClientQuotasRequest);
-TAFFRAIL_RESPONSE(AlterClientQuotasResponse);
-
-TAFFRAIL_REQUEST(DescribeClientQuotasRequest);
-TAFFRAIL_RESPONSE(DescribeClientQuotasResponse);
-
-TAFFRAIL_REQUEST(DescribeQuorumRequest);
-TAFFRAIL_RESPONSE(DescribeQuorumResponse);
-
-TAFFRAIL_REQUEST(ListConfigResourcesRequest);
-TAFFRAIL_RESPONSE(ListConfigResourcesResponse);
-
-TAFFRAIL_REQUEST(RemoveRaftVoterRequest);
-TAFFRAIL_RESPONSE(RemoveRaftVoterResponse);
-
-TAFFRAIL_REQUEST(UnregisterBrokerRequest);
-TAFFRAIL_RESPONSE(UnregisterBrokerResponse);
-
-TAFFRAIL_REQUEST(UpdateFeaturesRequest);
-TAFFRAIL_RESPONSE(UpdateFeaturesResponse);
+TAFFRAIL_API(AddRaftVoterRequest);
+TAFFRAIL_API(AlterClientQuotasRequest);
+TAFFRAIL_API(DescribeClientQuotasRequest);
+TAFFRAIL_API(DescribeQuorumRequest);
+TAFFRAIL_API(ListConfigResourcesRequest);
+TAFFRAIL_API(RemoveRaftVoterRequest);
+TAFFRAIL_API(UnregisterBrokerRequest);
+TAFFRAIL_API(UpdateFeaturesRequest);
 
 }  // namespace taffrail::protocol

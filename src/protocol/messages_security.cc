@@ -14,37 +14,16 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(AlterUserScramCredentialsRequest);
-TAFFRAIL_RESPONSE(AlterUserScramCredentialsResponse);
-
-TAFFRAIL_REQUEST(CreateAclsRequest);
-TAFFRAIL_RESPONSE(CreateAclsResponse);
-
-TAFFRAIL_REQUEST(CreateDelegationTokenRequest);
-TAFFRAIL_RESPONSE(CreateDelegationTokenResponse);
-
-TAFFRAIL_REQUEST(DeleteAclsRequest);
-TAFFRAIL_RESPONSE(DeleteAclsResponse);
-
-TAFFRAIL_REQUEST(DescribeAclsRequest);
-TAFFRAIL_RESPONSE(DescribeAclsResponse);
-
-TAFFRAIL_REQUEST(DescribeDelegationTokenRequest);
-TAFFRAIL_RESPONSE(DescribeDelegationTokenResponse);
-
-TAFFRAIL_REQUEST(DescribeUserScramCredentialsRequest);
-TAFFRAIL_RESPONSE(DescribeUserScramCredentialsResponse);
-
-TAFFRAIL_REQUEST(ExpireDelegationTokenRequest);
-TAFFRAIL_RESPONSE(ExpireDelegationTokenResponse);
-
-TAFFRAIL_REQUEST(RenewDelegationTokenRequest);
-TAFFRAIL_RESPONSE(RenewDelegationTokenResponse);
-
-TAFFRAIL_REQUEST(SaslAuthenticateRequest);
-TAFFRAIL_RESPONSE(SaslAuthenticateResponse);
-
-TAFFRAIL_REQUEST(SaslHandshakeRequest);
-TAFFRAIL_RESPONSE(SaslHandshakeResponse);
+TAFFRAIL_API(AlterUserScramCredentialsRequest);
+TAFFRAIL_API(CreateAclsRequest);
+TAFFRAIL_API(CreateDelegationTokenRequest);
+TAFFRAIL_API(DeleteAclsRequest);
+TAFFRAIL_API(DescribeAclsRequest);
+TAFFRAIL_API(DescribeDelegationTokenRequest);
+TAFFRAIL_API(DescribeUserScramCredentialsRequest);
+TAFFRAIL_API(ExpireDelegationTokenRequest);
+TAFFRAIL_API(RenewDelegationTokenRequest);
+TAFFRAIL_API(SaslAuthenticateRequest);
+TAFFRAIL_API(SaslHandshakeRequest);
 
 }  // namespace taffrail::protocol

@@ -10,20 +10,11 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(ShareGroupHeartbeatRequest);
-TAFFRAIL_RESPONSE(ShareGroupHeartbeatResponse);
-
-TAFFRAIL_REQUEST(ShareGroupDescribeRequest);
-TAFFRAIL_RESPONSE(ShareGroupDescribeResponse);
-
-TAFFRAIL_REQUEST(DescribeShareGroupOffsetsRequest);
-TAFFRAIL_RESPONSE(DescribeShareGroupOffsetsResponse);
-
-TAFFRAIL_REQUEST(AlterShareGroupOffsetsRequest);
-TAFFRAIL_RESPONSE(AlterShareGroupOffsetsResponse);
-
-TAFFRAIL_REQUEST(DeleteShareGroupOffsetsRequest);
-TAFFRAIL_RESPONSE(DeleteShareGroupOffsetsResponse);
+TAFFRAIL_API(ShareGroupHeartbeatRequest);
+TAFFRAIL_API(ShareGroupDescribeRequest);
+TAFFRAIL_API(DescribeShareGroupOffsetsRequest);
+TAFFRAIL_API(AlterShareGroupOffsetsRequest);
+TAFFRAIL_API(DeleteShareGroupOffsetsRequest);
 
 TAFFRAIL_MESSAGE(GroupRecordKey);
 TAFFRAIL_MESSAGE(MemberRecordKey);

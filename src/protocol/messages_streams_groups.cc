@@ -6,11 +6,8 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(StreamsGroupHeartbeatRequest);
-TAFFRAIL_RESPONSE(StreamsGroupHeartbeatResponse);
-
-TAFFRAIL_REQUEST(StreamsGroupDescribeRequest);
-TAFFRAIL_RESPONSE(StreamsGroupDescribeResponse);
+TAFFRAIL_API(StreamsGroupHeartbeatRequest);
+TAFFRAIL_API(StreamsGroupDescribeRequest);
 
 TAFFRAIL_MESSAGE(StreamsGroupMetadataValue);
 TAFFRAIL_MESSAGE(StreamsGroupMemberMetadataValue);

@@ -11,26 +11,13 @@
 
 namespace taffrail::protocol {
 
-TAFFRAIL_REQUEST(AddOffsetsToTxnRequest);
-TAFFRAIL_RESPONSE(AddOffsetsToTxnResponse);
-
-TAFFRAIL_REQUEST(AddPartitionsToTxnRequest);
-TAFFRAIL_RESPONSE(AddPartitionsToTxnResponse);
-
-TAFFRAIL_REQUEST(DescribeTransactionsRequest);
-TAFFRAIL_RESPONSE(DescribeTransactionsResponse);
-
-TAFFRAIL_REQUEST(EndTxnRequest);
-TAFFRAIL_RESPONSE(EndTxnResponse);
-
-TAFFRAIL_REQUEST(ListTransactionsRequest);
-TAFFRAIL_RESPONSE(ListTransactionsResponse);
-
-TAFFRAIL_REQUEST(TxnOffsetCommitRequest);
-TAFFRAIL_RESPONSE(TxnOffsetCommitResponse);
-
-TAFFRAIL_REQUEST(WriteTxnMarkersRequest);
-TAFFRAIL_RESPONSE(WriteTxnMarkersResponse);
+TAFFRAIL_API(AddOffsetsToTxnRequest);
+TAFFRAIL_API(AddPartitionsToTxnRequest);
+TAFFRAIL_API(DescribeTransactionsRequest);
+TAFFRAIL_API(EndTxnRequest);
+TAFFRAIL_API(ListTransactionsRequest);
+TAFFRAIL_API(TxnOffsetCommitRequest);
+TAFFRAIL_API(WriteTxnMarkersRequest);
 
 TAFFRAIL_MESSAGE(TransactionLogKey);
 TAFFRAIL_MESSAGE(TransactionLogValue);

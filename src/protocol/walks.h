@@ -1,5 +1,5 @@
 // The walks over a message's fields. Only messages_*.cc include this: each compiles the walks of
-// its messages once, by TAFFRAIL_REQUEST(Type) and TAFFRAIL_RESPONSE(Type).
+// its messages once, by TAFFRAIL_API(Request), which includes the response.
 #pragma once
 
 #include <array>
@@ -351,6 +351,9 @@ Result<size_t> encoded_size(const M& message, int16_t version) {
 
 /// Compiles the walks over one message, here and nowhere else. Requests and responses also get
 /// their frames.
+#define TAFFRAIL_API(M) \
+  TAFFRAIL_REQUEST(M);  \
+  TAFFRAIL_RESPONSE(M::Response)
 #define TAFFRAIL_REQUEST(M)                                                                      \
   template Result<Chain> encode_request<M>(int32_t, const std::optional<std::string>&, const M&, \
                                            int16_t);                                             \

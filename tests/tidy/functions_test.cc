@@ -34,7 +34,7 @@ std::set<std::string> long_functions(const std::string& code) {
 
 TEST(Functions, FitOnAScreenOrAreListed) {
   const std::set<std::string> listed = {// Tables, a row for each message, setting or verb.
-                                        "for_each_message", "node_settings",
+                                        "node_settings",
                                         // Steps in one fixed order.
                                         "Wal::write_group", "Segment::load_index",
                                         // Clients and checkers of the simulator.

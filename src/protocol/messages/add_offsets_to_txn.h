@@ -35,10 +35,7 @@ struct AddOffsetsToTxnRequest {
 };
 
 struct AddOffsetsToTxnResponse {
-  static constexpr Api kApi{.key = ApiKey::kAddOffsetsToTxn,
-                            .name = "AddOffsetsToTxnResponse",
-                            .versions = {0, 4},
-                            .flexible_from = 3};
+  static constexpr Api kApi = AddOffsetsToTxnRequest::kApi.response("AddOffsetsToTxnResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

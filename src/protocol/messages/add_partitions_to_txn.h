@@ -60,10 +60,8 @@ struct AddPartitionsToTxnRequest {
 };
 
 struct AddPartitionsToTxnResponse {
-  static constexpr Api kApi{.key = ApiKey::kAddPartitionsToTxn,
-                            .name = "AddPartitionsToTxnResponse",
-                            .versions = {0, 5},
-                            .flexible_from = 3};
+  static constexpr Api kApi =
+      AddPartitionsToTxnRequest::kApi.response("AddPartitionsToTxnResponse");
 
   struct Partition {
     int32_t partition_index = 0;

@@ -44,10 +44,7 @@ struct AddRaftVoterRequest {
 };
 
 struct AddRaftVoterResponse {
-  static constexpr Api kApi{.key = ApiKey::kAddRaftVoter,
-                            .name = "AddRaftVoterResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi = AddRaftVoterRequest::kApi.response("AddRaftVoterResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -62,10 +62,7 @@ struct AlterClientQuotasRequest {
 };
 
 struct AlterClientQuotasResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterClientQuotas,
-                            .name = "AlterClientQuotasResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 1};
+  static constexpr Api kApi = AlterClientQuotasRequest::kApi.response("AlterClientQuotasResponse");
 
   using Entity = QuotaEntityPart;
 

@@ -62,10 +62,7 @@ struct AlterConfigsRequest {
 };
 
 struct AlterConfigsResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterConfigs,
-                            .name = "AlterConfigsResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi = AlterConfigsRequest::kApi.response("AlterConfigsResponse");
 
   struct Resource {
     ErrorCode error_code = ErrorCode::kNone;

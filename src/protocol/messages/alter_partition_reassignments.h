@@ -61,10 +61,8 @@ struct AlterPartitionReassignmentsRequest {
 };
 
 struct AlterPartitionReassignmentsResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterPartitionReassignments,
-                            .name = "AlterPartitionReassignmentsResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      AlterPartitionReassignmentsRequest::kApi.response("AlterPartitionReassignmentsResponse");
 
   using Partition = PartitionErrorWithMessage;
 

@@ -42,10 +42,8 @@ struct AlterReplicaLogDirsRequest {
 };
 
 struct AlterReplicaLogDirsResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterReplicaLogDirs,
-                            .name = "AlterReplicaLogDirsResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi =
+      AlterReplicaLogDirsRequest::kApi.response("AlterReplicaLogDirsResponse");
 
   using Partition = PartitionError;
 

@@ -59,10 +59,8 @@ struct AlterShareGroupOffsetsRequest {
 };
 
 struct AlterShareGroupOffsetsResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterShareGroupOffsets,
-                            .name = "AlterShareGroupOffsetsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      AlterShareGroupOffsetsRequest::kApi.response("AlterShareGroupOffsetsResponse");
 
   using Partition = PartitionErrorWithMessage;
 

@@ -63,10 +63,8 @@ struct AlterUserScramCredentialsRequest {
 };
 
 struct AlterUserScramCredentialsResponse {
-  static constexpr Api kApi{.key = ApiKey::kAlterUserScramCredentials,
-                            .name = "AlterUserScramCredentialsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      AlterUserScramCredentialsRequest::kApi.response("AlterUserScramCredentialsResponse");
 
   struct Result {
     std::string user = {};

@@ -43,10 +43,7 @@ struct ApiVersionsRequest {
 
 /// Its header is always v0: the client does not know yet what the broker speaks.
 struct ApiVersionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kApiVersions,
-                            .name = "ApiVersionsResponse",
-                            .versions = {0, 5},
-                            .flexible_from = 3};
+  static constexpr Api kApi = ApiVersionsRequest::kApi.response("ApiVersionsResponse");
 
   /// Both ends included.
   struct Range {

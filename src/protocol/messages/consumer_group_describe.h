@@ -36,10 +36,8 @@ struct ConsumerGroupDescribeRequest {
 };
 
 struct ConsumerGroupDescribeResponse {
-  static constexpr Api kApi{.key = ApiKey::kConsumerGroupDescribe,
-                            .name = "ConsumerGroupDescribeResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ConsumerGroupDescribeRequest::kApi.response("ConsumerGroupDescribeResponse");
 
   struct TopicPartitions {
     TopicId topic_id = {};

@@ -57,10 +57,8 @@ struct ConsumerGroupHeartbeatRequest {
 };
 
 struct ConsumerGroupHeartbeatResponse {
-  static constexpr Api kApi{.key = ApiKey::kConsumerGroupHeartbeat,
-                            .name = "ConsumerGroupHeartbeatResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ConsumerGroupHeartbeatRequest::kApi.response("ConsumerGroupHeartbeatResponse");
 
   using Assignment = HeartbeatAssignment;
 

@@ -51,10 +51,7 @@ struct CreateAclsRequest {
 };
 
 struct CreateAclsResponse {
-  static constexpr Api kApi{.key = ApiKey::kCreateAcls,
-                            .name = "CreateAclsResponse",
-                            .versions = {1, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi = CreateAclsRequest::kApi.response("CreateAclsResponse");
 
   struct Result {
     ErrorCode error_code = ErrorCode::kNone;

@@ -42,10 +42,8 @@ struct CreateDelegationTokenRequest {
 };
 
 struct CreateDelegationTokenResponse {
-  static constexpr Api kApi{.key = ApiKey::kCreateDelegationToken,
-                            .name = "CreateDelegationTokenResponse",
-                            .versions = {1, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi =
+      CreateDelegationTokenRequest::kApi.response("CreateDelegationTokenResponse");
 
   ErrorCode error_code = ErrorCode::kNone;
   std::string principal_type = {};  ///< Type of the owner.

@@ -61,10 +61,7 @@ struct CreatePartitionsRequest {
 
 /// One entry per topic that was asked for.
 struct CreatePartitionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kCreatePartitions,
-                            .name = "CreatePartitionsResponse",
-                            .versions = {0, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi = CreatePartitionsRequest::kApi.response("CreatePartitionsResponse");
 
   struct Topic {
     std::string name = {};

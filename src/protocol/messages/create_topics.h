@@ -80,10 +80,7 @@ struct CreateTopicsRequest {
 
 /// One entry per topic that was asked for.
 struct CreateTopicsResponse {
-  static constexpr Api kApi{.key = ApiKey::kCreateTopics,
-                            .name = "CreateTopicsResponse",
-                            .versions = {2, 7},
-                            .flexible_from = 5};
+  static constexpr Api kApi = CreateTopicsRequest::kApi.response("CreateTopicsResponse");
 
   struct Config {
     std::string name = {};

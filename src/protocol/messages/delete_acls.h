@@ -51,10 +51,7 @@ struct DeleteAclsRequest {
 };
 
 struct DeleteAclsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDeleteAcls,
-                            .name = "DeleteAclsResponse",
-                            .versions = {1, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi = DeleteAclsRequest::kApi.response("DeleteAclsResponse");
 
   struct MatchingAcl {
     ErrorCode error_code = ErrorCode::kNone;

@@ -29,10 +29,7 @@ struct DeleteGroupsRequest {
 };
 
 struct DeleteGroupsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDeleteGroups,
-                            .name = "DeleteGroupsResponse",
-                            .versions = {0, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi = DeleteGroupsRequest::kApi.response("DeleteGroupsResponse");
 
   struct Deleted {
     std::string group_id = {};

@@ -61,10 +61,7 @@ struct DeleteRecordsRequest {
 };
 
 struct DeleteRecordsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDeleteRecords,
-                            .name = "DeleteRecordsResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi = DeleteRecordsRequest::kApi.response("DeleteRecordsResponse");
 
   struct Partition {
     int32_t partition_index = 0;

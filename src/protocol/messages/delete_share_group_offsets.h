@@ -42,10 +42,8 @@ struct DeleteShareGroupOffsetsRequest {
 };
 
 struct DeleteShareGroupOffsetsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDeleteShareGroupOffsets,
-                            .name = "DeleteShareGroupOffsetsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      DeleteShareGroupOffsetsRequest::kApi.response("DeleteShareGroupOffsetsResponse");
 
   struct Topic {
     std::string topic_name = {};

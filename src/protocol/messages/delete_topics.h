@@ -56,10 +56,7 @@ struct DeleteTopicsRequest {
 /// One entry per topic that was asked for.
 struct DeleteTopicsResponse {
   static constexpr int16_t kTrashTag = 10'000;
-  static constexpr Api kApi{.key = ApiKey::kDeleteTopics,
-                            .name = "DeleteTopicsResponse",
-                            .versions = {1, 6},
-                            .flexible_from = 4};
+  static constexpr Api kApi = DeleteTopicsRequest::kApi.response("DeleteTopicsResponse");
 
   struct Topic {
     std::optional<std::string> name = {};  ///< Null for an id that is not known.

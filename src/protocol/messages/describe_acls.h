@@ -42,10 +42,7 @@ struct DescribeAclsRequest {
 };
 
 struct DescribeAclsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeAcls,
-                            .name = "DescribeAclsResponse",
-                            .versions = {1, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi = DescribeAclsRequest::kApi.response("DescribeAclsResponse");
 
   struct Acl {
     std::string principal;

@@ -49,10 +49,8 @@ struct DescribeClientQuotasRequest {
 };
 
 struct DescribeClientQuotasResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeClientQuotas,
-                            .name = "DescribeClientQuotasResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 1};
+  static constexpr Api kApi =
+      DescribeClientQuotasRequest::kApi.response("DescribeClientQuotasResponse");
 
   using Entity = QuotaEntityPart;
 

@@ -49,10 +49,7 @@ struct DescribeClusterResponse {
   static constexpr int16_t kProgramVersionTag = 10'014;
   static constexpr int16_t kControllersTag = 10'020;
 
-  static constexpr Api kApi{.key = ApiKey::kDescribeCluster,
-                            .name = "DescribeClusterResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = DescribeClusterRequest::kApi.response("DescribeClusterResponse");
 
   struct Broker {
     BrokerId broker_id = kNoBroker;

@@ -52,10 +52,7 @@ struct DescribeConfigsRequest {
 
 /// Values of sensitive configs are null.
 struct DescribeConfigsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeConfigs,
-                            .name = "DescribeConfigsResponse",
-                            .versions = {1, 4},
-                            .flexible_from = 4};
+  static constexpr Api kApi = DescribeConfigsRequest::kApi.response("DescribeConfigsResponse");
 
   struct Synonym {
     std::string name = {};

@@ -33,10 +33,8 @@ struct DescribeDelegationTokenRequest {
 
 /// v3 adds the token's requester.
 struct DescribeDelegationTokenResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeDelegationToken,
-                            .name = "DescribeDelegationTokenResponse",
-                            .versions = {1, 3},
-                            .flexible_from = 2};
+  static constexpr Api kApi =
+      DescribeDelegationTokenRequest::kApi.response("DescribeDelegationTokenResponse");
 
   using Renewer = TokenPrincipal;
 

@@ -35,10 +35,7 @@ struct DescribeGroupsRequest {
 };
 
 struct DescribeGroupsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeGroups,
-                            .name = "DescribeGroupsResponse",
-                            .versions = {0, 6},
-                            .flexible_from = 5};
+  static constexpr Api kApi = DescribeGroupsRequest::kApi.response("DescribeGroupsResponse");
 
   struct Group {
     struct Member {

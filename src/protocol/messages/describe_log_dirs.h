@@ -52,10 +52,7 @@ struct DescribeLogDirsResponse {
   static constexpr int16_t kNoticesTag = 10'011;
   static constexpr int16_t kShareGroupsTag = 10'012;
 
-  static constexpr Api kApi{.key = ApiKey::kDescribeLogDirs,
-                            .name = "DescribeLogDirsResponse",
-                            .versions = {1, 5},
-                            .flexible_from = 2};
+  static constexpr Api kApi = DescribeLogDirsRequest::kApi.response("DescribeLogDirsResponse");
 
   struct Partition {
     int32_t partition_index = 0;

@@ -32,10 +32,7 @@ struct DescribeProducersRequest {
 };
 
 struct DescribeProducersResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeProducers,
-                            .name = "DescribeProducersResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi = DescribeProducersRequest::kApi.response("DescribeProducersResponse");
 
   struct Producer {
     ProducerId producer_id = kNoProducer;

@@ -58,10 +58,7 @@ struct DescribeQuorumRequest {
 
 struct DescribeQuorumResponse {
   static constexpr int16_t kOwnReplicaTag = 10'010;
-  static constexpr Api kApi{.key = ApiKey::kDescribeQuorum,
-                            .name = "DescribeQuorumResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = DescribeQuorumRequest::kApi.response("DescribeQuorumResponse");
 
   struct Replica {
     BrokerId replica_id = kNoBroker;

@@ -61,10 +61,8 @@ struct DescribeShareGroupOffsetsRequest {
 };
 
 struct DescribeShareGroupOffsetsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeShareGroupOffsets,
-                            .name = "DescribeShareGroupOffsetsResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      DescribeShareGroupOffsetsRequest::kApi.response("DescribeShareGroupOffsetsResponse");
 
   static constexpr int16_t kQueueTag = 10'010;
 

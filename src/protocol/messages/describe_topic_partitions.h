@@ -61,10 +61,8 @@ struct DescribeTopicPartitionsRequest {
 
 /// One page.
 struct DescribeTopicPartitionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeTopicPartitions,
-                            .name = "DescribeTopicPartitionsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      DescribeTopicPartitionsRequest::kApi.response("DescribeTopicPartitionsResponse");
 
   struct Partition {
     ErrorCode error_code = ErrorCode::kNone;

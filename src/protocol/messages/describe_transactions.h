@@ -29,10 +29,8 @@ struct DescribeTransactionsRequest {
 };
 
 struct DescribeTransactionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeTransactions,
-                            .name = "DescribeTransactionsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      DescribeTransactionsRequest::kApi.response("DescribeTransactionsResponse");
 
   using Topic = PartitionsOfTopic;
 

@@ -37,10 +37,8 @@ struct DescribeUserScramCredentialsRequest {
 };
 
 struct DescribeUserScramCredentialsResponse {
-  static constexpr Api kApi{.key = ApiKey::kDescribeUserScramCredentials,
-                            .name = "DescribeUserScramCredentialsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      DescribeUserScramCredentialsRequest::kApi.response("DescribeUserScramCredentialsResponse");
 
   struct Credential {
     int8_t mechanism = 0;

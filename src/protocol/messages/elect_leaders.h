@@ -39,10 +39,7 @@ struct ElectLeadersRequest {
 };
 
 struct ElectLeadersResponse {
-  static constexpr Api kApi{.key = ApiKey::kElectLeaders,
-                            .name = "ElectLeadersResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi = ElectLeadersRequest::kApi.response("ElectLeadersResponse");
 
   struct Partition {
     int32_t partition_id = 0;

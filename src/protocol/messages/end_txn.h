@@ -34,8 +34,7 @@ struct EndTxnRequest {
 
 /// v5 says with which id and epoch the producer goes on (KIP-890).
 struct EndTxnResponse {
-  static constexpr Api kApi{
-      .key = ApiKey::kEndTxn, .name = "EndTxnResponse", .versions = {0, 5}, .flexible_from = 3};
+  static constexpr Api kApi = EndTxnRequest::kApi.response("EndTxnResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -30,10 +30,8 @@ struct ExpireDelegationTokenRequest {
 };
 
 struct ExpireDelegationTokenResponse {
-  static constexpr Api kApi{.key = ApiKey::kExpireDelegationToken,
-                            .name = "ExpireDelegationTokenResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi =
+      ExpireDelegationTokenRequest::kApi.response("ExpireDelegationTokenResponse");
 
   ErrorCode error_code = ErrorCode::kNone;
   int64_t expiry_timestamp_ms = 0;

@@ -126,8 +126,7 @@ struct FetchRequest {
 /// Batches as they are stored: the first may begin before the offset asked for, the last may be cut
 /// off.
 struct FetchResponse {
-  static constexpr Api kApi{
-      .key = ApiKey::kFetch, .name = "FetchResponse", .versions = {4, 18}, .flexible_from = 12};
+  static constexpr Api kApi = FetchRequest::kApi.response("FetchResponse");
 
   /// Where the fetcher's log diverges from this one, in their largest common epoch.
   struct EpochEndOffset {

@@ -38,10 +38,7 @@ struct FindCoordinatorRequest {
 
 /// Before v4 one coordinator in the message itself, from v4 on a list.
 struct FindCoordinatorResponse {
-  static constexpr Api kApi{.key = ApiKey::kFindCoordinator,
-                            .name = "FindCoordinatorResponse",
-                            .versions = {0, 6},
-                            .flexible_from = 3};
+  static constexpr Api kApi = FindCoordinatorRequest::kApi.response("FindCoordinatorResponse");
 
   struct Coordinator {
     std::string key = {};

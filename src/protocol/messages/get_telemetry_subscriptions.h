@@ -30,10 +30,8 @@ struct GetTelemetrySubscriptionsRequest {
 };
 
 struct GetTelemetrySubscriptionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kGetTelemetrySubscriptions,
-                            .name = "GetTelemetrySubscriptionsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      GetTelemetrySubscriptionsRequest::kApi.response("GetTelemetrySubscriptionsResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -37,10 +37,7 @@ struct HeartbeatRequest {
 };
 
 struct HeartbeatResponse {
-  static constexpr Api kApi{.key = ApiKey::kHeartbeat,
-                            .name = "HeartbeatResponse",
-                            .versions = {0, 4},
-                            .flexible_from = 4};
+  static constexpr Api kApi = HeartbeatRequest::kApi.response("HeartbeatResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -64,10 +64,8 @@ struct IncrementalAlterConfigsRequest {
 
 /// One entry per resource that was asked for.
 struct IncrementalAlterConfigsResponse {
-  static constexpr Api kApi{.key = ApiKey::kIncrementalAlterConfigs,
-                            .name = "IncrementalAlterConfigsResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 1};
+  static constexpr Api kApi =
+      IncrementalAlterConfigsRequest::kApi.response("IncrementalAlterConfigsResponse");
 
   struct Resource {
     ErrorCode error_code = ErrorCode::kNone;

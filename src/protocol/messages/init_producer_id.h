@@ -43,10 +43,7 @@ struct InitProducerIdRequest {
 
 /// Sequences of a new id or epoch start at 0.
 struct InitProducerIdResponse {
-  static constexpr Api kApi{.key = ApiKey::kInitProducerId,
-                            .name = "InitProducerIdResponse",
-                            .versions = {0, 6},
-                            .flexible_from = 2};
+  static constexpr Api kApi = InitProducerIdRequest::kApi.response("InitProducerIdResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

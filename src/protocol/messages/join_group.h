@@ -60,10 +60,7 @@ struct JoinGroupRequest {
 };
 
 struct JoinGroupResponse {
-  static constexpr Api kApi{.key = ApiKey::kJoinGroup,
-                            .name = "JoinGroupResponse",
-                            .versions = {0, 9},
-                            .flexible_from = 6};
+  static constexpr Api kApi = JoinGroupRequest::kApi.response("JoinGroupResponse");
 
   struct Member {
     std::string member_id = {};

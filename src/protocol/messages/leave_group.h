@@ -51,10 +51,7 @@ struct LeaveGroupRequest {
 };
 
 struct LeaveGroupResponse {
-  static constexpr Api kApi{.key = ApiKey::kLeaveGroup,
-                            .name = "LeaveGroupResponse",
-                            .versions = {0, 5},
-                            .flexible_from = 4};
+  static constexpr Api kApi = LeaveGroupRequest::kApi.response("LeaveGroupResponse");
 
   struct Member {
     std::string member_id = {};

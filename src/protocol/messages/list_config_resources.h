@@ -33,10 +33,8 @@ struct ListConfigResourcesRequest {
 };
 
 struct ListConfigResourcesResponse {
-  static constexpr Api kApi{.key = ApiKey::kListConfigResources,
-                            .name = "ListConfigResourcesResponse",
-                            .versions = {0, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ListConfigResourcesRequest::kApi.response("ListConfigResourcesResponse");
 
   struct Resource {
     std::string resource_name = {};

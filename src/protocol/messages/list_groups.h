@@ -32,10 +32,7 @@ struct ListGroupsRequest {
 };
 
 struct ListGroupsResponse {
-  static constexpr Api kApi{.key = ApiKey::kListGroups,
-                            .name = "ListGroupsResponse",
-                            .versions = {0, 5},
-                            .flexible_from = 3};
+  static constexpr Api kApi = ListGroupsRequest::kApi.response("ListGroupsResponse");
 
   struct Group {
     std::string group_id = {};

@@ -66,10 +66,7 @@ struct ListOffsetsRequest {
 
 /// Offset and timestamp are -1 where nothing is late enough.
 struct ListOffsetsResponse {
-  static constexpr Api kApi{.key = ApiKey::kListOffsets,
-                            .name = "ListOffsetsResponse",
-                            .versions = {1, 11},
-                            .flexible_from = 6};
+  static constexpr Api kApi = ListOffsetsRequest::kApi.response("ListOffsetsResponse");
 
   struct Partition {
     int32_t partition_index = 0;

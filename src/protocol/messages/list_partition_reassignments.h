@@ -117,10 +117,8 @@ struct ListPartitionReassignmentsRequest {
 
 struct ListPartitionReassignmentsResponse {
   static constexpr int16_t kBalancingTag = 10'010;
-  static constexpr Api kApi{.key = ApiKey::kListPartitionReassignments,
-                            .name = "ListPartitionReassignmentsResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ListPartitionReassignmentsRequest::kApi.response("ListPartitionReassignmentsResponse");
 
   struct Partition {
     int32_t partition_index = 0;

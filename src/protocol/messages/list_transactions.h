@@ -38,10 +38,7 @@ struct ListTransactionsRequest {
 };
 
 struct ListTransactionsResponse {
-  static constexpr Api kApi{.key = ApiKey::kListTransactions,
-                            .name = "ListTransactionsResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = ListTransactionsRequest::kApi.response("ListTransactionsResponse");
 
   struct State {
     std::string transactional_id = {};

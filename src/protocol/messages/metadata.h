@@ -52,10 +52,7 @@ struct MetadataRequest {
 
 /// v5 lists offline replicas, v7 leader epochs, v10 topic ids; v13 can fail as a whole.
 struct MetadataResponse {
-  static constexpr Api kApi{.key = ApiKey::kMetadata,
-                            .name = "MetadataResponse",
-                            .versions = {0, 13},
-                            .flexible_from = 9};
+  static constexpr Api kApi = MetadataRequest::kApi.response("MetadataResponse");
 
   struct Broker {
     BrokerId node_id = kNoBroker;

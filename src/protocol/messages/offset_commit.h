@@ -75,10 +75,7 @@ struct OffsetCommitRequest {
 };
 
 struct OffsetCommitResponse {
-  static constexpr Api kApi{.key = ApiKey::kOffsetCommit,
-                            .name = "OffsetCommitResponse",
-                            .versions = {2, 10},
-                            .flexible_from = 8};
+  static constexpr Api kApi = OffsetCommitRequest::kApi.response("OffsetCommitResponse");
 
   struct Topic {
     using Partition = PartitionError;

@@ -53,10 +53,7 @@ struct OffsetDeleteRequest {
 };
 
 struct OffsetDeleteResponse {
-  static constexpr Api kApi{.key = ApiKey::kOffsetDelete,
-                            .name = "OffsetDeleteResponse",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = OffsetDeleteRequest::kApi.response("OffsetDeleteResponse");
 
   struct Topic {
     using Partition = PartitionError;

@@ -80,10 +80,7 @@ struct OffsetFetchRequest {
 };
 
 struct OffsetFetchResponse {
-  static constexpr Api kApi{.key = ApiKey::kOffsetFetch,
-                            .name = "OffsetFetchResponse",
-                            .versions = {1, 10},
-                            .flexible_from = 6};
+  static constexpr Api kApi = OffsetFetchRequest::kApi.response("OffsetFetchResponse");
 
   struct Topic {
     struct Partition {

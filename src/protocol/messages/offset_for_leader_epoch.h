@@ -62,10 +62,8 @@ struct OffsetForLeaderEpochRequest {
 /// The largest epoch not above the one asked for, and one past its last offset; -1 and -1 if there
 /// is none.
 struct OffsetForLeaderEpochResponse {
-  static constexpr Api kApi{.key = ApiKey::kOffsetForLeaderEpoch,
-                            .name = "OffsetForLeaderEpochResponse",
-                            .versions = {2, 4},
-                            .flexible_from = 4};
+  static constexpr Api kApi =
+      OffsetForLeaderEpochRequest::kApi.response("OffsetForLeaderEpochResponse");
 
   struct Partition {
     ErrorCode error_code = ErrorCode::kNone;

@@ -66,8 +66,7 @@ struct ProduceRequest {
 
 /// v8 names the records at fault (KIP-467); v10 tells where the leader went (KIP-951).
 struct ProduceResponse {
-  static constexpr Api kApi{
-      .key = ApiKey::kProduce, .name = "ProduceResponse", .versions = {3, 13}, .flexible_from = 9};
+  static constexpr Api kApi = ProduceRequest::kApi.response("ProduceResponse");
 
   /// A record that was the reason for refusing its batch.
   struct RecordError {

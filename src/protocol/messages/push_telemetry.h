@@ -37,10 +37,7 @@ struct PushTelemetryRequest {
 };
 
 struct PushTelemetryResponse {
-  static constexpr Api kApi{.key = ApiKey::kPushTelemetry,
-                            .name = "PushTelemetryResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi = PushTelemetryRequest::kApi.response("PushTelemetryResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -35,10 +35,7 @@ struct RemoveRaftVoterRequest {
 };
 
 struct RemoveRaftVoterResponse {
-  static constexpr Api kApi{.key = ApiKey::kRemoveRaftVoter,
-                            .name = "RemoveRaftVoterResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi = RemoveRaftVoterRequest::kApi.response("RemoveRaftVoterResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

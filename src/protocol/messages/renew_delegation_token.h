@@ -30,10 +30,8 @@ struct RenewDelegationTokenRequest {
 };
 
 struct RenewDelegationTokenResponse {
-  static constexpr Api kApi{.key = ApiKey::kRenewDelegationToken,
-                            .name = "RenewDelegationTokenResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi =
+      RenewDelegationTokenRequest::kApi.response("RenewDelegationTokenResponse");
 
   ErrorCode error_code = ErrorCode::kNone;
   int64_t expiry_timestamp_ms = 0;

@@ -29,10 +29,7 @@ struct SaslAuthenticateRequest {
 
 /// v1 says for how long the proof is good.
 struct SaslAuthenticateResponse {
-  static constexpr Api kApi{.key = ApiKey::kSaslAuthenticate,
-                            .name = "SaslAuthenticateResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 2};
+  static constexpr Api kApi = SaslAuthenticateRequest::kApi.response("SaslAuthenticateResponse");
 
   ErrorCode error_code = ErrorCode::kNone;
   std::optional<std::string> error_message = {};

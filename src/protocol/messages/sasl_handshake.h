@@ -28,10 +28,7 @@ struct SaslHandshakeRequest {
 };
 
 struct SaslHandshakeResponse {
-  static constexpr Api kApi{.key = ApiKey::kSaslHandshake,
-                            .name = "SaslHandshakeResponse",
-                            .versions = {0, 1},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = SaslHandshakeRequest::kApi.response("SaslHandshakeResponse");
 
   ErrorCode error_code = ErrorCode::kNone;
   std::vector<std::string> mechanisms = {};  ///< The listener's mechanisms.

@@ -41,10 +41,7 @@ struct ShareAcknowledgeRequest {
 };
 
 struct ShareAcknowledgeResponse {
-  static constexpr Api kApi{.key = ApiKey::kShareAcknowledge,
-                            .name = "ShareAcknowledgeResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = ShareAcknowledgeRequest::kApi.response("ShareAcknowledgeResponse");
 
   struct Partition {
     int32_t partition_index = 0;

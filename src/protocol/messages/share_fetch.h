@@ -65,10 +65,7 @@ struct ShareFetchRequest {
 };
 
 struct ShareFetchResponse {
-  static constexpr Api kApi{.key = ApiKey::kShareFetch,
-                            .name = "ShareFetchResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = ShareFetchRequest::kApi.response("ShareFetchResponse");
 
   struct AcquiredRecords {
     Offset first_offset = Offset(0);

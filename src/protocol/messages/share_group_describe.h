@@ -35,10 +35,8 @@ struct ShareGroupDescribeRequest {
 };
 
 struct ShareGroupDescribeResponse {
-  static constexpr Api kApi{.key = ApiKey::kShareGroupDescribe,
-                            .name = "ShareGroupDescribeResponse",
-                            .versions = {1, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ShareGroupDescribeRequest::kApi.response("ShareGroupDescribeResponse");
 
   using TopicPartitions = ConsumerGroupDescribeResponse::TopicPartitions;
   using Assignment = ConsumerGroupDescribeResponse::Assignment;

@@ -44,10 +44,8 @@ struct ShareGroupHeartbeatRequest {
 };
 
 struct ShareGroupHeartbeatResponse {
-  static constexpr Api kApi{.key = ApiKey::kShareGroupHeartbeat,
-                            .name = "ShareGroupHeartbeatResponse",
-                            .versions = {1, 1},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      ShareGroupHeartbeatRequest::kApi.response("ShareGroupHeartbeatResponse");
 
   using Assignment = HeartbeatAssignment;
 

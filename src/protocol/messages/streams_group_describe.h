@@ -35,10 +35,8 @@ struct StreamsGroupDescribeRequest {
 };
 
 struct StreamsGroupDescribeResponse {
-  static constexpr Api kApi{.key = ApiKey::kStreamsGroupDescribe,
-                            .name = "StreamsGroupDescribeResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      StreamsGroupDescribeRequest::kApi.response("StreamsGroupDescribeResponse");
 
   struct Subtopology {
     std::string subtopology_id = {};

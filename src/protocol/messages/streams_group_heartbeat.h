@@ -105,10 +105,8 @@ struct StreamsGroupHeartbeatRequest {
 
 /// A list that is null has not changed since the last response.
 struct StreamsGroupHeartbeatResponse {
-  static constexpr Api kApi{.key = ApiKey::kStreamsGroupHeartbeat,
-                            .name = "StreamsGroupHeartbeatResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi =
+      StreamsGroupHeartbeatRequest::kApi.response("StreamsGroupHeartbeatResponse");
 
   using TopicPartitions = PartitionsOfTopic;
 

@@ -57,10 +57,7 @@ struct SyncGroupRequest {
 };
 
 struct SyncGroupResponse {
-  static constexpr Api kApi{.key = ApiKey::kSyncGroup,
-                            .name = "SyncGroupResponse",
-                            .versions = {0, 5},
-                            .flexible_from = 4};
+  static constexpr Api kApi = SyncGroupRequest::kApi.response("SyncGroupResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

@@ -78,10 +78,7 @@ struct TxnOffsetCommitRequest {
 };
 
 struct TxnOffsetCommitResponse {
-  static constexpr Api kApi{.key = ApiKey::kTxnOffsetCommit,
-                            .name = "TxnOffsetCommitResponse",
-                            .versions = {0, 6},
-                            .flexible_from = 3};
+  static constexpr Api kApi = TxnOffsetCommitRequest::kApi.response("TxnOffsetCommitResponse");
 
   struct Topic {
     using Partition = PartitionError;

@@ -29,10 +29,7 @@ struct UnregisterBrokerRequest {
 };
 
 struct UnregisterBrokerResponse {
-  static constexpr Api kApi{.key = ApiKey::kUnregisterBroker,
-                            .name = "UnregisterBrokerResponse",
-                            .versions = {0, 0},
-                            .flexible_from = 0};
+  static constexpr Api kApi = UnregisterBrokerRequest::kApi.response("UnregisterBrokerResponse");
 
   int32_t throttle_time_ms = 0;  ///< How long the client shall stay quiet; 0: not at all.
   ErrorCode error_code = ErrorCode::kNone;

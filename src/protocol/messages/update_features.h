@@ -52,10 +52,7 @@ struct UpdateFeaturesRequest {
 };
 
 struct UpdateFeaturesResponse {
-  static constexpr Api kApi{.key = ApiKey::kUpdateFeatures,
-                            .name = "UpdateFeaturesResponse",
-                            .versions = {0, 2},
-                            .flexible_from = 0};
+  static constexpr Api kApi = UpdateFeaturesRequest::kApi.response("UpdateFeaturesResponse");
 
   struct Result {
     std::string feature = {};

@@ -52,10 +52,7 @@ struct WriteTxnMarkersRequest {
 };
 
 struct WriteTxnMarkersResponse {
-  static constexpr Api kApi{.key = ApiKey::kWriteTxnMarkers,
-                            .name = "WriteTxnMarkersResponse",
-                            .versions = {1, 2},
-                            .flexible_from = 1};
+  static constexpr Api kApi = WriteTxnMarkersRequest::kApi.response("WriteTxnMarkersResponse");
 
   using Partition = PartitionError;
 

@@ -16,10 +16,7 @@ namespace taffrail::protocol {
 
 /// Type 3.
 struct ConsumerGroupMetadataKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupMetadataKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupMetadataKey");
 
   std::string group_id = {};
   UnknownTags unknown_tags = {};
@@ -47,10 +44,7 @@ struct ConsumerGroupMetadataValue {
 
 /// Type 5.
 struct ConsumerGroupMemberMetadataKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupMemberMetadataKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupMemberMetadataKey");
 
   std::string group_id = {};
   std::string member_id = {};
@@ -121,10 +115,7 @@ struct ConsumerGroupMemberMetadataValue {
 
 /// Type 6.
 struct ConsumerGroupTargetAssignmentMetadataKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupTargetAssignmentMetadataKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupTargetAssignmentMetadataKey");
 
   std::string group_id = {};
   UnknownTags unknown_tags = {};
@@ -152,10 +143,7 @@ struct ConsumerGroupTargetAssignmentMetadataValue {
 
 /// Type 7.
 struct ConsumerGroupTargetAssignmentMemberKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupTargetAssignmentMemberKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupTargetAssignmentMemberKey");
 
   std::string group_id = {};
   std::string member_id = {};
@@ -183,10 +171,7 @@ struct ConsumerGroupTargetAssignmentMemberValue {
 
 /// Type 8.
 struct ConsumerGroupCurrentMemberAssignmentKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupCurrentMemberAssignmentKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupCurrentMemberAssignmentKey");
 
   std::string group_id = {};
   std::string member_id = {};
@@ -240,10 +225,7 @@ struct ConsumerGroupCurrentMemberAssignmentValue {
 
 /// Type 16.
 struct ConsumerGroupRegularExpressionKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "ConsumerGroupRegularExpressionKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("ConsumerGroupRegularExpressionKey");
 
   std::string group_id = {};
   std::string regular_expression = {};

@@ -16,10 +16,7 @@ namespace taffrail::protocol {
 
 /// Type 1; type 0 is an older spelling of the same.
 struct OffsetCommitKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "OffsetCommitKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("OffsetCommitKey");
 
   std::string group = {};
   std::string topic = {};
@@ -60,10 +57,7 @@ struct OffsetCommitValue {
 
 /// Type 2.
 struct GroupMetadataKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "GroupMetadataKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("GroupMetadataKey");
 
   std::string group = {};
   UnknownTags unknown_tags = {};

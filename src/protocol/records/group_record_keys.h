@@ -9,10 +9,7 @@ namespace taffrail::protocol {
 
 /// Types 11, 12, 15, 17, 20 and 23.
 struct GroupRecordKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "GroupRecordKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("GroupRecordKey");
 
   std::string group_id = {};
   UnknownTags unknown_tags = {};
@@ -23,10 +20,7 @@ struct GroupRecordKey {
 
 /// Types 10, 13, 14, 19, 21 and 22.
 struct MemberRecordKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "MemberRecordKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("MemberRecordKey");
 
   std::string group_id = {};
   std::string member_id = {};

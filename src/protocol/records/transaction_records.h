@@ -15,10 +15,7 @@ namespace taffrail::protocol {
 
 /// Type 0.
 struct TransactionLogKey {
-  static constexpr Api kApi{.key = ApiKey::kNone,
-                            .name = "TransactionLogKey",
-                            .versions = {0, 0},
-                            .flexible_from = Api::kNever};
+  static constexpr Api kApi = Api::record_key("TransactionLogKey");
 
   std::string transactional_id = {};
   UnknownTags unknown_tags = {};

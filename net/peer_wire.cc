@@ -7,7 +7,6 @@
 
 #include "base/crc32c.h"
 #include "base/text/numbers.h"
-#include "runtime/log.h"
 
 namespace taffrail {
 

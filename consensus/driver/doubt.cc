@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "base/text/strings.h"
 #include "consensus/driver/state.h"
 #include "storage/notes.h"

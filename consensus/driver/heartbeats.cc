@@ -1,7 +1,5 @@
 #include "consensus/driver/heartbeats.h"
 
-#include <fmt/core.h>
-
 #include "consensus/driver/state.h"
 
 namespace taffrail {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "consensus/driver/notes.h"
 #include "consensus/driver/state.h"
 #include "runtime/limit.h"

@@ -6,7 +6,6 @@
 #include <bit>
 #include <ranges>
 
-#include "base/check.h"
 #include "base/random.h"
 #include "consensus/raft/quorum.h"
 

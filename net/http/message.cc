@@ -1,7 +1,5 @@
 #include "net/http/message.h"
 
-#include <algorithm>
-
 #include "base/text/strings.h"
 
 namespace taffrail::http {

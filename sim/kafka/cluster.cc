@@ -11,7 +11,6 @@
 #include "controller/controller.h"
 #include "node/shard/secondary_shard.h"
 #include "node/shard/shard.h"
-#include "node/startup/identity.h"
 #include "registry/known_ids.h"
 #include "security/credentials.h"
 #include "sim/kafka/drills/stuck.h"

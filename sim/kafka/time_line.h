@@ -2,10 +2,8 @@
 // world, with groups named by their topics and the violation where it was found.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/units.h"
 #include "base/violation.h"

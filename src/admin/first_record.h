@@ -3,7 +3,6 @@
 // transaction count, because a consumer is waiting for them.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 

@@ -1,7 +1,6 @@
 // Reports on transactions that keep what the responding brokers know, and aborts by an operator.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "admin/inquiry.h"

@@ -1,7 +1,6 @@
 // Configs as DescribeConfigs and CreateTopics report them: value, source and synonyms.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -6,7 +6,6 @@
 #include "consensus/driver/driver.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/roles.h"
-#include "net/peer_channel.h"
 #include "protocol/codec.h"
 #include "storage/store.h"
 

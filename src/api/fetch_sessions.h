@@ -5,11 +5,9 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
-#include <vector>
 
 #include "base/ids.h"
 #include "base/random.h"

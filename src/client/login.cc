@@ -7,7 +7,6 @@
 #include "client/security.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
-#include "runtime/entropy.h"
 #include "security/gateway_login.h"
 #include "security/sasl_messages.h"
 #include "security/scram.h"

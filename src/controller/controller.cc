@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/internal_topics.h"
 #include "controller/configs/early_removals.h"
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "consensus/driver/salvage.h"
 #include "controller/controller_state.h"
 #include "controller/describe.h"

@@ -2,7 +2,6 @@
 // They are passed around as PEM text.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -1,5 +1,4 @@
 // Reads key stores and trust stores: PEM, PKCS#12 and JKS.
-#include <fmt/core.h>
 #include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
 

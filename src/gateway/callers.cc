@@ -6,7 +6,6 @@
 #include "base/text/strings.h"
 #include "client/security.h"
 #include "crypto/digest.h"
-#include "runtime/entropy.h"
 
 namespace taffrail::gateway {
 namespace {

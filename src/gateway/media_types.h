@@ -1,7 +1,6 @@
 // The media types that each dialect accepts and sends.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string_view>
 

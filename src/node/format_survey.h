@@ -5,7 +5,6 @@
 // no such service, which means level 0 and does it no harm.
 #pragma once
 
-#include <cstdint>
 #include <map>
 
 #include "consensus/driver/driver.h"

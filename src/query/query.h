@@ -32,7 +32,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "runtime/runtime.h"
 #include "schema/schema.h"

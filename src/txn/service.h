@@ -13,7 +13,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "coordinator/callback.h"
 #include "coordinator/replica.h"

@@ -9,7 +9,6 @@
 #include "base/crc32c.h"
 #include "storage/checkpointer.h"
 #include "storage/log/parts.h"
-#include "storage/store.h"
 
 namespace taffrail {
 

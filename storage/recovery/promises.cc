@@ -7,8 +7,6 @@
 //     an older release's | the log's             | the log's; terms and votes are doubtful too
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "storage/recovery/recovery.h"
 
 namespace taffrail {

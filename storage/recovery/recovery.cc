@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "base/check.h"
-#include "base/crc32c.h"
 #include "base/text/numbers.h"
 #include "runtime/at_once.h"
 #include "storage/checkpointer.h"

@@ -11,7 +11,6 @@
 #include "base/crc32c.h"
 #include "runtime/limit.h"
 #include "runtime/sync.h"
-#include "storage/log/parts.h"
 #include "storage/notes.h"
 #include "storage/promises.h"
 #include "storage/recovery/merge_data.h"

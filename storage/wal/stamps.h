@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <span>
-#include <string>
 
 #include "base/bytes.h"
 #include "storage/types.h"

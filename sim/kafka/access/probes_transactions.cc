@@ -1,6 +1,5 @@
 // Requests about producer ids and transactions. A user goes on after a refusal, with the producer
 // id that another user was given.
-#include <algorithm>
 
 #include "base/internal_topics.h"
 #include "protocol/messages/add_offsets_to_txn.h"

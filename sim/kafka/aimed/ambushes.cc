@@ -1,7 +1,6 @@
 // The plans of ambushes. Each leads to a state in which one part of the recovery is needed.
 #include <algorithm>
 
-#include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/ambush.h"
 #include "storage/promises.h"

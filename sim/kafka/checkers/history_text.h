@@ -3,7 +3,6 @@
 // format.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "base/result.h"

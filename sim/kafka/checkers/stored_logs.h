@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "sim/world/disk_image.h"
 #include "storage/wal/format.h"

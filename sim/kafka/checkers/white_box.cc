@@ -6,16 +6,11 @@
 #include <tuple>
 
 #include "consensus/driver/driver.h"
-#include "controller/controller.h"
 #include "node/shard/listeners.h"
 #include "node/shard/shard.h"
-#include "node/startup/identity.h"
-#include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/on_medium.h"
-#include "storage/recovery/reshard.h"
-#include "storage/store.h"
 #include "storage/wal/format.h"
 
 namespace taffrail::sim {

@@ -14,7 +14,6 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "storage/compaction/compacted_file.h"
-#include "storage/store.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,5 +1,4 @@
 // Whether brokers give back the space of data files (I-S16).
-#include <algorithm>
 
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/white_box.h"

@@ -1,5 +1,4 @@
 // Producers that build their own requests. Two of them often share a transactional id.
-#include "base/internal_topics.h"
 #include "partition/partition.h"
 #include "record/builder.h"
 #include "sim/kafka/audit/items.h"

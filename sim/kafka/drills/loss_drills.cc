@@ -14,9 +14,7 @@
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/workloads/client_activity.h"
-#include "sim/world/sim_net.h"
 #include "storage/segment/segment.h"
-#include "storage/store.h"
 
 namespace taffrail::sim {
 namespace {

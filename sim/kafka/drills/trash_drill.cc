@@ -6,7 +6,6 @@
 #include "admin/undelete.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/transactional_producer.h"
-#include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/workloads/client_activity.h"
 

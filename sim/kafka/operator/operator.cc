@@ -8,7 +8,6 @@
 #include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
 #include "client/admin/txn_admin.h"
-#include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "protocol/messages/fetch.h"
 #include "record/builder.h"

@@ -1,6 +1,5 @@
 #include "sim/kafka/registry/registry_judge.h"
 
-#include <algorithm>
 #include <functional>
 #include <set>
 

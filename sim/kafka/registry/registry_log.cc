@@ -1,7 +1,5 @@
 #include "sim/kafka/registry/registry_log.h"
 
-#include <algorithm>
-
 #include "base/text/strings.h"
 #include "client/consumer/fetched.h"
 

@@ -3,7 +3,6 @@
 #include <ranges>
 
 #include "node/shard/shard.h"
-#include "node/startup/identity.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
 #include "storage/wal/scan.h"

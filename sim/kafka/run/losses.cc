@@ -1,7 +1,6 @@
 // A run that leaves the promise: the ledger's surveys, and the operator who accepts a loss.
 #include <algorithm>
 
-#include "api/context.h"
 #include "client/admin/admin.h"
 #include "controller/controller.h"
 #include "controller/image/rewinds.h"

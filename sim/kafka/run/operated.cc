@@ -5,7 +5,6 @@
 #include "admin/health/health.h"
 #include "admin/trash.h"
 #include "controller/configs/setting_keys.h"
-#include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"

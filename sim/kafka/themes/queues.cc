@@ -1,6 +1,5 @@
 #include "sim/kafka/themes/queues.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "sim/kafka/queues/queue_options.h"

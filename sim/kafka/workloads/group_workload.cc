@@ -13,7 +13,6 @@
 #include "client/consumer/group_member.h"
 #include "controller/controller.h"
 #include "protocol/messages/offset_fetch.h"
-#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "sim/kafka/checkers/group_history.h"
 #include "sim/kafka/cluster.h"

@@ -1,7 +1,5 @@
 #include "sim/kafka/workloads/raw_clients.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <set>
 
@@ -10,7 +8,6 @@
 #include "client/consumer/fetched.h"
 #include "net/peer_stream.h"
 #include "net/peer_wire.h"
-#include "protocol/codec.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/workload.h"
 

@@ -7,7 +7,6 @@
 #include "admin/health/checks.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
-#include "base/internal_topics.h"
 #include "base/printable.h"
 #include "base/text/quantity.h"
 #include "base/text/strings.h"

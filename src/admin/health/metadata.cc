@@ -5,8 +5,6 @@
 
 #include "admin/health/checks.h"
 #include "admin/words.h"
-#include "base/internal_topics.h"
-#include "base/printable.h"
 
 namespace taffrail::admin {
 namespace {

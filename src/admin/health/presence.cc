@@ -6,7 +6,6 @@
 #include <map>
 
 #include "admin/words.h"
-#include "base/internal_topics.h"
 #include "protocol/messages/describe_cluster.h"
 
 namespace taffrail::admin {

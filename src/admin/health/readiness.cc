@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/internal_topics.h"
 #include "protocol/messages/describe_log_dirs.h"
 
 namespace taffrail::admin {

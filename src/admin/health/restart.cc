@@ -9,7 +9,6 @@
 #include "admin/health/readiness.h"
 #include "admin/retiring.h"
 #include "admin/words.h"
-#include "base/internal_topics.h"
 #include "base/printable.h"
 #include "base/text/numbers.h"
 #include "base/text/strings.h"

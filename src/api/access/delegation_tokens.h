@@ -1,7 +1,6 @@
 // What the four requests of delegation tokens share (KIP-48).
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 

@@ -11,7 +11,6 @@
 #include "api/common.h"
 #include "api/routing/pace.h"
 #include "base/printable.h"
-#include "runtime/entropy.h"
 #include "security/credentials.h"
 #include "security/scram.h"
 

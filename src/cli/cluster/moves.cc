@@ -2,8 +2,6 @@
 // leadership. Exit status kUnhealthy: the change started but did not finish in time.
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "admin/placement.h"
 #include "admin/retiring.h"
 #include "admin/unclean_report.h"
@@ -13,7 +11,6 @@
 #include "cli/completion.h"
 #include "cli/records/input.h"
 #include "cli/with_cluster.h"
-#include "client/admin/cluster_admin.h"
 
 namespace taffrail::cli {
 namespace {

@@ -1,7 +1,6 @@
 // Numbers, lists and durations as Kafka's tools read and write them. Pure.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>

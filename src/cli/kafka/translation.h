@@ -1,7 +1,6 @@
 // The state that the parts of settings_of_kafka() share.
 #pragma once
 
-#include <optional>
 #include <set>
 
 #include "cli/kafka/settings.h"

@@ -1,5 +1,4 @@
 // taffrail probe [HOST:PORT]: whether a node is ready, for health checks that have no HTTP client.
-#include <fmt/core.h>
 
 #include "cli/commands.h"
 #include "cli/node/node_file.h"

@@ -9,7 +9,6 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/input.h"
-#include "cli/records/record_format.h"
 #include "cli/records/record_input.h"
 #include "cli/schema/record_coding.h"
 #include "cli/waiting.h"

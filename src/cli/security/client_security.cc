@@ -6,7 +6,6 @@
 #include <array>
 
 #include "base/text/strings.h"
-#include "cli/kafka/java_properties.h"
 #include "cli/kafka/properties.h"
 #include "cli/security/login_modules.h"
 #include "cli/security/sources.h"

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
-#include <vector>
 
 #include "cli/base/session.h"
 #include "cli/kafka/arguments.h"

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "runtime/runtime.h"
 #include "security/credentials.h"

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "cli/sim/outputs.h"
-#include "runtime/host.h"
 #include "sim/viewer/viewer.h"
 
 namespace taffrail::cli {

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"

@@ -1,8 +1,6 @@
 // taffrail sql [QUERY]: runs one query on topics, or offers a prompt.
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "cli/base/quantity.h"
 #include "cli/commands.h"
 #include "cli/completion.h"

@@ -1,7 +1,6 @@
 #include "client/admin/cluster_admin.h"
 
 #include <algorithm>
-#include <functional>
 #include <tuple>
 
 #include "client/admin/admin_calls.h"

@@ -1,7 +1,6 @@
 #include "client/consumer/fetch_session.h"
 
 #include <utility>
-#include <vector>
 
 namespace taffrail::client {
 

@@ -1,6 +1,5 @@
 #include "client/consumer/topic_watch.h"
 
-#include <algorithm>
 #include <set>
 
 namespace taffrail::client {

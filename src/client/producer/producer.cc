@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/crc32c.h"
 #include "client/producer/produce_batch.h"
 #include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/produce.h"

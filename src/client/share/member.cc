@@ -1,7 +1,5 @@
 #include "client/share/member.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "client/consumer/group_offsets.h"

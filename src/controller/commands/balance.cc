@@ -1,6 +1,5 @@
 // The moves of the balancer. It plans on committed metadata, and may have lost the leadership of
 // group 0 since, so each move is checked again against all that was decided before it.
-#include <algorithm>
 #include <expected>
 #include <set>
 

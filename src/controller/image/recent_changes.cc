@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "controller/command_table.h"
 
 namespace taffrail {

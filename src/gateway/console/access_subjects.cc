@@ -5,7 +5,6 @@
 #include "base/text/numbers.h"
 #include "gateway/console/access.h"
 #include "gateway/console/paging.h"
-#include "gateway/records/brokers.h"
 #include "gateway/registry_routes.h"
 #include "registry/decisions.h"
 #include "registry/rights.h"

@@ -1,7 +1,6 @@
 // The routes for users. A password arrives only in a body, and no response or message repeats it.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <map>
 
 #include "admin/access/users.h"

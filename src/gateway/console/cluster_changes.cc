@@ -1,7 +1,6 @@
 // Creating, changing and deleting topics.
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 
 #include "admin/deletion.h"

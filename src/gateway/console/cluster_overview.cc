@@ -2,7 +2,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <map>
 
 #include "admin/health/health.h"
 #include "admin/throughput.h"

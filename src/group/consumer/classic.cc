@@ -1,7 +1,6 @@
 // Members of the classic protocol in a consumer group, and the way back to a classic group: each of
 // their requests is turned into a step of the newer protocol, and they are told to join again
 // whenever there is a step to take.
-#include <fmt/core.h>
 
 #include <algorithm>
 

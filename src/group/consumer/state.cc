@@ -1,7 +1,6 @@
 #include "group/consumer/state.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace taffrail::group {
 namespace {

@@ -10,9 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "base/entry.h"
 #include "coordinator/callback.h"

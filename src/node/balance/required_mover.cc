@@ -10,7 +10,6 @@
 #include "controller/configs/setting_keys.h"
 #include "node/balance/balancer_status.h"
 #include "node/balance/usage_survey.h"
-#include "runtime/sync.h"
 
 namespace taffrail {
 namespace {

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/internal_topics.h"
-#include "consensus/driver/driver.h"
 #include "controller/configs/features.h"
 #include "node/exchange/queue_requests.h"
 #include "runtime/log.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "node/startup/founding.h"
-#include "runtime/log.h"
 
 namespace taffrail {
 namespace {

@@ -108,6 +108,17 @@ Result<> check_unused(Task& task, Disk& disk, const std::string& path) {
                                          printable(path)));
 }
 
+// Several nodes may be given the same name on a shared disk at once, and a rename would replace the
+// archive of another. A lock file also works where the file system has no hard links.
+Result<> publish_archive(Task& task, Disk& disk, const std::string& from, const std::string& to) {
+  if (const auto lock = disk.open(task, to + ".lock", OpenMode::kCreate); !lock)
+    return fail(lock.error(), "another backup may be taking this name; give each node its own");
+  Result<> done = check_unused(task, disk, to);
+  if (done) done = disk.rename(task, from, to);
+  (void)disk.remove(task, to + ".lock");
+  return done;
+}
+
 // Prints the damage in one data directory, and returns whether there is any.
 Result<bool> report_damage(Task& task, Session& session, const std::string& path) {
   const DataDirectory directory = directory_at(session, path);
@@ -162,24 +173,17 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
   bool is_damaged = false;
   for (const std::string& directory : plan.config.data_dirs)
     is_damaged |= TRY(report_damage(task, session, directory));
-  // Several nodes may be given the same file on a shared disk at once. Only the command that has
-  // created the unfinished file may rename it, so none replaces the archive of another.
-  const std::string unfinished = path + ".new";
-  if (auto claimed = disk.open(task, unfinished, OpenMode::kCreate); !claimed) {
-    if (claimed.error().code != Errc::kExists) return std::unexpected(claimed.error());
-    return fail(Errc::kExists,
-                fmt::format("another backup is writing /{}, or was killed. Give each node its own "
-                            "archive, and delete that file if no backup is running",
-                            printable(unfinished)));
-  }
+  const std::string unfinished =
+      fmt::format("{}.{}-{}.new", path, generation.text(), plan.config.id.value);
   Result<ByteCount> size = write_backup(task, session, unfinished, options.serve, plan, is_damaged);
-  if (const Result<> still = check_unused(task, disk, path); !still)
-    size = std::unexpected(still.error());
+  if (const Result<> named = size ? publish_archive(task, disk, unfinished, path) : Result<>();
+      !named)
+    size = std::unexpected(named.error());
   if (!size) {
     (void)disk.remove(task, unfinished);
     return std::unexpected(size.error());
   }
-  TRY(disk.rename(task, unfinished, path));
+
   TRY(disk.sync_directory(task, parent_of_disk_path(path)));
   TRY(session.out.fields(task, {{"node", int64_t{plan.config.id.value}},
                                 {"generation", generation.text()},

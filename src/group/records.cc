@@ -63,16 +63,15 @@ struct KeyLayout {
 template <class R>
 struct Layout;
 template <>
-struct Layout<EpochRecord> : KeyLayout<3, protocol::ConsumerGroupMetadataKey> {};
+struct Layout<EpochRecord> : KeyLayout<3, protocol::GroupRecordKey> {};
 template <>
-struct Layout<MemberRecord> : KeyLayout<5, protocol::ConsumerGroupMemberMetadataKey> {};
+struct Layout<MemberRecord> : KeyLayout<5, protocol::MemberRecordKey> {};
 template <>
-struct Layout<TargetEpochRecord>
-    : KeyLayout<6, protocol::ConsumerGroupTargetAssignmentMetadataKey> {};
+struct Layout<TargetEpochRecord> : KeyLayout<6, protocol::GroupRecordKey> {};
 template <>
-struct Layout<TargetRecord> : KeyLayout<7, protocol::ConsumerGroupTargetAssignmentMemberKey> {};
+struct Layout<TargetRecord> : KeyLayout<7, protocol::MemberRecordKey> {};
 template <>
-struct Layout<CurrentRecord> : KeyLayout<8, protocol::ConsumerGroupCurrentMemberAssignmentKey> {};
+struct Layout<CurrentRecord> : KeyLayout<8, protocol::MemberRecordKey> {};
 template <>
 struct Layout<ShareMemberRecord> : KeyLayout<10, protocol::MemberRecordKey> {};
 template <>

@@ -97,11 +97,9 @@ void visit_apis(auto& visit) {
 template <class Visit>
 void for_each_message(Visit&& visit) {
   visit_messages<RequestHeader, ResponseHeader, OffsetCommitKey, OffsetCommitValue,
-                 GroupMetadataKey, GroupMetadataValue, ConsumerGroupMetadataKey,
-                 ConsumerGroupMetadataValue, ConsumerGroupMemberMetadataKey,
-                 ConsumerGroupMemberMetadataValue, ConsumerGroupTargetAssignmentMetadataKey,
-                 ConsumerGroupTargetAssignmentMetadataValue, ConsumerGroupTargetAssignmentMemberKey,
-                 ConsumerGroupTargetAssignmentMemberValue, ConsumerGroupCurrentMemberAssignmentKey,
+                 GroupMetadataKey, GroupMetadataValue, ConsumerGroupMetadataValue,
+                 ConsumerGroupMemberMetadataValue, ConsumerGroupTargetAssignmentMetadataValue,
+                 ConsumerGroupTargetAssignmentMemberValue,
                  ConsumerGroupCurrentMemberAssignmentValue, ConsumerGroupRegularExpressionKey,
                  ConsumerGroupRegularExpressionValue, GroupRecordKey, MemberRecordKey,
                  ShareGroupMemberMetadataValue, ShareGroupMetadataValue,

@@ -50,8 +50,9 @@ void check_row(const DescribedMessage& message, const json& row) {
 // The keys of share groups and streams groups have many names in Kafka, and two layouts.
 std::string described_name(const json& row) {
   const auto name = row.at("name").get<std::string>();
-  if (!name.ends_with("Key") || !(name.starts_with("ShareGroup") || name.starts_with("Streams")))
-    return name;
+  const bool is_shared = name.starts_with("ShareGroup") || name.starts_with("Streams") ||
+                         (name.starts_with("ConsumerGroup") && !name.contains("Regular"));
+  if (!name.ends_with("Key") || !is_shared) return name;
   return row.at("json").contains("memberId") ? "MemberRecordKey" : "GroupRecordKey";
 }
 

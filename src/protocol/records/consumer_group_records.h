@@ -15,16 +15,6 @@
 namespace taffrail::protocol {
 
 /// Type 3.
-struct ConsumerGroupMetadataKey {
-  static constexpr Api kApi = Api::record_key("ConsumerGroupMetadataKey");
-
-  std::string group_id = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) { walk("group_id", self.group_id); }
-  bool operator==(const ConsumerGroupMetadataKey&) const = default;
-};
-
 struct ConsumerGroupMetadataValue {
   static constexpr Api kApi{.key = ApiKey::kNone,
                             .name = "ConsumerGroupMetadataValue",
@@ -43,20 +33,6 @@ struct ConsumerGroupMetadataValue {
 };
 
 /// Type 5.
-struct ConsumerGroupMemberMetadataKey {
-  static constexpr Api kApi = Api::record_key("ConsumerGroupMemberMetadataKey");
-
-  std::string group_id = {};
-  std::string member_id = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) {
-    walk("group_id", self.group_id);
-    walk("member_id", self.member_id);
-  }
-  bool operator==(const ConsumerGroupMemberMetadataKey&) const = default;
-};
-
 struct ConsumerGroupMemberMetadataValue {
   static constexpr Api kApi{.key = ApiKey::kNone,
                             .name = "ConsumerGroupMemberMetadataValue",
@@ -114,16 +90,6 @@ struct ConsumerGroupMemberMetadataValue {
 };
 
 /// Type 6.
-struct ConsumerGroupTargetAssignmentMetadataKey {
-  static constexpr Api kApi = Api::record_key("ConsumerGroupTargetAssignmentMetadataKey");
-
-  std::string group_id = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) { walk("group_id", self.group_id); }
-  bool operator==(const ConsumerGroupTargetAssignmentMetadataKey&) const = default;
-};
-
 struct ConsumerGroupTargetAssignmentMetadataValue {
   static constexpr Api kApi{.key = ApiKey::kNone,
                             .name = "ConsumerGroupTargetAssignmentMetadataValue",
@@ -142,20 +108,6 @@ struct ConsumerGroupTargetAssignmentMetadataValue {
 };
 
 /// Type 7.
-struct ConsumerGroupTargetAssignmentMemberKey {
-  static constexpr Api kApi = Api::record_key("ConsumerGroupTargetAssignmentMemberKey");
-
-  std::string group_id = {};
-  std::string member_id = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) {
-    walk("group_id", self.group_id);
-    walk("member_id", self.member_id);
-  }
-  bool operator==(const ConsumerGroupTargetAssignmentMemberKey&) const = default;
-};
-
 struct ConsumerGroupTargetAssignmentMemberValue {
   static constexpr Api kApi{.key = ApiKey::kNone,
                             .name = "ConsumerGroupTargetAssignmentMemberValue",
@@ -170,20 +122,6 @@ struct ConsumerGroupTargetAssignmentMemberValue {
 };
 
 /// Type 8.
-struct ConsumerGroupCurrentMemberAssignmentKey {
-  static constexpr Api kApi = Api::record_key("ConsumerGroupCurrentMemberAssignmentKey");
-
-  std::string group_id = {};
-  std::string member_id = {};
-  UnknownTags unknown_tags = {};
-
-  static void fields(auto& self, auto& walk) {
-    walk("group_id", self.group_id);
-    walk("member_id", self.member_id);
-  }
-  bool operator==(const ConsumerGroupCurrentMemberAssignmentKey&) const = default;
-};
-
 struct ConsumerGroupCurrentMemberAssignmentValue {
   static constexpr Api kApi{.key = ApiKey::kNone,
                             .name = "ConsumerGroupCurrentMemberAssignmentValue",

@@ -1,4 +1,4 @@
-// The two layouts that the keys of share groups and streams groups have in __consumer_offsets.
+// The two layouts that the keys of consumer, share and streams groups have in __consumer_offsets.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace taffrail::protocol {
 
-/// Types 11, 12, 15, 17, 20 and 23.
+/// Types 3, 6, 11, 12, 15, 17, 20 and 23.
 struct GroupRecordKey {
   static constexpr Api kApi = Api::record_key("GroupRecordKey");
 
@@ -18,7 +18,7 @@ struct GroupRecordKey {
   bool operator==(const GroupRecordKey&) const = default;
 };
 
-/// Types 10, 13, 14, 19, 21 and 22.
+/// Types 5, 7, 8, 10, 13, 14, 19, 21 and 22.
 struct MemberRecordKey {
   static constexpr Api kApi = Api::record_key("MemberRecordKey");
 

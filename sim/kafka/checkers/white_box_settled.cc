@@ -396,7 +396,10 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
               (walked.empty() ? LogIndex{} : walked.back().index) == log.committed();
           replayed.apply_start(partition->view().log_start);
-          const ProducerTable& live = partition->producer_table();
+          ProducerTable live = partition->producer_table();
+          // A start outlives the lost entry that set it. Aborted ranges below it hide no record.
+          if (ledger_.ends_lost(partition->key()) > 0)
+            live.apply_start(partition->view().log_start);
           if (comparable &&
               (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
             report(other_producers(i, live, replayed));

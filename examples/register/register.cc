@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "runtime/sync.h"
 
 namespace example {
@@ -17,7 +18,7 @@ const NoteKind kNoteAcknowledge("register.acknowledge");
 const NoteKind kNoteSaved("register.saved");
 
 Result<> send(Task& task, Connection& connection, int64_t value, Instant deadline) {
-  return connection.write(task, Slice(fmt::format("{:19}", value)), deadline);
+  return connection.write(task, Slice(fmt::format("{:019}", value)), deadline);
 }
 
 Result<int64_t> receive(Task& task, Connection& connection, Instant deadline) {
@@ -27,7 +28,7 @@ Result<int64_t> receive(Task& task, Connection& connection, Instant deadline) {
     if (got == 0) return fail(Errc::kClosed);
     rest = rest.subspan(got);
   }
-  return std::stoll(std::string(as_text(digits)));
+  return parse_number(as_text(digits)).value();
 }
 
 class Replica {
@@ -42,7 +43,7 @@ class Replica {
   Result<> run(Task& task) {
     const Result<std::string> stored = read_file(task, runtime_.disk(), "value", 1_KiB);
     if (!stored && stored.error().code != Errc::kNotFound) return std::unexpected(stored.error());
-    value_ = stored ? std::stoll(*stored) : 0;
+    value_ = stored ? parse_number(*stored).value() : 0;
     // After a crash of the process alone, the file may be in the page cache but not on the disk.
     TRY(runtime_.disk().sync_directory(task, ""));
     runtime_.note(kNoteStart, [&](Note& note) {

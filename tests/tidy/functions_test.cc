@@ -33,7 +33,7 @@ std::set<std::string> long_functions(const std::string& code) {
 }
 
 TEST(Functions, FitOnAScreenOrAreListed) {
-  const std::set<std::string> listed = {// Tables, a row for each message, setting or verb.
+  const std::set<std::string> listed = {// A table with a row for each setting.
                                         "node_settings",
                                         // Steps in one fixed order.
                                         "Wal::write_group", "Segment::load_index",

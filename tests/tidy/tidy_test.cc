@@ -47,7 +47,7 @@ TEST(Tidy, EveryTestIsRun) {
     // A program with a main() of its own is named in taffrail_main().
     if (cmake.contains(" " + path.substr(6) + " NEEDS ")) continue;
     if (cmake.contains(" OBJECT " + path.substr(6) + ")")) continue;  // Every suite links it.
-    static const std::regex shape(R"(tests/(\w+)/(support/\w+|\w+_(test|prop|sim))\.cc)");
+    static const std::regex shape(R"(tests/(\w+)/(support/\w+|(\w+/)?\w+_(test|prop|sim))\.cc)");
     std::smatch parts;
     if (!std::regex_match(path, parts, shape)) {
       ADD_FAILURE()

@@ -28,6 +28,11 @@ Endpoint read_endpoint(ByteReader& in) {
   return e;
 }
 
+Cause cause_of_refusal(const FoundingLimits& limits) {
+  return limits.belongs_to.is_zero() || limits.is_declared ? Cause::kNone
+                                                           : Cause::kFirstDirectoryEmpty;
+}
+
 // Empty if it may.
 std::string why_it_may_not_found(const FoundingLimits& limits) {
   if (!limits.belongs_to.is_zero() && limits.is_declared)
@@ -403,10 +408,7 @@ Result<NodeIdentity> join_or_found(Task& task, Runtime& runtime, Peers& peers, N
       continue;
     }
     if (decision.kind == FoundingDecision::Kind::kFound && !forbidden.empty())
-      return fail(Errc::kInvalid,
-                  limits.belongs_to.is_zero() || limits.is_declared ? Cause::kNone
-                                                                    : Cause::kFirstDirectoryEmpty,
-                  forbidden);
+      return fail(Errc::kInvalid, cause_of_refusal(limits), forbidden);
     if (decision.kind == FoundingDecision::Kind::kWait) {
       if (decision.waiting_for != said)
         runtime.log().info("node", "waiting for {}", decision.waiting_for);

@@ -89,11 +89,14 @@ void check_links(const Presence& presence, Findings& findings) {
                    fmt::format("both are running, but they cannot reach each other: {}", kRemedy));
 }
 
+bool is_due_to_caching(const client::ReplicaTrouble& trouble) {
+  return trouble.kind() == client::ReplicaTrouble::kUnsyncedRecords;
+}
+
 const char* finding_of(const client::ReplicaTrouble& trouble) {
   if (trouble.kind() == client::ReplicaTrouble::kSecondCluster) return "second cluster";
   if (trouble.kind() == client::ReplicaTrouble::kTwoHistories) return "two histories";
-  return trouble.kind() == client::ReplicaTrouble::kUnsyncedRecords ? "replica in doubt"
-                                                                    : "replica damaged";
+  return is_due_to_caching(trouble) ? "replica in doubt" : "replica damaged";
 }
 
 // Absent brokers come first, because they often cause the other findings.
@@ -108,10 +111,8 @@ void check_brokers(const Presence& presence, const std::vector<client::TopicView
     const std::string name = broker_name(health.broker.id);
     for (const client::ReplicaTrouble& trouble : health.troubles)
       findings.bad(finding_of(trouble), fmt::format("{} on {}", trouble.of.text(), name),
-                   trouble.what,
-                   trouble.kind() == client::ReplicaTrouble::kUnsyncedRecords ? trouble.of.topic
-                                                                              : std::string(),
-                   trouble.kind() == client::ReplicaTrouble::kUnsyncedRecords ? "caching" : "");
+                   trouble.what, is_due_to_caching(trouble) ? trouble.of.topic : std::string(),
+                   is_due_to_caching(trouble) ? "caching" : "");
     for (const std::string& directory : health.failed_directories)
       findings.bad("directory failed", fmt::format("{} {}", name, printable(directory)),
                    "its replicas have stopped: repair or replace the disk, and restart the broker");

@@ -31,6 +31,7 @@ NOT_RUN = {
     "install: Install the package": "it comes before a cluster exists",
     "install: The files of a node": NO_STEPS,
     "logins: Client certificates": "tests/conformance/run --secure-only runs it",
+    "logins: Client properties": NO_STEPS,
     "logins: OAuth": "tests/conformance/run --secure-only runs it",
     "logins: Kafka's configuration": "tests/conformance/rights runs it",
     "security: Required rights": "tests/conformance/rights runs it",

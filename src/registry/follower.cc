@@ -97,9 +97,10 @@ Result<> Follower::read_until(Task& task, const TopicLeader& leader, std::option
         start_over(load_->topic_id, "records were deleted before they were read", true);
       load_->reading = Reading(page.start);
     }
-    TRY(load_->reading.take(task, leader, page, [&](const Reading::Records& records) {
+    TRY(load_->reading.take(leader, page, [&](const Reading::Records& records) {
       for (const client::ConsumedRecord& record : records) apply(record);
       if (watch_.fate == Fate::kOpen && position() > watch_.offset) watch_.fate = Fate::kUnknown;
+      give_way(task);
     }));
     if (!end) end = page.stable_end;
     if (position() >= *end) return {};

@@ -185,7 +185,7 @@ Result<> KnownIds::read_from(Task& task, const TopicLeader& leader, Instant dead
     const Offset before = reading_.position();
     const TopicLeader::Page page = TRY(leader.fetch(task, before, Duration(), deadline));
     if (page.start > before) start_again(page.start, "the log now starts there");
-    TRY(reading_.take(task, leader, page, [&](const auto& records) { apply(task, records); }));
+    TRY(reading_.take(leader, page, [&](const auto& records) { apply(task, records); }));
     if (reading_.position() == before && reading_.position() < end)
       return fail(Errc::kUnavailable, fmt::format("{} has no committed batch at offset {} yet",
                                                   partition_.text(), before.value));

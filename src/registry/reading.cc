@@ -32,7 +32,7 @@ Result<Reading::Continuity> Reading::check(Task& task, const TopicLeader& leader
   return doubt_ ? Continuity::kUnprovable : Continuity::kWhole;
 }
 
-Result<> Reading::take(Task& task, const TopicLeader& leader, const TopicLeader::Page& page,
+Result<> Reading::take(const TopicLeader& leader, const TopicLeader::Page& page,
                        const std::function<void(const Records&)>& deliver) {
   CHECK(!doubt_ || follows(leader));
   leader_epoch_ = leader.epoch();
@@ -44,7 +44,6 @@ Result<> Reading::take(Task& task, const TopicLeader& leader, const TopicLeader:
     position_ = piece.next;
     if (piece.leader_epoch >= 0) record_epoch_ = piece.leader_epoch;
     deliver(piece.records);
-    give_way(task);
   });
 }
 

@@ -29,9 +29,9 @@ class Reading {
                            Instant deadline) const;
 
   using Records = std::vector<client::ConsumedRecord>;
-  /// Delivers the records of a page that was fetched at position(). Other fibers run meanwhile. A
+  /// Delivers the records of a page that was fetched at position(), in pieces of about 1 MiB. A
   /// new leader must have passed check(), unless nothing has been read.
-  Result<> take(Task& task, const TopicLeader& leader, const TopicLeader::Page& page,
+  Result<> take(const TopicLeader& leader, const TopicLeader::Page& page,
                 const std::function<void(const Records&)>& deliver);
   /// Returns false if the topic has to be read again. After an error the progress is kept.
   Result<bool> resolve_doubt(Task& task, const TopicLeader& leader, Instant deadline);

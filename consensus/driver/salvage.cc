@@ -143,6 +143,8 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
   if (own || own.error().code != Errc::kCorrupt) return own;
   for (const Entry& config : g_.log.configs())
     if (config.meta.index == first) return std::vector{config};
+  // A compacted batch differs from its original, so it is taken only if no replica has that.
+  std::vector<Entry> compacted;
   for (const ReplicaId& other : others_) {
     Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
     TRY(check_leads());
@@ -167,12 +169,14 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       // A later leader may have replaced only the last of its uncommitted entries.
       while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
         entries.pop_back();
-      if (!entries.empty()) return entries;
+      if (entries.empty()) continue;
+      if (answer) return entries;
+      compacted = {entries.front()};
       continue;
     }
     if (answer.error().code != Errc::kCorrupt) return may_repair(other);
   }
-  return std::vector<Entry>{};
+  return compacted;
 }
 
 Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogIndex end) {

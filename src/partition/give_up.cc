@@ -131,10 +131,26 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   return p_.log.store().wal().wait_durable(task_, installed);
 }
 
+// Compaction may have dropped a tombstone of such a batch, whose earlier record this log still has.
+bool is_thinned(const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kBatch) return false;
+  const Result<BatchView> batch = BatchView::parse(entry.payload);
+  return batch && batch->record_count() > 0 && batch->record_count() < entry.meta.offset_count;
+}
+
 Result<> GivingUp::fill_first_hole() {
   const auto [first, end] = p_.log.holes().front();
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
-  if (!intact.empty()) return salvage_.fill(task_, intact);
+  if (!intact.empty()) {
+    TRY(salvage_.fill(task_, intact));
+    for (const Entry& entry : intact)
+      if (is_thinned(entry))
+        report(
+            fmt::format("the records at offsets {} to {} survive only as a compacted copy, so a "
+                        "key may return to an earlier value",
+                        entry.meta.base_offset.value, entry.meta.next_offset().value - 1));
+    return {};
+  }
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
   if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());

@@ -104,7 +104,9 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
   for (int times = 0; times < 7 && why && check(); ++times) {
     const auto serves = [&](uint32_t i) { return cluster_.serving(i) || cluster_.left(i); };
     for (const uint32_t i : brokers) {
-      if (times > 0 && needs_new_disk(i)) replace_disk(i);
+      // A lone founder is told to start uncleanly only if it is the only node.
+      const bool has_company = scenario_.seeds == 1 && std::ranges::any_of(brokers, serves);
+      if ((times > 0 || has_company) && needs_new_disk(i)) replace_disk(i);
       if (const auto directory = cluster_.failed_directory(i); directory && times > 2)
         replace_disk(i, directory);
     }

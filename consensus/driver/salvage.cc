@@ -134,6 +134,16 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
   });
 }
 
+// The result has the batch at `first`, or nothing. Those up to `end` are kept for the next calls.
+Result<std::vector<Entry>> Salvage::read_copy(Task& task, const ReplicaId& other, LogIndex first,
+                                              LogIndex end) {
+  std::vector<Entry>& run = copies_[other];
+  if (run.empty() || first < run.front().meta.index || first > run.back().meta.index)
+    run = TRY(read_compacted_copies(task, g_, other, first, end));
+  if (run.empty()) return run;
+  return std::vector{run[static_cast<size_t>(first - run.front().meta.index)]};
+}
+
 // A hole is a whole chunk, but each of its entries has a checksum of its own.
 Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, LogIndex end) {
   TRY(check_leads());
@@ -163,15 +173,16 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
     const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
                               has_damaged_compacted_file(task, g_, other);
     if (answer || is_compacted) {
-      std::vector<Entry> entries = TRY(answer ? decode_entries(*answer)
-                                              : read_compacted_copies(task, g_, other, first, end));
+      std::vector<Entry> entries =
+          TRY(answer ? decode_entries(*answer) : read_copy(task, other, first, end));
       TRY(check_leads());
       // A later leader may have replaced only the last of its uncommitted entries.
       while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
         entries.pop_back();
       if (entries.empty()) continue;
       if (answer) return entries;
-      compacted = {entries.front()};
+      if (compacted.empty() || compacted[0].payload.size() < entries[0].payload.size())
+        compacted = std::move(entries);
       continue;
     }
     if (answer.error().code != Errc::kCorrupt) return may_repair(other);

@@ -2,6 +2,7 @@
 // replica can still read, and whether another replica could repair the rest.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "consensus/driver/driver.h"
@@ -50,6 +51,8 @@ class Salvage {
  private:
   Result<> check_leads() const;
   bool has_stored(const ReplicaId& other, LogIndex index) const;
+  Result<std::vector<Entry>> read_copy(Task& task, const ReplicaId& other, LogIndex first,
+                                       LogIndex end);
   Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
   Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& other, LogIndex first,
                                        LogIndex end);
@@ -57,6 +60,8 @@ class Salvage {
   RaftGroupState& g_;
   const Term term_;
   const std::vector<ReplicaId> others_;
+  /// The latest run of batches from the damaged compacted file of each replica.
+  std::map<ReplicaId, std::vector<Entry>> copies_;
 };
 
 }  // namespace taffrail

@@ -48,6 +48,8 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
+  bool has_thinned_ = false;  ///< A compacted copy has been reported.
+
   std::optional<LogIndex> last_replaced_;
 };
 
@@ -141,16 +143,13 @@ bool is_thinned(const Entry& entry) {
 Result<> GivingUp::fill_first_hole() {
   const auto [first, end] = p_.log.holes().front();
   const std::vector<Entry> intact = TRY(salvage_.read_intact(task_, first, end));
-  if (!intact.empty()) {
-    TRY(salvage_.fill(task_, intact));
-    for (const Entry& entry : intact)
-      if (is_thinned(entry))
-        report(
-            fmt::format("the records at offsets {} to {} survive only as a compacted copy, so a "
-                        "key may return to an earlier value",
-                        entry.meta.base_offset.value, entry.meta.next_offset().value - 1));
-    return {};
-  }
+  if (const auto thinned = std::ranges::find_if(intact, is_thinned);
+      thinned != intact.end() && !std::exchange(has_thinned_, true))
+    report(
+        fmt::format("from offset {} on, some records survive only as a compacted copy, so a key "
+                    "may return to an earlier value",
+                    thinned->meta.base_offset.value));
+  if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
   if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
@@ -162,6 +161,9 @@ Result<> GivingUp::fill_first_hole() {
                             !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
   last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
+  // A crash during the write would lose the report.
+  p_.runtime.log().info("partition", "{}: unclean election: replacing {} offsets from {} on",
+                        p_.name(), gap->next_offset - gap->base_offset, gap->base_offset.value);
   TRY(salvage_.fill(task_, stand_ins.entries));
   report(gap->base_offset == gap->next_offset
              ? fmt::format("entries {} to {} are lost, which held no records", first.value,

@@ -669,7 +669,7 @@ TEST(UncleanElection, ReportsABatchThatSurvivesOnlyAsACompactedCopy) {
   (void)w.troubles("c");
   w.world.run_for(20_s);
   if (w.leader_of("c") != 0) w.elect("c", protocol::ErrorCode::kEligibleLeadersNotAvailable);
-  EXPECT_THAT(w.elect("c"), HasSubstr("offsets 2 to 4 survive only as a compacted copy"));
+  EXPECT_THAT(w.elect("c"), HasSubstr("from offset 2 on, some records survive only"));
   EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("ROTS"), HasSubstr("KEPT")));
 }
 

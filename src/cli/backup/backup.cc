@@ -112,7 +112,11 @@ Result<> check_unused(Task& task, Disk& disk, const std::string& path) {
 // archive of another. A lock file also works where the file system has no hard links.
 Result<> publish_archive(Task& task, Disk& disk, const std::string& from, const std::string& to) {
   if (const auto lock = disk.open(task, to + ".lock", OpenMode::kCreate); !lock)
-    return fail(lock.error(), "another backup may be taking this name; give each node its own");
+    return fail(
+        lock.error(),
+        fmt::format(
+            "cannot create /{}.lock; if it exists, delete it unless another backup is running",
+            printable(to)));
   Result<> done = check_unused(task, disk, to);
   if (done) done = disk.rename(task, from, to);
   (void)disk.remove(task, to + ".lock");

@@ -66,19 +66,22 @@ constexpr Metric kOffset{"taffrail_group_offset", "gauge", "group, topic, partit
 constexpr Metric kQueueLag{
     "taffrail_queue_lag", "gauge", "group, topic, partition",
     "Number of records that a share group has not finished. The partition's leader reports it."};
-constexpr Metric kQueueRecords{"taffrail_queue_records", "gauge", "group, topic, partition, state",
-                               "Number of a queue's records that are waiting, locked or dying. The "
-                               "rest of its lag is new."};
+constexpr Metric kQueueRecords{
+    "taffrail_queue_records", "gauge", "group, topic, partition, state",
+    "Number of a queue's records in each state: waiting (for a retry or a scheduled time), locked "
+    "(held by a worker), or dying (given up, but not yet written to the dead-letter topic). The "
+    "rest of the queue's lag has never been delivered."};
 constexpr Metric kQueueOldest{
     "taffrail_queue_oldest_seconds", "gauge", "group, topic, partition",
     "Age of a queue's oldest unfinished record, by the timestamp of its batch."};
 constexpr Metric kQueueDeliveries{
     "taffrail_queue_deliveries_total", "counter", "group, topic, partition",
-    "Number of deliveries of records since the partition's leader was elected."};
+    "Number of record deliveries to a queue's workers since the partition's leader was elected."};
 constexpr Metric kQueueFinished{
     "taffrail_queue_finished_total", "counter", "group, topic, partition, how",
-    "Number of offsets that were finished since the partition's leader was elected, for example as "
-    "accepted, rejected, exhausted or dead_lettered."};
+    "Number of offsets that a queue has finished since the partition's leader was elected. The "
+    "label how gives the outcome, such as accepted, rejected, exhausted (out of attempts) or "
+    "dead_lettered."};
 constexpr Metric kQueueStalled{"taffrail_queue_stalled", "gauge", "group, topic, partition, why",
                                "1 while a queue holds records back or cannot finish them. The "
                                "series exists only during that time."};
@@ -98,14 +101,15 @@ constexpr Metric kSyncs{"taffrail_disk_syncs_total", "counter", "directory",
 constexpr Metric kSyncTime{"taffrail_disk_sync_seconds_total", "counter", "directory",
                            "Total time spent in syncs to disk."};
 constexpr Metric kLanes{"taffrail_lanes", "gauge", "state",
-                        "Number of this broker's lanes to other brokers. The state is up or down; "
-                        "while a lane is down, "
-                        "its messages pass through shard 0."};
-constexpr Metric kLaneBreaks{
-    "taffrail_lane_breaks_total", "counter", "",
-    "Number of lanes that broke while the link to their broker stayed up."};
-constexpr Metric kLaneBytes{"taffrail_lane_sent_bytes_total", "counter", "",
-                            "Bytes that this broker has sent on lanes."};
+                        "Number of lanes, the replication connections from this broker's threads "
+                        "to other brokers. The state is up or down. While a lane is down, its "
+                        "messages use the main connection between the two brokers."};
+constexpr Metric kLaneBreaks{"taffrail_lane_breaks_total", "counter", "",
+                             "Number of times that a thread's replication connection (lane) broke "
+                             "while the main connection to the same broker stayed up."};
+constexpr Metric kLaneBytes{
+    "taffrail_lane_sent_bytes_total", "counter", "",
+    "Bytes that this broker has sent on its threads' replication connections (lanes)."};
 constexpr Metric kDamagedMessages{
     "taffrail_damaged_messages_total", "counter", "",
     "Number of messages from other nodes whose checksum did not match."};
@@ -113,13 +117,13 @@ constexpr Metric kHandshakes{"taffrail_tls_handshakes_total", "counter", "result
                              "Number of TLS handshakes of clients. The result is ok or failed."};
 constexpr Metric kUnadmitted{
     "taffrail_connections_dropped_before_login_total", "counter", "reason",
-    "Number of connections that were closed before their login: after 10 s (timeout), or because "
-    "they stalled while others waited (stalled)."};
+    "Number of connections that were closed before their login. The reason is timeout (no login "
+    "within 10 s) or stalled (no progress while other connections waited)."};
 constexpr Metric kLogins{"taffrail_logins_total", "counter", "result",
                          "Number of logins. The result is ok or failed."};
-constexpr Metric kRefusals{
-    "taffrail_access_refusals_total", "counter", "mode",
-    "Number of rights that the access rules denied. In mode warn, the request was served anyway."};
+constexpr Metric kRefusals{"taffrail_access_refusals_total", "counter", "mode",
+                           "Number of times that the access rules denied an operation. In mode "
+                           "warn, the request was served anyway."};
 constexpr Metric kAuditLost{
     "taffrail_audit_lines_lost_total", "counter", "",
     "Number of events that the audit log left out because of its rate limit."};
@@ -129,7 +133,7 @@ constexpr Metric kStale{
     "taffrail_credentials_stale", "gauge", "",
     "1 while changed files of certificates, secrets or users cannot be loaded."};
 constexpr Metric kPlainLinks{"taffrail_plain_links", "gauge", "",
-                             "Number of brokers with which this broker has a link without TLS."};
+                             "Number of brokers to which this broker is connected without TLS."};
 
 constexpr std::array kMetrics{kBuild,
                               kReady,

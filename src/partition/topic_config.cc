@@ -63,14 +63,16 @@ constexpr std::array kKeys = {
     TopicConfigKey{"errors.deadletterqueue.group.enable", kBoolean, "false", "", true,
                    "Whether share groups may write dead letters to this topic."},
     TopicConfigKey{"file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", true,
-                   "If it is set, the topic's logs stay in the trash for at most this time.", 0},
+                   "Maximum time that the topic's deleted logs stay in the trash, from which they "
+                   "can be undeleted. It applies only if you set it explicitly.",
+                   0},
     TopicConfigKey{"flush.messages", kLong, kLongMaxText, "log.flush.interval.messages", false,
                    "Records between two syncs; every record is synced at once regardless.", 1},
-    TopicConfigKey{
-        "flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", true,
-        "With write.caching, a replica stops acknowledging from memory while a record has "
-        "waited this long for its sync, or 100 ms if that is less. Syncs are never delayed.",
-        0},
+    TopicConfigKey{"flush.ms", kLong, kLongMaxText, "log.flush.interval.ms", true,
+                   "Applies only with write.caching. If a record stays unsynced for this long, the "
+                   "replica stops acknowledging from memory until the record is synced. Values "
+                   "above 100 count as 100. This config never delays a sync.",
+                   0},
     TopicConfigKey{
         "follower.replication.throttled.replicas", kList, "", "", true,
         "Replicas whose replication is throttled on the follower: PARTITION:BROKER, or * for all."},
@@ -143,11 +145,12 @@ constexpr std::array kKeys = {
         "Time after its first record at which a segment is closed, even if it is not full.", 1},
     TopicConfigKey{kCheckOffsetsConfig, kBoolean, "false", "", true,
                    "Whether a batch is appended only if its base offset is the offset at which the "
-                   "log ends. The schema registry sets it on its topic. It shuts out ordinary "
-                   "producers and transactions."},
-    TopicConfigKey{kShareHeadersConfig, kBoolean, "false", "", true,
-                   "Whether share groups obey the headers taffrail-deliver-at and taffrail-group "
-                   "of this topic's records. The leader then decompresses the batches."},
+                   "log ends. The schema registry sets it on its topic. Ordinary producers and "
+                   "transactions cannot write to such a topic."},
+    TopicConfigKey{
+        kShareHeadersConfig, kBoolean, "false", "", true,
+        "Whether share groups obey the headers taffrail-deliver-at and taffrail-group "
+        "of this topic's records. To read the headers, the leader has to decompress each batch."},
     TopicConfigKey{kShareRetainConfig, kBoolean, "false", "", true,
                    "Whether retention.ms keeps the records that a share group has not finished. "
                    "retention.bytes still deletes them."},
@@ -156,7 +159,8 @@ constexpr std::array kKeys = {
                    "Whether a replica that may lack acknowledged records can be made the leader."},
     TopicConfigKey{kWriteCachingConfig, kBoolean, "false", "", true,
                    "Whether a record is acknowledged when a majority of the replicas has it in "
-                   "memory, before their syncs end. It is lost if all of them crash in that time."},
+                   "memory, before it is on disk. The record is lost if all those replicas crash "
+                   "before they sync it."},
 };
 static_assert(std::ranges::is_sorted(kKeys, {}, &TopicConfigKey::name));
 

@@ -167,7 +167,8 @@ NodeSetting cluster_alias() {
           "text",
           "",
           "",
-          "The cluster id that clients see, if this node creates the cluster; random by default. A "
+          "The cluster id that clients see. It is fixed when the cluster is created, and is random "
+          "by default. A "
           "new node does not join a cluster that was given a different id.",
           {},
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
@@ -181,22 +182,23 @@ NodeSetting cluster_alias() {
 }
 
 NodeSetting cluster_generation() {
-  return {"cluster.generation",
-          "",
-          "text",
-          "",
-          "",
-          "The generation of the cluster, as `taffrail serve --check` prints it on a node with "
-          "data. If it is set, the node joins no other cluster, and never creates one.",
-          {},
-          [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
-            c.generation = Uuid::parse(TRY(text_of_given(g)));
-            if (c.generation.is_zero()) return refuse_setting(g, "an id of 22 characters");
-            return {};
-          },
-          [](const NodeConfig& c, const std::string&) {
-            return c.generation.is_zero() ? std::string() : c.generation.text();
-          }};
+  return {
+      "cluster.generation",
+      "",
+      "text",
+      "",
+      "",
+      "The internal identity of the cluster, as `taffrail serve --check` prints it on a node with "
+      "data. If it is set, the node joins no other cluster, and never creates one.",
+      {},
+      [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+        c.generation = Uuid::parse(TRY(text_of_given(g)));
+        if (c.generation.is_zero()) return refuse_setting(g, "an id of 22 characters");
+        return {};
+      },
+      [](const NodeConfig& c, const std::string&) {
+        return c.generation.is_zero() ? std::string() : c.generation.text();
+      }};
 }
 
 NodeSetting consumer_migration() {
@@ -237,7 +239,8 @@ std::vector<NodeSetting> share_and_streams_settings() {
              "Maximum number of records that a share group has locked in one partition."),
       number({"share.deliveries", "group.share.delivery.count.limit", ConfigType::kInt}, 2, 10,
              FIELD(groups.share.queue.delivery_limit),
-             "How many deliveries of a record may fail before the record is given up."),
+             "How many deliveries of a record may fail. The record then goes to the dead-letter "
+             "topic, or is skipped if there is none."),
       number({"share.sessions", "group.share.max.share.sessions", ConfigType::kInt}, 1, INT32_MAX,
              FIELD(queues.sessions_max),
              "Maximum number of share sessions on this node. A member has a session on each node "
@@ -279,17 +282,18 @@ std::vector<NodeSetting> node_settings() {
       node_data(),
       flag({"node.new"}, FIELD(may_be_new),
            "Whether the node may start on an empty data directory. Set it to false after the first "
-           "start, so that an unmounted disk is not mistaken for a new disk."),
+           "start, so that an unmounted disk is not mistaken for a new one. To replace a disk, set "
+           "it to true for one start."),
       by_machine("cores", number({"node.shards"}, 1, 1024, FIELD(shards),
                                  "Number of threads, each of which serves some of the partitions. "
                                  "A new node has one for each core, up to 16, and at least one for "
-                                 "each data directory. The node keeps that number unless this "
-                                 "setting changes it, which moves partitions between threads.")),
-      number(
-          {"node.poll_us"}, -1, 10'000, FIELD(poll_us),
-          "How long a shard polls for work before it sleeps, which costs processor time and saves "
-          "a wake-up. -1 means 50 on four cores or more without a CPU quota, and otherwise 0.",
-          "us"),
+                                 "each data directory. Later starts keep that number unless you "
+                                 "set another. A change moves partitions between threads.")),
+      number({"node.poll_us"}, -1, 10'000, FIELD(poll_us),
+             "How long a shard polls for work before it sleeps. Polling lowers latency but uses "
+             "CPU time. With -1, the node chooses 50, or 0 if it has a CPU quota or fewer than "
+             "four cores.",
+             "us"),
       flag({"node.hand_over", "controlled.shutdown.enable", ConfigType::kBoolean},
            FIELD(hand_over_at_stop),
            "Whether the node transfers its leaderships to other nodes before it stops."),
@@ -301,7 +305,8 @@ std::vector<NodeSetting> node_settings() {
       number({"node.leader_return_seconds", "leader.imbalance.check.interval.seconds",
               ConfigType::kLong},
              11, INT32_MAX, FIELD(leader_return_seconds),
-             "Interval between the checks of node.leader_return. The first check comes this long "
+             "How often the node checks for leaderships to take back (see node.leader_return). The "
+             "first check comes this long "
              "after the node starts.",
              "seconds"),
       cluster_seeds(),
@@ -358,8 +363,9 @@ std::vector<NodeSetting> node_settings() {
              "Number of partitions with which __consumer_offsets is created."),
       number({"groups.replicas", "offsets.topic.replication.factor", ConfigType::kShort}, 1, 1000,
              FIELD(groups.offsets_replicas),
-             "Number of replicas with which __consumer_offsets is created. A cluster with fewer "
-             "nodes uses fewer replicas, and one with three brokers or more uses at least three."),
+             "Number of replicas with which __consumer_offsets is created. The number is reduced "
+             "if the cluster has too few brokers. With three brokers or more, it is always at "
+             "least three."),
       size_bytes({"groups.segment_bytes", "offsets.topic.segment.bytes", ConfigType::kInt}, 1 << 20,
                  INT32_MAX, FIELD(offsets_segment_bytes),
                  "The segment.bytes with which __consumer_offsets is created."),
@@ -411,8 +417,9 @@ std::vector<NodeSetting> node_settings() {
       number(
           {"transactions.replicas", "transaction.state.log.replication.factor", ConfigType::kShort},
           1, 1000, FIELD(transactions.replicas),
-          "Number of replicas with which __transaction_state is created. A cluster with fewer "
-          "nodes uses fewer replicas, and one with three brokers or more uses at least three."),
+          "Number of replicas with which __transaction_state is created. The number is reduced if "
+          "the cluster has too few brokers. With three brokers or more, it is always at least "
+          "three."),
       number({"transactions.min_in_sync", "transaction.state.log.min.isr"}, 0, 1000,
              FIELD(transactions_min_in_sync),
              "The min.insync.replicas with which __transaction_state is created. 0 uses the "
@@ -439,10 +446,10 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"raft.election_max_ms"}, FIELD(raft.election_max),
               "Maximum time without a heartbeat before a follower starts an election. Each timeout "
               "is chosen at random between the minimum and the maximum."),
-      size_bytes(
-          {"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
-          "Maximum size of a file of the write-ahead log, at most 1/32 of its disk. The default "
-          "is divided by the number of shards."),
+      size_bytes({"storage.wal_segment_bytes"}, 1 << 20, kSizeMax, FIELD(storage.wal_segment_bytes),
+                 "Maximum size of a file of the write-ahead log. A file is also limited to 1/32 of "
+                 "its disk. The default "
+                 "is divided by the number of shards."),
       by_machine(
           "by memory",
           size_bytes(

@@ -118,8 +118,8 @@ NodeSetting listener_mechanisms() {
   return converted<Mechanisms>(
       {"listen.<NAME>.mechanisms", "sasl.enabled.mechanisms"}, "list", all,
       FIELD_OF(listeners[name].security.mechanisms),
-      "How clients of this listener may log in. The default is both SCRAM mechanisms, and with TLS "
-      "also PLAIN, and OAUTHBEARER if oauth.keys is set.",
+      "How clients of this listener may log in. The default is both SCRAM mechanisms. A listener "
+      "with TLS adds PLAIN to that default, and also adds OAUTHBEARER if oauth.keys is set.",
       [=](const GivenSetting& given) -> Result<Mechanisms> {
         Mechanisms mechanisms;
         for (const std::string& text : TRY(list_of_given(given))) {
@@ -146,8 +146,8 @@ NodeSetting acl_mode() {
           alternatives(modes),
           "",
           "Whether access rules are enforced. With warn, a request that would be refused is logged "
-          "and carried out, unless it changes users or rules. The default is enforce if a listener "
-          "identifies its clients, and otherwise off.",
+          "and carried out, but changes to users or rules are still refused. The default is "
+          "enforce if any listener uses logins or client certificates, and off if none does.",
           {},
           [=](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const auto found = std::ranges::find(modes, TRY(text_of_given(g)));
@@ -205,7 +205,7 @@ std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
           "The file with the authorities that sign clients' certificates: PEM, PKCS#12 or JKS."),
       one_text({"tls.trusted_password_file", "ssl.truststore.password"},
                TLS_FIELD(trusted_password_file),
-               "A file with the password of the authorities' file."),
+               "A file with the password of the trust store in tls.trusted."),
       many_texts({"tls.versions", "ssl.enabled.protocols"}, TLS_FIELD(versions),
                  "The versions of TLS that clients may use. The default is both.",
                  {"TLSv1.2", "TLSv1.3"}),
@@ -218,11 +218,12 @@ std::vector<NodeSetting> tls_settings(const FieldOf<security::TlsConfig>& of) {
 std::vector<NodeSetting> connection_settings() {
   return {
       one_text({"internal.secret_file", "internal.secret.file"}, FIELD_OF(security.secret_file),
-               "A file with the secret that nodes prove to each other, and with which they encrypt "
-               "their links. It may hold a second secret, which is accepted too."),
-      flag({"internal.plaintext", "internal.plaintext"}, FIELD(security.internal_plaintext),
-           "Whether links between nodes may be unprotected. With a secret, set it only while a "
-           "running cluster is moved to that secret."),
+               "A file with the secret with which nodes authenticate each other and encrypt their "
+               "connections. It may hold a second secret, which is accepted too."),
+      flag(
+          {"internal.plaintext", "internal.plaintext"}, FIELD(security.internal_plaintext),
+          "Whether nodes may connect to each other without authentication or encryption. Combine "
+          "it with internal.secret_file only while you introduce the secret to a running cluster."),
       listener_protocol(),
       listener_mechanisms(),
       one_text({"listen.<NAME>.principal_rules", "ssl.principal.mapping.rules"},
@@ -258,11 +259,12 @@ std::vector<NodeSetting> user_settings() {
                  FIELD_OF(security.oauth.audiences), "A token must name one of these audiences."),
       oauth_keys(),
       one_text({"oauth.trusted"}, FIELD_OF(security.oauth.trusted),
-               "The file with the authorities by which the address of oauth.keys is verified. The "
+               "The file with the certificate authorities that verify the HTTPS server in "
+               "oauth.keys. The "
                "default is the system's authorities."),
       time_ms({"oauth.keys_refresh_ms", "sasl.oauthbearer.jwks.endpoint.refresh.ms"},
               FIELD(security.oauth.keys_refresh),
-              "Interval at which the keys are fetched from their address."),
+              "Interval at which the signing keys are fetched again from oauth.keys."),
       one_text({"oauth.subject_claim", "sasl.oauthbearer.sub.claim.name"},
                FIELD_OF(security.oauth.subject_claim),
                "The claim that holds the name of the user."),
@@ -297,11 +299,11 @@ std::vector<NodeSetting> gateway_settings() {
           },
           [](const Endpoint& at) { return at.host.empty() ? std::string() : at.text(); }),
       one_text({"gateway.listener"}, FIELD_OF(gateway.listener),
-               "The listener on which the gateway, and the validation of records, reach the "
+               "The listener through which the gateway and schema validation connect to the "
                "brokers. The default is a listener with SASL if there is any."),
       many_texts({"gateway.hosts"}, FIELD_OF(gateway.hosts),
-                 "Host names by which clients reach the gateway. Addresses, names without a dot "
-                 "and the node's advertised names need not be listed."),
+                 "Host names by which clients reach the gateway. You need not list IP addresses, "
+                 "names without a dot, or names that the node advertises."),
       converted<std::optional<bool>>(
           {"gateway.tls"}, "flag", "true or false", FIELD_OF(gateway.tls),
           "Whether the gateway speaks HTTPS, with the node's certificate. The default is true if "

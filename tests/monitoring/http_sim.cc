@@ -9,8 +9,8 @@
 #include <set>
 #include <sstream>
 
+#include "base/text/utf8.h"
 #include "cli/support/typed.h"
-#include "cli/words.h"
 #include "monitoring/broker_facts.h"
 #include "monitoring/operations.h"
 #include "net/http/client.h"
@@ -208,7 +208,7 @@ TEST(Exposition, BytesThatAreNotUtf8AreEscapedAndNamesStayApart) {
   std::set<std::string> lines;
   for (const char* name : {"\xe9", "\xe8", "\u00e9", "\\xe9", "\uFFFDE9", "\uFFFD", "\xc0\x80",
                            "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x80\x80", "\xe2\x82"}) {
-    EXPECT_TRUE(cli::is_utf8(printed(name))) << printed(name);
+    EXPECT_TRUE(is_utf8(printed(name))) << printed(name);
     EXPECT_TRUE(lines.insert(printed(name)).second) << printed(name);
   }
 }

@@ -10,6 +10,7 @@
 #include "sim/kafka/kafka_faults.h"
 #include "sim/world/sim_disk.h"
 #include "storage/log/log.h"
+#include "storage/wal/wal.h"
 
 namespace taffrail::sim {
 

@@ -25,7 +25,7 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
     {kDeadLetterCreationConfig, kBoolean, "false", "", true,
      "Whether a dead-letter topic that does not exist is created for its first dead letter. Such a "
-     "topic keeps its letters without a limit."},
+     "topic has unlimited retention."},
     {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
      "The prefix that the name of a dead-letter topic must have when it is set for a group. If it "
      "is empty, any name is allowed."},
@@ -84,8 +84,8 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
      0, kLongMax},
     {"log.cleaner.backoff.ms", kLong, "15000", "", true,
-     "Interval between checks for logs to compact. The checks run at least every "
-     "topics.retention_check_ms.",
+     "Interval between checks for logs to compact. If topics.retention_check_ms is shorter, that "
+     "interval applies.",
      0},
     {"log.cleaner.dedupe.buffer.size", kLong, "134217728", "", false,
      "Memory for the key maps of compaction. Set storage.compaction_memory_bytes instead."},
@@ -142,15 +142,16 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Whether the cluster spreads replicas and leaders over its brokers by itself. It is set for "
      "all brokers, by `cluster balance --stop` and `--start`."},
     {"taffrail.balance.disk.percent", kInt, "80", "", true,
-     "The balancer fills no disk beyond this percentage, and moves replicas off a disk that is "
-     "five points fuller. It is set for all brokers.",
+     "The balancer fills no disk beyond this percentage. It moves replicas off a disk that is more "
+     "than five points above it (85% by default). It is set for all brokers.",
      1, 90},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
-     "Whether retention, compaction and expiry delete nothing. The cluster sets it for all brokers "
+     "If true, retention and compaction delete no records, and group offsets and transactional ids "
+     "do not expire. The cluster sets it for all brokers "
      "after a restore, and after a recovery that may have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
-     "Set by `cluster drain` to leaders, which moves the broker's leaderships away. Set by "
-     "`cluster decommission` to replicas, which moves its replicas away and then unregisters it.",
+     "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
+     "decommission`). With replicas, the broker is unregistered once it is empty.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
     {"taffrail.trash.retention.ms", kLong, "86400000", "", true,
      "How long the logs of deleted topics and of moved replicas stay in the trash at most.", 0,
@@ -171,19 +172,21 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"consumer.session.timeout.ms", kInt, "45000", "group.consumer.session.timeout.ms", true,
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
     {kDeadLetterCopyConfig, kBoolean, "false", "", true,
-     "Whether a dead letter has the key and the value of its record. Otherwise it has only "
+     "Whether a dead letter has the key and the value of its record. If false, the letter has only "
      "headers that say where the record is and why it failed."},
     {kDeadLetterTopicConfig, kString, "", "", true,
      "The topic that gets a dead letter for each record that is rejected or reaches the delivery "
-     "limit. It must have errors.deadletterqueue.group.enable. Without a topic such records are "
-     "skipped."},
+     "limit. That topic must have errors.deadletterqueue.group.enable=true. If no topic is named, "
+     "such records are skipped."},
     {"share.assignment.interval.ms", kInt, "1000", "group.share.assignment.interval.ms", true,
      "Minimum time between two assignments of this group.", 0, 15'000},
     {"share.auto.offset.reset", kString, "latest", "", true,
      "Where the group starts in a topic that is new to it: latest, earliest, or by_duration: and "
      "an ISO 8601 duration, such as by_duration:PT1H."},
     {"share.delivery.count.limit", kInt, "5", "group.share.delivery.count.limit", true,
-     "How many deliveries of a record may fail before the record is given up.", 2, 10},
+     "How many deliveries of a record may fail. The record then goes to the dead-letter topic, or "
+     "is skipped if there is none.",
+     2, 10},
     {"share.heartbeat.interval.ms", kInt, "5000", "group.share.heartbeat.interval.ms", true,
      "Interval at which the members of this group send heartbeats.", 5'000, 15'000},
     {"share.isolation.level", kString, "read_uncommitted", "", true,
@@ -216,10 +219,11 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
     {kShareFilterConfig, kString, "", "", true,
      "key=EXPRESSION or header.NAME=EXPRESSION, with a regular expression of RE2. Records that do "
-     "not match are finished without a delivery. It is no access control, because whole batches "
-     "are sent."},
+     "not match are skipped. A filter is not access control, because the batches sent to a worker "
+     "may still contain skipped records."},
     {"taffrail.share.max.waiting", kInt, "10000", "", true,
-     "Maximum number of ranges of records that wait in one partition, for example for a retry. At "
+     "Maximum number of records in one partition that wait, for example for a retry. Consecutive "
+     "records with the same due time and attempts count as one. At "
      "the limit no new records are delivered.",
      1, 100'000},
     {"taffrail.share.order", kString, "none", "", true,

@@ -137,7 +137,7 @@ Result<bool> WalFiles::give_up_reserve(Task& task, ByteCount bytes) {
   return take_from_reserve(task, runtime_.disk(), directory_, bytes);
 }
 
-Result<const WalFile*> WalFiles::make_room(Task& task, uint64_t size) {
+Result<const WalFile*> WalFiles::make_space(Task& task, uint64_t size) {
   const auto fits = [size](const WalFile& file) {
     // A group larger than a whole segment has one to itself, which then grows. After each there is
     // space for the last mark.

@@ -51,7 +51,7 @@ class WalFiles {
   /// Waits until a group of `size` bytes has a file. Returns null if that is current(). Otherwise
   /// returns the spare: close current(), and call roll(). Errors: kIo, kCancelled; kNoSpace when
   /// closing.
-  Result<const WalFile*> make_room(Task& task, uint64_t size);
+  Result<const WalFile*> make_space(Task& task, uint64_t size);
   Result<> roll(Task& task, uint64_t size);
   /// Blank sectors are written between groups, and in proportion to them.
   void set_in_flight(bool in_flight);

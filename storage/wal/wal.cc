@@ -343,7 +343,7 @@ Result<> Wal::write_durably(Task& task, WalFile& file, uint64_t at,
 }
 
 Result<std::shared_ptr<WalFile>> Wal::file_for(Task& task, uint64_t size) {
-  const WalFile* next = TRY(files_->make_room(task, size));
+  const WalFile* next = TRY(files_->make_space(task, size));
   if (next == nullptr) return files_->held().back();
   WalFile& full = files_->current();
   runtime_.note(kNoteWalRoll, [&](Note& note) {

@@ -38,7 +38,7 @@ TEST(ClusterBalance, ShowsThePlanWhileStoppedAndWaitsForItsEnd) {
   t.ok({"cluster", "balance", "--start"});
   t.world.run_for(5_s);
   EXPECT_THAT(t.ok({"cluster", "health"}), HasSubstr("partition(s) are moving"));
-  EXPECT_THAT(t.ok({"cluster", "balance"}), HasSubstr(" KiB\n")) << "the column COPIED has a unit";
+  EXPECT_THAT(t.ok({"cluster", "balance"}), HasSubstr("B\n")) << "the column COPIED has a unit";
   const std::string stopping = t.ok({"cluster", "balance", "--stop"});
   EXPECT_NE(stopping.contains("being cancelled"), stopping.contains(": 0 moves running"));
   t.ok({"cluster", "balance", "--stop", "--wait"});

@@ -641,35 +641,34 @@ TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
   for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
 }
 
-// Broker 1 is down while the others compact, and drop a tombstone that only its damaged batch has.
+// A follower is down while the others compact the batch that is damaged in its log.
 TEST(UncleanElection, ReportsABatchThatSurvivesOnlyAsACompactedCopy) {
   LossWorld w(3);
   w.create_topic("c", 1, 3,
                  {{"cleanup.policy", "compact"},
                   {"min.compaction.lag.ms", "10000"},
-                  {"max.compaction.lag.ms", "10000"},
-                  {"delete.retention.ms", "1"}});
+                  {"max.compaction.lag.ms", "10000"}});
   for (const std::string_view key : {"ROTS", "KEPT", "LAST"})
     w.run(
         [&](Wire& wire) {
           BatchBuilder batch;
           const int64_t now = wire.runtime().wall_now().ms;
           batch.add(now, key, "v");
-          if (key == "ROTS") batch.add(now, "deleted", "v");
-          if (key == "KEPT") batch.add(now, as_bytes("deleted"), std::nullopt);
+
           if (key == "KEPT") batch.add(now, "LAST", "old");
           wire.produce("c", batch.finish());
         },
         w.leader_of("c"));
   w.move_to_segments();
-  w.flip(0, ".log", "KEPT");
+  const uint32_t follower = (w.leader_of("c") + 1) % 3;
+  w.flip(follower, ".log", "KEPT");
   w.world.run_for(40_s);
-  for (const uint32_t i : {1U, 2U}) w.flip(i, ".compacted", "ROTS");
+  for (const uint32_t i : {1U, 2U}) w.flip((follower + i) % 3, ".compacted", "ROTS");
   w.restart();
   (void)w.troubles("c");
   w.world.run_for(20_s);
-  if (w.leader_of("c") != 0) w.elect("c", protocol::ErrorCode::kEligibleLeadersNotAvailable);
-  EXPECT_THAT(w.elect("c"), HasSubstr("from offset 2 on, some records survive only"));
+  if (w.leader_of("c") != follower) w.elect("c", protocol::ErrorCode::kEligibleLeadersNotAvailable);
+  EXPECT_THAT(w.elect("c"), HasSubstr("from offset 1 on, some records survive only"));
   EXPECT_THAT(w.fetch_compacted(), testing::AllOf(HasSubstr("ROTS"), HasSubstr("KEPT")));
 }
 

@@ -17,8 +17,12 @@ void Removals::add(const Departure& departure, int64_t rewound_at) {
   Departure& known =
       departures_.try_emplace({departure.key, departure.broker}, departure).first->second;
   const bool spans_rewind = known.first_joined < rewound_at && rewound_at <= departure.first_joined;
+  // A log that holds the membership of a departure after the rewind is of the present history.
+  const int64_t after_rewind = known.revision > rewound_at
+                                   ? std::min(known.revision, departure.first_joined)
+                                   : departure.first_joined;
   const int64_t first_joined =
-      spans_rewind ? departure.first_joined : std::min(known.first_joined, departure.first_joined);
+      spans_rewind ? after_rewind : std::min(known.first_joined, departure.first_joined);
   // One move may take the replicas of two disks from a broker.
   const int64_t joined = std::max(known.joined, departure.joined);
   known = departure;

@@ -184,8 +184,11 @@ Verdict check_wait(const Evidence& evidence, const Call<FetchRequest>& call, con
     due = std::min(due, std::max(call.turn, entry->by) + 100_ms);
     break;
   }
-  // A read that compaction overtakes begins again, and has read batches that the response lacks.
-  if (read.log.may_be_compacted()) due = due + evidence.read * (2 * std::ssize(read.log.batches));
+  // A read that compaction or the log's start overtakes has read batches that the response lacks.
+  const bool is_trimmed =
+      read.log.start_at(read.window.first) < read.log.start_at(read.window.last);
+  if (read.log.may_be_compacted() || is_trimmed)
+    due = due + evidence.read * (2 * std::ssize(read.log.batches));
   if (call.answered <= due || call.answered <= due + time_to_deliver(evidence, *call.response))
     return std::nullopt;
   return read.wrong(

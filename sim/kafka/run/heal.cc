@@ -10,6 +10,23 @@
 namespace taffrail::sim {
 namespace {
 
+// An internal topic that is older than the third broker has two voters until it has grown. After
+// the loss of one disk, the manual asks for an unclean election, which loses nothing.
+bool has_lost_one_of_two(SimCluster& cluster) {
+  const auto waits = [](const Partition* partition) {
+    // A replica learns of replaced disks when it is asked for its trouble.
+    if (partition->group() == nullptr || partition->group()->trouble().empty()) return false;
+    const Raft& raft = partition->group()->raft();
+    const Configuration& members = raft.configuration();
+    return raft.majority_is_lost() &&
+           (members.voters.size() == 2 || members.old_voters.size() == 2);
+  };
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+    if (cluster.serving(i) && std::ranges::any_of(cluster.node(i)->partitions(), waits))
+      return true;
+  return false;
+}
+
 Cause cause_of_last_stop(const World& world, NodeId broker) {
   const auto stops = world.stops() | std::views::reverse;
   const auto last = std::ranges::find(stops, broker, &Stop::node);
@@ -94,7 +111,8 @@ void Run::await_cluster() {
       why = cluster_.await_settled(30_s, core);
     }
   }
-  if (check() && (needs_operator() || (why && ledger().has_missed_any()))) {
+  if (check() &&
+      (needs_operator() || (why && (ledger().has_missed_any() || has_lost_one_of_two(cluster_))))) {
     ++report_.waiting;
     why = accept_loss(nemesis_.core());
   }

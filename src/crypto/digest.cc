@@ -24,6 +24,8 @@ const EVP_MD* method_of(Hash hash) {
       return EVP_sha384();
     case Hash::kSha512:
       return EVP_sha512();
+    case Hash::kMd5:
+      return EVP_md5();
   }
   std::unreachable();
 }

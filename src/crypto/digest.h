@@ -7,7 +7,8 @@
 
 namespace taffrail::crypto {
 
-enum class Hash : uint8_t { kSha1, kSha256, kSha384, kSha512 };
+/// MD5 is broken. It only serves to compute names that other programs define by it.
+enum class Hash : uint8_t { kSha1, kSha256, kSha384, kSha512, kMd5 };
 
 size_t digest_size(Hash hash);
 std::string digest(Hash hash, std::string_view data);

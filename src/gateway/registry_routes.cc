@@ -9,6 +9,7 @@
 #include "base/text/strings.h"
 #include "gateway/call.h"
 #include "registry/decisions.h"
+#include "registry/guid.h"
 #include "registry/rights.h"
 
 namespace taffrail::gateway {
@@ -98,11 +99,15 @@ Outcome<std::optional<std::string>> formatted_text(Task& task, Call& call, const
   return TRY(call.services.registry.parsed(task, call.deadline, version))->serialized();
 }
 
+std::string guid_text_of(const Version& version) {
+  return guid_text(registry::guid_of(*version.definition));
+}
+
 void write_version(std::string& out, const Version& version, std::string_view text) {
   out += "{\"subject\":";
   json::write_string(out, version.subject);
-  out += fmt::format(",\"version\":{},\"id\":{},{}", version.version, version.id,
-                     version.deleted ? "\"deleted\":true," : "");
+  out += fmt::format(R"(,"version":{},"id":{},"guid":"{}",{})", version.version, version.id,
+                     guid_text_of(version), version.deleted ? "\"deleted\":true," : "");
   registry::write_definition(out, *version.definition, text);
   out += '}';
 }
@@ -277,7 +282,8 @@ Reply register_schema(Task& task, Call& call) {
   const registry::Definition& stored = *added.definition;
   if (wanted.definition.text.empty() || !stored.metadata.empty() || !stored.rule_set.empty())
     return reply_version(task, call, added);
-  return call.reply(json::Object{{"id", added.id}, {"version", added.version}});
+  return call.reply(
+      json::Object{{"id", added.id}, {"version", added.version}, {"guid", guid_text_of(added)}});
 }
 
 Reply look_up_schema(Task& task, Call& call) {
@@ -324,28 +330,54 @@ Reply check_against_version(Task& task, Call& call) {
   return check_schema(task, call, TRY(version_in_path(call)));
 }
 
-Outcome<Version> requested_id(Task& task, Call& call) {
-  const int32_t id = TRY(id_in_path(call));
+Outcome<Version> version_with_id(Task& task, Call& call, int32_t id) {
   return Version{.subject = {},
                  .id = id,
                  .definition = TRY(call.services.registry.definition(task, access(call), id))};
 }
 
-Reply get_id(Task& task, Call& call) {
-  const Version found = TRY(requested_id(task, call));
+Reply reply_id(Task& task, Call& call, int32_t id, bool with_max_id) {
+  const Version found = TRY(version_with_id(task, call, id));
   const std::optional<std::string> text = TRY(formatted_text(task, call, found));
-  std::string out = "{";
-  out.reserve(found.definition->text.size() * 5 / 4 + 64);
+  std::string out = fmt::format(R"({{"guid":"{}",)", guid_text_of(found));
+  out.reserve(found.definition->text.size() * 5 / 4 + 128);
   registry::write_definition(out, *found.definition, text ? *text : found.definition->text);
-  if (call.flag("fetchMaxId"))
+  if (with_max_id)
     out += fmt::format(",\"maxId\":{}",
                        TRY(call.services.registry.table(task, call.deadline))->highest_id());
   out += '}';
   return call.reply_text(std::move(out));
 }
 
+Reply get_id(Task& task, Call& call) {
+  return reply_id(task, call, TRY(id_in_path(call)), call.flag("fetchMaxId"));
+}
+
 Reply get_id_text(Task& task, Call& call) {
-  return reply_schema_only(task, call, TRY(requested_id(task, call)));
+  const int32_t id = TRY(id_in_path(call));
+  return reply_schema_only(task, call, TRY(version_with_id(task, call, id)));
+}
+
+Outcome<std::vector<int32_t>> ids_of_guid(Task& task, Call& call) {
+  if (const std::optional<SchemaGuid> guid = parse_guid(call.part("guid")))
+    return call.services.registry.ids_of(task, access(call), *guid);
+  return refuse(rest::kSchemaNotFound,
+                fmt::format("Schema {} not found", escaped(call.part("guid"))));
+}
+
+Reply get_guid(Task& task, Call& call) {
+  return reply_id(task, call, TRY(ids_of_guid(task, call)).front(), /*with_max_id=*/false);
+}
+
+Reply get_guid_ids(Task& task, Call& call) {
+  // A list has to be current, whereas a known GUID is served from memory.
+  TRY(call.services.registry.table(task, call.deadline));
+  const Outcome<std::vector<int32_t>> ids = ids_of_guid(task, call);
+  if (!ids && ids.error().code != rest::kSchemaNotFound) return std::unexpected(ids.error());
+  json::Array list;
+  for (const int32_t id : ids.value_or(std::vector<int32_t>()))
+    list.emplace_back(json::Object{{"context", "."}, {"id", id}});
+  return call.reply(std::move(list));
 }
 
 Outcome<std::vector<registry::SubjectVersion>> uses_of_id(Task& task, Call& call) {
@@ -400,6 +432,7 @@ constexpr Field kRegisterQuery[] = {
 constexpr Field kLookupQuery[] = {kNormalize, kDeleted, kFormat};
 constexpr Field kReferrersQuery[] = {kDeleted, kOffset, kLimit};
 constexpr Field kUsesQuery[] = {kDeleted, kOffset, kLimit, kContextHint};
+constexpr Field kGuidQuery[] = {kFormat};
 constexpr Field kIdTextQuery[] = {kFormat, kContextHint};
 constexpr Field kIdQuery[] = {
     kFormat,
@@ -485,6 +518,10 @@ std::vector<Route> registry_routes() {
        "Lists the subjects that have an id.", kUsesQuery},
       {"GET", "/schemas/ids/{id}/versions", d, filtered, get_id_versions,
        "Lists the versions that have an id.", kUsesQuery},
+      {"GET", "/schemas/guids/{guid}", d, filtered, get_guid, "Returns the schema of a GUID.",
+       kGuidQuery},
+      {"GET", "/schemas/guids/{guid}/ids", d, filtered, get_guid_ids,
+       "Lists the ids that have a GUID."},
       changing_nothing({"POST", "/compatibility/subjects/{subject}/versions", d, describes,
                         check_against_subject, "Checks a schema as a registration would.",
                         kCheckQuery, kSchemaBody}),

@@ -65,6 +65,18 @@ Outcome<DefinitionPtr> Registry::definition(Task& task, const Access& access, in
   return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", id));
 }
 
+Outcome<std::vector<int32_t>> Registry::ids_of(Task& task, const Access& access, SchemaGuid guid) {
+  Store& store = state_->store;
+  for (const bool is_current : {false, true}) {
+    if (is_current) TRY(store.catch_up(task, access.deadline));
+    std::vector<int32_t> readable;
+    for (const int32_t id : store.table().ids_of(guid))
+      if (TRY(may_read_id(task, access, store, id))) readable.push_back(id);
+    if (!readable.empty()) return readable;
+  }
+  return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", guid_text(guid)));
+}
+
 Outcome<schema::SchemaPtr> Registry::parsed(Task& task, const Access& access, int32_t id) {
   const DefinitionPtr found = TRY(definition(task, access, id));
   return parsed(task, access.deadline, {.subject = {}, .id = id, .definition = found});

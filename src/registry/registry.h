@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/schema_guid.h"
 #include "registry/records.h"
 #include "registry/refusal.h"
 #include "runtime/runtime.h"
@@ -64,6 +65,8 @@ class Registry {
 
   // A known id is served from memory. Errors: 40403.
   Outcome<DefinitionPtr> definition(Task& task, const Access& access, int32_t id);
+  /// The readable ids that have this GUID, in order; at least one. Readers use the first.
+  Outcome<std::vector<int32_t>> ids_of(Task& task, const Access& access, SchemaGuid guid);
   /// The result is cached. Errors: also 42201 if the stored text cannot be parsed.
   Outcome<schema::SchemaPtr> parsed(Task& task, const Access& access, int32_t id);
 

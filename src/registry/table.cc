@@ -1,5 +1,7 @@
 #include "registry/table.h"
 
+#include "registry/guid.h"
+
 namespace taffrail::registry {
 
 bool Table::ByContent::operator()(const Indexed& a, const Indexed& b) const {
@@ -79,9 +81,15 @@ void Table::add_tombstones(const StoredRecord& record, Batch& batch) const {
 
 void Table::bind(int32_t id, Id& entry, DefinitionPtr definition) {
   if (entry.definition == definition) return;
-  if (entry.definition) by_content_.erase({entry.definition.get(), id});
+  if (entry.definition) {
+    by_content_.erase({entry.definition.get(), id});
+    by_guid_.erase({guid_of(*entry.definition), id});
+  }
   entry.definition = std::move(definition);
-  if (entry.definition) by_content_.insert({entry.definition.get(), id});
+  if (entry.definition) {
+    by_content_.insert({entry.definition.get(), id});
+    by_guid_.insert({guid_of(*entry.definition), id});
+  }
 }
 
 void Table::put(StoredRecord record) {
@@ -174,6 +182,14 @@ std::optional<int32_t> Table::id_of(const Definition& definition) const {
   const auto found = by_content_.lower_bound({&definition, INT32_MIN});
   if (found == by_content_.end() || *found->first != definition) return std::nullopt;
   return found->second;
+}
+
+std::vector<int32_t> Table::ids_of(SchemaGuid guid) const {
+  std::vector<int32_t> ids;
+  for (auto each = by_guid_.lower_bound({guid, INT32_MIN});
+       each != by_guid_.end() && each->first == guid; ++each)
+    ids.push_back(each->second);
+  return ids;
 }
 
 const std::set<SubjectVersion>& Table::referrers(const SubjectVersion& version) const {

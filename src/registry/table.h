@@ -12,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/schema_guid.h"
 #include "registry/records.h"
 
 namespace taffrail::registry {
@@ -50,6 +51,8 @@ class Table {
   const Id* find(int32_t id) const;
   /// The lowest id of exactly this definition.
   std::optional<int32_t> id_of(const Definition& definition) const;
+  /// The ids whose definitions have this GUID, in order.
+  std::vector<int32_t> ids_of(SchemaGuid guid) const;
   /// The versions that refer to `version` directly, including those that are softly deleted.
   const std::set<SubjectVersion>& referrers(const SubjectVersion& version) const;
 
@@ -90,7 +93,8 @@ class Table {
 
   std::map<std::string, Versions> subjects_;
   std::map<int32_t, Id> ids_;
-  std::set<Indexed, ByContent> by_content_;  ///< One for each entry of ids_.
+  std::set<Indexed, ByContent> by_content_;           ///< One for each entry of ids_.
+  std::set<std::pair<SchemaGuid, int32_t>> by_guid_;  ///< The same.
   std::map<SubjectVersion, std::set<SubjectVersion>> referrers_;
   std::set<SubjectVersion> unreadable_;
   std::set<SubjectVersion> cleared_;

@@ -364,6 +364,10 @@ Result<registry::DefinitionPtr> RegistryClient::definition(Task& task, int32_t i
   return definition_in(TRY(call(task, "GET", fmt::format("/schemas/ids/{}", id))));
 }
 
+Result<registry::DefinitionPtr> RegistryClient::definition(Task& task, SchemaGuid guid) {
+  return definition_in(TRY(call(task, "GET", "/schemas/guids/" + guid_text(guid))));
+}
+
 Result<registry::Version> RegistryClient::add(Task& task, const std::string& subject,
                                               const registry::Definition& definition,
                                               bool normalize) {

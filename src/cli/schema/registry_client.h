@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/schema_guid.h"
 #include "cli/schema/address.h"
 #include "json/json.h"
 #include "registry/definition.h"
@@ -59,6 +60,7 @@ class RegistryClient {
   Result<registry::Version> version(Task& task, const std::string& subject, int32_t number,
                                     bool deleted);
   Result<registry::DefinitionPtr> definition(Task& task, int32_t id);
+  Result<registry::DefinitionPtr> definition(Task& task, SchemaGuid guid);
   /// Registers a schema, unless the subject has it.
   Result<registry::Version> add(Task& task, const std::string& subject,
                                 const registry::Definition& definition, bool normalize);

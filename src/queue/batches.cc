@@ -42,13 +42,13 @@ Run examine_record(const RecordView& record, ProducerId producer, const Rules& r
                    int64_t& work) {
   Run run{{record.offset, record.offset + 1}};
   // Two keys with one hash only wait for each other.
-  if (rules.orders_by_key && record.key)
+  if (rules.needs_keys() && record.key)
     run.key = std::max<uint64_t>(XXH3_64bits(record.key->data(), record.key->size()), 1);
   if (rules.obeys_headers && is_for_another_group(record, producer, rules.group))
     run.skip = Reason::kOtherGroup;
   if (run.skip == Reason::kNone && rules.filter && !rules.filter->passes(record, work))
     run.skip = Reason::kFiltered;
-  if (run.skip == Reason::kNone && rules.obeys_headers) run.deliver_at_ms = delivery_time(record);
+  if (rules.needs_times()) run.deliver_at_ms = delivery_time(record);
   return run;
 }
 
@@ -81,6 +81,13 @@ Reason skip_of_all(const BatchView& batch, const Inspection& how) {
 
 }  // namespace
 
+Run BatchFacts::run_at(Offset offset) const {
+  Run run =
+      *std::ranges::upper_bound(runs, offset, {}, [](const Run& one) { return one.span.end; });
+  run.span = {offset, offset + 1};
+  return run;
+}
+
 bool must_unpack(const BatchView& batch, const Rules& rules, const Inspection& how) {
   if (skip_of_all(batch, how) != Reason::kNone) return false;
   const bool has_gaps = batch.record_count() <= batch.last_offset_delta();
@@ -97,6 +104,7 @@ Result<BatchFacts> inspect(const BatchView& batch, std::shared_ptr<const Rules> 
     if (!runs && runs.error().code == Errc::kCancelled) return std::unexpected(runs.error());
     if (!runs && runs.error().code == Errc::kTooLarge && facts.rules->orders_by_key)
       return std::unexpected(runs.error());
+    facts.is_too_large = !runs && runs.error().code == Errc::kTooLarge;
     if (runs) {
       facts.runs = *std::move(runs);
       return facts;

@@ -21,8 +21,12 @@ struct Rules {
   bool obeys_headers = false;  ///< The topic's taffrail.share.headers.
   std::optional<Filter> filter = {};
   std::string filter_error = {};  ///< Why the configured filter cannot be used; else empty.
+  /// Parked records must be recognized even when the config that parked them is off.
+  ParkedBy parked_by = ParkedBy::kNothing;
 
-  bool need_records() const { return orders_by_key || obeys_headers || filter; }
+  bool needs_keys() const { return orders_by_key || parked_by == ParkedBy::kKey; }
+  bool needs_times() const { return obeys_headers || parked_by == ParkedBy::kTime; }
+  bool need_records() const { return needs_keys() || needs_times() || filter; }
 };
 
 /// Neighbouring offsets that a queue treats alike.
@@ -31,8 +35,10 @@ struct Run {
 
   Span span;
   Reason skip = Reason::kNone;  ///< Why they are finished without a delivery, if they are.
-  uint64_t key = 0;             ///< With order per key, the key's hash; 0 for a null key.
+  uint64_t key = 0;             ///< If the rules need it, the key's hash; 0 for a null key.
   int64_t deliver_at_ms = 0;
+  /// False if only a raised max.message.bytes lets the batch be read, because that may change.
+  bool can_park = true;
   bool operator==(const Run&) const = default;
 };
 
@@ -45,8 +51,11 @@ struct BatchFacts {
   ByteCount size_bytes = 0;
   int64_t timestamp_ms = -1;  ///< Its newest.
   std::vector<Run> runs;      ///< Ascending, without gaps, and never empty.
+  bool is_too_large = false;  ///< Its keys and headers were not read for that reason.
 
   Span span() const { return {runs.front().span.first, runs.back().span.end}; }
+  /// The facts of one offset of span().
+  Run run_at(Offset offset) const;
 };
 
 struct Inspection {

@@ -11,9 +11,10 @@
 namespace taffrail::queue {
 
 std::string_view reason_name(Reason reason) {
-  constexpr std::array<std::string_view, kReasons> kNames{
-      "none",    "accepted",  "gap",     "rejected", "exhausted", "dead_lettered",
-      "deleted", "compacted", "aborted", "marker",   "filtered",  "other_group"};
+  constexpr std::array<std::string_view, kReasons + 2> kNames{
+      "none",          "accepted",    "gap",       "rejected",  "exhausted",
+      "dead_lettered", "deleted",     "compacted", "aborted",   "marker",
+      "filtered",      "other_group", "cancelled", "postponed", "returned"};
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -41,7 +42,10 @@ Status Status::decode(ByteReader& in) {
   const uint8_t both = in.u8();
   Status status{static_cast<State>(both >> 6), static_cast<Reason>(both & 63)};
   const bool has_reason = status.state == State::kDying || status.state == State::kFinished;
-  if ((both & 63u) >= kReasons || has_reason != (status.reason != Reason::kNone)) in.fail();
+  const bool fits = (both & 63u) < kReasons
+                        ? has_reason == (status.reason != Reason::kNone)
+                        : status.state == State::kWaiting && status.reason <= Reason::kReturned;
+  if (!fits) in.fail();
   if (!in.ok()) return {};
   if (status.state == State::kFinished) return status;
   status.deliveries = static_cast<int16_t>(read_bounded(in, INT16_MAX));
@@ -83,6 +87,7 @@ void Change::encode(ByteWriter& out) const {
     write_varint(out, outcome.span.size());
     outcome.status.encode(out);
   }
+  if (!parking.empty()) parking.encode(out);
 }
 
 Result<Change> Change::decode(ByteView bytes) {
@@ -106,6 +111,7 @@ Result<Change> Change::decode(ByteView bytes) {
     if (span.empty()) in.fail();
     change.outcomes.push_back({span, Status::decode(in)});
   }
+  if (!change.is_order() && in.ok() && !in.done()) change.parking = Parking::decode(in);
   if (!in.done()) return fail(Errc::kCorrupt, "the change of a queue is malformed");
   return change;
 }
@@ -121,6 +127,10 @@ std::string Change::text() const {
     if (status.reason != Reason::kNone) out += fmt::format(" ({})", reason_name(status.reason));
     out += ", ";
   }
+  if (parking.is_on())
+    out +=
+        fmt::format("{} parked by {} from {}, ", parking.rule.records,
+                    parking.rule.by == ParkedBy::kTime ? "time" : "key", parking.rule.from.value);
   return out + fmt::format("next {}", next.value);
 }
 

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "base/result.h"
-#include "queue/ranges.h"
+#include "queue/parking.h"
 
 namespace taffrail::queue {
 
@@ -22,7 +22,7 @@ enum class State : uint8_t {
   kFinished = 3,  ///< It is never delivered again, unless the queue is reset.
 };
 
-/// Why a record is dying or finished.
+/// Why a record is dying or finished, or waits in a special way.
 enum class Reason : uint8_t {
   kNone = 0,
   kAccepted = 1,
@@ -36,8 +36,12 @@ enum class Reason : uint8_t {
   kMarker = 9,
   kFiltered = 10,
   kOtherGroup = 11,  ///< Its header taffrail-group names another group.
+  kCancelled = 12,
+  kPostponed = 13,  ///< It waits for the delay that its member chose.
+  kReturned = 14,   ///< It waits without a failure, because its member stopped in order.
 };
-inline constexpr size_t kReasons = 12;
+/// The reasons below this number are those of dying and finished records.
+inline constexpr size_t kReasons = 13;
 
 /// "accepted", "dead_lettered": for metrics and notes.
 std::string_view reason_name(Reason reason);
@@ -94,13 +98,15 @@ struct Change {
   Kind kind = Kind::kUpdate;
   std::string group = {};
   /// Not for kDrop: the first offset that the queue has not looked at. The offsets that an
-  /// update passes without an outcome are finished: they are markers, aborted, filtered or gone.
+  /// update passes without an outcome are parked, or else finished: they are markers, aborted,
+  /// filtered, cancelled or gone.
   Offset next = {};
   /// kUpdate and kRestate, in the order of the decisions. A later outcome replaces an earlier one.
   std::vector<Outcome> outcomes = {};
   int64_t serial = 0;            ///< kOpen and kRestate.
   Coordinator coordinator = {};  ///< kOpen and kDrop.
   uint64_t configs = 0;          ///< kOpen and kRestate: Queue::configs.
+  Parking parking = {};          ///< kUpdate and kRestate.
 
   bool is_order() const { return kind == Kind::kOpen || kind == Kind::kDrop; }
   bool makes_queue() const { return kind == Kind::kOpen || kind == Kind::kRestate; }

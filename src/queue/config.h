@@ -32,6 +32,8 @@ struct Config {
   bool orders_by_key = false;    ///< taffrail.share.order is key.
   /// taffrail.share.filter: "key=EXPRESSION" or "header.NAME=EXPRESSION"; empty takes all records.
   std::string filter = {};
+  bool limits_records = false;  ///< taffrail.share.acquire.mode is record_limit.
+  int32_t free_closes = 0;      ///< taffrail.share.free.closes.
 
   bool operator==(const Config&) const = default;
 };

@@ -4,6 +4,8 @@
 namespace taffrail::queue {
 namespace {
 
+constexpr Duration kSettlingMax = 3_s;
+
 // Neighbours with one due time are one range, and count once towards taffrail.share.max.waiting. So
 // they also share a timer, or else one queue could use up the memory of its shard.
 void add_timer(std::multimap<int64_t, Span>& timers, int64_t time, Span span) {
@@ -23,8 +25,11 @@ Decider::Decider(std::string group, Queue applied, Config config, bool obeys_hea
       config_(std::move(config)),
       queue_(std::move(applied)),
       taken_next_(queue_.next),
-      examined_(config_.orders_by_key ? Offset(0) : queue_.next) {
+      examined_(queue_.next),
+      parking_update_{queue_.parking.rule},
+      earliest_parked_(queue_.parking.rule.horizon) {
   take_rules(obeys_headers);
+  if (config_.orders_by_key || is_unparking()) examine_again();
   schedule_all(at);
   inherit_locks(at);
   advance(at);
@@ -32,6 +37,8 @@ Decider::Decider(std::string group, Queue applied, Config config, bool obeys_hea
 
 void Decider::take_rules(bool obeys_headers) {
   Rules rules{group_, config_.read_committed, config_.orders_by_key, obeys_headers};
+  rules.parked_by = queue_.parking.rule.by;
+  oldest_parked_ = kLastPlace;
   if (!config_.filter.empty()) {
     Result<FilterSpec> filter = FilterSpec::parse(config_.filter);
     if (filter)
@@ -45,6 +52,7 @@ void Decider::take_rules(bool obeys_headers) {
 void Decider::examine_again() {
   keys_ = {};
   unknown_key_ = kNoOffset;
+  for (const auto& [key, from] : queue_.parking.keys) free_keys_.insert(key);
   examined_ = rules_->need_records() ? Offset(0) : queue_.next;
 }
 
@@ -55,7 +63,8 @@ void Decider::reconfigure(Config config, bool obeys_headers, const Conditions& a
                                  obeys_headers != rules_->obeys_headers;
   if (reads_differently || config_.read_committed != old.read_committed) take_rules(obeys_headers);
   if (reads_differently) examine_again();
-  if (reads_differently || config_.backoff != old.backoff || config_.backoff_max != old.backoff_max)
+  if (reads_differently || config_.backoff != old.backoff ||
+      config_.backoff_max != old.backoff_max || config_.delivery_limit != old.delivery_limit)
     schedule_all(at);
   advance(at);
 }
@@ -75,7 +84,12 @@ Change Decider::take_update(uint64_t round) {
   for (auto it = uncommitted_.rbegin(); it != uncommitted_.rend() && it->round > round; ++it)
     it->round = round;
   taken_next_ = queue_.next;
-  return {.group = group_, .next = queue_.next, .outcomes = std::exchange(outcomes_, {})};
+  queue_.trim_cancelled();
+  parking_update_.rule = queue_.parking.rule;
+  return {.group = group_,
+          .next = queue_.next,
+          .outcomes = std::exchange(outcomes_, {}),
+          .parking = std::exchange(parking_update_, {queue_.parking.rule})};
 }
 
 // All offsets of `span` are unfinished.
@@ -83,8 +97,12 @@ void Decider::finish(Span span, Reason reason) {
   record(span, Status::finished(reason));
   counters_.finished[static_cast<size_t>(reason)] += static_cast<uint64_t>(span.size());
   ready_.erase(span);
+  last_attempts_.erase(span);
   stale_timers_ += not_due_.erase(span);
-  for (const Offset oldest : keys_.remove(span)) refresh_ready({oldest, oldest + 1});
+  const KeyOrder::Freed freed = keys_.remove(span);
+  for (const Offset oldest : freed.oldest) refresh_ready({oldest, oldest + 1});
+  for (const uint64_t key : freed.keys)
+    if (queue_.parking.keys.contains(key)) free_keys_.insert(key);
 }
 
 void Decider::finish_waiting(Span span, Reason reason) {
@@ -95,7 +113,7 @@ void Decider::finish_dying(Span span, bool has_letter) {
   queue_.dying.for_each(span, [&](Span dying, const Status& status) {
     finish(dying, has_letter ? Reason::kDeadLettered : status.reason);
   });
-  examined_ = queue_.first_unfinished(examined_);
+  examined_ = next_to_examine(examined_);
 }
 
 // A deleted record keeps its lock, because its member may still work on it, and it keeps dying
@@ -106,6 +124,7 @@ void Decider::follow_log_start(const Conditions& at) {
         static_cast<uint64_t>(at.log_start - queue_.next);
     queue_.next = at.log_start;
   }
+  raise_parked_from(at.log_start);
   finish_waiting({Offset(0), at.log_start}, Reason::kDeleted);
   if (examined_ < at.log_start) {
     const Offset locked = queue_.locked.first_from(examined_);
@@ -114,7 +133,7 @@ void Decider::follow_log_start(const Conditions& at) {
     else
       examined_ = at.log_start;
   }
-  examined_ = queue_.first_unfinished(examined_);
+  examined_ = next_to_examine(examined_);
 }
 
 // --- Time. ---
@@ -132,7 +151,9 @@ Duration Decider::backoff_after(int16_t failures) const {
 void Decider::schedule(Span span, const Status& status, const Conditions& at) {
   if (status.time_ms > std::max<int64_t>(at.wall.ms, 0)) {
     const Duration left = Duration::from_ms(status.time_ms - std::max<int64_t>(at.wall.ms, 0));
-    const Duration backoff = std::min(left, backoff_after(status.failures));
+    const Duration backoff =
+        std::min(left, status.reason == Reason::kPostponed ? Duration::from_ms(kReleaseDelayMaxMs)
+                                                           : backoff_after(status.failures));
     if (status.deliveries == 0 && rules_->obeys_headers) {
       add_timer(delivery_times_, status.time_ms, span);
       return not_due_.assign(span);
@@ -146,7 +167,7 @@ void Decider::schedule(Span span, const Status& status, const Conditions& at) {
 }
 
 void Decider::schedule_all(const Conditions& at) {
-  ready_ = not_due_ = {};
+  ready_ = last_attempts_ = not_due_ = {};
   backoffs_.clear();
   delivery_times_.clear();
   stale_timers_ = 0;
@@ -155,11 +176,13 @@ void Decider::schedule_all(const Conditions& at) {
 }
 
 void Decider::refresh_ready(Span span) {
-  queue_.waiting.for_each(span.within({Offset(0), examined_}), [&](Span waiting, const Status&) {
-    ready_.assign(waiting);
-    not_due_.for_each(waiting, [&](Span early, NoValue) { ready_.erase(early); });
-    keys_.erase_blocked(waiting, ready_);
-  });
+  queue_.waiting.for_each(
+      span.within({Offset(0), examined_}), [&](Span waiting, const Status& status) {
+        RangeSet& ready = is_last_attempt(status) ? last_attempts_ : ready_;
+        ready.assign(waiting);
+        not_due_.for_each(waiting, [&](Span early, NoValue) { ready.erase(early); });
+        keys_.erase_blocked(waiting, ready);
+      });
 }
 
 void Decider::fire_timers(std::multimap<int64_t, Span>& timers, int64_t now) {
@@ -175,6 +198,10 @@ void Decider::advance(const Conditions& at) {
   follow_log_start(at);
   fire_timers(backoffs_, at.now.ns);
   fire_timers(delivery_times_, at.wall.ms);
+  settling_until_ =
+      last_attempts_.empty()
+          ? Instant::never()
+          : std::min(settling_until_, at.now + std::min(kSettlingMax, config_.lock_duration));
   if (stale_timers_ * 2 <= std::ssize(backoffs_) + std::ssize(delivery_times_)) return;
   stale_timers_ = 0;
   for (auto* timers : {&backoffs_, &delivery_times_})
@@ -185,6 +212,14 @@ Instant Decider::next_event(const Conditions& at) const {
   // The wall clock may jump.
   constexpr Duration kWallClockPoll = 1_s;
   Instant next = first_deadline_;
+  if (!last_attempts_.empty() && settling_until_ > at.now)
+    next = std::min(next, settling_until_ == Instant::never() ? at.now : settling_until_);
+  if (const uint64_t time_ms = admission_time(at, kAdmissionLead / 2);
+      queue_.parking.rule.by == ParkedBy::kTime && earliest_parked_.value > time_ms) {
+    const auto left_ms =
+        static_cast<int64_t>(std::min<uint64_t>(earliest_parked_.value - time_ms, INT32_MAX));
+    next = std::min(next, at.now + std::min(Duration::from_ms(left_ms), kWallClockPoll));
+  }
   if (!backoffs_.empty()) next = std::min(next, Instant{backoffs_.begin()->first});
   if (!delivery_times_.empty()) {
     const int64_t left_ms = delivery_times_.begin()->first - std::max<int64_t>(at.wall.ms, 0);
@@ -197,7 +232,8 @@ Instant Decider::next_event(const Conditions& at) const {
 
 ByteCount Decider::memory_bytes() const {
   const size_t ranges = queue_.ranges() + locks_.ranges() + not_due_.ranges() + ready_.ranges() +
-                        backoffs_.size() + delivery_times_.size();
+                        last_attempts_.ranges() + backoffs_.size() + delivery_times_.size() +
+                        free_keys_.size() + keys_meanwhile_.size();
   return ranges * kRangeBytes + keys_.memory_bytes();
 }
 

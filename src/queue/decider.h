@@ -7,6 +7,8 @@
 //                         ^                | |                                   ^
 //                         +--release, time-+ +--reject, limit--> dying --letter--+
 //
+// A new record that cannot run yet may be parked first (queue/parking.h).
+//
 // Owners, deadlines and keys are only in the decider's memory: clients give up their
 // acknowledgements when the leader changes, and a new leader reads the keys again.
 #pragma once
@@ -16,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "queue/batches.h"
@@ -33,7 +36,22 @@ struct Conditions {
   Offset log_start;
   Offset last_stable;
   Offset high_watermark;
-  bool has_memory = true;  ///< False while no queue may take on new records.
+  bool has_memory = true;  ///< False while each queue may have only kOwnRanges.
+  /// The cluster has format level 5, and so reads parking, cancellations and chosen delays.
+  bool may_park = false;
+  bool is_draining = false;  ///< No record is acquired, because the leadership is about to move.
+};
+
+/// A queue may have so many ranges, whatever memory the other queues use.
+inline constexpr int64_t kOwnRanges = 64;
+
+/// The parked records that a queue is ready to admit.
+struct Search {
+  std::shared_ptr<const Rules> rules;
+  ParkedBy by = ParkedBy::kNothing;
+  Span offsets = {};  ///< The index must cover them all, or a record could be passed over (I-Q10).
+  std::vector<Places> ranges = {};
+  size_t most = 0;  ///< The number of records for each range.
 };
 
 /// The records that one fetch has chosen so far. Only Decider changes it. A queue has one selection
@@ -77,11 +95,12 @@ class Decider {
 
   /// Carries out all acknowledgements or none. Returns whether a lock was renewed. As in Kafka,
   /// offsets below the queue's start succeed without an effect. A renewal there does so only if the
-  /// record is deleted. The cost follows the ranges and types, not the offsets that they name.
+  /// record is deleted, and an acceptance only if the queue has no dead letters. The cost follows
+  /// the ranges and types, not the offsets that they name.
   std::expected<bool, Refusal> acknowledge(Member member, std::span<const Acknowledgement> all,
                                            bool may_renew, const Conditions& at);
-  /// Releases the member's records, with a failure each. With order per key, the locks of a member
-  /// that is only disconnected run out instead (I-Q6).
+  /// Releases the member's records, with a failure each but for Config::free_closes. With order per
+  /// key, the locks of a member that is only disconnected run out instead (I-Q6).
   void end_session(Member member, SessionEnd how, const Conditions& at);
   /// Finishes dying records, either as kDeadLettered or for the reason that they die of.
   void finish_dying(Span span, bool has_letter);
@@ -105,9 +124,28 @@ class Decider {
   std::vector<Acquired> lock(const Selection& selection, const Conditions& at);
   Stall stall(const Conditions& at) const;
 
+  // --- Parking (decider_parking.cc). One fiber makes the searches, one after the other. ---
+
+  bool wants_search(const Conditions& at) const;
+  /// Call if wants_search(). A search may be abandoned.
+  Search begin_search(const Conditions& at);
+  /// Takes the result for one of the search's ranges. `runs` has one record for each place.
+  void admit_found(const Search& search, const Places& range, const FoundPlaces& found,
+                   std::span<const Run> runs, const Conditions& at);
+  /// The offsets among which the oldest record that is parked by time has to be found.
+  std::optional<Span> wanted_for_oldest() const;
+  void offer_for_oldest(const BatchFacts& facts);
+  /// The offsets of `run` that still await a delivery. It was examined under the present rules.
+  RangeSet pending_in(const Run& run) const;
+  /// Finishes the record of `run`, which has one offset, without a delivery.
+  std::expected<void, Refusal> cancel(const Run& run, const Conditions& at);
+
   // --- Updates. ---
 
-  bool has_update() const { return !outcomes_.empty() || queue_.next != taken_next_; }
+  bool has_update() const {
+    return !outcomes_.empty() || queue_.next != taken_next_ ||
+           queue_.parking.rule != parking_update_.rule || parking_update_.ranges() > 0;
+  }
   /// The decisions since the last call. `round` numbers the update, and never falls.
   Change take_update(uint64_t round);
   /// The updates up to `round` are committed. The time of their locks starts now: if it started at
@@ -119,9 +157,15 @@ class Decider {
   const Config& config() const { return config_; }
   const std::shared_ptr<const Rules>& rules() const { return rules_; }
   const Counters& counters() const { return counters_; }
+  /// Whether a member of this leader holds a lock.
+  bool has_holders() const { return !holders_.empty(); }
   ByteCount memory_bytes() const;
 
  private:
+  /// Parked records are admitted this long before their time, so that their reads do not delay
+  /// them.
+  static constexpr Duration kAdmissionLead = 1_s;
+
   struct Lock {
     Member owner;              ///< 0 for a lock of an earlier leader.
     uint64_t acquisition = 0;  ///< It tells a lock from an earlier one on the same offsets.
@@ -166,13 +210,16 @@ class Decider {
   std::optional<Refusal> check_held(Member member, std::span<const Acknowledgement> all,
                                     const Conditions& at) const;
   void renew(Span span, const Lock& lock, const Conditions& at);
-  void settle(Span span, const Lock& lock, AcknowledgeType type, const Conditions& at);
-  void release(Span span, bool is_failure, const Conditions& at);
+  void settle(Span span, const Lock& lock, AcknowledgeType type, int64_t delay_ms,
+              const Conditions& at);
+  void release(Span span, bool is_failure, const Conditions& at, int64_t delay_ms = -1);
+  void take_back(Span span, const Conditions& at);
   void give_up(Span span, Status status, Reason reason);
 
   // decider_fetch.cc
   Offset readable_end(const Conditions& at) const;
-  int64_t space() const;
+  int64_t waiting_limit(const Conditions& at) const;
+  int64_t space(const Conditions& at) const;
   int64_t key_space() const;
   bool is_crowded() const;
   bool awaits_unknown_key() const;
@@ -180,12 +227,26 @@ class Decider {
   bool may_examine(const Conditions& at) const;
   void examine(const BatchFacts& facts, const Conditions& at);
   void skip_waiting(const Run& run, const Conditions& at);
-  bool examine_unfinished(const Run& run);
+  bool examine_unfinished(const Run& run, const Conditions& at);
+  void make_waiting(Span span, const Run& run, const Conditions& at);
   bool admit(const Run& run, int64_t timestamp_ms, const Conditions& at);
   bool is_last_attempt(const Status& status) const;
-  bool must_settle_first(Member member) const;
+  bool must_settle_first(Member member, const Conditions& at) const;
+  const RangeSet& ready_for(const Selection& selection, const Conditions& at) const;
   bool joins(Selection& selection, const Status& status) const;
-  bool select(Selection& selection, const BatchFacts& facts) const;
+  bool select(Selection& selection, const BatchFacts& facts, const Conditions& at) const;
+
+  // decider_parking.cc
+  bool is_unparking() const;
+  int64_t unparking_space() const;
+  Offset next_to_examine(Offset from) const;
+  Span parked_part(const Run& run) const;
+  uint64_t admission_time(const Conditions& at, Duration lead) const;
+  bool should_park(const Run& run, const Conditions& at);
+  void park(const Run& run, const Conditions& at);
+  void unpark(Span span, const Run& run, const Conditions& at);
+  void set_row(uint64_t key, Offset from);
+  void raise_parked_from(Offset from);
 
   std::string group_;
   Config config_;
@@ -206,8 +267,11 @@ class Decider {
   Offset unknown_key_ = kNoOffset;  ///< A locked record that could not be examined.
   KeyOrder keys_;
   RangeSet not_due_;
-  /// The waiting records that are due, examined, and the oldest of their keys.
+  /// The waiting records that are due, examined, and the oldest of their keys. Those that are
+  /// before their last attempt have their own set.
   RangeSet ready_;
+  RangeSet last_attempts_;
+  Instant settling_until_ = Instant::never();    ///< See must_settle_first().
   std::multimap<int64_t, Span> backoffs_;        ///< By Instant, which a wrong clock cannot move.
   std::multimap<int64_t, Span> delivery_times_;  ///< By WallTime.
   int64_t stale_timers_ = 0;                     ///< At most so many concern finished records.
@@ -216,6 +280,18 @@ class Decider {
   std::pair<Offset, int64_t> delayed_{kNoOffset, 0};
   /// All records below the offset had arrived at that time.
   std::pair<Offset, Instant> arrived_;
+
+  Parking parking_update_;  ///< The rule of the last update, and what has changed since.
+  Place earliest_parked_;   ///< No record that is parked by time comes before it.
+  Place oldest_parked_ =
+      kLastPlace;                 ///< The record that was last seen parked at the rule's `from`.
+  std::set<uint64_t> free_keys_;  ///< These parked keys may have no listed record.
+  uint64_t awaited_key_ = 0;  ///< The next record has this parked key, and cannot be parked itself.
+  /// What was parked since the search began: the earliest place, or each key's first offset.
+  Place parked_meanwhile_ = kLastPlace;
+  std::map<uint64_t, Offset> keys_meanwhile_;
+  /// While other records are ready, so many are delivered or passed before the next search by time.
+  int64_t turns_owed_ = 0;
 };
 
 }  // namespace taffrail::queue

@@ -11,9 +11,10 @@ int16_t one_more(int16_t count) {
 }
 
 // The checks that Kafka makes before it looks at the queue.
-std::optional<Refusal> check_form(std::span<const Acknowledgement> all, bool may_renew) {
+std::optional<Refusal> check_form(std::span<const Acknowledgement> all, bool may_renew,
+                                  bool may_delay) {
   Offset previous(0);
-  for (const auto& [first, last, types] : all) {
+  for (const auto& [first, last, types, delay_ms] : all) {
     const auto invalid = [&, from = first, to = last](std::string_view why) {
       return Refusal{
           Refusal::Kind::kInvalid,
@@ -24,6 +25,9 @@ std::optional<Refusal> check_form(std::span<const Acknowledgement> all, bool may
       return invalid("overlaps the one before it, or is out of order");
     if (types.empty() || (types.size() > 1 && std::ssize(types) - 1 != last - first))
       return invalid("must have one type, or one for each offset");
+    if (delay_ms < -1 || delay_ms > kReleaseDelayMaxMs)
+      return invalid("has a delay that is negative, or longer than 7 days");
+    if (delay_ms >= 0 && !may_delay) return invalid("has a delay, which needs taffrail.version 5");
     const auto highest = may_renew ? AcknowledgeType::kRenew : AcknowledgeType::kReject;
     for (const int8_t type : types)
       if (type < 0 || type > static_cast<int8_t>(highest))
@@ -51,13 +55,16 @@ void for_each_type(const Acknowledgement& one, const Visit& visit) {
 std::vector<Acquired> Decider::lock(const Selection& selection, const Conditions& at) {
   advance(at);
   std::vector<Acquired> acquired;
+  if (at.is_draining) return acquired;
+  RangeSet& candidates = selection.is_last_attempt ? last_attempts_ : ready_;
   // The time of a lock starts when it is committed.
   const Lock lock{selection.member, ++acquisitions_, Instant::never()};
   const auto lock_waiting = [&](Span span, const Status& before) {
     const int16_t deliveries = one_more(before.deliveries);
     record(span, {State::kLocked, Reason::kNone, deliveries, before.failures,
                   config_.lock_duration.ms()});
-    ready_.erase(span);
+    candidates.erase(span);
+    turns_owed_ -= span.size();
     set_lock(span, lock);
     Holder& holder = holders_[lock.owner];
     holder = {holder.records + span.size(), selection.is_last_attempt};
@@ -69,8 +76,8 @@ std::vector<Acquired> Decider::lock(const Selection& selection, const Conditions
       acquired.push_back({span, deliveries});
   };
   for (const Span& selected : selection.spans)
-    ready_.for_each(selected,
-                    [&](Span ready, NoValue) { queue_.waiting.for_each(ready, lock_waiting); });
+    candidates.for_each(selected,
+                        [&](Span ready, NoValue) { queue_.waiting.for_each(ready, lock_waiting); });
   for (const Acquired& range : acquired)
     uncommitted_.push_back({UINT64_MAX, lock.acquisition, range.span, config_.lock_duration});
   return acquired;
@@ -117,7 +124,7 @@ void Decider::give_up(Span span, Status status, Reason reason) {
   record(span, {State::kDying, reason, status.deliveries, status.failures});
 }
 
-void Decider::release(Span span, bool is_failure, const Conditions& at) {
+void Decider::release(Span span, bool is_failure, const Conditions& at, int64_t delay_ms) {
   unlock(span);
   queue_.locked.for_each(span, [&](Span locked, const Status& before) {
     Status status{State::kWaiting, Reason::kNone, before.deliveries, before.failures};
@@ -125,8 +132,9 @@ void Decider::release(Span span, bool is_failure, const Conditions& at) {
       status.failures = one_more(status.failures);
       if (status.failures >= config_.delivery_limit)
         return give_up(locked, status, Reason::kExhausted);
-      if (const Duration backoff = backoff_after(status.failures); backoff > Duration{})
-        status.time_ms = std::max<int64_t>(at.wall.ms, 0) + backoff.ms();
+      if (delay_ms > 0) status.reason = Reason::kPostponed;
+      const int64_t wait_ms = delay_ms >= 0 ? delay_ms : backoff_after(status.failures).ms();
+      if (wait_ms > 0) status.time_ms = std::max<int64_t>(at.wall.ms, 0) + wait_ms;
     }
     record(locked, status);
     schedule(locked, status, at);
@@ -147,11 +155,25 @@ void Decider::expire_locks(const Conditions& at) {
   });
 }
 
+// A member that stops in order has mostly not begun its records. But a record that throws an
+// exception may also close the consumer, so only a few such deliveries are free.
+void Decider::take_back(Span span, const Conditions& at) {
+  queue_.locked.for_each(span, [&](Span locked, const Status& before) {
+    if (!at.may_park || before.deliveries - before.failures > config_.free_closes ||
+        before.deliveries == INT16_MAX)
+      return release(locked, /*is_failure=*/true, at);
+    unlock(locked);
+    record(locked, {State::kWaiting, Reason::kReturned, before.deliveries, before.failures});
+    refresh_ready(locked);
+  });
+}
+
 void Decider::end_session(Member member, SessionEnd how, const Conditions& at) {
   if (how == SessionEnd::kDisconnected && config_.orders_by_key) return;
   locks_.for_each(kAllOffsets, [&](Span span, const Lock& lock) {
     if (lock.owner != member) return;
     counters_.releases += static_cast<uint64_t>(span.size());
+    if (how == SessionEnd::kClosed) return take_back(span, at);
     release(span, /*is_failure=*/true, at);
   });
   follow_log_start(at);
@@ -184,7 +206,11 @@ std::optional<Refusal> Decider::check_held(Member member, std::span<const Acknow
     for_each_type(one, [&](Span span, AcknowledgeType type) {
       if (refusal) return;
       const bool renews = type == AcknowledgeType::kRenew;
-      if (!holds(member, span.within({renews ? at.log_start : start, kOffsetLimit})))
+      // I-Q2: a finished record may have a dead letter, which a redrive would deliver again.
+      const bool may_return =
+          type == AcknowledgeType::kAccept && !config_.dead_letter_topic.empty();
+      const Offset checked = may_return ? Offset(0) : renews ? at.log_start : start;
+      if (!holds(member, span.within({checked, kOffsetLimit})))
         refusal = {Kind::kNotHeld,
                    fmt::format("the member does not hold the locks of all offsets from {} to {}",
                                span.first.value, span.end.value - 1)};
@@ -207,11 +233,12 @@ void Decider::renew(Span span, const Lock& lock, const Conditions& at) {
   });
 }
 
-void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Conditions& at) {
+void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, int64_t delay_ms,
+                     const Conditions& at) {
   if (type == AcknowledgeType::kRenew) return renew(span, lock, at);
   if (type == AcknowledgeType::kRelease) {
     counters_.releases += static_cast<uint64_t>(span.size());
-    return release(span, /*is_failure=*/true, at);
+    return release(span, /*is_failure=*/true, at, delay_ms);
   }
   unlock(span);
   if (type == AcknowledgeType::kAccept) return finish(span, Reason::kAccepted);
@@ -224,7 +251,8 @@ void Decider::settle(Span span, const Lock& lock, AcknowledgeType type, const Co
 std::expected<bool, Refusal> Decider::acknowledge(Member member,
                                                   std::span<const Acknowledgement> all,
                                                   bool may_renew, const Conditions& at) {
-  if (auto refusal = check_form(all, may_renew)) return std::unexpected(*std::move(refusal));
+  if (auto refusal = check_form(all, may_renew, at.may_park))
+    return std::unexpected(*std::move(refusal));
   advance(at);
   if (auto refusal = check_held(member, all, at)) return std::unexpected(*std::move(refusal));
   bool renewed = false;
@@ -232,7 +260,7 @@ std::expected<bool, Refusal> Decider::acknowledge(Member member,
     for_each_type(one, [&](Span span, AcknowledgeType type) {
       renewed = renewed || type == AcknowledgeType::kRenew;
       locks_.for_each(span, [&](Span held, const Lock& lock) {
-        if (lock.is_known_to(member)) settle(held, lock, type, at);
+        if (lock.is_known_to(member)) settle(held, lock, type, one.release_delay_ms, at);
       });
     });
   follow_log_start(at);

@@ -15,8 +15,13 @@ namespace taffrail::queue {
 class KeyOrder {
  public:
   void add(Offset offset, uint64_t key);
-  /// Forgets the records of `span`. Returns the offsets that are now the oldest of their keys.
-  std::vector<Offset> remove(Span span);
+  struct Freed {
+    std::vector<Offset> oldest;  ///< These records are now the oldest of their keys.
+    std::vector<uint64_t> keys;  ///< These keys have no record left.
+  };
+  /// Forgets the records of `span`.
+  Freed remove(Span span);
+  bool has(uint64_t key) const;
   /// Takes the records of `span` out of `offsets` if their key has an older record.
   void erase_blocked(Span span, RangeSet& offsets) const;
 

@@ -6,14 +6,14 @@ OrderBook::OrderBook(const Table& table) : fences_(table.fences()) {
   for (const auto& [group, queue] : table.queues()) serials_[group] = queue.serial;
 }
 
-OrderBook::Verdict OrderBook::judge(const Change& order, size_t queues_max) const {
+OrderBook::Verdict OrderBook::judge(const Change& order, size_t queues_max, bool adopts) const {
   const auto fence = fences_.find(order.coordinator.partition);
   if (fence != fences_.end() && order.coordinator.is_behind(fence->second)) return Verdict::kStale;
   if (order.kind == Change::Kind::kDrop) return Verdict::kAppend;
   const auto open = serials_.find(order.group);
   if (open == serials_.end())
     return serials_.size() < queues_max ? Verdict::kAppend : Verdict::kTooMany;
-  return open->second == order.serial ? Verdict::kRepeated : Verdict::kAppend;
+  return adopts || open->second == order.serial ? Verdict::kRepeated : Verdict::kAppend;
 }
 
 void OrderBook::record(const Change& order) {

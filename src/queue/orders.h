@@ -34,8 +34,8 @@ class OrderBook {
   explicit OrderBook(const Table& table);
 
   /// Judges a kOpen or kDrop. The offset of an opening does not matter. A partition with more than
-  /// `queues_max` queues keeps them, and may reset them.
-  Verdict judge(const Change& order, size_t queues_max = kQueuesMax) const;
+  /// `queues_max` queues keeps them, and may reset them. An opening that `adopts` resets no queue.
+  Verdict judge(const Change& order, size_t queues_max = kQueuesMax, bool adopts = false) const;
   /// Call for each order that is appended.
   void record(const Change& order);
 

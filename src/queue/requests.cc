@@ -13,9 +13,9 @@ Member member_of(std::string_view id) {
 }
 
 std::string_view stall_name(Stall stall) {
-  constexpr std::array<std::string_view, 12> kNames{
-      "none",   "locks",      "waiting",   "memory",       "transaction", "unknown_key",
-      "filter", "unreadable", "disk_full", "dead_letters", "configs",     "lost"};
+  constexpr std::array<std::string_view, 14> kNames{
+      "none",       "locks",     "waiting",      "memory",  "transaction",  "unknown_key", "filter",
+      "unreadable", "disk_full", "dead_letters", "configs", "last_attempt", "parked",      "lost"};
   static_assert(kNames.size() == static_cast<size_t>(Stall::kLost) + 1);
   return kNames[static_cast<size_t>(stall)];
 }

@@ -30,7 +30,13 @@ struct Acknowledgement {
   Offset first;
   Offset last;                ///< It is included.
   std::vector<int8_t> types;  ///< One AcknowledgeType for all offsets, or one for each.
+  /// Unless it is -1, released records wait for this long in place of the queue's back-off.
+  int64_t release_delay_ms = -1;
 };
+
+inline constexpr int64_t kReleaseDelayMaxMs = int64_t{7} * 24 * 3'600'000;
+/// A queue remembers at most so many ranges of cancelled records that it has not passed yet.
+inline constexpr size_t kCancelledRangesMax = 100'000;
 
 struct Refusal {
   enum class Kind : uint8_t {
@@ -70,6 +76,8 @@ enum class Stall : uint8_t {
   kDiskFull,
   kDeadLetters,  ///< The last attempt to write dead letters has failed.
   kConfigs,      ///< The leader waits for a clearance, because its predecessor had other configs.
+  kLastAttempt,  ///< A record's last attempt waits for a member without locks.
+  kParked,       ///< The last search for parked records has failed.
   kLost,         ///< The queue's state is lost, and the queue has to be reset.
 };
 /// "locks", "dead_letters": for metrics.

@@ -8,6 +8,9 @@
 namespace taffrail::queue {
 namespace {
 
+constexpr uint8_t kLostFlag = 1;
+constexpr uint8_t kParkingFlag = 2;
+
 void encode_ranges(ByteWriter& out, const RangeMap<Status>& ranges) {
   write_varint(out, static_cast<int64_t>(ranges.ranges()));
   Offset reached;
@@ -24,7 +27,7 @@ void decode_ranges(ByteReader& in, State state, Queue& queue) {
     const Offset first = reached + read_bounded(in, queue.next - reached);
     reached = first + read_bounded(in, queue.next - first);
     const Status status = Status::decode(in);
-    if (reached == first || status.state != state || queue.first_unfinished(first) < reached)
+    if (reached == first || status.state != state || queue.first_listed(first) < reached)
       return in.fail();
     queue.set({first, reached}, status);
   }
@@ -41,9 +44,14 @@ void Queue::set(Span span, const Status& status) {
     else
       ranges->erase(span);
   }
+  if (status.reason == Reason::kCancelled) parking.cancelled.erase(span);
 }
 
 Offset Queue::first_unfinished(Offset from) const {
+  return std::min(first_listed(from), std::max(from, parking.rule.from));
+}
+
+Offset Queue::first_listed(Offset from) const {
   return std::min(
       {next, waiting.first_from(from), locked.first_from(from), dying.first_from(from)});
 }
@@ -68,7 +76,8 @@ Change restatement_of(const std::string& group, const Queue& queue, uint64_t con
                 .group = group,
                 .next = queue.next,
                 .serial = queue.serial,
-                .configs = configs};
+                .configs = configs,
+                .parking = queue.parking};
   for (const auto* ranges : {&queue.waiting, &queue.locked, &queue.dying})
     ranges->for_each(kAllOffsets, [&](Span span, const Status& status) {
       change.outcomes.push_back({span, status});
@@ -85,8 +94,14 @@ void Table::apply(const Change& change) {
   Queue& queue = it->second;
   queue.lost = queue.lost || is_unknown;
   if (queue.lost) return;
+  // After a rewind, an update that ends earlier knows nothing of the records that were parked
+  // since.
+  if (change.next >= queue.next) queue.parking.follow(change.parking);
+  change.parking.cancelled.for_each(
+      kAllOffsets, [&](Span span, NoValue) { queue.parking.cancelled.assign(span); });
   queue.next = std::max(queue.next, change.next);
   for (const Outcome& outcome : change.outcomes) queue.set(outcome.span, outcome.status);
+  queue.trim_cancelled();
 }
 
 void Table::lose_all() {
@@ -97,6 +112,7 @@ void Table::rewind(Offset end) {
   for (auto& [group, queue] : queues_) {
     queue.set({end, queue.next}, Status::finished(Reason::kDeleted));
     queue.next = std::min(queue.next, end);
+    queue.parking.rewind(end);
   }
 }
 
@@ -117,7 +133,8 @@ ByteCount Table::encoded_bytes_min() const {
   constexpr ByteCount kRangeBytesMin = 6;
   ByteCount bytes = fences_.size() * kFenceBytes;
   for (const auto& [group, queue] : queues_)
-    bytes += kQueueBytesMin + group.size() + queue.ranges() * kRangeBytesMin;
+    bytes += kQueueBytesMin + group.size() +
+             (queue.ranges() - queue.parking.cancelled.ranges()) * kRangeBytesMin;
   return bytes;
 }
 
@@ -131,10 +148,11 @@ Slice Table::encode() const {
     out.i64(queue.serial);
     out.u64(queue.configs);
     write_varint(out, queue.next.value);
-    out.u8(queue.lost);
+    out.u8((queue.lost ? kLostFlag : 0) | (queue.parking.empty() ? 0 : kParkingFlag));
     encode_ranges(out, queue.waiting);
     encode_ranges(out, queue.locked);
     encode_ranges(out, queue.dying);
+    if (!queue.parking.empty()) queue.parking.encode(out);
   }
   return Slice(out.view());
 }
@@ -152,11 +170,12 @@ Result<Table> Table::decode(ByteView bytes) {
     queue.serial = in.i64();
     queue.configs = in.u64();
     queue.next = Offset(read_bounded(in, kOffsetLimit.value));
-    const uint8_t lost = in.u8();
-    if (!is_new || lost > 1) in.fail();
-    queue.lost = lost == 1;
+    const uint8_t flags = in.u8();
+    if (!is_new || flags > (kLostFlag | kParkingFlag)) in.fail();
+    queue.lost = (flags & kLostFlag) != 0;
     for (const State state : {State::kWaiting, State::kLocked, State::kDying})
       decode_ranges(in, state, queue);
+    if ((flags & kParkingFlag) != 0) queue.parking = Parking::decode(in);
   }
   if (!in.done()) return fail(Errc::kCorrupt, "the table of a partition's queues is malformed");
   return table;

@@ -15,7 +15,8 @@ namespace taffrail::queue {
 /// The memory of one range in a map, with the allocator's share.
 inline constexpr ByteCount kRangeBytes = 80;
 
-/// Offsets below `next` that none of the three maps holds are finished, and take no space.
+/// Offsets below `next` that are neither listed in the three maps nor parked are finished, and take
+/// no space.
 struct Queue {
   int64_t serial = 0;  ///< The serial of the order that opened it.
   Offset next = {};    ///< The first offset that the queue has not looked at.
@@ -26,11 +27,18 @@ struct Queue {
   RangeMap<Status> locked = {};
   RangeMap<Status> dying = {};
   uint64_t configs = 0;  ///< digest_of() the configs by which its last leader decided.
+  Parking parking = {};
 
   void set(Span span, const Status& status);
-  /// The first unfinished offset at or after `from`, or else `next`.
+  /// The first offset of the three maps at or after `from`, or else `next`.
+  Offset first_listed(Offset from = Offset(0)) const;
+  /// The same, but it also stops at an offset that may be parked.
   Offset first_unfinished(Offset from = Offset(0)) const;
-  size_t ranges() const { return waiting.ranges() + locked.ranges() + dying.ranges(); }
+  /// Forgets the cancellations of records that the queue will not look at again.
+  void trim_cancelled() { parking.cancelled.erase({Offset(0), std::min(next, parking.rule.from)}); }
+  size_t ranges() const {
+    return waiting.ranges() + locked.ranges() + dying.ranges() + parking.ranges();
+  }
   bool operator==(const Queue&) const = default;
 };
 

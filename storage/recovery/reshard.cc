@@ -15,6 +15,7 @@
 #include "storage/promises.h"
 #include "storage/recovery/merge_data.h"
 #include "storage/recovery/recovery.h"
+#include "storage/scratch_name.h"
 #include "storage/store.h"
 #include "storage/wal/files.h"
 #include "storage/wal/format.h"
@@ -289,7 +290,8 @@ Result<std::string> free_name(Task& task, Disk& disk, const std::string& directo
 
 // Removes a shard's directory and its contents. Fails on foreign files.
 Result<> remove_shard(Task& task, Disk& disk, const std::string& directory) {
-  for (const std::string_view name : {kProbe, kPromiseFiles[0], kPromiseFiles[1], kJournaledFile}) {
+  for (const std::string_view name :
+       {kProbe, kPromiseFiles[0], kPromiseFiles[1], kJournaledFile, kScratchFile}) {
     const Result<> gone = disk.remove(task, fmt::format("{}/{}", directory, name));
     if (!gone && gone.error().code != Errc::kNotFound) return gone;
   }

@@ -37,7 +37,8 @@ void add_acknowledgements(Pace& pace, const protocol::SharePartition& partition,
     std::vector<int8_t> types(batch.acknowledge_types.size());
     std::ranges::transform(batch.acknowledge_types, types.begin(),
                            [](protocol::AcknowledgeType type) { return std::to_underlying(type); });
-    item.acknowledgements.push_back({batch.first_offset, batch.last_offset, std::move(types)});
+    item.acknowledgements.push_back(
+        {batch.first_offset, batch.last_offset, std::move(types), batch.release_delay_ms});
   }
   item.is_listed = true;
 }

@@ -13,6 +13,7 @@
 #include "queue/config.h"
 #include "queue/orders.h"
 #include "runtime/scheduler.h"
+#include "runtime/sync.h"
 
 namespace taffrail {
 
@@ -27,11 +28,14 @@ struct DeadLetters {
 
 /// The node sets the limits, and the partitions count.
 struct QueueBudget {
-  /// While the unfinished records of all replicas take this much, no queue looks at new records.
-  /// It is passed by the locks that then end, and by what other leaders decide for these replicas.
+  /// While the unfinished records of all replicas take this much, each queue may have only
+  /// queue::kOwnRanges. It is passed by the locks that then end, and by what other leaders decide
+  /// for these replicas.
   ByteCount table_bytes_max = 64_MiB;
   /// The batches that queues keep for their next fetches. Beyond it, each fetch reads for itself.
   ByteCount kept_bytes_max = 16_MiB;
+  /// The buffers of the indexes of parked records. Beyond it, each buffers only 4 KiB.
+  ByteCount index_bytes_max = 4_MiB;
   /// The queues that may write dead letters at once, with one batch each.
   size_t letter_writers_max = 16;
   /// A leader opens no further queue in a partition that has this many.
@@ -39,6 +43,7 @@ struct QueueBudget {
 
   ByteCount table_bytes = 0;
   ByteCount kept_bytes = 0;
+  ByteCount index_bytes = 0;
   size_t letter_writers = 0;
 };
 
@@ -67,6 +72,7 @@ class QueueHost {
                                std::vector<uint64_t> groups) = 0;
 
   QueueBudget budget;
+  Mutex index_naming;  ///< For PlaceFiles.
 };
 
 }  // namespace taffrail

@@ -259,7 +259,17 @@ queue::Conditions QueueLeader::conditions() const {
           .log_start = view.log_start,
           .last_stable = view.last_stable,
           .high_watermark = view.high_watermark,
-          .has_memory = host_->budget.table_bytes < host_->budget.table_bytes_max};
+          .has_memory = host_->budget.table_bytes < host_->budget.table_bytes_max,
+          .may_park = p_.driver.peers_read_openings,
+          .is_draining = p_.runtime.now() < drains_until_};
+}
+
+bool QueueLeader::drain(Instant until) {
+  drains_until_ = until;
+  wake_by(until);
+  return !has_decisions_ && appended_.empty() && std::ranges::none_of(queues_, [](const auto& led) {
+    return led.second->decider.has_holders();
+  });
 }
 
 void QueueLeader::count_memory(LedQueue& led) {
@@ -294,6 +304,10 @@ void QueueLeader::follow_up(const Led& led, const queue::Conditions& at) {
   count_memory(*led);
   wake_next(*led, at);
   begin_letters(led, at.now);
+  if (at.is_draining)
+    wake_by(drains_until_);
+  else
+    begin_admitting(led, at);
   wake_by(led->decider.next_event(at));
   if (!at.has_memory && !led->waiters.empty()) wake_by(at.now + kMemoryPoll);
 }
@@ -388,10 +402,10 @@ bool QueueLeader::owes_letters(const std::string& group) const {
   return awaits_configs(group) && !p_.queues.table().find(group)->dying.empty();
 }
 
-Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order) {
+Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order, bool adopts) {
   using Verdict = queue::OrderBook::Verdict;
   const size_t queues_max = host_->budget.partition_queues_max;
-  const Verdict verdict = orders_.judge(order, queues_max);
+  const Verdict verdict = orders_.judge(order, queues_max, adopts);
   // I-Q5: the coordinator repeats its order.
   if (verdict == Verdict::kAppend && owes_letters(order.group))
     return std::unexpected(

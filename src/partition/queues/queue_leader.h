@@ -1,6 +1,6 @@
 // A partition's queues during one leadership. This class drives the deciders: it appends their
 // updates, tells them the time and what is committed, and wakes their members. Fetching is in
-// queue_fetch.cc, and dead letters are in queue_letters.cc.
+// queue_fetch.cc, parked records are in queue_parking.cc, and dead letters in queue_letters.cc.
 //
 // Decisions gather in a round. One fiber appends the round when its turn comes, with an entry for
 // each queue that has changed, and opens the next.
@@ -44,14 +44,21 @@ struct LedQueue {
   queue::Member woken = {};        ///< It has the turn until `woken_until`.
   Instant woken_until = {};
 
+  bool admits = false;            ///< A fiber reads parked records.
+  std::string parked_error = {};  ///< Empty unless its last attempt has failed.
+
   bool writes_letters = false;
   Instant letters_due = {};
   Duration letters_pause = {};     ///< After the last failure.
   std::string letters_error = {};  ///< Empty unless the last attempt has failed.
+  /// Letters go on from this offset, past dying records that their topic cannot take.
+  Offset letters_from = {};
 
   /// The start offsets for which oldest_age() knows the timestamp.
   std::pair<queue::Span, int64_t> oldest = {};
 };
+
+QueueError queue_error_of(const queue::Refusal& refusal);
 
 class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
  public:
@@ -83,11 +90,12 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   Queued<> wait_for_round(Task& task, uint64_t round, Instant deadline);
 
   /// `order` is a kOpen or kDrop.
-  Queued<QueueOrdered> carry_out(queue::Change order);
+  Queued<QueueOrdered> carry_out(queue::Change order, bool adopts);
   std::vector<std::string> refused_groups() const;
   /// The lowest start offset of all queues, with the decisions that are not committed.
   Offset oldest_needed() const;
   bool take_census(Task& task);
+  bool drain(Instant until);
 
   // queue_fetch.cc
   /// Gives nothing if the queue was closed meanwhile.
@@ -95,6 +103,10 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
                                 const queue::FetchLimits& limits);
   void watch(const Led& led, const LedQueue::Waiter& waiter);
   void pass_turn(const Led& led, queue::Member member);
+
+  // queue_parking.cc
+  Queued<ScheduledRecords> scheduled(Task& task, const Led& led, Offset from, size_t most);
+  Queued<QueueTicket> cancel(Task& task, const Led& led, Offset offset);
 
  private:
   struct Round {
@@ -123,6 +135,11 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   Faulty<std::vector<Slice>> select(Task& task, LedQueue& led, queue::Selection& selection);
   void wake_next(LedQueue& led, const queue::Conditions& at);
 
+  // queue_parking.cc
+  void begin_admitting(const Led& led, const queue::Conditions& at);
+  Result<> admit_parked(Task& task, const Led& led, QueueReader& reader);
+  Result<> follow_oldest(Task& task, const Led& led, QueueReader& reader);
+
   // queue_letters.cc
   void begin_letters(const Led& led, Instant now);
   Result<> write_letters(Task& task, const Led& led);
@@ -134,6 +151,7 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
   bool has_ended_ = false;
   bool polls_idle_ = false;  ///< A fiber runs poll_idle_queues().
   Instant census_warning_due_;
+  Instant drains_until_;
   queue::OrderBook orders_;
   std::map<std::string, Led, std::less<>> queues_;
   std::set<std::string, std::less<>> doubted_;  ///< The applied queues that are not served yet.

@@ -58,7 +58,13 @@ Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batc
   Mutex::Lock turn;
   if (batch.codec() != Codec::kNone && p_.options.heavy != nullptr)
     turn = TRY(p_.options.heavy->lock(task));
-  auto facts = queue::inspect(batch, rules, how, while_others_run(task, attempt.second));
+  auto facts = queue::inspect(batch, rules, how, while_others_run(task, kUnpackedMax));
+  if (attempt.second > kUnpackedMax &&
+      (facts ? facts->is_too_large : facts.error().code == Errc::kTooLarge)) {
+    facts = queue::inspect(batch, rules, how, while_others_run(task, attempt.second));
+    if (facts)
+      for (queue::Run& run : facts->runs) run.can_park = false;
+  }
   if (!facts && facts.error().code == Errc::kTooLarge) oversized_ = attempt;
   return facts;
 }
@@ -66,24 +72,41 @@ Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batc
 Faulty<QueueReader::Read> QueueReader::read(Task& task, queue::Span wanted,
                                             const queue::Decider& decider) {
   const std::shared_ptr<const queue::Rules> rules = decider.rules();
+  const Stored* stored =
+      TRY(stored_at(task, wanted, wanted.first >= decider.queue().next, rules->read_committed));
+  return facts_of(task, *stored, rules,
+                  decider.inspection_of(*BatchView::parse(stored->bytes), wanted.first));
+}
+
+Faulty<QueueReader::Read> QueueReader::examine(Task& task, queue::Span wanted,
+                                               std::shared_ptr<const queue::Rules> rules) {
+  const Stored* stored = TRY(stored_at(task, wanted, /*is_new=*/false, rules->read_committed));
+  return facts_of(task, *stored, rules, {.from = wanted.first});
+}
+
+Faulty<const QueueReader::Stored*> QueueReader::stored_at(Task& task, queue::Span wanted,
+                                                          bool is_new, bool read_committed) {
   const Offset from = wanted.first;
   failed_by_size_ = false;
   auto window = std::ranges::find_if(windows_, [&](const Window& kept) {
-    return kept.span.first <= from && from < kept.span.end &&
-           kept.read_committed == rules->read_committed;
+    return kept.span.first <= from && from < kept.span.end && kept.read_committed == read_committed;
   });
   if (window == windows_.end()) {
-    const bool is_new = from >= decider.queue().next;
     const auto records = static_cast<ByteCount>(std::min<int64_t>(wanted.size(), INT32_MAX));
     const ByteCount max = is_new ? drawn_limit(p_.runtime, "log.reads", kWindowBytes, 1)
                                  : std::min(kWindowBytes, records * kRetryBytesPerRecord);
     window = windows_.begin() + (is_new ? 0 : 1);
-    *window = TRY(read_window(task, from, max, rules->read_committed));
+    *window = TRY(read_window(task, from, max, read_committed));
     unpacked_.reset();
   }
-  const Stored& stored = *std::ranges::upper_bound(window->batches, from, {}, &Stored::end);
+  return &*std::ranges::upper_bound(window->batches, from, {}, &Stored::end);
+}
+
+Faulty<QueueReader::Read> QueueReader::facts_of(Task& task, const Stored& stored,
+                                                const std::shared_ptr<const queue::Rules>& rules,
+                                                queue::Inspection how) {
   const BatchView batch = *BatchView::parse(stored.bytes);
-  queue::Inspection how = decider.inspection_of(batch, from);
+  const Offset from = how.from;
   how.aborted = stored.aborted;
   if (!queue::must_unpack(batch, *rules, how)) {
     plain_ = *queue::inspect(batch, rules, how);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "partition/queues/queue_index.h"
 #include "partition/queues/queue_leader.h"
 
 namespace taffrail {
@@ -46,9 +47,8 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
           "records are late; taffrail.share.max.waiting is {}",
           led->decider.config().waiting_max);
     case Stall::kMemory:
-      return "the unfinished records of all queues on the leader's shard have used up their "
-             "memory, "
-             "so new records wait until some are finished";
+      return "the unfinished records of all queues on the leader's shard have used up "
+             "share.memory_bytes, so new records wait until this queue has finished some";
     case Stall::kTransaction:
       return "the group reads committed records, and waits for a transaction that is open";
     case Stall::kUnknownKey:
@@ -72,6 +72,12 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
     case Stall::kConfigs:
       return "its new leader has other configs for it than the last one, and waits until the "
              "leader of the cluster's metadata confirms them; start the brokers that are down";
+    case Stall::kLastAttempt:
+      return "a record's last attempt waits for a worker that holds no other record; other records "
+             "pass it";
+    case Stall::kParked:
+      return fmt::format("records that were waiting for their time or their key are late: {}",
+                         led->parked_error);
     case Stall::kLost:
       return "its state is lost, because a snapshot or an entry was unreadable; choose where it "
              "goes on with `taffrail queue seek`";
@@ -81,7 +87,7 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
 
 // The table also calls the rest of a batch waiting once a fetch has taken a part of it.
 int64_t records_held_back(const queue::Queue& queue, WallTime now) {
-  int64_t count = 0;
+  int64_t count = queue.parking.rule.records;
   queue.waiting.for_each(queue::kAllOffsets, [&](queue::Span span, const queue::Status& status) {
     if (status.deliveries > 0 || status.time_ms > now.ms) count += span.size();
   });
@@ -98,6 +104,11 @@ Faulty<Offset> start_of(Task& task, Partition& partition, const QueueOrder& orde
 }
 
 }  // namespace
+
+QueueError queue_error_of(const queue::Refusal& refusal) {
+  const bool is_invalid = refusal.kind == queue::Refusal::Kind::kInvalid;
+  return {is_invalid ? QueueFault::kInvalid : QueueFault::kNotHeld, refusal.message};
+}
 
 // --- Leadership. ---
 
@@ -136,10 +147,36 @@ void Queues::count_memory() {
   host_->budget.table_bytes += counted_bytes_;
 }
 
+void Queues::follow_parking() {
+  if (host_ == nullptr || p_.stopping || p_.group == nullptr) return;
+  for (const queue::ParkedBy by : {queue::ParkedBy::kTime, queue::ParkedBy::kKey}) {
+    Offset from = queue::kOffsetLimit;
+    for (const auto& [group, queue] : table_.queues())
+      if (!queue.lost && queue.parking.rule.by == by)
+        from = std::min(from, queue.parking.rule.from);
+    std::shared_ptr<QueueIndex>& index = indexes_[by == queue::ParkedBy::kKey];
+    if (from == queue::kOffsetLimit) {
+      if (index) std::exchange(index, nullptr)->close();
+      continue;
+    }
+    if (!index) {
+      index = std::make_shared<QueueIndex>(p_, *host_, by);
+      p_.runtime.spawn(p_.scope, "partition/queue-index",
+                       [index](Task& task) { index->run(task); });
+    }
+    index->need(from);
+  }
+}
+
+bool Queues::drain(Instant until) { return !leader_ || leader_->drain(until); }
+
 void Queues::restore(queue::Table table, QueueOpenings openings) {
   CHECK(!leader_, "a leader keeps the table that it decides on");
   table_ = std::move(table);
   openings_ = std::move(openings);
+  // The log may now have other records at the same offsets.
+  for (std::shared_ptr<QueueIndex>& index : indexes_)
+    if (index) std::exchange(index, nullptr)->close();
   count_memory();
 }
 
@@ -161,6 +198,7 @@ void Queues::restate_all() {
 void Queues::on_applied() {
   if (!leader_ && table_.empty()) return;
   count_memory();
+  follow_parking();
   if (leader_)
     leader_->on_applied();
   else if (host_ != nullptr && has_all_applied())
@@ -213,7 +251,8 @@ Queued<QueueOrdered> Queues::order(Task& task, const QueueOrder& order) {
     change.serial = order.serial;
   }
   if (!leader_) begin_leadership();
-  return leader_->carry_out(std::move(change));
+  return leader_->carry_out(std::move(change),
+                            order.adopts && order.kind == QueueOrder::Kind::kOpen);
 }
 
 Queued<QueueTicket> Queues::acknowledge(std::string_view group, std::string_view member,
@@ -233,11 +272,7 @@ Queued<QueueTicket> Queues::acknowledge(std::string_view group, std::string_view
     for (const queue::Acknowledgement& one : all)
       note.about(subject::offsets(p_.key.text(), one.first.value, one.last.value));
   });
-  if (!renewed) {
-    const bool is_invalid = renewed.error().kind == queue::Refusal::Kind::kInvalid;
-    return std::unexpected(QueueError{is_invalid ? QueueFault::kInvalid : QueueFault::kNotHeld,
-                                      renewed.error().message});
-  }
+  if (!renewed) return std::unexpected(queue_error_of(renewed.error()));
   QueueTicket ticket = leader->ticket();
   if (!*renewed) return ticket;
   ticket.renewed_at = at.now;
@@ -260,6 +295,14 @@ Queued<QueueDelivery> Queues::acquire(Task& task, std::string_view group, std::s
     Queued<QueueDelivery> delivery = leader->acquire(task, led, queue::member_of(member), limits);
     if (!led->is_closed) return delivery;
   }
+}
+
+Queued<QueueTicket> Queues::cancel(Task& task, std::string_view group, Offset offset) {
+  const PartitionState::Use use(p_);
+  const std::shared_ptr<QueueLeader> leader = TRY(appending_leader());
+  const QueueLeader::Led led = leader ? leader->find(group) : nullptr;
+  if (!led) return not_open(table_, group);
+  return leader->cancel(task, led, offset);
 }
 
 void Queues::end_session(std::string_view group, std::string_view member, queue::SessionEnd how) {
@@ -323,7 +366,10 @@ QueueDescription Queues::describe(const std::string& group, const queue::Queue& 
   out.locked = queue.locked.offsets();
   out.dying = queue.dying.offsets();
   out.lag = queue::Span{out.next, view.high_watermark}.size() + queue.waiting.offsets() +
-            out.locked + out.dying;
+            queue.parking.rule.records + out.locked + out.dying;
+  queue.parking.cancelled.for_each(
+      {out.next, view.high_watermark},
+      [&](queue::Span span, queue::NoValue) { out.lag -= span.size(); });
   const QueueLeader::Led led = leader_ ? leader_->find(group) : nullptr;
   if (queue.lost) {
     out.stall = Stall::kLost;
@@ -334,6 +380,7 @@ QueueDescription Queues::describe(const std::string& group, const queue::Queue& 
     out.stall = p_.log.disk_full()                  ? Stall::kDiskFull
                 : led->is_unreadable && out.lag > 0 ? Stall::kUnreadable
                 : !led->letters_error.empty()       ? Stall::kDeadLetters
+                : !led->parked_error.empty()        ? Stall::kParked
                                                     : led->decider.stall(leader_->conditions());
   }
   out.why = explain_stall(out.stall, led.get());
@@ -370,6 +417,16 @@ Queued<Duration> Queues::oldest_age(Task& task, std::string_view group) {
   const int64_t timestamp_ms = led->oldest.second;
   const int64_t now_ms = p_.options.clearances->agreed_time().ms;
   return Duration::from_ms(timestamp_ms < 0 || timestamp_ms > now_ms ? 0 : now_ms - timestamp_ms);
+}
+
+Queued<ScheduledRecords> Queues::scheduled(Task& task, std::string_view group, Offset from,
+                                           size_t most) {
+  const PartitionState::Use use(p_);
+  if (auto refused = refuse_reading()) return std::unexpected(*std::move(refused));
+  const std::shared_ptr<QueueLeader> leader = leader_;
+  const QueueLeader::Led led = leader ? leader->find(group) : nullptr;
+  if (!led) return not_open(table_, group);
+  return leader->scheduled(task, led, from, most);
 }
 
 std::vector<std::string> Queues::refused_groups() const {

@@ -19,9 +19,11 @@
 // Nothing here checks the cluster's format level: the first order must wait for that.
 #pragma once
 
+#include <array>
 #include <expected>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +37,7 @@
 
 namespace taffrail {
 
+class QueueIndex;
 class QueueLeader;
 struct PartitionState;
 
@@ -102,6 +105,8 @@ struct QueueOrder {
   int64_t serial = 0;  ///< Not 0, and never used before for this group and partition.
   Start start = Start::kLatest;
   int64_t at = 0;
+  /// With kOpen: a queue that the group has here stays as it is, even a lost one.
+  bool adopts = false;
 };
 
 struct QueueOrdered {
@@ -121,6 +126,13 @@ struct QueueDelivery {
   bool is_last_attempt = false;
 };
 
+/// The records of a part of the log that wait for the time in their header.
+struct ScheduledRecords {
+  std::set<queue::Place> earliest;  ///< Their values are milliseconds since 1970.
+  int64_t count = 0;                ///< All of that part.
+  Offset next = kNoOffset;          ///< Where the next part begins; kNoOffset after the last.
+};
+
 /// A queue by the applied entries.
 struct QueueDescription {
   std::string group;
@@ -128,7 +140,7 @@ struct QueueDescription {
   Offset start;     ///< Kafka's share-partition start offset: all records below it are finished.
   Offset next;      ///< The first offset that the queue has not looked at.
   int64_t lag = 0;  ///< The offsets from `next` to the high watermark, and the unfinished records.
-  /// Waiting records were delivered before, or wait for the time in their header.
+  /// Waiting records were delivered before, wait for the time in their header, or are parked.
   int64_t waiting = 0;
   int64_t locked = 0;
   int64_t dying = 0;
@@ -177,6 +189,10 @@ class Queues {
   /// which the session has acquired, but not for a session that a new one replaces.
   void end_session(std::string_view group, std::string_view member, queue::SessionEnd how);
 
+  /// Finishes a record that no member holds, without a delivery. It waits for the disk. Faults:
+  /// kNotOpen; kNotHeld if the record is locked, finished or missing; kInvalid at a limit.
+  Queued<QueueTicket> cancel(Task& task, std::string_view group, Offset offset);
+
   // --- The second step. ---
 
   /// Returns once the decision is committed and applied here. After a renewal it also confirms that
@@ -209,6 +225,9 @@ class Queues {
   /// The age of the batch that holds the queue's start offset; zero without lag or timestamp. It
   /// reads that batch, unless the last call did. Faults: as describe(), and kStorage.
   Queued<Duration> oldest_age(Task& task, std::string_view group);
+  /// Reads a bounded part of the log that begins at `from`, and gives the `most` records that are
+  /// due first. Faults: as describe(), and kStorage.
+  Queued<ScheduledRecords> scheduled(Task& task, std::string_view group, Offset from, size_t most);
   /// Some of the groups that got kTooMany within the last minute.
   std::vector<std::string> refused_groups() const;
 
@@ -229,6 +248,13 @@ class Queues {
   void restore(queue::Table table, QueueOpenings openings);
   /// Call after entries were applied, and when the leader begins to serve.
   void on_applied();
+  /// No record is acquired before `until`, which replaces the time of an earlier call. Returns
+  /// whether no member holds a lock, and all decisions are committed.
+  bool drain(Instant until);
+  /// Null unless an applied queue parks records in that way.
+  std::shared_ptr<QueueIndex> index(queue::ParkedBy by) const {
+    return indexes_[by == queue::ParkedBy::kKey];
+  }
   /// Also call when the replica stops.
   void end_leadership();
   /// Under taffrail.share.retain, retention by time keeps the records from this offset on.
@@ -246,6 +272,7 @@ class Queues {
   void begin_leadership();
   QueueDescription describe(const std::string& group, const queue::Queue& queue) const;
   void count_memory();
+  void follow_parking();
 
   PartitionState& p_;
   QueueHost* host_ = nullptr;
@@ -254,6 +281,7 @@ class Queues {
   ByteCount counted_bytes_ = 0;  ///< The table's share of the host's budget.
   /// Only while this replica leads a partition that has had an order.
   std::shared_ptr<QueueLeader> leader_;
+  std::array<std::shared_ptr<QueueIndex>, 2> indexes_;  ///< By time, and by key.
 };
 
 }  // namespace taffrail

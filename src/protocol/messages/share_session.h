@@ -24,16 +24,21 @@ enum class AcknowledgeType : int8_t {
 };
 
 struct AcknowledgementBatch {
+  static constexpr int16_t kReleaseDelayTag = 10'010;
+
   Offset first_offset = Offset(0);
   Offset last_offset = Offset(0);  ///< It is included.
   /// One type for all offsets, or one for each.
   std::vector<AcknowledgeType> acknowledge_types = {};
+  /// Taffrail's own: released records wait for this long in place of the queue's back-off.
+  int64_t release_delay_ms = -1;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("first_offset", self.first_offset);
     walk("last_offset", self.last_offset);
     walk("acknowledge_types", self.acknowledge_types);
+    walk("release_delay_ms", self.release_delay_ms, always().tag(kReleaseDelayTag));
   }
   bool operator==(const AcknowledgementBatch&) const = default;
 };

@@ -14,9 +14,12 @@
 #include "cli/records/place.h"
 #include "cli/words.h"
 #include "client/admin/config_admin.h"
+#include "client/admin/group_calls.h"
 #include "controller/commands.h"
+#include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
+#include "protocol/messages/api_versions.h"
 
 namespace taffrail::cli {
 namespace {
@@ -136,22 +139,46 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
   return admin::await_topic(task, cluster, name, session.deadline());
 }
 
-// The brokers have refused some value, so this looks for one beyond the default of its bound.
-void suggest_wider_bound(Session& session, const ConfigChanges& changes) {
-  constexpr std::string_view kPrefix = "share.";
-  for (const auto& [name, value] : changes) {
-    const TopicConfigKey* key = find_setting(group_config_keys(), name);
-    if (!value || key == nullptr || !name.starts_with(kPrefix)) continue;
-    const bool is_high = config_number(*value) > config_number(key->default_value);
-    const TopicConfigKey* bound = find_setting(
-        broker_config_keys(),
-        fmt::format("group.share.{}.{}", is_high ? "max" : "min", name.substr(kPrefix.size())));
-    if (bound == nullptr || !check_config(*bound, *value)) continue;
-    const auto order = config_number(*value) <=> config_number(bound->default_value);
-    if (is_high ? order > 0 : order < 0)
-      session.out.suggest(fmt::format("`taffrail cluster config -C {}={}` allows this value",
-                                      bound->name, config_number(*value)));
+// A broker that has answered about the queue knows the level at which share groups began.
+Result<bool> has_newest_queues(Task& task, Session& session, client::Cluster& cluster,
+                               const std::string& name) {
+  const auto ask = [&](client::KafkaConnection& connection, BrokerId) -> Result<bool> {
+    const protocol::ApiVersionsRequest request{.client_software_name = "taffrail",
+                                               .client_software_version = "1"};
+    const auto response = TRY(connection.call(task, request, session.deadline()));
+    return std::ranges::any_of(response.finalized_features, [](const auto& feature) {
+      return feature.name == kFormatVersion && feature.max_version_level >= kOperationsFormatLevel;
+    });
+  };
+  return client::calls::at_coordinator(task, cluster, name, session.deadline(), ask);
+}
+
+/// The config that can replace Kafka's config `name`, and has wider bounds; empty if there is none.
+std::string wider_config(const std::string& name) {
+  const std::string wider = "taffrail." + name;
+  return find_setting(group_config_keys(), wider) == nullptr ? "" : wider;
+}
+
+// A value goes to Kafka's config if its bounds allow that, because Kafka's tools know only that.
+Result<> store_queue_configs(Task& task, Session& session, client::Cluster& cluster,
+                             const std::string& name, const ConfigChanges& changes) {
+  const auto alter = [&](const ConfigChanges& to) {
+    return client::ConfigAdmin(cluster).alter(task, {protocol::ConfigResourceType::kGroup, name},
+                                              to, session.deadline());
+  };
+  ConfigChanges narrow = changes;
+  ConfigChanges wide = changes;
+  for (const auto& [key, value] : changes) {
+    const std::string wider = wider_config(key);
+    if (wider.empty() || changes.contains(wider)) continue;
+    narrow[wider] = wide[wider] = std::nullopt;
+    if (value && !check_config(*find_setting(group_config_keys(), key), *value))
+      std::swap(wide[key], wide[wider]);
   }
+  if (narrow == changes || !TRY(has_newest_queues(task, session, cluster, name)))
+    return alter(changes);
+  const Result<> altered = alter(narrow);
+  return !altered && altered.error().cause == Cause::kConfigOutOfBounds ? alter(wide) : altered;
 }
 
 // The configs come first, so that a value which the brokers refuse leaves no topic behind.
@@ -168,12 +195,9 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
     return fail(Errc::kInvalid,
                 "the name of the dead-letter topic is too long, because a redrive adds "
                 "\".redriven\" to it; name a shorter one with --dead-letters");
-  const Result<> altered = client::ConfigAdmin(cluster).alter(
-      task, {protocol::ConfigResourceType::kGroup, name}, changes, session.deadline());
+  const Result<> altered = store_queue_configs(task, session, cluster, name, changes);
   if (!altered && altered.error().cause == Cause::kBadDeadLetterTopic)
     session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
-  if (!altered && altered.error().cause == Cause::kConfigOutOfBounds)
-    suggest_wider_bound(session, changes);
   TRY(altered);
   return letters.empty() ? Result<>() : prepare_dead_letter_topic(task, session, cluster, letters);
 }
@@ -201,7 +225,7 @@ Result<> note_inherited_configs(Task& task, Session& session, client::Cluster& c
   const auto queue = admin::read_queue(task, cluster, name, session.deadline());
   if (!queue || !queue->configs) return {};
   for (const auto& [key, config] : *queue->configs)
-    if (config.is_set && !changes.contains(key))
+    if (config.is_set && !changes.contains(key) && !changes.contains(key.substr(key.find('.') + 1)))
       TRY(session.out.note(
           task,
           printable(fmt::format("warning: {}={} was set for this name earlier; {} removes it", key,
@@ -231,10 +255,19 @@ Result<> check_name_is_free(Task& task, Session& session, client::Cluster& clust
 }
 
 Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
-                              const QueueCreate& options, const ConfigChanges& changes,
+                              const QueueCreate& options, ConfigChanges changes,
                               const Place& from) {
   const std::string& name = options.name;
   TRY(check_name_is_free(task, session, cluster, name));
+  if (TRY(has_newest_queues(task, session, cluster, name))) {
+    changes.try_emplace("taffrail.share.acquire.mode", "record_limit");
+    changes.try_emplace("taffrail.share.free.closes", "3");
+    // Five attempts then span 75 seconds.
+    int64_t backoff_ms = 5000;
+    if (const auto most = changes.find("taffrail.share.backoff.max.ms"); most != changes.end())
+      backoff_ms = std::min(backoff_ms, config_number(most->second.value_or("")));
+    changes.try_emplace("taffrail.share.backoff.ms", std::to_string(backoff_ms));
+  }
   const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
   const std::set<std::string> named(options.topics.begin(), options.topics.end());
   const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());

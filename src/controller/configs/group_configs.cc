@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
@@ -19,6 +20,15 @@ namespace {
 constexpr std::string_view kShareResetConfig = "share.auto.offset.reset";
 constexpr std::string_view kBackoffConfig = "taffrail.share.backoff.ms";
 constexpr std::string_view kBackoffMaxConfig = "taffrail.share.backoff.max.ms";
+constexpr std::string_view kAcquireModeConfig = "taffrail.share.acquire.mode";
+constexpr std::string_view kFreeClosesConfig = "taffrail.share.free.closes";
+constexpr std::array<std::string_view, 2> kWiderConfigs{"taffrail.share.delivery.count.limit",
+                                                        "taffrail.share.record.lock.duration.ms"};
+
+/// Each of kWiderConfigs replaces a config of Kafka. Any other name is returned as it is.
+std::string_view replaced_config(std::string_view name) {
+  return std::ranges::count(kWiderConfigs, name) > 0 ? name.substr(name.find('.') + 1) : name;
+}
 
 std::optional<std::pair<queue::Config::Reset, Duration>> parse_share_reset(std::string_view text) {
   using enum queue::Config::Reset;
@@ -58,15 +68,17 @@ struct GroupConfigCheck {
   }
 
   /// The bounds of TYPE.REST are group.TYPE.min.REST and group.TYPE.max.REST, where they exist.
+  /// Their defaults do not bound a wider config.
   Result<> check_range(TopicConfigKey key, std::string_view value) const {
-    const std::string_view type = key.name.substr(0, key.name.find('.'));
-    std::string_view rest = key.name.substr(type.size() + 1);
+    const std::string_view bounded = replaced_config(key.name);
+    const std::string_view type = bounded.substr(0, bounded.find('.'));
+    std::string_view rest = bounded.substr(type.size() + 1);
     if (rest == "num.standby.replicas") rest = "standby.replicas";
     std::string bounds;
     for (const auto& [end, limit] : {std::pair("min", &key.min), std::pair("max", &key.max)}) {
       const std::string name = fmt::format("group.{}.{}.{}", type, end, rest);
       const TopicConfigKey* bound = find_setting(broker_config_keys(), name);
-      if (bound == nullptr) continue;
+      if (bound == nullptr || (bounded != key.name && of_brokers(name, "").empty())) continue;
       *limit = config_number(of_brokers(name, bound->default_value));
       bounds += (bounds.empty() ? "; see the broker config " : " and ") + name;
     }
@@ -104,6 +116,14 @@ struct GroupConfigCheck {
     if (!key.name.starts_with("consumer."))
       if (auto why = why_queue_level_is_missing(image, key.name))
         return fail(Errc::kInvalid, *std::move(why));
+    const bool is_newer = key.name == kAcquireModeConfig || key.name == kFreeClosesConfig ||
+                          replaced_config(key.name) != key.name;
+    if (const int16_t level = feature_level(image, kFormatVersion);
+        is_newer && level < kOperationsFormatLevel)
+      return fail(Errc::kInvalid,
+                  fmt::format("{} needs {} {}, and the cluster is at {}. The level rises by itself "
+                              "once every broker runs version 0.5 or later.",
+                              key.name, kFormatVersion, kOperationsFormatLevel, level));
     TRY(check_range(key, value));
     if (const auto why = why_text_is_wrong(key.name, without_blanks(value)))
       return fail(Errc::kInvalid, fmt::format("{}: {}", key.name, *why));
@@ -118,6 +138,10 @@ struct GroupConfigCheck {
         return fail(Errc::kInvalid, fmt::format("{}: {} is not more than {}, {}", session,
                                                 number(session), heartbeat, number(heartbeat)));
     }
+    for (const std::string_view wider : kWiderConfigs)
+      if (after.contains(wider) && after.contains(replaced_config(wider)))
+        return fail(Errc::kInvalid, fmt::format("{} replaces {}; remove one of the two", wider,
+                                                replaced_config(wider)));
     if (number(kBackoffConfig) <= number(kBackoffMaxConfig)) return {};
     return fail(Errc::kInvalid,
                 fmt::format("{}: {} is more than {}, {}", kBackoffConfig, number(kBackoffConfig),
@@ -167,7 +191,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
   queue::Config out = defaults;
   const ConfigMap& set = image.settings().configs_of_group(group);
   for (const auto& entry : set) {
-    const std::string_view name = entry.first;
+    const std::string_view name = replaced_config(entry.first);
     const std::string_view text = without_blanks(entry.second);
     const auto time = [text] { return Duration::from_ms(config_number(text)); };
     const auto count = [text] { return static_cast<int32_t>(config_number(text)); };
@@ -186,6 +210,8 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
     if (name == "taffrail.share.max.waiting") out.waiting_max = count();
     if (name == "taffrail.share.order") out.orders_by_key = text == "key";
     if (name == kShareFilterConfig) out.filter = text;
+    if (name == kAcquireModeConfig) out.limits_records = text == "record_limit";
+    if (name == kFreeClosesConfig) out.free_closes = count();
   }
   return out;
 }

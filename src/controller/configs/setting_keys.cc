@@ -210,6 +210,10 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      "Number of standby copies of each task that has a store.", 0, 2},
     {"streams.session.timeout.ms", kInt, "45000", "group.streams.session.timeout.ms", true,
      "A member that sends no heartbeat for this long is removed from the group.", 45'000, 60'000},
+    {"taffrail.share.acquire.mode", kString, "client", "", true,
+     "With record_limit, no fetch locks more records than it asks for. With client, a fetch may "
+     "choose to lock whole batches.",
+     INT64_MIN, kLongMax, "client,record_limit"},
     {"taffrail.share.backoff.max.ms", kInt, "900000", "", true,
      "The longest wait before a failed record is delivered again.", 0},
     {"taffrail.share.backoff.ms", kInt, "0", "", true,
@@ -217,18 +221,28 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
      0},
     {"taffrail.share.delay.ms", kLong, "0", "", true,
      "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
+    {"taffrail.share.delivery.count.limit", kInt, "5", "", true,
+     "Replaces share.delivery.count.limit. The brokers' bounds apply only where they are set.", 1,
+     100},
     {kShareFilterConfig, kString, "", "", true,
      "key=EXPRESSION or header.NAME=EXPRESSION, with a regular expression of RE2. Records that do "
      "not match are skipped. A filter is not access control, because the batches sent to a worker "
      "may still contain skipped records."},
+    {"taffrail.share.free.closes", kInt, "0", "", true,
+     "How often a record may come back from a worker that stops in an orderly way, before that "
+     "counts as a failed delivery.",
+     0, 100},
     {"taffrail.share.max.waiting", kInt, "10000", "", true,
-     "Maximum number of records in one partition that wait, for example for a retry. Consecutive "
-     "records with the same due time and attempts count as one. At "
+     "Maximum number of retries, blocked keys, and scheduled records with order per key in one "
+     "partition. Consecutive records with the same due time and attempts count as one. At "
      "the limit no new records are delivered.",
      1, 100'000},
     {"taffrail.share.order", kString, "none", "", true,
      "With key, a record is delivered only when all earlier records of its key are finished.",
      INT64_MIN, kLongMax, "none,key"},
+    {"taffrail.share.record.lock.duration.ms", kInt, "30000", "", true,
+     "Replaces share.record.lock.duration.ms. The brokers' bounds apply only where they are set.",
+     1000, 43'200'000},
 });
 static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));
 

@@ -24,8 +24,6 @@ const EVP_MD* method_of(Hash hash) {
       return EVP_sha384();
     case Hash::kSha512:
       return EVP_sha512();
-    case Hash::kMd5:
-      return EVP_md5();
   }
   std::unreachable();
 }
@@ -35,16 +33,23 @@ uint8_t* writable(std::string& text) { return reinterpret_cast<uint8_t*>(text.da
 // OpenSSL gives a null pointer a meaning of its own, and an empty view may have one.
 const char* never_null(std::string_view text) { return text.empty() ? "" : text.data(); }
 
+std::string digest_by(const EVP_MD* method, std::string_view data) {
+  std::string out(static_cast<size_t>(EVP_MD_get_size(method)), '\0');
+  const int done =
+      EVP_Digest(never_null(data), data.size(), writable(out), nullptr, method, nullptr);
+  CHECK(done == 1, "OpenSSL computes a hash");
+  return out;
+}
+
 }  // namespace
 
 size_t digest_size(Hash hash) { return static_cast<size_t>(EVP_MD_get_size(method_of(hash))); }
 
-std::string digest(Hash hash, std::string_view data) {
-  std::string out(digest_size(hash), '\0');
-  const int done =
-      EVP_Digest(never_null(data), data.size(), writable(out), nullptr, method_of(hash), nullptr);
-  CHECK(done == 1, "OpenSSL computes a hash");
-  return out;
+std::string digest(Hash hash, std::string_view data) { return digest_by(method_of(hash), data); }
+
+std::string md5(std::string_view data) {
+  start_openssl();
+  return digest_by(EVP_md5(), data);
 }
 
 std::string hmac(Hash hash, std::string_view key, std::string_view data) {

@@ -7,11 +7,12 @@
 
 namespace taffrail::crypto {
 
-/// MD5 is broken. It only serves to compute names that other programs define by it.
-enum class Hash : uint8_t { kSha1, kSha256, kSha384, kSha512, kMd5 };
+enum class Hash : uint8_t { kSha1, kSha256, kSha384, kSha512 };
 
 size_t digest_size(Hash hash);
 std::string digest(Hash hash, std::string_view data);
+/// MD5 is broken. It only serves to compute names that other programs define by it.
+std::string md5(std::string_view data);
 std::string hmac(Hash hash, std::string_view key, std::string_view data);
 /// PBKDF2 with HMAC, of digest_size() bytes. It takes milliseconds, so a broker calls it through
 /// Runtime::compute(). `iterations` is at least 1.

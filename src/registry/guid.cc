@@ -66,7 +66,7 @@ SchemaGuid guid_of(const Definition& definition) {
         for (const json::Value& rule : *rules->array()) append_digested_rule(rule, input);
     input += digested(rule_set.find("enableAt"));
   }
-  return *schema_guid_of('\1' + crypto::digest(crypto::Hash::kMd5, input));
+  return *schema_guid_of('\1' + crypto::md5(input));
 }
 
 }  // namespace taffrail::registry

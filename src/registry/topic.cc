@@ -25,12 +25,6 @@ constexpr ByteCount kFetchBytes = 4_MiB;
 constexpr ByteCount kBatchBytesMax = 8_MiB;
 constexpr int16_t kReplicasWanted = 3;
 
-Result<> check_code(ErrorCode code, const std::string& topic,
-                    const std::optional<std::string>& message = std::nullopt) {
-  if (code == ErrorCode::kNone) return {};
-  return std::unexpected(client::kafka_error(code, "topic " + topic, message.value_or("")));
-}
-
 }  // namespace
 
 Result<TopicLeader> TopicLeader::find(Task& task, client::Cluster& cluster,
@@ -57,7 +51,7 @@ Result<Offset> TopicLeader::confirmed_end(Task& task, Instant deadline) const {
   const auto response = TRY(connection_->call(task, request, limit(deadline)));
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
     return client::mismatched_response("ListOffsets");
-  TRY(check_code(response.topics[0].partitions[0].error_code, topic_));
+  TRY(client::check_code(response.topics[0].partitions[0].error_code, "topic " + topic_));
   return response.topics[0].partitions[0].offset;
 }
 
@@ -72,7 +66,7 @@ Result<bool> TopicLeader::has_epoch_until(Task& task, int32_t epoch, Offset end,
   if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
     return client::mismatched_response("OffsetForLeaderEpoch");
   const auto& partition = response.topics[0].partitions[0];
-  TRY(check_code(partition.error_code, topic_));
+  TRY(client::check_code(partition.error_code, "topic " + topic_));
   return partition.leader_epoch == epoch && partition.end_offset >= end;
 }
 
@@ -91,13 +85,13 @@ Result<TopicLeader::Page> TopicLeader::fetch(Task& task, Offset from, Duration w
   asked.fetch_offset = from;
   asked.partition_max_bytes = kFetchBytes;
   const auto response = TRY(connection_->call(task, request, limit(deadline)));
-  TRY(check_code(response.error_code, topic_));
+  TRY(client::check_code(response.error_code, "topic " + topic_));
   if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1)
     return client::mismatched_response("Fetch");
   const auto& partition = response.responses[0].partitions[0];
   Page page{partition.records.flat(), {}, partition.log_start_offset, partition.last_stable_offset};
   if (partition.error_code == ErrorCode::kOffsetOutOfRange && page.start > from) return page;
-  TRY(check_code(partition.error_code, topic_));
+  TRY(client::check_code(partition.error_code, "topic " + topic_));
   std::multimap<Offset, ProducerId> aborted;
   if (partition.aborted_transactions)
     for (const auto& each : *partition.aborted_transactions)
@@ -113,7 +107,8 @@ Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline
   resource.resource_name = topic_;
   const auto response = TRY(connection_->call(task, request, limit(deadline)));
   if (response.results.size() != 1) return client::mismatched_response("DescribeConfigs");
-  TRY(check_code(response.results[0].error_code, topic_, response.results[0].error_message));
+  TRY(client::check_code(response.results[0].error_code, "topic " + topic_,
+                         response.results[0].error_message.value_or("")));
   Settings settings;
   settings.least_id = response.first_schema_id;
   for (const auto& config : response.results[0].configs) {
@@ -159,7 +154,8 @@ Result<> TopicLeader::append(Task& task, Offset end, const Batch& batch, std::st
             ? Errc::kFenced
             : Errc::kInvalid,
         message);
-  const Result<> appended = check_code(partition.error_code, topic_, partition.error_message);
+  const Result<> appended = client::check_code(partition.error_code, "topic " + topic_,
+                                               partition.error_message.value_or(""));
   if (appended || appended.error().code == Errc::kTooLarge ||
       appended.error().code == Errc::kRefused)
     return appended;

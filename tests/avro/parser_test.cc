@@ -114,6 +114,23 @@ TEST(AvroParser, SaysWhatIsWrongAndWhere) {
     EXPECT_THAT(refusal_of(text), AllOf(testing::StartsWith("invalid"), HasSubstr(message)));
 }
 
+TEST(AvroParser, ATypeMayBeUsedBeforeItsDefinition) {
+  const std::string rig = "{'type':'enum','name':'Rig','symbols':['A','B']}";
+  const auto ship = [](const std::string& first, const std::string& second) {
+    return record("n.Ship", field("a", "['null'," + first + "]") + "," + field("b", second));
+  };
+  EXPECT_EQ(avro_of(ship("'Rig'", rig))->canonical(), avro_of(ship(rig, "'Rig'"))->canonical());
+  EXPECT_EQ(decoded(ship("'Rig'", rig), "\2\2\2"), dq("{'a':{'n.Rig':'B'},'b':'B'}"));
+  // At its first use, n.Rig would hide the other Rig from the field b.
+  const std::string hides =
+      record("n.R", field("a", "'n.Rig'") + "," + field("b", "'Rig'") + "," + field("c", rig));
+  EXPECT_THAT(refusal_of("[" + rig + "," + hides + "]"), HasSubstr("may also mean \"n.Rig\""));
+  const std::string chain = list_of(2000, [](int i, const std::string& number) {
+    return record("R" + number, field("next", "'R" + std::to_string((i + 1) % 2000) + "'"));
+  });
+  EXPECT_THAT(refusal_of("[" + chain + "]"), HasSubstr("more than 256 levels deep"));
+}
+
 TEST(AvroDefaults, AreCheckedOnlyOnRequest) {
   const auto check = [](const std::string& type, const std::string& value) {
     const Result<> checked =

@@ -6,7 +6,7 @@
 
 namespace taffrail::schema::avro {
 
-/// Accepts what Avro's Java library accepts, including comments. A type is defined before its use.
+/// Accepts what Avro's Java library accepts, including comments.
 Result<Types> parse_types(std::string_view text, std::span<const Dependency> dependencies);
 
 /// The text that Java's Schema.toString() gives. With `normalize`, properties and aliases are in

@@ -8,9 +8,6 @@
 namespace taffrail::schema::avro {
 namespace {
 
-/// A record inside a union inside a record takes four levels.
-constexpr size_t kDocumentDepthMax = 256;
-
 /// Replaces comments with spaces, so that an error has the line and column of the original.
 std::string without_comments(std::string_view original) {
   std::string text(original);

@@ -9,6 +9,9 @@
 
 namespace taffrail::schema::avro {
 
+/// A record inside a union inside a record takes four levels.
+inline constexpr size_t kDocumentDepthMax = 256;
+
 /// Reads JSON that may have comments. A name that occurs twice in an object keeps its first place
 /// and its last value. A number with a fraction or an exponent is respelled by as_javas_real().
 Result<json::Value> read_document(std::string_view text);

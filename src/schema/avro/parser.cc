@@ -7,11 +7,13 @@
 #include "base/text/strings.h"
 #include "schema/avro/avro.h"
 #include "schema/avro/document.h"
+#include "schema/avro/written_out.h"
 
 namespace taffrail::schema::avro {
 namespace {
 
 constexpr size_t kNameSizeMax = 1024;
+constexpr size_t kAwaitedTypesMax = 1000;
 /// Each use of a short name repeats its namespace, so the size of the text does not bound this sum.
 constexpr ByteCount kAllNamesSizeMax = 16_MiB;
 
@@ -55,6 +57,24 @@ bool repeats_definition(const Node& first, const Node& second) {
          sorted_properties(first) == sorted_properties(second);
 }
 
+/// Whether a text that defines each named type at its first use has at most `levels` of JSON.
+bool fits_levels(const Node& type, size_t levels, std::set<uint32_t>& defined) {
+  if (is_primitive(type.kind) || !defined.insert(type.id).second) return true;
+  const size_t own = type.kind == Kind::kRecord ? 3 : 1;
+  const auto fits = [&](const Node* part) { return fits_levels(*part, levels - own, defined); };
+  return own <= levels && (type.element == nullptr || fits(type.element)) &&
+         std::ranges::all_of(type.branches, fits) &&
+         std::ranges::all_of(type.fields, fits, &Field::type);
+}
+
+Result<> check_written_depth(const Node& root) {
+  if (std::set<uint32_t> defined; fits_levels(root, kDocumentDepthMax, defined)) return {};
+  return fail(
+      Errc::kTooLarge,
+      fmt::format("with each type defined at its first use, the schema is more than {} levels deep",
+                  kDocumentDepthMax));
+}
+
 class Parser {
  public:
   Result<> add_dependency(std::string_view text) {
@@ -66,12 +86,25 @@ class Parser {
   Result<Types> finish(std::string_view text) {
     origin_ = Origin::kOwn;
     types_.root = TRY(parse_document(text));
+    if (has_early_uses_) TRY(check_moved_definitions());
     return std::move(types_);
   }
 
  private:
   Result<const Node*> parse_document(std::string_view text) {
-    return parse_type(TRY(read_document(text)), "");
+    const Node* root = TRY(parse_type(TRY(read_document(text)), ""));
+    if (!awaited_.empty()) return std::unexpected(awaited_.begin()->second.if_missing);
+    return root;
+  }
+
+  /// The canonical text moves each definition to its first use, which must not change a meaning.
+  Result<> check_moved_definitions() const {
+    for (const std::string& name : passed_over_)
+      if (named_.contains(name))
+        return refuse(
+            fmt::format("the name \"{}\" may also mean \"{}\"; give both types a namespace",
+                        excerpt(simple_name_of(name)), excerpt(name)));
+    return check_written_depth(*types_.root);
   }
 
   std::unexpected<Error> refuse(std::string_view problem, Errc code = Errc::kInvalid) const {
@@ -162,13 +195,35 @@ class Parser {
     // A type without a namespace can be named from within a namespace. Java does not resolve
     // ".Name", and its canonical text could name another type.
     for (const std::string* candidate : {name.starts_with('.') ? &name : &full, &name})
-      if (const auto found = named_.find(*candidate); found != named_.end()) return found->second;
+      if (const auto found = named_.find(*candidate); found != named_.end()) {
+        if (*candidate != full) passed_over_.insert(full);
+        return found->second;
+      }
     if (kind && kind != Kind::kUnion)
       return refuse(
           fmt::format(R"("{0}" alone is not a type; write {{"type": "{0}", ...}})", name));
-    return refuse(fmt::format(
-        "the type \"{}\" is not defined; define it before its first use, or add a reference to it",
-        excerpt(full)));
+    return await(name.starts_with('.') ? name : full);
+  }
+
+  Result<const Node*> await(const std::string& name) {
+    if (const auto found = awaited_.find(name); found != awaited_.end()) return found->second.node;
+    if (awaited_.size() == kAwaitedTypesMax)
+      return refuse(
+          fmt::format("more than {} types are used before their definitions", kAwaitedTypesMax),
+          Errc::kTooLarge);
+    has_early_uses_ = true;
+    const auto missing = refuse(fmt::format(
+        "the type \"{}\" is not defined; define it, or add a reference to it", excerpt(name)));
+    Node& node = add_node(Kind::kRecord, name);
+    awaited_.emplace(name, Awaited{&node, missing.error()});
+    return &node;
+  }
+
+  Node& node_to_define(Kind kind, const std::string& name) {
+    const auto awaited = awaited_.extract(name);
+    if (awaited.empty()) return add_node(kind, name);
+    awaited.mapped().node->kind = kind;
+    return *awaited.mapped().node;
   }
 
   Result<const Node*> parse_union(const json::Array& branches, std::string_view space) {
@@ -186,7 +241,7 @@ class Parser {
     const std::optional<std::string> name = text_of(value, "name");
     if (!name) return refuse(fmt::format("the {} needs the attribute \"name\"", word_of(kind)));
     const std::optional<std::string> own_space = text_of(value, "namespace");
-    Node& node = add_node(kind, TRY(qualify(*name, own_space ? *own_space : space)));
+    Node& node = node_to_define(kind, TRY(qualify(*name, own_space ? *own_space : space)));
     TRY(check_name(simple_name_of(node.name), "name of a type"));
     if (const std::optional<Kind> taken = kind_of(node.name); taken && is_primitive(*taken))
       return refuse(fmt::format("\"{}\" is the name of a primitive type", node.name));
@@ -312,6 +367,16 @@ class Parser {
   Origin origin_ = Origin::kOwn;
   /// Named types by full name, and the primitive types without properties.
   std::map<std::string, const Node*> named_;
+  struct Awaited {
+    Node* node;
+    Error if_missing;
+  };
+  /// The types that have been used, and are not defined yet.
+  std::map<std::string, Awaited> awaited_;
+  bool has_early_uses_ = false;
+  /// The full names that were undefined when their short form was taken for a type without a
+  /// namespace.
+  std::set<std::string> passed_over_;
   ByteCount names_size_ = 0;
   // The place for errors: the outermost named type that is being read, and the fields within it.
   const Node* outermost_ = nullptr;
@@ -329,6 +394,13 @@ Result<Types> parse_types(std::string_view text, std::span<const Dependency> dep
       return fail(added.error(), fmt::format("in the reference \"{}\"", excerpt(dependency.name)));
   }
   return parser.finish(text);
+}
+
+Result<WrittenOut> write_out(std::string_view text, std::span<const Dependency> dependencies) {
+  Types types = TRY(parse_types(text, dependencies));
+  TRY(check_written_depth(*types.root));
+  for (Node& node : types.nodes) node.origin = Origin::kOwn;
+  return WrittenOut{write_schema(types, false), write_schema(types, true)};
 }
 
 }  // namespace taffrail::schema::avro

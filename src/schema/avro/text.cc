@@ -1,6 +1,6 @@
 // Writes a schema as Avro's Java library does. Confluent's registry stores that text, and finds a
-// schema by comparing it. A type is written where it was defined, so the recursion is no deeper
-// than the parser's.
+// schema by comparing it. A type is written at its first use, and the parser has bounded the depth
+// of that recursion.
 #include <algorithm>
 
 #include "schema/avro/avro.h"

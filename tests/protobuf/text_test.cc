@@ -53,6 +53,44 @@ service Till {
   expect_stable(schema);
 }
 
+TEST(ProtobufText, AcceptsWhatConfluentAcceptsIfRecordsAreUnambiguous) {
+  const std::string both = kFirst + varint(1, 1) + varint(2, 2);
+  const std::pair<std::string, const char*> cases[] = {
+      {proto3("message M { int32 _id = 1; int32 id = 2; }"), R"({"_id":1,"id":2})"},
+      {proto3("message M { int32 deleted = 1; optional int32 __deleted = 2; }"),
+       R"({"deleted":1,"__deleted":2})"},
+      {proto3("message M { A a = 1; B b = 2; } enum A { U = 0; X = 1; } enum B { U = 0; X = 2; }"),
+       R"({"a":"X","b":"X"})"},
+      {proto2("message M { optional A a = 1; optional .B b = 2 [default = X]; }"
+              "enum A { X = 1; } enum B { X = 2; }"),
+       R"({"a":"X","b":"X"})"},
+      {proto3("message M { E a = 1; E b = 2; E c = 3; } enum E { X = 1; Y = 2; }"),
+       R"({"a":"X","b":"Y","c":"X"})"},
+      {proto3("message M { oneof a { int32 a = 1; } int32 b = 2; reserved 2; }"),
+       R"({"a":1,"b":2})"}};
+  for (const auto& [text, expected] : cases) {
+    const SchemaPtr schema = parsed(text);
+    EXPECT_EQ(decoded(schema, both, Spelling::kForQueries), expected);
+    EXPECT_THAT(encoded(schema, expected), testing::StartsWith(both));
+    expect_stable(schema);
+  }
+  EXPECT_THAT(parsed(proto3("enum E { X = 1; }"))->canonical(), HasSubstr("E {\n  X = 1;\n}"));
+  EXPECT_THAT(refusal(proto3("message M { int32 a = 1; int32 a = 2; }")),
+              HasSubstr("line 2, column 32: \"a\" is already defined"));
+  EXPECT_THAT(refusal(proto3("message M { int32 a_b = 1; int32 aB = 2; }")), HasSubstr("JSON"));
+  EXPECT_THAT(refusal(proto3("enum E { X = 0; X = 1; }")), HasSubstr("\"X\" is already defined"));
+  EXPECT_THAT(refusal(proto3("enum E { X = 1; Y = 0; }")), HasSubstr("must be zero"));
+}
+
+TEST(ProtobufText, ARepeatedOptionMayBeAList) {
+  const auto with = [](const std::string& meta) {
+    return proto3("message M { int32 a = 1 [(confluent.field_meta)" + meta + "]; }");
+  };
+  EXPECT_EQ(parsed(with(".tags=['=[',']']"))->canonical(),
+            parsed(with(" = { tags: '=[' tags: ']' }"))->canonical());
+  EXPECT_THAT(refusal(with(".doc = ['a']")), HasSubstr("unexpected ["));
+}
+
 TEST(ProtobufText, ADescriptorsNameAndDefaultJsonNamesDoNotCount) {
   const std::string field = sized(1, "a_b") + varint(3, 1) + varint(4, 1) + varint(5, 9);
   const std::string file = sized(1, "x.proto") +

@@ -6,11 +6,13 @@
 #include <google/protobuf/io/zero_copy_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 
 #include "base/base64.h"
 #include "schema/protobuf/builtin.h"
+#include "schema/protobuf/disguise.h"
 #include "schema/protobuf/library.h"
 #include "schema/protobuf/limits.h"
 #include "schema/protobuf/options.h"
@@ -77,7 +79,40 @@ OptionText option_text(const pb::UninterpretedOption& option) {
                : option.has_double_value()       ? fmt::format("{}", option.double_value())
                : option.has_string_value()       ? literal(option.string_value())
                                                  : "{ " + option.aggregate_value() + " }";
+  // This undoes wrap_lists().
+  if (option.aggregate_value().starts_with("= [")) text.value = option.aggregate_value().substr(2);
   return text;
+}
+
+// The parser reports them later.
+struct DeferredErrors final : SyntaxErrors {
+  void on_syntax_error(int, int, std::string_view) override {}
+};
+
+// Confluent's registry writes a repeated option as `tags = ["a", "b"]`, which the parser refuses.
+// It passes on anything in braces, so the list becomes `{=["a", "b"]}`.
+std::string wrap_lists(std::string_view text) {
+  if (!text.contains('[')) return std::string(text);
+  DeferredErrors errors;
+  // With blocks of one byte, the stream is one byte past each token but the last.
+  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()), 1);
+  pb::io::Tokenizer tokens(&input, &errors);
+  std::string wrapped;
+  size_t copied = 0;
+  const auto insert = [&](int64_t at, std::string_view added) {
+    const size_t end = std::max(copied, static_cast<size_t>(at));
+    wrapped.append(text.substr(copied, end - copied)).append(added);
+    copied = end;
+  };
+  for (size_t depth = 0; tokens.Next();) {
+    const std::string& token = tokens.current().text;
+    if (token == "[" && (depth > 0 || tokens.previous().text == "=")) {
+      if (depth++ == 0) insert(input.ByteCount() - 2, "{=");
+    } else if (token == "]" && depth > 0) {
+      if (--depth == 0) insert(input.ByteCount() - 1, "}");
+    }
+  }
+  return wrapped.append(text.substr(copied));
 }
 
 // Java's clients write `option map_entry`, which the parser refuses in later versions of the
@@ -88,9 +123,7 @@ constexpr std::string_view kHiddenMapEntry = "_MaPeNtRy";
 std::string hide_map_entries(std::string_view text) {
   std::string hidden(text);
   if (!text.contains(kMapEntry)) return hidden;
-  struct : SyntaxErrors {
-    void on_syntax_error(int, int, std::string_view) override {}  // The parser reports them.
-  } errors;
+  DeferredErrors errors;
   // With blocks of one byte, the stream is at most one byte past the current token.
   pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()), 1);
   pb::io::Tokenizer tokens(&input, &errors);
@@ -145,8 +178,9 @@ class Draft final : SyntaxErrors, BuildErrors {
         return fail(Errc::kInvalid, "the text is base64, but not a file's descriptor");
     } else {
       TRY(budget.check_source(text));
-      const std::string source = hide_map_entries(text);
-      hides_map_entries_ = source != text;
+      const std::string wrapped = wrap_lists(text);
+      const std::string source = hide_map_entries(wrapped);
+      hides_map_entries_ = source != wrapped;
       InputUntilError input(source, error_);
       pb::io::Tokenizer tokens(&input, this);
       pb::compiler::Parser parser;
@@ -167,6 +201,7 @@ class Draft final : SyntaxErrors, BuildErrors {
 
   Result<const pb::FileDescriptor*> build(pb::DescriptorPool& pool, const std::string& name) {
     proto.set_name(name);
+    disguise(proto);
     if (const pb::FileDescriptor* file = pool.BuildFileCollectingErrors(proto, this)) return file;
     return fail(Errc::kInvalid, error_);
   }
@@ -270,7 +305,8 @@ class Draft final : SyntaxErrors, BuildErrors {
     if (!error_.empty()) return;
     const std::string place =
         part == IMPORT ? place_of_import(std::string(element)) : place_of(proto_part, part);
-    record(place.empty() ? excerpt(element) + ": " : place, message);
+    record(place.empty() ? excerpt(with_declared_names(element)) + ": " : place,
+           with_declared_names(message));
   }
 
   pb::compiler::SourceLocationTable places_;
@@ -288,6 +324,7 @@ class Loader {
                                                 excerpt(dependency.name)));
     Draft draft;
     TRY(draft.parse(text, budget_));
+    const pb::FileDescriptorProto declared = draft.proto;
     const pb::FileDescriptor& root = *TRY(build(draft, kRootName));
     // Kafka Connect's converter writes these options without importing their file.
     if (draft.uses_confluent_meta && pool_.FindMessageTypeByName("confluent.Meta") == nullptr)
@@ -295,6 +332,7 @@ class Loader {
     auto types = types_of(files_, root);
     auto file = std::make_shared<pb::FileDescriptorProto>();
     root.CopyTo(file.get());
+    undisguise(declared, *file);
     TRY(draft.restore_options(*types, *file));
     return Loaded{std::move(file), std::move(types), std::move(draft.spelled_entries)};
   }

@@ -97,12 +97,18 @@ class OptionReader final : SyntaxErrors {
 
   // `field` is what the first `parts` of the option's name lead to.
   Result<> path(const Field& field, size_t parts) {
-    if (parts == name_.size()) return value(field, parts);
+    if (parts == name_.size()) return value_or_list(field, parts);
     if (field.message == nullptr)
       return fail(Errc::kInvalid, fmt::format("{} is not a message", field.name));
     const size_t begin = begin_nested(out_, field);
     TRY(path(*TRY(known_member(*field.message, name_[parts])), parts + 1));
     end_nested(out_, field, begin);
+    return {};
+  }
+
+  Result<> value_or_list(const Field& field, size_t depth) {
+    if (!field.is_repeated() || !take("[")) return value(field, depth);
+    for (; !take("]"); take(",")) TRY(value(field, depth));
     return {};
   }
 
@@ -147,11 +153,7 @@ class OptionReader final : SyntaxErrors {
     while (!take(close)) {
       const Field& inner = *TRY(known_member(*field.message, TRY(field_name())));
       take(":");
-      if (inner.is_repeated() && take("[")) {
-        for (; !take("]"); take(",")) TRY(value(inner, depth + 1));
-      } else {
-        TRY(value(inner, depth + 1));
-      }
+      TRY(value_or_list(inner, depth + 1));
       if (!take(",")) take(";");
     }
     end_nested(out_, field, begin);

@@ -9,6 +9,7 @@
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "json/json.h"
+#include "schema/protobuf/disguise.h"
 #include "schema/protobuf/library.h"
 
 namespace taffrail::schema::protobuf {
@@ -77,8 +78,11 @@ class TypeCopier {
     copy->is_closed = !in_proto3(*type.file());
     copy->is_null = type.file()->name() == "google/protobuf/struct.proto";
     for (int i = 0; i < type.value_count(); ++i) {
-      copy->names.emplace(type.value(i)->number(), type.value(i)->name());
-      copy->numbers.emplace(type.value(i)->name(), type.value(i)->number());
+      const std::string name = declared_name(type.value(i)->name());
+      // If an enum has no zero, Confluent's clients leave out a field that has the first value.
+      copy->names.emplace(type.value(i)->number(),
+                          name.empty() ? declared_name(type.value(1)->name()) : name);
+      if (!name.empty()) copy->numbers.emplace(name, type.value(i)->number());
     }
     return *copy;
   }
@@ -86,7 +90,7 @@ class TypeCopier {
   void add_message(const pb::Descriptor& type) {
     Message& message = message_for(type);
     for (int i = 0; i < type.real_oneof_decl_count(); ++i)
-      message.oneofs.emplace_back(type.oneof_decl(i)->name());
+      message.oneofs.push_back(declared_name(type.oneof_decl(i)->name()));
     for (int i = 0; i < type.field_count(); ++i) add_field(*type.field(i));
     for (int i = 0; i < type.extension_count(); ++i) add_field(*type.extension(i));
     for (int i = 0; i < type.nested_type_count(); ++i) {
@@ -98,10 +102,12 @@ class TypeCopier {
   void add_field(const pb::FieldDescriptor& from) {
     Message& owner = message_for(*from.containing_type());
     Field& field = owner.fields.emplace_back();
-    field.name = from.name();
+    field.name = declared_name(from.name());
     if (from.is_extension()) field.name = "[" + std::string(from.full_name()) + "]";
     // Until index_fields() has run, the key holds the bare name.
-    field.json_key = from.is_extension() ? field.name : from.json_name();
+    field.json_key = from.is_extension()    ? field.name
+                     : from.has_json_name() ? std::string(from.json_name())
+                                            : default_json_name(field.name);
     field.number = static_cast<uint32_t>(from.number());
     field.kind = static_cast<Kind>(from.type());
     field.label = from.is_repeated()           ? Label::kRepeated

@@ -10,16 +10,23 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/schema_guid.h"
 #include "base/units.h"
 
 namespace taffrail {
 
 class Task;
 
+/// The schemas of one subject. Both lists are sorted.
+struct SubjectSchemas {
+  std::vector<int32_t> ids;
+  std::vector<SchemaGuid> guids = {};
+};
+
 /// Immutable, so all shards share it. A changed copy shares the unchanged parts with its original.
 class SubjectIds {
  public:
-  using Ids = std::shared_ptr<const std::vector<int32_t>>;  ///< Sorted.
+  using Ids = std::shared_ptr<const SubjectSchemas>;
   using BySubject = std::map<std::string, Ids, std::less<>>;
 
   /// Null if the subject has no ids.

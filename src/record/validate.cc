@@ -7,6 +7,7 @@
 #include "base/schema_id.h"
 #include "record/records.h"
 #include "record/scanner.h"
+#include "record/subject_ids.h"
 
 namespace taffrail {
 namespace {
@@ -96,15 +97,25 @@ class RecordFaults {
   BatchRefusal refusal_;
 };
 
-// Collects the records whose key or value does not begin with an id of its subject.
+std::optional<ByteView> last_header(HeaderWalk headers, std::string_view name) {
+  std::optional<ByteView> value;
+  while (const std::optional<RecordHeader> header = headers.next())
+    if (as_text(header->key) == name) value = header->value;
+  return value;
+}
+
+// Collects the records whose key or value does not name a schema of its subject. As in Confluent's
+// deserializers, a header takes precedence over the first bytes.
 class SchemaIdFaults {
  public:
   explicit SchemaIdFaults(const ValidateOptions& options) : options_(options) {}
 
   // A record is named once, because the Java client expects each index once.
   void check(int32_t index, const RecordView& record) {
-    if (passes(index, "key", record.key, options_.key_ids))
-      passes(index, "value", record.value, options_.value_ids);
+    if (passes(index, "key", record.key, last_header(record.headers, kKeySchemaHeader),
+               options_.key_ids))
+      passes(index, "value", record.value, last_header(record.headers, kValueSchemaHeader),
+             options_.value_ids);
   }
   std::optional<BatchRefusal> take() {
     if (count_ == 0) return std::nullopt;
@@ -118,17 +129,22 @@ class SchemaIdFaults {
 
  private:
   bool passes(int32_t index, std::string_view part, const std::optional<ByteView>& bytes,
-              const std::optional<SubjectCheck>& check) {
+              const std::optional<ByteView>& header, const std::optional<SubjectCheck>& check) {
     if (!check || !bytes) return true;
-    const std::optional<int32_t> id = schema_id_of(as_text(*bytes));
-    if (id && check->ids != nullptr && std::ranges::binary_search(*check->ids, *id)) return true;
-    has_unknown_id_ = has_unknown_id_ || id.has_value();
+    const std::optional<int32_t> id = schema_id_of(as_text(header.value_or(*bytes)));
+    const std::optional<SchemaGuid> guid = header ? schema_guid_of(as_text(*header)) : std::nullopt;
+    if (const SubjectSchemas* known = check->schemas.get())
+      if ((id && std::ranges::binary_search(known->ids, *id)) ||
+          (guid && std::ranges::binary_search(known->guids, *guid)))
+        return true;
+    has_unknown_id_ = has_unknown_id_ || id || guid;
     if (++count_ > BatchRefusal::kMaxRecords) return false;
-    faults_.add(BatchFault::kInvalidRecord, index,
-                id ? fmt::format("the {} has the schema id {}, which is not registered under the "
-                                 "subject {}",
-                                 part, *id, check->subject)
-                   : fmt::format("the {} does not begin with a zero byte and a schema id", part));
+    std::string problem = header ? "has a schema header that holds neither an id nor a GUID"
+                                 : "does not begin with a zero byte and a schema id";
+    if (id || guid)
+      problem = fmt::format("has the schema id {}, which is not registered under the subject {}",
+                            id ? std::to_string(*id) : guid_text(*guid), check->subject);
+    faults_.add(BatchFault::kInvalidRecord, index, fmt::format("the {} {}", part, problem));
     return false;
   }
 

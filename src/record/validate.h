@@ -16,6 +16,7 @@
 namespace taffrail {
 
 class RecordScanner;
+struct SubjectSchemas;
 
 /// Why a batch was refused; protocol/errors.h has the Kafka error code of each.
 enum class BatchFault : uint8_t {
@@ -44,10 +45,10 @@ struct BatchRefusal {
   static constexpr size_t kMaxRecords = 100;
 };
 
-/// The schema ids with which the keys, or the values, of a topic's records may begin.
+/// The schemas that the keys, or the values, of a topic's records may name.
 struct SubjectCheck {
   std::string subject;
-  std::shared_ptr<const std::vector<int32_t>> ids;  ///< Sorted; null if there are none.
+  std::shared_ptr<const SubjectSchemas> schemas;  ///< Null if there are none.
 };
 
 struct ValidateOptions {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "client/gateway_options.h"
+#include "registry/guid.h"
 #include "registry/reading.h"
 #include "registry/records.h"
 #include "security/identity.h"
@@ -28,6 +29,7 @@ class VersionIds {
   struct Version {
     int32_t id = 0;
     bool deleted = false;
+    SchemaGuid guid;
   };
   using Versions = std::map<int32_t, Version>;
 
@@ -57,7 +59,7 @@ size_t VersionIds::apply(const StoredRecord& record) {
   if (!record.subject || !is_of_topic(*record.subject)) return seen;
   const std::string& subject = *record.subject;
   if (record.kind == StoredRecord::kSchema && !record.tombstone) {
-    subjects_[subject][record.version] = {record.id, record.deleted};
+    subjects_[subject][record.version] = {record.id, record.deleted, guid_of(record.definition)};
     changed_.insert(subject);
     return 1;
   }
@@ -81,12 +83,16 @@ std::shared_ptr<const SubjectIds> VersionIds::ids(Task& task) {
     SubjectIds::BySubject changes;
     while (!changed_.empty() && changes.size() < kSubjectsPerTurn) {
       std::string subject = std::move(changed_.extract(changed_.begin()).value());
-      std::vector<int32_t> sorted;
-      for (const auto& [number, version] : subjects_[subject]) sorted.push_back(version.id);
-      std::ranges::sort(sorted);
-      if (sorted.empty()) subjects_.erase(subject);
+      SubjectSchemas all;
+      for (const auto& [number, version] : subjects_[subject]) {
+        all.ids.push_back(version.id);
+        all.guids.push_back(version.guid);
+      }
+      std::ranges::sort(all.ids);
+      std::ranges::sort(all.guids);
+      if (all.ids.empty()) subjects_.erase(subject);
       changes[std::move(subject)] =
-          sorted.empty() ? nullptr : std::make_shared<std::vector<int32_t>>(std::move(sorted));
+          all.ids.empty() ? nullptr : std::make_shared<SubjectSchemas>(std::move(all));
     }
     ids_ = std::make_shared<SubjectIds>(ids_->with(changes));
     task.scheduler().yield(task);

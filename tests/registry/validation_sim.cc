@@ -58,6 +58,23 @@ class Validation : public testing::Test, public ProduceWorld {
   const client::TopicPartition t{"t", 0};
 };
 
+TEST_F(Validation, TheLastSchemaHeaderTakesPrecedenceOverThePrefix) {
+  start_apart();
+  using Headers = std::vector<std::optional<std::string>>;
+  const auto with = [&](const std::string& value, const Headers& headers) {
+    client::Record record{std::nullopt, value};
+    for (const auto& header : headers) record.headers.push_back({"__value_schema_id", header});
+    return produce(t, batch_of({record})).error_code;
+  };
+  const std::string known = from_hex("01d1457b72c3fb323a2671125aef3eab5d");  // The MD5 of "?".
+  const std::string unknown(17, '\1');
+  EXPECT_EQ(with("x", {unknown, known}), Code::kNone);
+  EXPECT_EQ(with("x", {with_id(1, "")}), Code::kNone);
+  EXPECT_EQ(with(with_id(1), {unknown, std::nullopt}), Code::kNone);
+  EXPECT_EQ(with(with_id(1), {known, unknown}), Code::kInvalidRecord);
+  EXPECT_EQ(with(with_id(1), {known.substr(0, 16)}), Code::kInvalidRecord);
+}
+
 TEST_F(Validation, TheResponseNamesEachBadRecordOnEveryShardAndWithEveryCodec) {
   start();
   ASSERT_EQ(create({"_schemas", 1, 3}), "");
@@ -269,7 +286,8 @@ class ScriptedIdsReader final : public SubjectIdsReader {
   ScriptedIdsReader(Runtime& runtime, ScriptedIds& script) : runtime_(runtime), script_(script) {}
   Result<> catch_up(Task& task, Instant) override {
     ++script_.begun;
-    const SubjectIds::Ids read = std::make_shared<std::vector<int32_t>>(script_.registered);
+    const SubjectIds::Ids read =
+        std::make_shared<SubjectSchemas>(SubjectSchemas{script_.registered});
     TRY(runtime_.sleep_for(task, script_.takes));
     ids_ = std::make_shared<SubjectIds>(SubjectIds().with({{"t-value", read}}));
     return {};

@@ -12,8 +12,12 @@ Slice batch_of(const std::vector<client::Record>& records, BatchOptions options)
     return text ? std::optional(as_bytes(*text)) : std::nullopt;
   };
   BatchBuilder builder(options);
-  for (const client::Record& record : records)
-    builder.add(-1, bytes(record.key), bytes(record.value));
+  for (const client::Record& record : records) {
+    std::vector<RecordHeader> headers;
+    for (const client::Header& header : record.headers)
+      headers.push_back({as_bytes(header.key), bytes(header.value)});
+    builder.add(-1, bytes(record.key), bytes(record.value), headers);
+  }
   return builder.finish();
 }
 

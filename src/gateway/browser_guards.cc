@@ -28,12 +28,20 @@ std::optional<std::string_view> name_in_host(std::string_view host) {
   return host;
 }
 
+// These domains are reserved for private networks, so nobody can register a name below them.
+bool is_private_name(std::string_view name) {
+  constexpr std::string_view kDomains[] = {".local", ".localhost", ".internal", ".home.arpa"};
+  if (!name.contains('.')) return true;
+  if (name.ends_with('.')) name.remove_suffix(1);
+  return std::ranges::any_of(kDomains, [&](auto domain) { return name.ends_with(domain); });
+}
+
 // The owner of a public name can point it at this gateway, and is then of the same origin.
 registry::Outcome<> check_host(std::string_view host, std::span<const std::string> hosts) {
   const std::optional<std::string_view> name = name_in_host(host);
   if (!name)
     return registry::refuse(400, fmt::format("The header Host is invalid: {}", escaped(host)));
-  if (!name->contains('.') || parse_ip(*name)) return {};
+  if (is_private_name(*name) || parse_ip(*name)) return {};
   for (const std::string& listed : hosts)
     if (listed == "*" || equal_ignoring_case(listed, *name)) return {};
   return registry::refuse(403, fmt::format("This gateway does not answer to the name \"{}\". Add "

@@ -176,7 +176,9 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   const bool has_body = announces_body(request);
   // Only a caller with a login may use memory for a body.
   if (has_body && login == nullptr) return refuse(400, "This path takes no body.");
-  if (has_body || route.streams_body) TRY(check_content_type(request, route.dialect));
+  // Confluent's servers ignore the body of a GET.
+  const bool uses_body = has_body && (route.method != "GET" || route.dialect == Dialect::kOwn);
+  if (uses_body || route.streams_body) TRY(check_content_type(request, route.dialect));
   Call::Texts query = TRY(parse_query(request.query, route.query, route.dialect));
   Call call{
       services_,        route, request, login, services_.runtime.now() + kCallTime, std::move(path),
@@ -201,7 +203,7 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   if (route.of_console && login != nullptr)
     turn = TRY(
         services_.turns.console.take(task, call.user, services_.runtime.now() + kConsoleTurnWait));
-  const bool has_json = !route.streams_body && (has_body || !route.body.empty());
+  const bool has_json = !route.streams_body && (uses_body || !route.body.empty());
   http::Response response =
       TRY(has_json ? serve_with_body(task, request.body, call) : route.handler(task, call));
   if (!response.stream || login == nullptr) return response;

@@ -301,9 +301,10 @@ std::vector<NodeSetting> gateway_settings() {
       one_text({"gateway.listener"}, FIELD_OF(gateway.listener),
                "The listener through which the gateway and schema validation connect to the "
                "brokers. The default is a listener with SASL if there is any."),
-      many_texts({"gateway.hosts"}, FIELD_OF(gateway.hosts),
-                 "Host names by which clients reach the gateway. You need not list IP addresses, "
-                 "names without a dot, or names that the node advertises."),
+      many_texts(
+          {"gateway.hosts"}, FIELD_OF(gateway.hosts),
+          "Host names by which clients reach the gateway. You need not list IP addresses, "
+          "names without a dot or below .local or .internal, or names that the node advertises."),
       converted<std::optional<bool>>(
           {"gateway.tls"}, "flag", "true or false", FIELD_OF(gateway.tls),
           "Whether the gateway speaks HTTPS, with the node's certificate. The default is true if "

@@ -79,6 +79,9 @@ TEST(Dispatch, ParametersAndMembersAreThoseOfTheRoute) {
   EXPECT_EQ(w.send("PUT", "/s/a", std::string(2_MiB, ' ')).code(), 413);
   EXPECT_EQ(w.send("DELETE", "/config", "null").code(), 200);
   EXPECT_EQ(w.send("DELETE", "/config", R"({"a":1})").code(), 422);
+  for (const char* body : {R"({"timeout":1})", "{"})
+    EXPECT_EQ(w.send("GET", "/consumers/c", body).body, "poll name=c");
+  EXPECT_EQ(w.send("GET", "/ticks", R"({"a":1})").code(), 400);
 }
 
 TEST(Dispatch, MediaTypesAreNegotiatedAndThoseOfFormsAreRefused) {
@@ -104,10 +107,12 @@ TEST(Dispatch, PagesOfOtherSitesAreRefused) {
   const auto with = [&](std::vector<http::Header> headers) {
     return w.send({.method = "GET", .path = "/s/a", .headers = std::move(headers)});
   };
-  for (const char* host : {"localhost", "10.0.0.1:8081", "[::1]:8081", "registry.EXAMPLE.org:1"})
-    EXPECT_EQ(with({{"Host", host}}).code(), 200) << host;
   for (const char* host :
-       {"example.org", "10.0.0.1.example.org:8081", "a.registry.example.org", "org."})
+       {"localhost", "10.0.0.1:8081", "[::1]:8081", "registry.EXAMPLE.org:1",
+        "registry.kafka.svc.cluster.local", "a.cluster.local.:1", "host.docker.internal"})
+    EXPECT_EQ(with({{"Host", host}}).code(), 200) << host;
+  for (const char* host : {"example.org", "10.0.0.1.example.org:8081", "a.registry.example.org",
+                           "org.", "a.local.example.org", "a.nonlocal"})
     EXPECT_THAT(code_and_message(with({{"Host", host}})),
                 testing::MatchesRegex("403 .*gateway.hosts."));
   for (const char* host : {"", "a/b", "a:b", "[a]", "a@b", "a\"b"})

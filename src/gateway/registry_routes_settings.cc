@@ -172,7 +172,9 @@ std::vector<Route> registry_settings_routes() {
   const Dialect d = Dialect::kRegistry;
   const Need reads_global(Need::kCluster, kDescribeConfigs);
   const Need alters_global(Need::kCluster, kAlterConfigs);
-  const Need reads(Need::kSubject, kDescribeConfigs);
+  // Clients read a subject's level before they register, so the right to read the subject is
+  // enough.
+  const Need reads(Need::kSubject, kDescribe);
   const Need alters(Need::kSubject, kAlterConfigs);
   return {
       {"GET", "/config", d, reads_global, get_config, "Returns the global config.", kScopeQuery},

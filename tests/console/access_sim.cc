@@ -222,7 +222,7 @@ TEST(ConsoleSubjects, ACallerSeesOnlyItsSubjectsAndLevels) {
   const std::string ann = w.basic("ann", "pw");
   EXPECT_EQ(w.get("/api/v1/subjects", ann).body,
             R"({"items":[{"name":"orders-value","type":"AVRO","version":2,"id":2,"versions":2,)"
-            R"("deleted":false,"compatibility":null,"own_compatibility":null}],"total":1})");
+            R"("deleted":false,"compatibility":"BACKWARD","own_compatibility":false}],"total":1})");
   EXPECT_THAT(as_admin(w, "GET", "/api/v1/subjects").body, HasSubstr("BACKWARD"));
   const std::string first = "/api/v1/subjects/orders-value/versions/1";
   EXPECT_THAT(member(as_admin(w, "GET", first), "referenced_by"), HasSubstr("hidden-value"));

@@ -33,15 +33,15 @@ SubjectRow subject_row(const registry::Table& table, const std::string& subject)
           *table.config_for(subject).level, own != nullptr && own->level};
 }
 
-json::Object subject_json(const SubjectRow& row, bool shows_level) {
+json::Object subject_json(const SubjectRow& row) {
   return {{"name", row.latest.subject},
           {"type", name_of(row.latest.definition->type)},
           {"version", row.latest.version},
           {"id", row.latest.id},
           {"versions", row.versions},
           {"deleted", row.latest.deleted},
-          {"compatibility", shows_level ? json::Value(name_of(row.level)) : json::Value()},
-          {"own_compatibility", shows_level ? json::Value(row.has_own_level) : json::Value()}};
+          {"compatibility", name_of(row.level)},
+          {"own_compatibility", row.has_own_level}};
 }
 
 Outcome<http::Response> list_subject_rows(Task& task, Call& call) {
@@ -67,25 +67,18 @@ Outcome<http::Response> list_subject_rows(Task& task, Call& call) {
                    : paging.column == "versions" ? SortKey(row.versions)
                    : paging.column == "id"       ? SortKey(row.latest.id)
                                                  : SortKey(row.latest.subject));
-  const std::vector<size_t> visible = paging.visible(keys);
-  std::vector<std::string> shown;
-  for (const size_t index : visible) shown.push_back(rows[index].latest.subject);
-  shown = TRY(call.caller->allowed(task, security::Operation::kDescribeConfigs, std::move(shown)));
-  const std::set<std::string> with_level(shown.begin(), shown.end());
   json::Array items;
-  for (const size_t index : visible)
-    items.emplace_back(subject_json(rows[index], with_level.contains(rows[index].latest.subject)));
+  for (const size_t index : paging.visible(keys)) items.emplace_back(subject_json(rows[index]));
   return call.reply(page_of(std::move(items), rows.size()));
 }
 
 Outcome<http::Response> get_subject_row(Task& task, Call& call) {
   const std::string& subject = call.part("subject");
-  const Outcome<> may = call.caller->require(task, security::Operation::kDescribeConfigs, subject);
   const registry::Table& table = *TRY(call.services.registry.table(task, call.deadline));
   TRY(registry::require_subject(table, subject, /*deleted=*/true));
-  json::Object members = subject_json(subject_row(table, subject), may.has_value());
-  members.emplace_back("mode", may ? json::Value(name_of(table.mode_for(subject))) : json::Value());
-  members.emplace_back("settings_unknown", may ? json::Value() : json::Value(may.error().message));
+  json::Object members = subject_json(subject_row(table, subject));
+  members.emplace_back("mode", name_of(table.mode_for(subject)));
+  members.emplace_back("settings_unknown", json::Value());  // Earlier versions could hide them.
   return call.reply(std::move(members));
 }
 

@@ -33,8 +33,7 @@ export default function show(view) {
       columns: [
         {title: 'Subject', sort: 'name', cell: (subject) => [link(href`schemas/${subject.name}`, subject.name), subject.deleted && badge('Deleted', 'bad')]},
         {title: 'Format', sort: 'type', cell: (subject) => badge(FORMATS[subject.type], 'info')},
-        {title: 'Compatibility', cell: ({compatibility: level, own_compatibility: isOwn}) => (level
-          ? [level, !isOwn && h('span.muted', ' (default)')] : known(null, 'It needs DescribeConfigs on the subject\'s topic.'))},
+        {title: 'Compatibility', cell: ({compatibility: level, own_compatibility: isOwn}) => [level, !isOwn && h('span.muted', ' (default)')]},
         {title: 'Versions', sort: '-versions', number: true, cell: (subject) => count(subject.versions)},
         {title: 'Latest version', number: true, cell: (subject) => exact(subject.version)},
         {title: 'Latest id', sort: '-id', number: true, cell: (subject) => exact(subject.id)},

@@ -121,7 +121,7 @@ export default async function show(view) {
   const extent = {permanent: about.deleted, versions: about.deleted ? versions.total : about.versions};
   fill(badges, about.deleted && badge('Deleted', 'bad'), about.mode && about.mode !== 'READWRITE' && badge(about.mode, 'warn'));
   fill(actions,
-    button('Change compatibility', () => changeLevel(subject, about.own_compatibility ? about.compatibility : ''), {changes: true, disabled: about.settings_unknown ?? false}),
+    button('Change compatibility', () => changeLevel(subject, about.own_compatibility ? about.compatibility : ''), {changes: true}),
     button(about.deleted ? 'Delete permanently' : 'Delete subject', () => deleteSubject(subject, versions.items[0], extent), {kind: 'danger', icon: 'trash', changes: true}),
     button('Register version', register, {kind: 'primary', icon: 'plus', changes: true}));
   const isDiff = view.query.get('tab') === 'diff';
@@ -130,7 +130,7 @@ export default async function show(view) {
       {label: 'Format', value: FORMATS[about.type]},
       {label: 'Latest version', value: exact(about.version), detail: `id ${about.id}`},
       {label: 'Versions', value: count(about.versions), detail: versions.total > about.versions && `and ${count(versions.total - about.versions)} deleted`},
-      {label: about.own_compatibility === false ? 'Compatibility (default)' : 'Compatibility', value: about.compatibility, detail: about.settings_unknown ?? LEVELS[about.compatibility]},
+      {label: about.own_compatibility === false ? 'Compatibility (default)' : 'Compatibility', value: about.compatibility, detail: LEVELS[about.compatibility]},
     ]),
     tabs('Subject', [
       {label: 'Versions', href: href`schemas/${subject}`, current: !isDiff},

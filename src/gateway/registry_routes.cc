@@ -59,6 +59,12 @@ Outcome<std::optional<int32_t>> number_in_body(const Call& call, std::string_vie
 }
 
 Outcome<registry::Registration> schema_in_body(const Call& call) {
+  for (const char* name : {"propagateSchemaTags", "schemaTagsToAdd", "schemaTagsToRemove"})
+    if (const json::Value* tags = call.body.find(name);
+        tags != nullptr && *tags != json::Value(false) && *tags != json::Value(json::Array()))
+      return refuse(422, fmt::format("The member \"{}\" is not supported: the registry does not "
+                                     "change tags. Write them in the schema",
+                                     name));
   registry::Registration wanted;
   wanted.normalize = call.flag("normalize");
   registry::Definition& definition = wanted.definition;
@@ -271,6 +277,11 @@ Reply register_schema(Task& task, Call& call) {
   registry::Registration wanted = TRY(schema_in_body(call));
   wanted.id = TRY(number_in_body(call, "id", 0, rest::kInvalidSchema));
   wanted.version = TRY(number_in_body(call, "version", 1, rest::kInvalidVersion));
+  if (const json::Value* version = call.body.find("version");
+      version && !wanted.id && version->integer() == registry::kLatest)
+    wanted.version = registry::kLatest;
+  if (const json::Value* guid = call.body.find("guid"); guid && guid->string() && wanted.id)
+    wanted.verbatim = parse_guid(*guid->string()) == registry::guid_of(wanted.definition);
   TRY(wants_serialized(call));
   if (call.flag("force")) return refuse(rest::kNotPermitted, "A registration cannot be forced");
   // Ids belong to all subjects. A chosen one could use them up, or revive a deleted one.
@@ -426,7 +437,11 @@ constexpr Field kPageQuery[] = {kOffset, kLimit};
 constexpr Field kSubjectsQuery[] = {kPrefix, kDeleted, kDeletedOnly, kDeletedOnlyPython,
                                     kOffset, kLimit};
 constexpr Field kVersionsQuery[] = {kDeleted, kDeletedOnly, kDeletedOnlyPython, kOffset, kLimit};
-constexpr Field kVersionQuery[] = {kDeleted, kFormat, kReferenceFormat};
+constexpr Field kVersionQuery[] = {
+    kDeleted,
+    kFormat,
+    kReferenceFormat,
+    {"name", Field::kString, "kafkajs sends the name of a reference.", Field::kNoEffect}};
 constexpr Field kRegisterQuery[] = {
     kNormalize, kFormat, {"force", Field::kBoolean, "Not supported, and refused if it is true."}};
 constexpr Field kLookupQuery[] = {kNormalize, kDeleted, kFormat};
@@ -471,9 +486,16 @@ constexpr Field kSchemaBody[] = {
     {"metadata", Field::kObject, "Stored for clients.", Field::kOptional, kMetadataFields},
     {"ruleSet", Field::kObject, "Stored for clients; the registry runs no rule."},
     {"id", Field::kInteger, "The id to register, in the mode IMPORT."},
-    {"version", Field::kInteger, "The version to register; it must be the next, except in IMPORT."},
+    {"version", Field::kInteger,
+     "The version to add, even if another has the schema. It must be the next, except in IMPORT; "
+     "-1: the next, unless the latest has the schema."},
     {"subject", Field::kString, "The path names the subject.", Field::kNoEffect},
-    {"guid", Field::kString, "Schemas have no GUID here.", Field::kNoEffect},
+    {"guid", Field::kAny, "With an id: if this is the schema's GUID, the text is stored as it is."},
+    {"propagateSchemaTags", Field::kBoolean, "Not supported, and refused if it is true."},
+    {"schemaTagsToAdd", Field::kArray, "Not supported, and refused unless it is empty."},
+    {"schemaTagsToRemove", Field::kArray, "Not supported, and refused unless it is empty."},
+    {"schemaTags", Field::kArray, "The tags that another registry found in it.", Field::kNoEffect},
+    {"deleted", Field::kBoolean, "Whether another registry has deleted it.", Field::kNoEffect},
     {"ts", Field::kInteger, "The time at which another registry stored it.", Field::kNoEffect}};
 
 }  // namespace

@@ -13,35 +13,6 @@ namespace {
 constexpr ByteCount kContractBytesMax = 64_KiB;
 constexpr size_t kReferenceNameBytesMax = 1024;
 
-// Clients differ in the order of members, and in whether they write those that have their default.
-json::Value comparable(const json::Value& value) {
-  if (const json::Array* items = value.array()) {
-    json::Array all;
-    for (const json::Value& item : *items) all.push_back(comparable(item));
-    return all;
-  }
-  if (value.object() == nullptr) return value;
-  std::map<std::string, json::Value> sorted;
-  for (const auto& [name, member] : *value.object()) {
-    json::Value kept = comparable(member);
-    const bool is_default = kept.is_null() || kept == json::Value(false) ||
-                            kept == json::Value(json::Array()) ||
-                            kept == json::Value(json::Object());
-    if (!is_default) sorted[name] = std::move(kept);
-  }
-  return json::Object(std::make_move_iterator(sorted.begin()),
-                      std::make_move_iterator(sorted.end()));
-}
-
-std::pair<std::string, std::string> contract_of(const Definition& definition) {
-  const auto form = [](const std::string& text) -> std::string {
-    if (text.empty()) return "{}";
-    const Result<json::Value> value = json::parse(text);
-    return value ? comparable(*value).text() : text;
-  };
-  return {form(definition.metadata), form(definition.rule_set)};
-}
-
 std::vector<Reference> sorted_references(const std::vector<Reference>& references) {
   const std::set<Reference> sorted(references.begin(), references.end());
   return {sorted.begin(), sorted.end()};
@@ -79,7 +50,8 @@ Outcome<> Candidate::prepare(Task& task, Runtime& runtime) {
   for (auto each = versions.rbegin(); each != versions.rend(); ++each)
     history_.push_back(each->second);
   config_ = table.config_for(subject_);
-  normalize_ = wanted_.normalize || config_.normalize.value_or(false);
+  normalize_ = !wanted_.verbatim && (wanted_.normalize || config_.normalize.value_or(false));
+  next_version_ = int64_t{table.highest_version(subject_)} + 1;
 
   Definition definition = wanted_.definition;
   const bool is_blank = definition.text.find_first_not_of(" \t\r\n") == std::string::npos;
@@ -95,8 +67,8 @@ Outcome<> Candidate::prepare(Task& task, Runtime& runtime) {
   if (latest && definition.rule_set.empty()) definition.rule_set = latest->definition->rule_set;
   sent_contract_ = contract_of(wanted_.definition);
   full_contract_ = contract_of(definition);
-  if (full_contract_.first == "{}") definition.metadata.clear();
-  if (full_contract_.second == "{}") definition.rule_set.clear();
+  if (full_contract_.metadata.empty() && !full_contract_.version) definition.metadata.clear();
+  if (full_contract_.rule_set.empty()) definition.rule_set.clear();
   for (Reference& reference : definition.references)
     if (const Version* referred = table.find(reference.subject, reference.version))
       reference.version = referred->version;
@@ -134,14 +106,25 @@ Outcome<> Candidate::parse(Task& task) {
   return {};
 }
 
-bool Candidate::has_same_parts(const Definition& stored) const {
-  const Definition& ours = *source_.definition;
-  if (stored.type != ours.type) return false;
-  if (stored.references != ours.references &&
-      !(normalize_ && sorted_references(stored.references) == ours.references))
+bool Candidate::has_same_contract(const Version& version) const {
+  const Contract stored = contract_of(*version.definition);
+  if (wanted_.id) return stored == sent_contract_;
+  if (sent_contract_.version &&
+      *sent_contract_.version != stored.version.value_or(std::to_string(version.version)))
     return false;
-  const auto contract = contract_of(stored);
-  return contract == sent_contract_ || contract == full_contract_;
+  return stored.has_terms_of(sent_contract_) || stored.has_terms_of(full_contract_);
+}
+
+bool Candidate::has_same_parts(const Version& version) const {
+  const Definition& ours = *source_.definition;
+  const Definition& stored = *version.definition;
+  // An Avro schema that is valid without references may have them written out.
+  const bool stands_alone =
+      parsed_ && !wanted_.id && ours.type == schema::Type::kAvro && ours.references.empty();
+  return stored.type == ours.type &&
+         (stands_alone || stored.references == ours.references ||
+          (normalize_ && sorted_references(stored.references) == ours.references)) &&
+         has_same_contract(version);
 }
 
 // Another registry has its own canonical text, so a stored text that differs is parsed, once.
@@ -151,28 +134,35 @@ Outcome<bool> Candidate::has_same_text(Task& task, const Version& version) {
   return parser_.has_text(task, access_.deadline, version.id, *source, parsed_->text, normalize_);
 }
 
-Outcome<std::optional<Version>> Candidate::find_equal(Task& task, bool deleted) {
+std::vector<const Version*> Candidate::eligible_versions(bool deleted) const {
   std::vector<const Version*> eligible;
-  for (const bool is_deleted : {false, true})
-    for (const Version& version : history_)
-      if (version.deleted == is_deleted && (deleted || !is_deleted) &&
-          (!wanted_.id || (version.id == *wanted_.id &&
-                           wanted_.version.value_or(version.version) == version.version)))
-        eligible.push_back(&version);
+  for (const Version& version : history_) {
+    if ((version.deleted && !deleted) || wanted_.id.value_or(version.id) != version.id) continue;
+    if (wanted_.version == kLatest) return {&version};
+    if (wanted_.version.value_or(version.version) == version.version) eligible.push_back(&version);
+  }
+  // After a rollback, a client that names no version keeps the id that it had before.
+  std::ranges::stable_sort(eligible, {}, [](const Version* version) {
+    return std::pair(version->deleted, version->definition->metadata.contains(kVersionProperty));
+  });
+  return eligible;
+}
+
+Outcome<std::optional<Version>> Candidate::find_equal(Task& task, bool deleted) {
+  const std::vector<const Version*> eligible = eligible_versions(deleted);
   // Most clients send a text that is stored as it is, which needs no parsing.
   for (const Version* version : eligible)
     if (!version->deleted && version->definition->text == source_.definition->text &&
-        has_same_parts(*version->definition))
+        has_same_parts(*version))
       return *version;
   TRY(parse(task));
   for (const Version* version : eligible)
-    if (!version->deleted && version->definition->text == parsed_->text &&
-        has_same_parts(*version->definition))
+    if (!version->deleted && version->definition->text == parsed_->text && has_same_parts(*version))
       return *version;
   parser_.trim(store_.table().id_count());
   for (const Version* version : eligible)
     if (parser_.may_have_text(*version, checksum_, normalize_) &&
-        TRY(has_same_text(task, *version)) && has_same_parts(*version->definition))
+        TRY(has_same_text(task, *version)) && has_same_parts(*version))
       return *version;
   return std::nullopt;
 }
@@ -234,9 +224,18 @@ Outcome<std::vector<std::string>> Candidate::find_incompatibilities(Task& task,
 Outcome<Addition> Candidate::addition(Task& task) {
   TRY(parse(task));
   Addition addition{subject_, *source_.definition, wanted_.id, wanted_.version};
-  addition.definition.text = parsed_->text;
+  if (addition.version == kLatest) addition.version.reset();
+  if (!wanted_.id && (wanted_.version || full_contract_.version))
+    addition.definition.metadata =
+        with_version_property(addition.definition.metadata, next_version_);
+  if (wanted_.verbatim) {
+    addition.definition.metadata = wanted_.definition.metadata;
+    addition.definition.rule_set = wanted_.definition.rule_set;
+  } else {
+    addition.definition.text = parsed_->text;
+  }
   // No record could be decoded with a stored text that cannot be parsed, and no version follow it.
-  if (parsed_->text != source_.definition->text) {
+  if (addition.definition.text != source_.definition->text) {
     const Source stored{std::make_shared<const Definition>(addition.definition),
                         source_.dependencies};
     Outcome<Parser::Parsed> again =
@@ -248,7 +247,7 @@ Outcome<Addition> Candidate::addition(Task& task) {
   // An imported id may exist already with another registry's text for the same schema.
   if (const Table::Id* taken = wanted_.id ? store_.table().find(*wanted_.id) : nullptr) {
     const Version other{.subject = {}, .id = *wanted_.id, .definition = taken->definition};
-    if (has_same_parts(*other.definition) && TRY(has_same_text(task, other)))
+    if (has_same_parts(other) && TRY(has_same_text(task, other)))
       addition.definition = *other.definition;
   }
   return addition;

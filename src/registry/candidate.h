@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "registry/contract.h"
 #include "registry/decisions.h"
 #include "registry/parser.h"
 #include "registry/registry.h"
@@ -38,7 +39,11 @@ class Candidate {
  private:
   Outcome<> check_references(Task& task, Runtime& runtime) const;
   Outcome<> parse(Task& task);
-  bool has_same_parts(const Definition& stored) const;
+  /// The versions that the request may mean, the preferred one first.
+  std::vector<const Version*> eligible_versions(bool deleted) const;
+  bool has_same_contract(const Version& version) const;
+  /// Compares all but the text.
+  bool has_same_parts(const Version& version) const;
   Outcome<bool> has_same_text(Task& task, const Version& version);
   Outcome<std::vector<std::string>> compare(Task& task, const Version& version);
 
@@ -49,14 +54,14 @@ class Candidate {
   const Registration& wanted_;
 
   std::vector<Version> history_;  ///< The highest first.
+  int64_t next_version_ = 0;
   Config config_;
   bool normalize_ = false;
   Source source_;  ///< Its definition has what it inherits from the latest version.
   std::optional<Parser::Parsed> parsed_;
   uint32_t checksum_ = 0;
-  // Metadata and rules in the form in which they are compared: as sent, and with what is inherited.
-  std::pair<std::string, std::string> sent_contract_;
-  std::pair<std::string, std::string> full_contract_;
+  Contract sent_contract_;
+  Contract full_contract_;  ///< With what is inherited.
 };
 
 }  // namespace taffrail::registry

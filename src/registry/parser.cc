@@ -4,15 +4,20 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "schema/avro/written_out.h"
 
 namespace taffrail::registry {
 namespace {
 
-Result<schema::SchemaPtr> parse_source(const Source& source) {
+std::vector<schema::Dependency> dependencies_of(const Source& source) {
   std::vector<schema::Dependency> dependencies;
   for (const auto& [name, definition] : source.dependencies)
     dependencies.push_back({name, definition->text});
-  return schema::parse(source.definition->type, source.definition->text, dependencies);
+  return dependencies;
+}
+
+Result<schema::SchemaPtr> parse_source(const Source& source) {
+  return schema::parse(source.definition->type, source.definition->text, dependencies_of(source));
 }
 
 size_t weight_of(const Source& source) { return source.size_bytes() + 4_KiB; }
@@ -105,7 +110,8 @@ uint32_t Parser::checksum_of(std::string_view text) { return crc32c(as_bytes(tex
 bool Parser::may_have_text(const Version& version, uint32_t checksum, bool normalize) const {
   const auto known = checksums_.find(version.id);
   if (known == checksums_.end() || known->second.of.lock() != version.definition) return true;
-  return checksum == (normalize ? known->second.normalized : known->second.canonical);
+  const auto& forms = normalize ? known->second.normalized : known->second.canonical;
+  return checksum == forms[0] || checksum == forms[1];
 }
 
 Outcome<bool> Parser::has_text(Task& task, Instant deadline, int32_t id, const Source& source,
@@ -113,12 +119,17 @@ Outcome<bool> Parser::has_text(Task& task, Instant deadline, int32_t id, const S
   const Result<schema::SchemaPtr> schema = TRY(load(task, deadline, id, source))->schema;
   Checksums checksums{source.definition};
   bool is_same = false;
+  const auto compare = [&](size_t form, std::string_view canonical, std::string_view normalized) {
+    checksums.canonical[form] = checksum_of(canonical);
+    checksums.normalized[form] = checksum_of(normalized);
+    is_same = is_same || text == (normalize ? normalized : canonical);
+  };
   const auto work = [&] {
-    const std::string canonical = (*schema)->canonical();
-    const std::string normalized = (*schema)->normalized();
-    checksums.canonical = checksum_of(canonical);
-    checksums.normalized = checksum_of(normalized);
-    is_same = text == (normalize ? normalized : canonical);
+    compare(0, (*schema)->canonical(), (*schema)->normalized());
+    if (source.definition->type != schema::Type::kAvro || source.dependencies.empty()) return;
+    if (const auto whole =
+            schema::avro::write_out(source.definition->text, dependencies_of(source)))
+      compare(1, whole->canonical, whole->normalized);
   };
   if (schema) TRY(compute(task, deadline, work));
   checksums_.insert_or_assign(id, std::move(checksums));

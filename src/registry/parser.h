@@ -2,6 +2,7 @@
 // most recently used of the stored schemas in their parsed form.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -33,6 +34,7 @@ class Parser {
   /// False if a stored schema is known not to have this checksum of its text; see checksum_of().
   bool may_have_text(const Version& version, uint32_t checksum, bool normalize) const;
   /// Whether the stored schema's canonical or normalized text is `text`; false if it is invalid.
+  /// For Avro, `text` may also have the references written out.
   Outcome<bool> has_text(Task& task, Instant deadline, int32_t id, const Source& source,
                          const std::string& text, bool normalize);
   static uint32_t checksum_of(std::string_view text);
@@ -53,8 +55,9 @@ class Parser {
   };
   struct Checksums {
     std::weak_ptr<const Definition> of;
-    uint32_t canonical = 0;
-    uint32_t normalized = 0;
+    // The second of each is that of the text with its references written out.
+    std::array<uint32_t, 2> canonical = {};
+    std::array<uint32_t, 2> normalized = {};
   };
 
   Outcome<Mutex::Lock> take_turn(Task& task, Instant deadline);

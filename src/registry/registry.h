@@ -37,7 +37,10 @@ struct Registration {
   Definition definition;
   bool normalize = false;
   std::optional<int32_t> id = {};  ///< Only in the mode IMPORT.
+  /// Asks for a new version even if another has the schema. kLatest, which excludes `id`, asks for
+  /// one unless the latest has it.
   std::optional<int32_t> version = {};
+  bool verbatim = false;  ///< With `id`: it is stored as it is, and so keeps its GUID.
 };
 
 struct Status {

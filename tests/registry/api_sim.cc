@@ -2,6 +2,7 @@
 // requests as real clients send them, through a gateway on one simulated broker.
 #include "client/producer/transactional_producer.h"
 #include "registry/adopt.h"
+#include "registry/guid.h"
 #include "registry/support/registry_world.h"
 
 namespace taffrail::test {
@@ -23,6 +24,11 @@ Result<registry::Adoption> adopt_schemas(RegistryWorld& w) {
   return found;
 }
 
+std::string guid_of_avro(std::string_view text) {
+  return guid_text(registry::guid_of({.text = std::string(text)}));
+}
+std::string guid_path(std::string_view text) { return "/schemas/guids/" + guid_of_avro(text); }
+
 TEST(RegistryApi, ReadsCreateNoTopicAndTheFirstWriteDoes) {
   RegistryWorld w;
   EXPECT_EQ(w.read("/subjects").body, "[]");
@@ -43,18 +49,20 @@ TEST(RegistryApi, RegistersLooksUpListsAndDeletes) {
   RegistryWorld w;
   EXPECT_EQ(
       w.post("/subjects/a%2Fb/versions?normalize=False", schema_body(R"({"type": "int"})")).body,
-      R"({"id":1,"version":1})");
+      R"({"id":1,"version":1,"guid":"ef524ea1-b91e-7317-3d93-8ade36c1db32"})");
   EXPECT_EQ(w.add("a%2Fb", R"("int")"), 1);
   EXPECT_EQ(w.add("a%2Fb", R"("long")"), 2);
   EXPECT_EQ(w.add("c", R"("long")"), 2);
-  const std::string second = R"({"subject":"a/b","version":2,"id":2,"schema":"\"long\""})";
+  const std::string second =
+      R"({"subject":"a/b","version":2,"id":2,)"
+      R"("guid":"e1dd9a1e-f98b-451b-5369-0370b393966b","schema":"\"long\""})";
   EXPECT_EQ(w.read("/subjects/a%2Fb/versions/latest").body, second);
   EXPECT_EQ(w.read("/subjects/a%2Fb/versions/-1").body, second);
   EXPECT_EQ(w.post("/subjects/a%2Fb?deleted=False", schema_body(R"( "long" )")).body, second);
   EXPECT_EQ(w.read("/schemas?subjectPrefix=a&latestOnly=true").body, "[" + second + "]");
   EXPECT_EQ(w.read("/subjects/c/versions/1/schema").body, R"("long")");
   EXPECT_EQ(w.read("/schemas/ids/1?fetchMaxId=true&subject=").body,
-            R"({"schema":"\"int\"","maxId":2})");
+            R"({"guid":"ef524ea1-b91e-7317-3d93-8ade36c1db32","schema":"\"int\"","maxId":2})");
   EXPECT_EQ(w.read("/schemas/ids/2/subjects").body, R"(["a/b","c"])");
   EXPECT_EQ(w.read("/schemas/ids/2/versions?offset=1").body, R"([{"subject":"c","version":1}])");
   EXPECT_EQ(w.read("/subjects?subjectPrefix=:*:&limit=1").body, R"(["a/b"])");
@@ -137,6 +145,89 @@ TEST(RegistryApi, KeepsConfigsModesAndMetadata) {
   EXPECT_EQ(w.add("b", R"("bytes")"), -42205);
 }
 
+TEST(RegistryApi, AGuidCoversReferencesMetadataAndRulesInConfluentsOrder) {
+  const registry::Definition definition{
+      .text = R"("int")",
+      .references = {{"n", "s", 258}},
+      .metadata = R"({"sensitive":["b"],"properties":{"b":"2","a":"1"},"tags":{"f":["B","A"]}})",
+      .rule_set =
+          R"({"domainRules":[{"name":"d","disabled":false}],"migrationRules":[{)"
+          R"("disabled":true,"onFailure":"o","onSuccess":"g","expr":"e","params":{"k":"v"},)"
+          R"("tags":["Y","X"],"type":"t","mode":"UPGRADE","kind":"CONDITION","name":"m"}]})"};
+  EXPECT_EQ(guid_text(registry::guid_of(definition)), "fda74a76-6b7f-d1ee-b772-73556caa87fd");
+}
+
+TEST(RegistryApi, AGuidLastsAsLongAsItsIdsAndSurvivesAnImport) {
+  RegistryWorld w;
+  const std::string path = guid_path(R"("int")");
+  w.add("a", R"("int")");
+  w.remove("/subjects/a");
+  EXPECT_EQ(w.read(path).body, w.read("/schemas/ids/1").body);
+  EXPECT_EQ(w.read(path + "/ids").body, R"([{"context":".","id":1}])");
+  w.remove("/subjects/a?permanent=true");
+  EXPECT_EQ(w.read(path).code(), 40403);
+  EXPECT_EQ(w.read("/schemas/guids/" + std::string(32, 'x')).code(), 40403);
+
+  const std::string foreign = R"({ "type" : "int" })";
+  w.put("/mode", R"({"mode":"IMPORT"})");
+  EXPECT_EQ(w.add("b", foreign, fmt::format(R"(,"id":7,"guid":"{}")", guid_of_avro(foreign))), 7);
+  EXPECT_EQ(w.read(guid_path(foreign) + "/ids").body, R"([{"context":".","id":7}])");
+  EXPECT_EQ(w.add("b", R"("int")"), 7);
+}
+
+TEST(RegistryApi, AnExplicitVersionRollsASubjectBack) {
+  RegistryWorld w;
+  const auto version_of = [&](std::string_view field, std::string_view more = {}) {
+    const int64_t id = w.add("s", order_with(field), more);
+    return id < 0 ? id : *json::parse(w.last_body)->find("version")->integer();
+  };
+  EXPECT_EQ(version_of("a"), 1);
+  EXPECT_EQ(version_of("b", R"(,"version":0)"), 2);
+  for (const char* wrong : {R"(,"version":2)", R"(,"version":4)"})
+    EXPECT_EQ(version_of("a", wrong), -42201);
+  for (const char* third : {R"(,"version":3)", R"(,"version":3)", R"(,"version":-1)"})
+    EXPECT_EQ(version_of("a", third), 3);
+  EXPECT_THAT(w.read("/subjects/s/versions/latest").body,
+              HasSubstr(R"("metadata":{"properties":{"confluent:version":"3"}})"));
+  EXPECT_EQ(version_of("a"), 1);
+  EXPECT_EQ(version_of("b", R"(,"version":-1)"), 4);
+  EXPECT_EQ(version_of("b", R"(,"metadata":{"properties":{"confluent:version":"2"}})"), 2);
+  EXPECT_EQ(version_of("a", R"(,"metadata":{"properties":{"confluent:version":"5"}})"), 5);
+}
+
+TEST(RegistryApi, TheVersionPropertyNamesItsOwnVersion) {
+  RegistryWorld w;
+  w.add("s", order_with("a"), R"(,"metadata":{"properties":{"confluent:version":"1","by":"ann"}})");
+  EXPECT_EQ(w.add("s", order_with("b")), 2);
+  EXPECT_THAT(w.last_body, HasSubstr(R"({"confluent:version":"2","by":"ann"})"));
+  EXPECT_EQ(w.add("s", order_with("b")), 2);
+  EXPECT_EQ(w.add("s", order_with("a")), 1);
+  EXPECT_THAT(w.read("/subjects/s/metadata?key=confluent:version&value=1").body,
+              HasSubstr(R"("version":1,)"));
+}
+
+TEST(RegistryApi, ASchemaWithItsReferencesWrittenOutMatchesItsVersion) {
+  RegistryWorld w;
+  w.add("money", kMoney);
+  EXPECT_EQ(w.add("s", kInvoice, reference_to("Money", "money", 1)), 2);
+  std::string whole(kInvoice);
+  whole.replace(whole.find(R"("Money")"), 7, kMoney);
+  for (const char* path : {"/subjects/s", "/subjects/s?normalize=true"})
+    EXPECT_EQ(w.post(path, schema_body(whole)).body, w.read("/subjects/s/versions/1").body);
+  EXPECT_EQ(w.add("s", whole), 2);
+  EXPECT_EQ(w.add("s", kInvoice), -42201);
+  EXPECT_EQ(w.add("s", whole.replace(whole.find("long"), 4, "double")), 3);
+}
+
+TEST(RegistryApi, AcceptsMembersThatAskForNothing) {
+  RegistryWorld w;
+  EXPECT_EQ(
+      w.add("s", kMoney, R"(,"deleted":false,"propagateSchemaTags":false,"schemaTagsToAdd":[])"),
+      1);
+  EXPECT_EQ(w.add("s", kMoney, R"(,"propagateSchemaTags":true)"), -422);
+  EXPECT_EQ(w.add("s", kMoney, R"(,"schemaTagsToRemove":[{}])"), -422);
+}
+
 TEST(RegistryApi, CallersSeeOnlyTheirSubjectsAndWhatThoseReferTo) {
   RegistryWorld w({.logins = true});
   for (const char* user : {"writer", "reader"}) w.set_user(user, "pw");
@@ -167,7 +258,7 @@ TEST(RegistryApi, CallersSeeOnlyTheirSubjectsAndWhatThoseReferTo) {
   w.login = w.basic("reader", "pw");
   EXPECT_EQ(w.read("/schemas/ids/2").status, 200);
   EXPECT_EQ(w.read("/schemas/ids/1").status, 200);
-  EXPECT_EQ(w.read("/subjects/money/versions/1?deleted=true").status, 200);
+  EXPECT_EQ(w.read("/subjects/money/versions/1?deleted=true&name=Money").status, 200);
   EXPECT_EQ(w.read("/subjects/money/versions/latest").code(), 40301);
   EXPECT_EQ(w.read("/subjects/money/versions/2").code(), 40301);
   EXPECT_EQ(w.read("/schemas/ids/3").code(), 40403);
@@ -179,6 +270,13 @@ TEST(RegistryApi, CallersSeeOnlyTheirSubjectsAndWhatThoseReferTo) {
     EXPECT_THAT(w.read(list).body, testing::AllOf(HasSubstr("invoices"), Not(HasSubstr("secret"))));
   EXPECT_EQ(w.add("invoices-value", R"("int")"), -40301);
   EXPECT_EQ(w.read("/config").code(), 40301);
+  EXPECT_EQ(w.read("/config/invoices-value").code(), 40408);
+  EXPECT_EQ(w.read("/mode/invoices-key").body, R"({"mode":"IMPORT"})");
+  for (const char* path : {"/config/secret-key", "/mode/secret-key"})
+    EXPECT_EQ(w.read(path).code(), 40301);
+  EXPECT_EQ(w.read(guid_path(kMoney)).status, 200);
+  EXPECT_EQ(w.read(guid_path(R"("int")")).code(), 40403);
+  EXPECT_EQ(w.read(guid_path(R"("int")") + "/ids").body, "[]");
 }
 
 TEST(RegistryApi, RefusesASchemaWhoseStoredTextCouldNotBeParsed) {

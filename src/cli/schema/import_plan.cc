@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/schema/registry_client.h"
+#include "registry/contract.h"
 #include "registry/decisions.h"
 
 namespace taffrail::cli {
@@ -13,28 +14,6 @@ namespace {
 
 std::string version_in_words(const registry::Version& version) {
   return fmt::format("version {} of subject {}", version.version, version.subject);
-}
-
-// Registries differ in the order of members, and in whether they write those that are empty.
-std::string contract_form(const json::Value& value) {
-  std::vector<std::string> parts;
-  if (const json::Array* items = value.array())
-    for (const json::Value& item : *items) parts.push_back(contract_form(item));
-  if (const json::Object* members = value.object()) {
-    for (const auto& [name, member] : *members)
-      if (const std::string form = contract_form(member); !form.empty())
-        parts.push_back(json::Value(name).text() + ":" + form);
-    std::ranges::sort(parts);
-  }
-  if (value.string() || value.number() || value == json::Value(true)) return value.text();
-  std::string form;
-  for (const std::string& part : parts) form += "(" + part + ")";
-  return form;
-}
-
-bool same_contract(const std::string& a, const std::string& b) {
-  return a == b || contract_form(json::parse(a).value_or(json::Value())) ==
-                       contract_form(json::parse(b).value_or(json::Value()));
 }
 
 class ImportPlanner {
@@ -78,7 +57,7 @@ class ImportPlanner {
     if (a.type != b.type ||
         std::set(a.references.begin(), a.references.end()) !=
             std::set(b.references.begin(), b.references.end()) ||
-        !same_contract(a.metadata, b.metadata) || !same_contract(a.rule_set, b.rule_set))
+        registry::contract_of(a) != registry::contract_of(b))
       return false;
     if (a.text == b.text) return true;
     const Result<schema::SchemaPtr> first = parse(a);

@@ -12,6 +12,7 @@
 #include "cli/schema/registry_client.h"
 #include "cli/waiting.h"
 #include "registry/adopt.h"
+#include "registry/guid.h"
 
 namespace taffrail::cli {
 namespace {
@@ -205,6 +206,7 @@ class Importer {
   Result<> add(Task& task, const registry::Version& version) {
     json::Object body = schema_body(*version.definition);
     body.emplace_back("id", version.id);
+    body.emplace_back("guid", guid_text(registry::guid_of(*version.definition)));
     body.emplace_back("version", version.version);
     const Result<json::Value> added =
         target_.call(task, "POST", subject_path(version.subject) + "/versions", std::move(body));

@@ -8,14 +8,29 @@ import tempfile
 
 import grpc_tools
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry import (
+    Schema,
+    SchemaReference,
+    SchemaRegistryClient,
+    header_schema_id_serializer,
+)
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
-from confluent_kafka.serialization import MessageField, SerializationContext
+from confluent_kafka.serialization import MessageField, SerializationContext, SerializationError
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from grpc_tools import protoc
+
+HEADER = "__value_schema_id"
+
+
+def headers_of(record):
+    return [(HEADER, bytes.fromhex(record["header"]))] if record.get("header") else []
+
+
+def record_of(data, headers):
+    return {"data": data.hex(), "header": dict(headers or ()).get(HEADER, b"").hex()}
 
 
 def message_class(request):
@@ -65,6 +80,8 @@ class Driver:
             return {"result": getattr(self, request["do"])(request)}
         except SchemaRegistryError as e:
             return {"status": e.http_status_code, "code": e.error_code, "error": e.error_message}
+        except SerializationError as e:
+            return {"error": repr(e)}
         except KafkaException as e:
             return {"code": e.args[0].code(), "error": str(e)}
         except Exception as e:
@@ -82,12 +99,14 @@ class Driver:
             references.append(SchemaReference(each["name"], each["name"], version))
         return Schema(request["schema"], request["type"], references)
 
-    def write(self, request):
+    def encode(self, request):
         config = {
             "auto.register.schemas": request["mode"] == "register",
             "use.latest.version": request["mode"] == "latest",
             "normalize.schemas": request["normalize"],
         }
+        if request.get("in_header"):
+            config["schema.id.serializer"] = header_schema_id_serializer
         value = request["value"]
         if request["type"] == "PROTOBUF":
             kind = message_class(request)
@@ -97,29 +116,41 @@ class Driver:
             serializer = AvroSerializer(self.registry, self.schema(request), conf=config)
         else:
             serializer = JSONSerializer(self.schema(request), self.registry, conf=config)
-        data = serializer(value, SerializationContext(request["topic"], MessageField.VALUE))
+        context = SerializationContext(request["topic"], MessageField.VALUE, [])
+        return record_of(serializer(value, context), context.headers)
+
+    def send(self, request):
         reports = []
-        self.producer.produce(request["topic"], data, on_delivery=lambda *r: reports.append(r))
+        self.producer.produce(
+            request["topic"],
+            bytes.fromhex(request["data"]),
+            headers=headers_of(request),
+            on_delivery=lambda *r: reports.append(r),
+        )
         self.producer.flush(30)
         error, record = reports[0]
         if error:
             raise KafkaException(error)
-        return {"id": int.from_bytes(data[1:5], "big"), "offset": record.offset()}
+        return record.offset()
 
-    def read(self, request):
+    def fetch(self, request):
         self.consumer.assign([TopicPartition(request["topic"], 0, request["offset"])])
         record = self.consumer.poll(30)
         self.consumer.unassign()
         if record.error():
             raise KafkaException(record.error())
-        context = SerializationContext(request["topic"], MessageField.VALUE)
+        return record_of(record.value(), record.headers())
+
+    def decode(self, request):
+        data = bytes.fromhex(request["data"])
+        context = SerializationContext(request["topic"], MessageField.VALUE, headers_of(request))
         if request["type"] == "PROTOBUF":
             reader = ProtobufDeserializer(message_class(request), {}, self.registry)
-            return json_format.MessageToDict(reader(record.value(), context))
+            return json_format.MessageToDict(reader(data, context))
         if request["type"] == "AVRO":
-            return AvroDeserializer(self.registry)(record.value(), context)
+            return AvroDeserializer(self.registry)(data, context)
         reader = JSONDeserializer(None, schema_registry_client=self.registry)
-        return reader(record.value(), context)
+        return reader(data, context)
 
     def compatible(self, request):
         return self.registry.test_compatibility(request["subject"], self.schema(request))

@@ -12,6 +12,13 @@ answers each line of JSON with a line that has a `result`, or else an `error` wi
     delete_version  subject, version, permanent
     delete_subject  subject, permanent -> the versions
     texts           a Sample -> the canonical and the normalized text (only Java)
+
+The drivers of SERDES have these in place of write and read. A record is `data` and the schema's
+`header`, both in hexadecimal.
+
+    encode          as write, and in_header -> a record
+    decode          topic, a record and a Sample -> the value
+    send, fetch     topic, and a record -> its offset, or the reverse (only confluent-kafka)
 """
 
 import dataclasses
@@ -31,7 +38,13 @@ LIBRARIES = {
     "confluent-kafka": (install.python("schemas_python"), FORMATS),
     "Java": (install.java("schemas_java"), ("AVRO",)),
     "franz-go": (install.go("schemas_go"), FORMATS),
+    "Confluent JS": (install.node("schemas_js", "confluent"), FORMATS),
+    # Its Protobuf records lack the message indexes, so no other client can read them.
+    "kafkajs": (install.node("schemas_js", "kafkajs"), ("AVRO", "JSON")),
 }
+SERDES = ("confluent-kafka", "Confluent JS", "kafkajs")
+WITH_HEADERS = ("confluent-kafka", "Confluent JS")
+ONLY_RECORDS = ("kafkajs",)  # It only encodes and decodes, and its errors have no code.
 
 
 class Driver:
@@ -40,6 +53,7 @@ class Driver:
     ) -> None:
         command, self.formats = LIBRARIES[name]
         self.name = name
+        self.carrier = self  # Sends and fetches for a library that has no Kafka client.
         self.log = os.path.join(directory, f"{name}.log")
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
@@ -72,10 +86,16 @@ class Driver:
         self, topic: str, sample: Sample, mode: str = "register", normalize: bool = False
     ) -> tuple[int, int]:
         """Returns the schema's id and the record's offset."""
+        if self.name in SERDES:
+            record = self.ask("encode", sample, topic=topic, mode=mode, normalize=normalize)
+            return int(record["data"][2:10], 16), self.carrier.ask("send", topic=topic, **record)
         done = self.ask("write", sample, topic=topic, mode=mode, normalize=normalize)
         return done["id"], done["offset"]
 
     def read(self, topic: str, offset: int, sample: Sample) -> Any:
+        if self.name in SERDES:
+            record = self.carrier.ask("fetch", topic=topic, offset=offset)
+            return self.ask("decode", sample, topic=topic, **record)
         return self.ask("read", sample, topic=topic, offset=offset)
 
 
@@ -111,4 +131,11 @@ class Proxy(Gateway):
         value = page["records"][0]["value"]
         if "reason" in value:
             raise RuntimeError(f"the record was not decoded: {value}")
-        return value["data"]
+        if sample.type != "PROTOBUF" or not isinstance(value["data"], dict):
+            return value["data"]
+        # Unlike the clients, a page shows zeros that are not set, and 64-bit integers as numbers.
+        return {
+            name: str(member) if isinstance(member, int) and abs(member) >= 2**32 else member
+            for name, member in value["data"].items()
+            if member or (name in sample.value and not sample.value[name])
+        }

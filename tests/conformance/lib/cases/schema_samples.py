@@ -38,7 +38,9 @@ def protobuf(body: str, message: str, value: Any, **more: Any) -> Sample:
     return Sample("PROTOBUF", source, value, message=f"sea.{message}", **more)
 
 
-def json_schema(title: str, properties: dict[str, Any], value: Any) -> Sample:
+def json_schema(
+    title: str, properties: dict[str, Any], value: Any, more: dict[str, str] | None = None
+) -> Sample:
     schema = {
         "$schema": "http://json-schema.org/draft-07/schema#",
         "title": title,
@@ -46,7 +48,7 @@ def json_schema(title: str, properties: dict[str, Any], value: Any) -> Sample:
         "properties": properties,
         "additionalProperties": False,
     }
-    return Sample("JSON", json.dumps(schema, indent=2), value)
+    return Sample("JSON", json.dumps(schema | (more or {}), indent=2), value)
 
 
 def versions(kind: str, name: str) -> Versions:
@@ -143,7 +145,8 @@ def later_message(name: str, value: Any) -> Sample:
 VOYAGE = {"goal": {"town": "Cádiz"}}
 AVRO_PORT = avro("Port", [{"name": "town", "type": "string"}], None).schema
 PROTOBUF_PORT = protobuf("message Port { string town = 1; }", "Port", None).schema
-JSON_PORT = json_schema("Port", {"town": {"type": "string"}}, None).schema
+JSON_PORT = json_schema("Port", {"town": {"type": "string"}}, None, {"$id": "port.json"}).schema
+WRITTEN_OUT = avro("Voyage", [{"name": "goal", "type": json.loads(AVRO_PORT)}], VOYAGE)
 
 EXCHANGED = {
     "Avro": avro_of_many_types(),

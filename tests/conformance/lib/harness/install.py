@@ -357,16 +357,18 @@ def rust() -> list[str]:
     return [os.path.join(built("rust", build), "conformance-rust")]
 
 
-def kafkajs() -> list[str]:
-    packages([(command("node"), "nodejs")])
-
+def node(client: str, *arguments: str) -> Command:
     def build(where: str) -> None:
         packages([(command("npm"), "npm")])
         for name in ("package.json", "package-lock.json", "client.js"):
-            shutil.copy(source("kafkajs", name), where)
+            shutil.copy(source(client, name), where)
         step(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], fetches=True, cwd=where)
 
-    return ["node", os.path.join(built("kafkajs", build), "client.js")]
+    def commands() -> list[str]:
+        packages([(command("node"), "nodejs")])
+        return ["node", os.path.join(built(client, build), "client.js"), *arguments]
+
+    return commands
 
 
 EVERY_JAVA = (("java", "Client.java"), ("java", "Transactions.java"))
@@ -380,7 +382,7 @@ CLIENTS = {
     "franz": go("franz"),
     "sarama": go("sarama"),
     "segmentio": go("segmentio"),
-    "kafkajs": kafkajs,
+    "kafkajs": node("kafkajs"),
     "kafkapython": python("kafkapython"),
     "aiokafka": python("aiokafka"),
     "rust": rust,

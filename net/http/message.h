@@ -43,6 +43,15 @@ class BodyWriter {
   virtual Result<> write(Task& task, std::string_view bytes) = 0;
 };
 
+/// Lets a handler that waits for long notice that its client has gone.
+class PeerWatch {
+ public:
+  virtual ~PeerWatch() = default;
+  /// Runs `work` to its end, in a task that is cancelled when the client closes the connection
+  /// after the request's body, or when `task` is cancelled.
+  virtual void while_connected(Task& task, const std::function<void(Task&)>& work) = 0;
+};
+
 struct Request {
   std::string method;
   std::string path;                ///< "/metrics", without the query.
@@ -55,6 +64,7 @@ struct Request {
   /// is sent. It can be read until the response has ended.
   BodyReader* more = nullptr;
   bool is_tls = false;
+  PeerWatch* watch = nullptr;  ///< The server sets it. It can be used until the handler returns.
 
   /// The first header called `name`, which is in lower case.
   std::optional<std::string_view> header(std::string_view name) const {

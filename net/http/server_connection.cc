@@ -144,6 +144,7 @@ Response ServerConnection::answer(Task& task, Request& request) {
   request.peer = peer_;
   request.is_tls = tls_ != nullptr;
   request.more = this;
+  request.watch = this;
   if (const auto expected = request.header("expect"); expected && !exchange_.is_1_0) {
     if (!equal_ignoring_case(*expected, "100-continue"))
       return refusal(417, "the only expectation that is supported is 100-continue");
@@ -227,26 +228,10 @@ Result<> ServerConnection::send_whole(Task& task, std::string head, std::string_
 
 Result<> ServerConnection::send_stream(Task& task, std::string_view head,
                                        const Response& response) {
-  Result<> result = fail(Errc::kCancelled);
-  Event ended;
-  Scope stream;
-  Scope watcher;
-  const auto run = [&](Task& inner) -> Result<> {
-    TRY(invite_body(inner));  // It cannot follow the head of the response.
-    TRY(send(inner, head, runtime_.now() + options_.write_time));
-    runtime_.spawn(watcher, "http/watch", [&](Task& t) { watch_peer(t, stream); });
-    return response.stream(inner, *this);
-  };
   ++shared_.streams;
-  runtime_.spawn(stream, "http/stream", [&](Task& inner) {
-    result = run(inner);
-    ended.set();
-  });
-  (void)ended.wait(task);
-  stream.cancel();
-  stream.join(task);
-  watcher.cancel();
-  watcher.join(task);
+  Result<> result = invite_body(task);  // It cannot follow the head of the response.
+  if (result) result = send(task, head, runtime_.now() + options_.write_time);
+  if (result) while_connected(task, [&](Task& inner) { result = response.stream(inner, *this); });
   --shared_.streams;
   // The client still gets to read what was written, although the last chunk is missing.
   if (!result) exchange_.keeps_alive = false;
@@ -255,12 +240,28 @@ Result<> ServerConnection::send_stream(Task& task, std::string_view head,
   return send(task, "0\r\n\r\n", runtime_.now() + options_.write_time);
 }
 
+void ServerConnection::while_connected(Task& task, const std::function<void(Task&)>& work) {
+  Event ended;
+  Scope working;
+  Scope watcher;
+  runtime_.spawn(working, "http/work", [&](Task& inner) {
+    runtime_.spawn(watcher, "http/watch", [&](Task& t) { watch_peer(t, working); });
+    work(inner);
+    ended.set();
+  });
+  (void)ended.wait(task);
+  working.cancel();
+  working.join(task);
+  watcher.cancel();
+  watcher.join(task);
+}
+
 // Until the body of the request has ended, its reader notices the end of the connection.
-void ServerConnection::watch_peer(Task& task, Scope& stream) {
+void ServerConnection::watch_peer(Task& task, Scope& work) {
   while (!parser_.body_has_ended())
     if (!body_ended_.wait(task)) return;
   while (parser_.buffered() < options_.head_size_max)
-    if (!receive(task, Instant::never())) return stream.cancel();
+    if (!receive(task, Instant::never())) return work.cancel();
 }
 
 Result<> ServerConnection::write(Task& task, std::string_view bytes) {

@@ -33,7 +33,7 @@ struct ServerShared {
   WaitQueue memory_freed{};
 };
 
-class ServerConnection final : BodyReader, BodyWriter {
+class ServerConnection final : BodyReader, BodyWriter, PeerWatch {
  public:
   ServerConnection(ServerShared& shared, std::unique_ptr<Connection> socket);
 
@@ -60,7 +60,7 @@ class ServerConnection final : BodyReader, BodyWriter {
   Result<> respond(Task& task, Response response);
   Result<> send_whole(Task& task, std::string head, std::string_view body);
   Result<> send_stream(Task& task, std::string_view head, const Response& response);
-  void watch_peer(Task& task, Scope& stream);
+  void watch_peer(Task& task, Scope& work);
   Result<> invite_body(Task& task);
   Result<> read_more(Task& task, std::string& body, Instant deadline);
   bool skip_body(Task& task);
@@ -72,6 +72,7 @@ class ServerConnection final : BodyReader, BodyWriter {
   Result<std::string> read(Task& task, Instant deadline) override;
   Result<std::string> read_all(Task& task) override;
   Result<> write(Task& task, std::string_view bytes) override;
+  void while_connected(Task& task, const std::function<void(Task&)>& work) override;
 
   ServerShared& shared_;
   Runtime& runtime_;

@@ -30,6 +30,14 @@ bool begins_tls_record(const uint8_t (&prefix)[4]) {
   return (prefix[0] == 21 || prefix[0] == 22) && prefix[1] == 3;
 }
 
+// The broker goes by the latest name, and the rights of a relayed connection depend on it.
+protocol::ApiVersionsRequest versions_request(const ConnectionOptions& options) {
+  protocol::ApiVersionsRequest request;
+  request.client_software_name = options.relayed ? security::kRelayingSoftware : "taffrail";
+  request.client_software_version = "0.5.0";
+  return request;
+}
+
 }  // namespace
 
 KafkaConnection::KafkaConnection(Key, Runtime& runtime, std::unique_ptr<Connection> stream,
@@ -96,9 +104,7 @@ void KafkaConnection::run_reauthentication(Task& task) {
 }
 
 Result<> KafkaConnection::negotiate(Task& task, Instant deadline) {
-  protocol::ApiVersionsRequest ask;
-  ask.client_software_name = options_.relayed ? security::kRelayingSoftware : "taffrail";
-  ask.client_software_version = "0.5.0";
+  protocol::ApiVersionsRequest ask = versions_request(options_);
   // A broker that does not know the version asked for answers in version 0 with error 35 and what
   // it does know (KIP-511), so the first answer's layout is known only from its first two bytes.
   int16_t version = 3;
@@ -137,6 +143,15 @@ Result<int16_t> KafkaConnection::version_of(ApiKey key, int16_t max) const {
                             ours.defined.min, std::min(ours.advertised.max, max)));
   if (observer_ && max == INT16_MAX) return std::max(low, observer_->choose_version(key, high));
   return high;
+}
+
+Result<int16_t> KafkaConnection::feature_level(Task& task, std::string_view name,
+                                               Instant deadline) {
+  const auto response = TRY(call(task, versions_request(options_), deadline, /*version_max=*/3));
+  TRY(check_code(response.error_code, "ApiVersions"));
+  for (const auto& feature : response.finalized_features)
+    if (feature.name == name) return feature.max_version_level;
+  return int16_t{0};
 }
 
 Result<KafkaConnection::Body> KafkaConnection::call_any(Task& task, AnyRequest request,

@@ -110,6 +110,8 @@ class KafkaConnection {
   const Endpoint& peer() const { return peer_; }
   /// The highest version of `key` that both sides speak, at most `max`. Errors: kUnsupported.
   Result<int16_t> version_of(protocol::ApiKey key, int16_t max = INT16_MAX) const;
+  /// Asks for the cluster's level of a feature, which is 0 if it has none. Errors: as call().
+  Result<int16_t> feature_level(Task& task, std::string_view name, Instant deadline);
 
   /// Queues `request` behind those before it; does not wait. Where it fails nothing was sent.
   /// Errors: kClosed; kInvalid if the request says something that the version cannot.

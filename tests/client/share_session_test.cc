@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "client/share/acquired.h"
 #include "client/share/session.h"
+#include "record/builder.h"
 
 namespace taffrail::client {
 namespace {
@@ -48,6 +50,40 @@ ShareSession session_holding(int64_t first, int64_t end) {
 
 int64_t mark(ShareSession& session, int64_t first, int64_t end, AcknowledgeType type) {
   return session.acknowledge(kFirstQueue, Offset(first), Offset(end), type);
+}
+
+TEST(ShareSession, JoinsOnlyReleasesWithTheSameDelay) {
+  ShareSession session = session_holding(0, 4);
+  mark(session, 3, 4, AcknowledgeType::kRelease);
+  for (const int64_t at : {0, 1, 2})
+    session.acknowledge(kFirstQueue, Offset(at), Offset(at + 1), AcknowledgeType::kRelease,
+                        at < 2 ? 9 : 0);
+  const auto topics = next_share_acknowledge(session).topics;
+  ASSERT_EQ(named_in(topics), "0: 0-1=2 2-2=2 3-3=2");
+  const AcknowledgementBatches& batches = topics[0].partitions[0].acknowledgement_batches;
+  EXPECT_EQ(batches[0].release_delay_ms, 9);
+  EXPECT_EQ(batches[1].release_delay_ms, 0);
+  EXPECT_EQ(batches[2].release_delay_ms, -1);
+}
+
+TEST(ShareSession, ReleasesTheAcquiredRecordsThatExceedTheMemoryOrAreMissing) {
+  BatchBuilder builder({.base_offset = Offset(1)});
+  for (int i = 0; i < 8; ++i) builder.add(0, "k", std::string(10'000, 'v'));
+  const protocol::ShareFetchResponse::Partition part{
+      .records = builder.finish(),
+      .acquired_records = {{Offset(0), Offset(1), 3}, {Offset(6), Offset(9), 1}}};
+  const auto read_within = [&](size_t bytes) {
+    ShareSession session;
+    CodecScratch scratch;
+    SharedRecords out;
+    EXPECT_TRUE(read_acquired(part, session, scratch, bytes, out));
+    std::string text;
+    for (size_t i = 0; i < out.records.size(); ++i)
+      text += fmt::format("{}x{} ", out.records[i].offset.value, out.delivery_counts.at(i));
+    return text + named_in(next_share_acknowledge(session).topics);
+  };
+  EXPECT_EQ(read_within(1'000'000), "1x3 6x1 7x1 8x1 0: 0-0=0 9-9=2");
+  EXPECT_EQ(read_within(15'000), "1x3 6x1 0: 0-0=0 7-9=2");
 }
 
 TEST(ShareSession, NamesOnlyThePartitionsThatChange) {

@@ -8,6 +8,7 @@
 #include "protocol/codec.h"
 #include "protocol/frame.h"
 #include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/share_acknowledge.h"
 #include "protocol/messages/share_fetch.h"
 #include "protocol/records/share_group_records.h"
 
@@ -39,6 +40,21 @@ TEST(ShareFetch, AnUntouchedPartitionNamesNoLeaderAndHasEmptyRecords) {
                     "02 00000000 0000 00 0000 00 ffffffff ffffffff 00 01 01 00 00 01 00");
   response.responses[0].partitions[0].records = Records();
   EXPECT_FALSE(encode(response, 1).has_value());
+}
+
+TEST(ShareAcknowledge, SendsTheDelayOfAReleaseOnlyIfItHasOne) {
+  ShareAcknowledgeRequest request;
+  auto& batch = request.topics.emplace_back()
+                    .partitions.emplace_back()
+                    .acknowledgement_batches.emplace_back();
+  batch.acknowledge_types = {AcknowledgeType::kRelease};
+  const std::string zeros(32, '0');
+  const std::string head = "00 00 00000000 02" + zeros + "02 00000000 02" + zeros + "02 02";
+  expect_layout(request, 1, head + "00  00 00 00");
+  batch.release_delay_ms = 0;
+  expect_layout(request, 1, head + "01 9a4e 08 0000000000000000  00 00 00");
+  batch.release_delay_ms = 1000;
+  expect_layout(request, 1, head + "01 9a4e 08 00000000000003e8  00 00 00");
 }
 
 TEST(ShareGroupQueuesRecord, HoldsItsOrdersInTaggedFields) {

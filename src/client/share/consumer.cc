@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <deque>
 
-#include "client/consumer/fetched.h"
+#include "client/share/acquired.h"
 #include "client/share/member.h"
 
 namespace taffrail::client {
@@ -21,6 +21,8 @@ namespace {
 constexpr Duration kShareOverdue = 500_ms;
 /// How long an idle leader keeps its part of a total limit from the other leaders.
 constexpr Duration kShareTurn = 100_ms;
+/// From this level of taffrail.version on, every broker reads the delay of a release.
+constexpr int16_t kReleaseDelayLevel = 5;
 
 Error share_error(ErrorCode code, const std::string& about,
                   const std::optional<std::string>& said) {
@@ -36,7 +38,8 @@ Error share_error(ErrorCode code, const std::string& about,
 // Whether poll() reports the error of a fetch, instead of waiting it out.
 bool concerns_the_application(const Error& error) {
   return error.code == Errc::kRefused || error.code == Errc::kUnsupported ||
-         error.code == Errc::kInvalid || error.code == Errc::kCorrupt;
+         error.code == Errc::kInvalid || error.code == Errc::kCorrupt ||
+         error.code == Errc::kTooLarge;
 }
 
 bool ends_locks(ErrorCode code) {
@@ -44,15 +47,9 @@ bool ends_locks(ErrorCode code) {
          code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
 }
 
-bool are_ascending(const std::vector<ShareFetchResponse::AcquiredRecords>& ranges) {
-  Offset next(0);
-  for (const auto& range : ranges) {
-    if (range.first_offset < next || range.last_offset < range.first_offset ||
-        range.last_offset.value == INT64_MAX)
-      return false;
-    next = range.last_offset + 1;
-  }
-  return true;
+std::unexpected<Error> not_held(const SharedRecords& of, Offset offset) {
+  return fail(Errc::kFenced, fmt::format("this member does not hold offset {} of partition {}",
+                                         offset.value, of.from.text()));
 }
 
 // Removes the first `count` records of `all`, and returns them.
@@ -79,8 +76,12 @@ class ShareConsumer::State {
         member_(cluster, options_.group, options_.topics, changed_) {}
 
   Result<std::vector<SharedRecords>> poll(Task& task, int32_t records_max, Instant deadline);
+  Result<std::vector<SharedRecords>> take_in_turn(Task& task, int32_t records_max,
+                                                  Instant deadline);
+  Result<> check_delay(Task& task, Duration delay, Instant deadline);
   /// Returns how many offsets of the range were held.
-  int64_t acknowledge(const SharedRecords& of, Offset first, Offset end, AcknowledgeType type);
+  int64_t acknowledge(const SharedRecords& of, Offset first, Offset end, AcknowledgeType type,
+                      int64_t delay_ms = -1);
   Result<std::map<TopicPartition, Result<>>> commit(Task& task, Instant deadline);
   Result<> leave(Task& task, Instant deadline);
   void close(Task& task);
@@ -104,12 +105,15 @@ class ShareConsumer::State {
     // The request in flight.
     bool is_busy = false;
     int32_t records_max = 0;
+    size_t bytes_left = 0;
     Acknowledgements sent = {};
     Instant overdue_at = {};
     bool is_overdue = false;
   };
 
   Instant route();
+  std::vector<Leader*> leaders_in_turn();
+  Result<> finish_requests(Task& task);
   void start_fetches(int32_t records_max, Instant deadline);
   void start_fetch(Leader& leader, int32_t records_max, Duration wait);
   void start_acknowledgement(Leader& leader, bool closes);
@@ -143,9 +147,11 @@ class ShareConsumer::State {
   std::deque<SharedRecords> arrived_;
   std::map<ShareKey, Result<>> results_;  ///< For commit().
   std::optional<Error> postponed_;        ///< For poll().
+  std::optional<Error> silence_;          ///< Why no leader has responded to the present take().
+  bool may_delay_ = false;
   Duration lock_duration_ = {};
   uint64_t turns_ = 0;
-  CodecScratch scratch_;
+  std::optional<CodecScratch> scratch_;
   Scope scope_;
 };
 
@@ -167,6 +173,69 @@ Result<std::vector<SharedRecords>> ShareConsumer::State::poll(Task& task, int32_
     }
     TRY(wait(task, std::min(deadline, resume_at)));
   }
+}
+
+Result<std::vector<SharedRecords>> ShareConsumer::State::take_in_turn(Task& task,
+                                                                      int32_t records_max,
+                                                                      Instant deadline) {
+  if (records_max < 1) return fail(Errc::kInvalid, "the record limit of a take must be positive");
+  const uint64_t turns_before = turns_;
+  const Instant give_up = std::max(deadline, runtime_.now() + options_.request_timeout);
+  silence_ = Error{Errc::kUnavailable, "no partition of the queue has a leader"};
+  for (;;) {
+    TRY(finish_requests(task));
+    scratch_.reset();  // A codec's window may be large, and a process may have many such consumers.
+    results_.clear();
+    if (!arrived_.empty()) return hand_out(SIZE_MAX);
+    if (postponed_) return std::unexpected(*std::exchange(postponed_, std::nullopt));
+    const Instant resume_at = route();
+    const std::vector<Leader*> ready = leaders_in_turn();
+    const Instant until = silence_ ? give_up : deadline;
+    if (!ready.empty() && ready.front()->turn <= turns_before) {
+      start_fetch(*ready.front(), records_max, Duration());
+    } else if (runtime_.now() >= until) {
+      if (silence_) return fail(Errc::kUnavailable, *silence_);
+      return std::vector<SharedRecords>();
+    } else if (ready.empty()) {
+      TRY(wait(task, std::min(until, resume_at)));
+    } else {
+      const Duration turn = ready.size() > 1 ? kShareTurn : options_.wait_max;
+      start_fetch(*ready.front(), records_max,
+                  std::clamp(deadline - runtime_.now(), Duration(), turn));
+    }
+  }
+}
+
+// The leader that was asked longest ago comes first. Chance decides among those that were never
+// asked, or else consumers that take only once would starve all leaders but one.
+std::vector<ShareConsumer::State::Leader*> ShareConsumer::State::leaders_in_turn() {
+  std::vector<Leader*> ready;
+  for (auto& [id, leader] : leaders_)
+    if (!leader.wanted.empty()) ready.push_back(&leader);
+  if (ready.size() < 2) return ready;
+  std::swap(ready.front(), ready[runtime_.random().next() % ready.size()]);
+  std::ranges::stable_sort(ready, {}, &Leader::turn);
+  return ready;
+}
+
+Result<> ShareConsumer::State::finish_requests(Task& task) {
+  const auto is_busy = [](const auto& each) { return each.second.is_busy; };
+  for (flush(); std::ranges::any_of(leaders_, is_busy); flush()) TRY(wait(task, Instant::never()));
+  return {};
+}
+
+// A broker skips a tagged field that it does not know. The level never falls.
+Result<> ShareConsumer::State::check_delay(Task& task, Duration delay, Instant deadline) {
+  if (delay < Duration() || delay > kReleaseDelayMax)
+    return fail(Errc::kInvalid, "the delay of a release must be from 0 to 7 days");
+  if (may_delay_) return {};
+  const auto connection = TRY(cluster_.connect_any(task, deadline));
+  may_delay_ =
+      TRY(connection->feature_level(task, "taffrail.version", deadline)) >= kReleaseDelayLevel;
+  if (may_delay_) return {};
+  return fail(Errc::kUnsupported,
+              fmt::format("this cluster cannot delay a release, which needs taffrail.version {}",
+                          kReleaseDelayLevel));
 }
 
 // A response is split only if it exceeds the limit by itself. Otherwise its leader would need one
@@ -256,6 +325,7 @@ void ShareConsumer::State::start_fetch(Leader& leader, int32_t records_max, Dura
     request.share_acquire_mode = protocol::ShareAcquireMode::kRecordLimit;
   leader.sent = leader.session.fill(request, leader.wanted);
   leader.records_max = records_max;
+  leader.bytes_left = options_.held_bytes_max;
   leader.turn = ++turns_;
   leader.had_records = false;
   start(leader, std::move(request), wait);
@@ -288,13 +358,15 @@ Instant ShareConsumer::State::watch_requests() {
     }
     next = std::min(next, leader.overdue_at);
     if (!leader.is_overdue || !leader.connection) continue;
-    // Acknowledgements of a partition that is no longer assigned may still succeed.
+    // Locks and acknowledgements stay valid in a partition that is no longer assigned.
     const auto& routes = member_.routes();
     const auto may_lead = [own = id](const auto& route) {
       return route.second.leader == own || route.second.leader == kNoBroker;
     };
     const auto is_assigned = [&](const auto& sent) { return routes.contains(sent.first); };
-    if (std::ranges::none_of(routes, may_lead) && std::ranges::all_of(leader.sent, is_assigned))
+    const auto leads = [&, own = id](const ShareKey& key) { return member_.leader_of(key) == own; };
+    if (std::ranges::none_of(routes, may_lead) && std::ranges::all_of(leader.sent, is_assigned) &&
+        std::ranges::none_of(leader.session.held_partitions(), leads))
       leader.connection->shut({Errc::kClosed, "the leader is silent, and has been replaced"});
   }
   return next;
@@ -345,6 +417,7 @@ Result<> ShareConsumer::State::exchange(Task& task, Leader& leader, const Reques
     return std::unexpected(
         share_error(response.error_code, "group " + options_.group, response.error_message));
   leader.pause.reset();
+  silence_.reset();
   if (response.acquisition_lock_timeout_ms > 0)
     lock_duration_ = Duration::from_ms(response.acquisition_lock_timeout_ms);
   for (const protocol::ShareNode& node : response.node_endpoints)
@@ -383,42 +456,13 @@ void ShareConsumer::State::take(Leader& leader, const ShareKey& key,
     route->second.resume_at = runtime_.now() + route->second.pause.next();
 }
 
-// A gap finishes an offset for good, so it is reported only where the batches prove that no record
-// exists. Offsets that are damaged or missing from the response are released.
 Result<> ShareConsumer::State::take_records(Leader& leader, const ShareKey& key,
                                             const ShareFetchResponse::Partition& part) {
-  const auto& acquired = part.acquired_records;
-  if (!are_ascending(acquired)) return mismatched_response("ShareFetch");
-  const Offset first = acquired.front().first_offset;
-  const Offset end = acquired.back().last_offset + 1;
-  const auto& bytes = part.records.flat();
-  auto read = read_fetched(bytes, first, {}, &scratch_, SIZE_MAX, end);
-  Fetched fetched = read ? std::move(*read) : Fetched{{}, first};
-  SharedRecords out{member_.name_of(key), key.first, leader.id, std::move(fetched.records), {}};
-  out.delivery_counts.reserve(out.records.size());
-  ShareSession& session = leader.session;
-  size_t index = 0;
-  for (const auto& range : acquired) {
-    const Offset range_end = range.last_offset + 1;
-    session.hold(key, range.first_offset, range_end);
-    Offset next = range.first_offset;
-    for (; index < out.records.size() && out.records[index].offset < range_end; ++index) {
-      const Offset offset = out.records[index].offset;
-      if (offset < next) continue;
-      if (offset > next) session.acknowledge(key, next, offset, AcknowledgeType::kGap);
-      next = offset + 1;
-      if (const size_t place = out.delivery_counts.size(); place != index)
-        out.records[place] = std::move(out.records[index]);
-      out.delivery_counts.push_back(range.delivery_count);
-    }
-    session.acknowledge(key, next, std::min(range_end, fetched.next), AcknowledgeType::kGap);
-    session.acknowledge(key, std::max(next, fetched.next), range_end, AcknowledgeType::kRelease);
-  }
-  out.records.resize(out.delivery_counts.size());
+  SharedRecords out{member_.name_of(key), key.first, leader.id, {}, {}};
+  if (!scratch_) scratch_.emplace();
+  const Result<> read = read_acquired(part, leader.session, *scratch_, leader.bytes_left, out);
   leader.had_records = true;
   if (!out.records.empty()) arrived_.push_back(std::move(out));
-  // Reading stops without an error before a damaged batch that follows good ones.
-  if (read && fetched.next < end) read = read_fetched(bytes, fetched.next, {}, &scratch_, 1, end);
   if (!read) return fail(read.error(), member_.name_of(key).text());
   return {};
 }
@@ -464,14 +508,16 @@ void ShareConsumer::State::lose_session(Leader& leader, const Error& why) {
                                          leader.id.value, why.message)));
   leader.resume_at = runtime_.now() + leader.pause.next();
   member_.doubt_leaders();
+  if (silence_) silence_ = why;
   if (!postponed_ && concerns_the_application(why)) postponed_ = why;
 }
 
 int64_t ShareConsumer::State::acknowledge(const SharedRecords& of, Offset first, Offset end,
-                                          AcknowledgeType type) {
+                                          AcknowledgeType type, int64_t delay_ms) {
   const auto leader = leaders_.find(of.leader);
   if (leader == leaders_.end()) return 0;
-  return leader->second.session.acknowledge({of.topic_id, of.from.partition}, first, end, type);
+  return leader->second.session.acknowledge({of.topic_id, of.from.partition}, first, end, type,
+                                            delay_ms);
 }
 
 Result<std::map<TopicPartition, Result<>>> ShareConsumer::State::commit(Task& task,
@@ -534,10 +580,16 @@ Result<std::vector<SharedRecords>> ShareConsumer::poll(Task& task, int32_t recor
   return state_->poll(task, records_max, deadline);
 }
 
+Result<std::vector<SharedRecords>> ShareConsumer::take(
+    Task& task, const std::vector<TopicPartition>& partitions, int32_t records_max,
+    Instant deadline) {
+  state_->member().stand_alone(partitions);
+  return state_->take_in_turn(task, records_max, deadline);
+}
+
 Result<> ShareConsumer::acknowledge(const SharedRecords& of, Offset offset, AcknowledgeType type) {
   if (state_->acknowledge(of, offset, offset + 1, type) == 1) return {};
-  return fail(Errc::kFenced, fmt::format("this member does not hold offset {} of partition {}",
-                                         offset.value, of.from.text()));
+  return not_held(of, offset);
 }
 
 Result<> ShareConsumer::acknowledge(const SharedRecords& of, AcknowledgeType type) {
@@ -550,6 +602,18 @@ Result<> ShareConsumer::acknowledge(const SharedRecords& of, AcknowledgeType typ
   if (missing == 0) return {};
   return fail(Errc::kFenced, fmt::format("this member does not hold {} of the records of {}",
                                          missing, of.from.text()));
+}
+
+Result<> ShareConsumer::check_delay(Task& task, Duration delay, Instant deadline) {
+  return state_->check_delay(task, delay, deadline);
+}
+
+Result<> ShareConsumer::release(Task& task, const SharedRecords& of, Offset offset, Duration delay,
+                                Instant deadline) {
+  TRY(check_delay(task, delay, deadline));
+  if (state_->acknowledge(of, offset, offset + 1, AcknowledgeType::kRelease, delay.ms()) == 1)
+    return {};
+  return not_held(of, offset);
 }
 
 void ShareConsumer::renew_all() { state_->renew_all(); }

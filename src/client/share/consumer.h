@@ -25,6 +25,8 @@ namespace taffrail::client {
 
 using protocol::AcknowledgeType;
 
+inline constexpr Duration kReleaseDelayMax = Duration::from_ms(int64_t{7} * 24 * 3'600'000);
+
 /// How the record limit of a poll applies. A broker before Kafka 4.2 always sends whole batches.
 enum class ShareLimit : uint8_t {
   /// Each leader is asked for the limit. What exceeds it stays locked until a later poll.
@@ -51,6 +53,8 @@ struct ShareConsumerOptions {
   ShareLimit limit = ShareLimit::kPerLeader;
   Duration wait_max = 500_ms;  ///< How long a leader may wait for records.
   int32_t max_bytes = 50 << 20;
+  /// The records that follow so many decompressed bytes of one response are released.
+  size_t held_bytes_max = 256_MiB;
   Duration request_timeout = 30_s;  ///< On top of wait_max.
   /// Called with every outcome. It must not wait, or call the consumer.
   std::function<void(const Acknowledged&)> on_acknowledged = nullptr;
@@ -77,14 +81,33 @@ class ShareConsumer {
   /// `records_max` records, which is at least 1. The result is empty at `deadline`. Failovers are
   /// waited out. Nothing is acknowledged implicitly. Errors: kInvalid if the group is full or of
   /// another type; kUnsupported if the cluster has no share groups; kRefused; kCancelled; kCorrupt
-  /// for a damaged batch, whose records are released. After an error, polling can go on.
+  /// for a damaged batch and kTooLarge for a single record, which are released. After an error,
+  /// polling can go on.
   Result<std::vector<SharedRecords>> poll(Task& task, int32_t records_max, Instant deadline);
+
+  /// Replaces poll() for a consumer that never joins the group, and so neither creates it nor keeps
+  /// partitions from its members. The cluster has cached the topics of `partitions`.
+  ///
+  /// It asks one leader at a time, and each at least once even if `deadline` has passed. It returns
+  /// the first records that arrive. Unless it is cancelled, no request stays in flight, so nothing
+  /// else is locked and no acknowledgement waits behind a fetch. Errors: as poll(); kUnavailable if
+  /// no leader has responded by `deadline`, nor within the request timeout.
+  Result<std::vector<SharedRecords>> take(Task& task, const std::vector<TopicPartition>& partitions,
+                                          int32_t records_max, Instant deadline);
 
   /// Notes an acknowledgement for the next poll() or commit(). After kRenew the record is still
   /// held. Errors: kFenced if the record is not held: it was acknowledged, or its session is lost.
   Result<> acknowledge(const SharedRecords& of, Offset offset, AcknowledgeType type);
   /// The same for all records of `of`. Those that are held are acknowledged despite an error.
   Result<> acknowledge(const SharedRecords& of, AcknowledgeType type);
+  /// Whether the brokers would obey this delay of a release. Errors: kInvalid unless it is from 0
+  /// to kReleaseDelayMax; kUnsupported below taffrail.version 5, and for Apache Kafka; as
+  /// Cluster::call_any().
+  Result<> check_delay(Task& task, Duration delay, Instant deadline);
+  /// Notes a release after which the record waits for `delay` in place of the queue's back-off.
+  /// Errors: as check_delay(), after which the record is still held; as acknowledge().
+  Result<> release(Task& task, const SharedRecords& of, Offset offset, Duration delay,
+                   Instant deadline);
   /// Notes a renewal for every record that is held, also for those that no poll has returned yet.
   void renew_all();
 

@@ -41,6 +41,23 @@ void ShareMember::join() {
   runtime_.spawn(scope_, "client/share-routing", [this](Task& t) { run_routing(t); });
 }
 
+void ShareMember::stand_alone(const std::vector<TopicPartition>& partitions) {
+  std::vector<protocol::AssignedTopic> assigned;
+  topics_.clear();
+  for (const TopicPartition& at : partitions) {
+    if (topics_.empty() || topics_.back() != at.topic) {
+      const TopicView* view = cluster_.find_topic(at.topic);
+      if (view == nullptr || view->error != ErrorCode::kNone) continue;
+      topics_.push_back(at.topic);
+      assigned.push_back({view->id});
+    }
+    assigned.back().partitions.push_back(at.partition);
+  }
+  assign(assigned);
+  if (std::exchange(stands_alone_, true)) return;
+  runtime_.spawn(scope_, "client/share-routing", [this](Task& t) { run_routing(t); });
+}
+
 Result<> ShareMember::leave(Task& task, Instant deadline) {
   scope_.cancel();
   scope_.join(task);
@@ -76,6 +93,12 @@ void ShareMember::close(Task& task) {
 TopicPartition ShareMember::name_of(const ShareKey& key) const {
   const auto name = names_.find(key.first);
   return {name == names_.end() ? key.first.text() : name->second, key.second};
+}
+
+BrokerId ShareMember::leader_of(const ShareKey& key) const {
+  const TopicView* view = cluster_.find_topic(name_of(key).topic);
+  const PartitionView* partition = view == nullptr ? nullptr : view->find(key.second);
+  return partition == nullptr ? kNoBroker : partition->leader;
 }
 
 Backoff ShareMember::backoff() const {
@@ -198,7 +221,8 @@ void ShareMember::run_routing(Task& task) {
       continue;
     }
     doubts_ = false;
-    const Result<> refreshed = cluster_.refresh(task, topics_, runtime_.now() + attempt_time());
+    const std::vector<std::string> topics = topics_;  // They may change during the wait.
+    const Result<> refreshed = cluster_.refresh(task, topics, runtime_.now() + attempt_time());
     if (!find_leaders() || !refreshed) doubts_ = true;
     if (!runtime_.sleep_for(task, pause.next())) return;
   }

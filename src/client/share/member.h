@@ -27,6 +27,9 @@ class ShareMember {
               WaitQueue& changed);
   /// Starts the heartbeats, unless they run.
   void join();
+  /// Stays outside the group, and has routes to those of `partitions` whose topics the cluster has
+  /// cached. It may be called again, but not after join().
+  void stand_alone(const std::vector<TopicPartition>& partitions);
   /// Ends the heartbeats, and tells the coordinator.
   Result<> leave(Task& task, Instant deadline);
   void close(Task& task);
@@ -35,6 +38,8 @@ class ShareMember {
   std::map<ShareKey, Route>& routes() { return routes_; }
   /// The topic's name is known if the partition has ever had a leader in routes().
   TopicPartition name_of(const ShareKey& key) const;
+  /// By the cached metadata, also for a partition that is no longer assigned; or kNoBroker.
+  BrokerId leader_of(const ShareKey& key) const;
   /// Why the coordinator refused the latest heartbeat. Heartbeats go on, because a right may be
   /// granted and a full group may shrink.
   const std::optional<Error>& refusal() const { return refusal_; }
@@ -64,6 +69,7 @@ class ShareMember {
   std::string id_;
   int32_t epoch_ = 0;
   bool is_running_ = false;
+  bool stands_alone_ = false;
   /// The next heartbeat names the topics, which makes the coordinator repeat the assignment.
   bool subscribes_ = true;
   std::optional<Error> refusal_;

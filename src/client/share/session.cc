@@ -8,13 +8,14 @@ namespace {
 using protocol::AcknowledgementBatch;
 using protocol::AcknowledgeType;
 
-void append_range(AcknowledgementBatches& batches, Offset first, Offset last,
-                  AcknowledgeType type) {
+void append_range(AcknowledgementBatches& batches, Offset first, Offset last, AcknowledgeType type,
+                  int64_t delay_ms = -1) {
   if (!batches.empty() && batches.back().last_offset + 1 == first &&
-      batches.back().acknowledge_types.front() == type)
+      batches.back().acknowledge_types.front() == type &&
+      batches.back().release_delay_ms == delay_ms)
     batches.back().last_offset = last;
   else
-    batches.push_back({first, last, {type}, {}});
+    batches.push_back({first, last, {type}, delay_ms});
 }
 
 // A broker refuses all renewals of a partition if one of them names a finished record.
@@ -45,7 +46,8 @@ Acknowledgements take_in_order(Acknowledgements& pending) {
     for (const auto& [first, batch] : by_first) {
       const Offset from = ordered.empty() ? first : std::max(first, ordered.back().last_offset + 1);
       if (from <= batch->last_offset)
-        append_range(ordered, from, batch->last_offset, batch->acknowledge_types.front());
+        append_range(ordered, from, batch->last_offset, batch->acknowledge_types.front(),
+                     batch->release_delay_ms);
     }
     batches = std::move(ordered);
   }
@@ -64,6 +66,13 @@ std::vector<protocol::ShareTopic> share_topics(const Acknowledgements& partition
 
 }  // namespace
 
+std::vector<ShareKey> ShareSession::held_partitions() const {
+  std::vector<ShareKey> keys;
+  for (const auto& [key, ranges] : held_)
+    if (!ranges.empty()) keys.push_back(key);
+  return keys;
+}
+
 void ShareSession::hold(const ShareKey& key, Offset first, Offset end) {
   std::map<Offset, Offset>& ranges = held_[key];
   // A record whose lock has run out may be acquired again while it still counts as held.
@@ -76,7 +85,7 @@ void ShareSession::hold(const ShareKey& key, Offset first, Offset end) {
 }
 
 int64_t ShareSession::acknowledge(const ShareKey& key, Offset first, Offset end,
-                                  AcknowledgeType type) {
+                                  AcknowledgeType type, int64_t delay_ms) {
   const auto held = held_.find(key);
   if (held == held_.end() || first >= end) return 0;
   std::map<Offset, Offset>& ranges = held->second;
@@ -86,7 +95,7 @@ int64_t ShareSession::acknowledge(const ShareKey& key, Offset first, Offset end,
     const auto range = next++;
     const Offset from = std::max(first, range->second);
     const Offset to = std::min(end, range->first);
-    append_range((renews ? renewals_ : outcomes_)[key], from, to - 1, type);
+    append_range((renews ? renewals_ : outcomes_)[key], from, to - 1, type, delay_ms);
     count += to - from;
     if (renews) continue;
     if (range->second < from) ranges.emplace_hint(range, from, range->second);

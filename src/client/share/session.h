@@ -25,11 +25,14 @@ class ShareSession {
   /// with the other acknowledgements.
   bool renews_next() const { return !renewals_.empty() && (!has_renewed_ || outcomes_.empty()); }
 
+  /// The partitions in which it holds records.
+  std::vector<ShareKey> held_partitions() const;
   /// The offsets from `first` up to, not including, `end` were acquired.
   void hold(const ShareKey& key, Offset first, Offset end);
   /// Notes `type` for the offsets of the range that are held, and returns their number.
-  int64_t acknowledge(const ShareKey& key, Offset first, Offset end,
-                      protocol::AcknowledgeType type);
+  /// `delay_ms` is AcknowledgementBatch::release_delay_ms.
+  int64_t acknowledge(const ShareKey& key, Offset first, Offset end, protocol::AcknowledgeType type,
+                      int64_t delay_ms = -1);
   /// Notes a renewal for every offset that is held.
   void renew_all();
   /// Forgets a partition's locks. Returns the acknowledgements that can no longer be sent.

@@ -87,6 +87,17 @@ TEST(ShareConsumer, ARenewalKeepsALockThatWouldRunOut) {
   EXPECT_EQ(take_all(t, "jobs"), "expired\n");
 }
 
+TEST(ShareConsumer, AReleasedRecordWaitsForItsDelay) {
+  Terminal t(2);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  EXPECT_EQ(t.ok({"queue", "take", "jobs", "-n", "1", "--release", "--delay", "1m"}), "a\n");
+  t.world.run_for(50_s);
+  EXPECT_EQ(take_all(t, "jobs"), "");
+  t.world.run_for(10_s);
+  EXPECT_EQ(take_all(t, "jobs"), "a\n");
+}
+
 TEST(ShareConsumer, GoesOnSoonAfterItsLeaderDies) {
   for (const bool is_silent : {false, true}) {
     Terminal t(3, 3);

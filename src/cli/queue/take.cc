@@ -2,6 +2,7 @@
 // acknowledged only after it has been written, so a failure repeats records and loses none.
 #include <fmt/core.h>
 
+#include "base/text/quantity.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/node/until_stopped.h"
@@ -18,6 +19,8 @@ struct QueueTake {
   uint64_t count = 0;  ///< 0: no limit.
   int64_t idle_s = 0;  ///< 0: no limit.
   bool releases = false;
+  std::string delay_text;
+  std::optional<Duration> delay;
   bool rejects = false;
   std::string format;  ///< See record_format.h. Empty: a value on each line.
   DecodeOptions decoding;
@@ -44,6 +47,7 @@ class Taker {
     // A slow reader keeps this many records from the other workers.
     constexpr uint64_t kRecordsPerPoll = 100;
     Runtime& runtime = session_.runtime;
+    if (options_.delay) TRY(consumer_.check_delay(task, *options_.delay, session_.deadline()));
     // A released record would come back at once and use up its attempts, so all records are held
     // until the end, which must come before their locks do.
     const int64_t idle_s = options_.idle_s == 0 && options_.releases ? 1 : options_.idle_s;
@@ -71,8 +75,16 @@ class Taker {
 
   /// Also after an error. Ending the sessions releases the records that were not written.
   Result<> close(Task& task) {
-    for (const client::SharedRecords& part : held_)
-      (void)consumer_.acknowledge(part, client::AcknowledgeType::kRelease);
+    for (const client::SharedRecords& part : held_) {
+      if (!options_.delay) {
+        (void)consumer_.acknowledge(part, client::AcknowledgeType::kRelease);
+        continue;
+      }
+      Result<> noted;
+      for (auto record = part.records.begin(); noted && record != part.records.end(); ++record)
+        noted = consumer_.release(task, part, record->offset, *options_.delay, session_.deadline());
+      if (!noted) (void)warn(task, part.from, noted.error());
+    }
     const Result<> left = consumer_.leave(task, session_.runtime.now() + 3_s);
     consumer_.close(task);
     return left;
@@ -233,6 +245,10 @@ void add_queue_take(Subcommand queue) {
   c.flag("--release", o.releases,
          "Give the records back at the end. This uses up one attempt of each. Needs --count "
          "(default --idle: 1)");
+  c.option("--delay", o.delay_text,
+           "Keep released records back for this long (30s, 2h), in place of the queue's back-off")
+      .not_empty("--delay needs a time, such as 30s")
+      .needs("--release");
   c.flag("--reject", o.rejects, "Reject the records, which makes them dead letters. Needs --count")
       .excludes("--release");
   c.option("-f,--format", o.format,
@@ -243,6 +259,12 @@ void add_queue_take(Subcommand queue) {
     parsed.invocation.winds_down = true;
     if ((o.releases || o.rejects) && o.count == 0)
       return fail(Errc::kInvalid, "--release and --reject need --count");
+    if (o.delay_text.empty()) return {};
+    const Result<int64_t> delay_ms = parse_quantity(o.delay_text, BaseUnit::kMilliseconds);
+    if (!delay_ms) return fail(delay_ms.error(), "--delay");
+    if (*delay_ms > client::kReleaseDelayMax.ms())
+      return fail(Errc::kInvalid, "--delay must be at most 7 days");
+    o.delay = Duration::from_ms(*delay_ms);
     return {};
   });
 }

@@ -20,6 +20,7 @@ class Registry;
 namespace taffrail::gateway {
 
 class Consumers;
+class JobDesk;
 namespace console {
 struct Console;
 }
@@ -29,6 +30,7 @@ struct Services {
   Runtime& runtime;
   registry::Registry& registry;
   Consumers& consumers;
+  JobDesk& jobs;
   console::Console& console;
   ReadTurns turns = {};
 };

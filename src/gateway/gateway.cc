@@ -4,6 +4,7 @@
 #include "gateway/console/console.h"
 #include "gateway/consumers.h"
 #include "gateway/dispatch.h"
+#include "gateway/jobs/desk.h"
 #include "net/http/server.h"
 #include "registry/registry.h"
 
@@ -35,10 +36,11 @@ struct Gateway::State {
         callers(runtime, std::move(options.callers), options.mechanisms,
                 [this] { return schemas.leader(); }),
         consumers(runtime),
+        jobs(runtime),
         console{options.console,        options.console_read_only,  callers.takes_passwords(),
                 callers.takes_tokens(), std::move(options.version), console::Sessions(runtime),
                 options.schemas_topic},
-        services{runtime, schemas, consumers, console},
+        services{runtime, schemas, consumers, jobs, console},
         dispatcher(services, callers, routes(), std::move(options.hosts)),
         server(
             runtime, [this](Task& task, http::Request& request) { return answer(task, request); },
@@ -56,6 +58,7 @@ struct Gateway::State {
   registry::Registry schemas;
   Callers callers;
   Consumers consumers;
+  JobDesk jobs;
   console::Console console;
   Services services;
   Dispatcher dispatcher;
@@ -76,7 +79,9 @@ Result<> Gateway::start(Task& task) {
 Endpoint Gateway::local() const { return state_->server.local(); }
 
 void Gateway::stop(Task& task) {
+  state_->jobs.drain(task);
   state_->server.stop(task);
+  state_->jobs.stop(task);
   state_->consumers.stop(task);
   state_->callers.stop(task);
   state_->schemas.stop(task);

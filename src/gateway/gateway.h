@@ -53,7 +53,8 @@ class Gateway {
   Result<> start(Task& task);
   /// With the port that was really bound.
   Endpoint local() const;
-  /// Ends every request and connection. Before it is destroyed, if start() was called.
+  /// Waits up to 20 seconds for the jobs of HTTP workers, and ends every request and connection.
+  /// Call it before it is destroyed, if start() was called.
   void stop(Task& task);
 
  private:

@@ -83,6 +83,7 @@ inline Route changing_nothing(Route route) {
 /// The parts of the table. Each list is in the file of its name.
 std::vector<Route> registry_routes();
 std::vector<Route> record_routes();
+std::vector<Route> job_routes();
 /// The whole table.
 const std::vector<Route>& routes();
 /// The table as a document of OpenAPI 3.0.

@@ -21,7 +21,7 @@ std::vector<Route> whole_table() {
       {"GET", "/openapi.json", Dialect::kOwn, Need::kNothing, get_openapi,
        "Describes all routes in OpenAPI 3.0."},
   };
-  for (const auto part : {registry_routes, record_routes})
+  for (const auto part : {registry_routes, record_routes, job_routes})
     for (const Route& route : part()) table.push_back(route);
   for (const auto part : {console::page_routes, console::cluster_routes, console::group_routes,
                           console::queue_routes, console::access_routes, console::query_routes})

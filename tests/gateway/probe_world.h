@@ -6,6 +6,7 @@
 #include "gateway/consumers.h"
 #include "gateway/dispatch.h"
 #include "gateway/gateway.h"
+#include "gateway/jobs/desk.h"
 #include "gateway/support/gateway_world.h"
 #include "net/http/server.h"
 #include "registry/registry.h"
@@ -83,8 +84,9 @@ class ProbeWorld : public test::GatewayWorld {
       registry::Registry schemas(runtime, options->own, options->schemas_topic);
       Callers callers(runtime, options->callers, options->mechanisms);
       Consumers consumers(runtime);
+      JobDesk jobs(runtime);
       console::Console console{false, false, false, false, "", console::Sessions(runtime)};
-      Services services{runtime, schemas, consumers, console};
+      Services services{runtime, schemas, consumers, jobs, console};
       Dispatcher dispatcher(services, callers, probe_routes(), {"Registry.example.org"});
       http::HttpServer server(
           runtime, [&](Task& t, http::Request& request) { return dispatcher.answer(t, request); },

@@ -7,6 +7,7 @@
 #include "api/access/gateway_access.h"
 #include "api/context.h"
 #include "base/base64.h"
+#include "gateway/jobs/desk.h"
 #include "security/credentials.h"
 
 namespace taffrail::cli {
@@ -17,7 +18,7 @@ constexpr Duration kGatewaySettles = 1_s;
 constexpr Duration kGatewayPauseMin = 50_ms;
 constexpr Duration kGatewayPauseMax = 5_s;
 constexpr Duration kGatewayKeysInterval = 1_s;
-constexpr Duration kGatewayStopMax = 2_s;
+constexpr Duration kGatewayStopMax = gateway::JobDesk::kDrainTime + 2_s;
 
 void write_texts(ByteWriter& out, const std::vector<std::string>& texts) {
   out.u32(static_cast<uint32_t>(texts.size()));

@@ -95,6 +95,8 @@ Outcome<Cursor> cursor_of_partitions(const Call& call, const client::TopicView& 
   return cursor;
 }
 
+}  // namespace
+
 Outcome<> read_showing(const Call& call, Showing& showing) {
   const std::string format = call.text("format").value_or("auto");
   constexpr std::string_view kViews[] = {"auto", "json", "text", "base64"};
@@ -106,8 +108,6 @@ Outcome<> read_showing(const Call& call, Showing& showing) {
   if (preview) showing.preview_bytes = static_cast<size_t>(*preview);
   return {};
 }
-
-}  // namespace
 
 Outcome<ReadRequest> read_parameters(const Call& call) {
   ReadRequest request;

@@ -18,6 +18,8 @@ struct ReadRequest {
   Extents extents = {};  ///< Only if the newest records come first.
 };
 
+/// Reads `format` and `preview`. Errors: 400.
+Outcome<> read_showing(const Call& call, Showing& showing);
 /// All but `start.topic`, `start.cursor` and `extents`. Errors: 400.
 Outcome<ReadRequest> read_parameters(const Call& call);
 /// Asks the brokers for the rest. Errors: 400 for `from`; 40402; as current_topic(), find_offsets()

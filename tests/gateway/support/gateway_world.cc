@@ -84,10 +84,14 @@ GatewayWorld::~GatewayWorld() {
   EXPECT_FALSE(world.failure().has_value());
   for (uint32_t i = 0; i < machines_.size() && !world.failure(); ++i) {
     if (!world.up(machines_[i]) || world.paused(machines_[i])) continue;
-    world.run_fiber(machines_[i], [&](Task&, Runtime&) { stopping_[i]->asked.set(); });
+    begin_stop(i);
     EXPECT_TRUE(world.run_until([&] { return stopping_[i]->is_done; }, 60_s))
         << "the gateway does not stop";
   }
+}
+
+void GatewayWorld::begin_stop(uint32_t i) {
+  world.run_fiber(machines_[i], [&](Task&, Runtime&) { stopping_[i]->asked.set(); });
 }
 
 void GatewayWorld::restart_gateway(uint32_t i) {

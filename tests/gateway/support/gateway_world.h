@@ -81,6 +81,8 @@ class GatewayWorld {
   void with_kafka(const std::function<void(Task&, client::Cluster&)>& body);
   /// Kills it first if it is up. `world.kill(machine(i))` only kills it.
   void restart_gateway(uint32_t i);
+  /// Acts as SIGTERM does, and does not wait for the end.
+  void begin_stop(uint32_t i);
 
   // These change the cluster without a request, and wait until the brokers have applied it.
 

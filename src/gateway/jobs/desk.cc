@@ -1,0 +1,222 @@
+#include "gateway/jobs/desk.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "client/share/consumer.h"
+#include "gateway/jobs/known_queue.h"
+#include "gateway/records/brokers.h"
+
+namespace taffrail::gateway {
+
+struct JobHolder {
+  struct Held {
+    client::SharedRecords partition;  ///< It has no records.
+    Offset offset;
+    /// It counts from the broker's response, so the lock has surely ended by then.
+    Instant expires_at;
+  };
+
+  static constexpr Duration kBrokerTime = 10_s;
+  static constexpr Duration kIdleTime = 30_s;
+  static constexpr Duration kCheckInterval = 1_s;
+
+  explicit JobHolder(std::shared_ptr<KnownQueue> its_queue)
+      : queue(std::move(its_queue)),
+        consumer(queue->caller()->cluster(), {.group = queue->name(),
+                                              .topics = {},
+                                              .max_bytes = 1 << 20,
+                                              .held_bytes_max = JobDesk::kTakeBytesMax,
+                                              .request_timeout = kBrokerTime}) {}
+
+  bool is_free() const { return jobs.empty() && !in_use.is_held() && waiting == 0; }
+  void retire() {
+    is_retired = true;
+    changed.notify_all();
+  }
+
+  const std::shared_ptr<KnownQueue> queue;
+  client::ShareConsumer consumer;
+  Shares::User user;
+  std::map<std::string, Held> jobs;  ///< By receipt.
+  Instant used_at;
+  /// It is closed once it is free, because its session may have a fetch or a lock of no worker.
+  bool is_retired = false;
+  Mutex in_use;        ///< It is held across each use of the consumer, and keeps `jobs` unchanged.
+  size_t waiting = 0;  ///< The acknowledgements that wait for `in_use`. No take may overtake them.
+  WaitQueue changed;
+};
+
+namespace {
+
+Result<> acknowledge_at_broker(Task& task, client::ShareConsumer& consumer,
+                               const JobHolder::Held& job, const JobDesk::Acknowledgement& asked) {
+  // The consumer's request timeout bounds the waits.
+  TRY(asked.delay
+          ? consumer.release(task, job.partition, job.offset, *asked.delay, Instant::never())
+          : consumer.acknowledge(job.partition, job.offset, asked.type));
+  const auto results = TRY(consumer.commit(task, Instant::never()));
+  for (const auto& [at, result] : results) TRY(result);
+  return {};
+}
+
+// A session ends with its connection, so no failure is worth a retry.
+Refusal refusal_of_acknowledgement(const Error& error) {
+  if (error.code == Errc::kRefused) return refusal_of(error);
+  return {410,
+          fmt::format(
+              "The broker has not confirmed the request, so the job may be delivered again: {}.",
+              error.message)};
+}
+
+JobEnd job_end_by(protocol::AcknowledgeType type) {
+  if (type == protocol::AcknowledgeType::kAccept) return JobEnd::kAccepted;
+  return type == protocol::AcknowledgeType::kRelease ? JobEnd::kReleased : JobEnd::kRejected;
+}
+
+}  // namespace
+
+Outcome<JobDesk::HolderPtr> JobDesk::free_holder(const Take& asked) {
+  size_t of_user = 0;
+  std::shared_ptr<KnownQueue> queue;
+  HolderPtr fitting;
+  HolderPtr spare;
+  for (const HolderPtr& holder : holders_) {
+    const bool fits =
+        holder->queue->caller() == asked.caller && holder->queue->name() == asked.queue;
+    if (fits) queue = holder->queue;
+    if (!holder->is_free())
+      of_user += holder->user == asked.user ? 1 : 0;
+    else if (fits && !holder->is_retired)
+      fitting = holder;
+    else if (spare == nullptr)
+      spare = holder;
+  }
+  const bool is_full = fitting == nullptr && holders_.size() >= kTakesMax;
+  if (of_user >= kTakesOfUserMax || (is_full && spare == nullptr))
+    return refuse(
+        429,
+        fmt::format("A gateway serves at most {} takes that wait or have unfinished jobs, and {} "
+                    "for one caller. Finish jobs, take several at a time, or use more gateways.",
+                    kTakesMax, kTakesOfUserMax));
+  if (fitting != nullptr) return fitting;
+  if (is_full) {
+    spare->retire();
+    std::erase(holders_, spare);
+  }
+  if (queue == nullptr) queue = std::make_shared<KnownQueue>(asked.caller, asked.queue);
+  HolderPtr holder = holders_.emplace_back(std::make_shared<JobHolder>(std::move(queue)));
+  runtime_.spawn(scope_, "gateway/job-holder", [this, holder](Task& task) { tend(task, holder); });
+  return holder;
+}
+
+Outcome<std::vector<Job>> JobDesk::take(Task& task, const Take& asked) {
+  const HolderPtr holder = TRY(free_holder(asked));
+  const Mutex::Lock use = TRY(from_brokers(holder->in_use.lock(task)));
+  holder->user = asked.user;
+  Outcome<std::vector<Job>> jobs = fetch(task, holder, asked);
+  holder->used_at = runtime_.now();
+  if (!jobs) holder->retire();
+  return jobs;
+}
+
+Outcome<std::vector<Job>> JobDesk::fetch(Task& task, const HolderPtr& holder, const Take& asked) {
+  std::vector<client::SharedRecords> taken;
+  do {
+    if (is_draining_) return refuse(503, "The gateway is stopping. Try again later.");
+    const auto partitions = TRY(holder->queue->partitions(task));
+    if (asked.caller->has_ended()) return refuse(401, "The brokers no longer accept this login.");
+    if (task.cancelled()) return refuse(rest::kRetriable, "The request was cancelled.");
+    const Instant until = std::min(asked.until, runtime_.now() + JobHolder::kCheckInterval);
+    taken = TRY(from_brokers(holder->consumer.take(task, partitions, asked.limit, until)));
+  } while (taken.empty() && runtime_.now() < asked.until);
+  const Duration lock = holder->consumer.lock_duration();
+  std::vector<Job> jobs;
+  for (client::SharedRecords& part : taken) {
+    std::vector<client::ConsumedRecord> records = std::exchange(part.records, {});
+    const std::vector<int16_t> counts = std::exchange(part.delivery_counts, {});
+    for (size_t i = 0; i < records.size(); ++i) {
+      std::string receipt = receipts_.issue(asked.caller, holder);
+      holder->jobs.emplace(receipt,
+                           JobHolder::Held{part, records[i].offset, runtime_.now() + lock});
+      jobs.push_back({std::move(receipt), part.from, std::move(records[i]), counts[i], lock});
+    }
+  }
+  return jobs;
+}
+
+Outcome<> JobDesk::acknowledge(Task& task, const Acknowledgement& asked) {
+  const HolderPtr holder = TRY(receipts_.find(asked.caller, asked.receipt));
+  if (holder->queue->name() != asked.queue)
+    return refuse(400, fmt::format("The receipt is from queue {}.", holder->queue->name()));
+  ++holder->waiting;
+  const Result<Mutex::Lock> use = holder->in_use.lock(task);
+  --holder->waiting;
+  if (!use) return std::unexpected(refusal_of(use.error()));
+  expire_jobs(*holder);
+  TRY(receipts_.find(asked.caller, asked.receipt));
+  client::ShareConsumer& consumer = holder->consumer;
+  if (asked.delay) {
+    const Result<> possible =
+        consumer.check_delay(task, *asked.delay, runtime_.now() + JobHolder::kBrokerTime);
+    if (!possible && possible.error().code == Errc::kUnsupported)
+      return refuse(422, fmt::format("The job was not released: {}.", possible.error().message));
+    TRY(from_brokers(possible));
+  }
+  JobHolder::Held& job = holder->jobs.at(asked.receipt);
+  const Result<> done = acknowledge_at_broker(task, consumer, job, asked);
+  holder->used_at = runtime_.now();
+  // A queue may forbid renewals, so a job whose renewal was refused can still be settled.
+  if (asked.type != protocol::AcknowledgeType::kRenew)
+    end_job(*holder, asked.receipt, done ? job_end_by(asked.type) : JobEnd::kLost);
+  else if (done)
+    job.expires_at = runtime_.now() + consumer.lock_duration();
+  return as_outcome(done, refusal_of_acknowledgement);
+}
+
+void JobDesk::end_job(JobHolder& holder, const std::string& receipt, JobEnd how) {
+  receipts_.end(receipt, how);
+  holder.jobs.erase(holder.jobs.find(receipt));
+  if (how == JobEnd::kExpired || how == JobEnd::kLost) holder.retire();
+}
+
+void JobDesk::expire_jobs(JobHolder& holder) {
+  for (auto next = holder.jobs.begin(); next != holder.jobs.end();) {
+    const auto& [receipt, job] = *next++;
+    if (job.expires_at <= runtime_.now()) end_job(holder, receipt, JobEnd::kExpired);
+  }
+}
+
+// The holder disconnects instead of leaving. Its workers may still run, and a queue with order per
+// key then keeps their locks until they expire.
+void JobDesk::tend(Task& task, const HolderPtr& holder) {
+  for (;; (void)holder->changed.wait(task, runtime_.now() + JobHolder::kCheckInterval)) {
+    if (holder->in_use.is_held()) continue;
+    expire_jobs(*holder);
+    if (task.cancelled() || holder->queue->caller()->has_ended()) break;
+    const bool is_idle = runtime_.now() >= holder->used_at + JobHolder::kIdleTime;
+    if (holder->jobs.empty() && (holder->is_retired || is_idle)) break;
+  }
+  while (!holder->jobs.empty()) end_job(*holder, holder->jobs.begin()->first, JobEnd::kLost);
+  std::erase(holders_, holder);
+  holder->consumer.close(task);
+}
+
+void JobDesk::drain(Task& task) {
+  constexpr Duration kPause = 100_ms;
+  is_draining_ = true;
+  const Instant deadline = runtime_.now() + kDrainTime;
+  const auto is_drained = [this] { return std::ranges::all_of(holders_, &JobHolder::is_free); };
+  if (is_drained()) return;
+  while (!is_drained() && runtime_.now() < deadline)
+    if (!runtime_.sleep_for(task, kPause)) return;
+  (void)runtime_.sleep_for(task, kPause);  // The last response has yet to be sent.
+}
+
+void JobDesk::stop(Task& task) {
+  scope_.cancel();
+  scope_.join(task);
+}
+
+}  // namespace taffrail::gateway

@@ -1,0 +1,37 @@
+// What one caller knows of a queue. All its takes share it, so that few of them ask the
+// coordinator.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/units.h"
+#include "client/record.h"
+#include "gateway/caller.h"
+
+namespace taffrail::gateway {
+
+class KnownQueue {
+ public:
+  /// New partitions, and the removal of the queue, are noticed after about this time.
+  static constexpr Duration kAgeMax = 5_s;
+
+  KnownQueue(CallerPtr caller, std::string name)
+      : caller_(std::move(caller)), name_(std::move(name)) {}
+
+  const CallerPtr& caller() const { return caller_; }
+  const std::string& name() const { return name_; }
+  /// The caller's cluster has cached their topics. While the coordinator does not respond, the last
+  /// list is returned. Errors: 40401 without such a queue; 409 without topics; as refusal_of().
+  Outcome<std::vector<client::TopicPartition>> partitions(Task& task);
+
+ private:
+  Outcome<std::vector<client::TopicPartition>> look_up(Task& task, Instant deadline);
+
+  const CallerPtr caller_;
+  const std::string name_;
+  std::vector<client::TopicPartition> partitions_;  ///< Empty while they are unknown.
+  Instant stale_at_;
+};
+
+}  // namespace taffrail::gateway

@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "record/record_stream.h"
 
 namespace taffrail {
 namespace {
@@ -31,6 +32,7 @@ constexpr size_t kScratchMax = 4 << 20;
 struct CodecScratch::State {
   ZstdReader reader;
   ZstdWriter writer;
+  UnfinishedStreams unfinished;
 };
 
 namespace {
@@ -454,6 +456,8 @@ Result<> check_stream_start(Codec codec, ByteView input) {
 CodecScratch::CodecScratch() : state_(std::make_unique<State>()) {}
 
 CodecScratch::~CodecScratch() = default;
+
+UnfinishedStreams& CodecScratch::unfinished() { return state_->unfinished; }
 
 Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits,
                          CodecScratch* scratch) {

@@ -20,9 +20,10 @@ enum class Codec : uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd 
 std::string_view codec_name(Codec codec);
 std::optional<Codec> codec_named(std::string_view name);
 
+class UnfinishedStreams;
+
 /// Reusable zstd contexts, for frequent callers. Creating one queries the CPU's features, which in
-/// a virtual machine takes longer than a small batch. Used by one call at a time; all content is
-/// lost.
+/// a virtual machine takes longer than a small batch. Used by one call at a time.
 class CodecScratch {
  public:
   CodecScratch();
@@ -32,6 +33,8 @@ class CodecScratch {
 
   struct State;
   State& state() { return *state_; }
+  /// The large batches that its user has not read to their ends.
+  UnfinishedStreams& unfinished();
 
  private:
   std::unique_ptr<State> state_;

@@ -92,16 +92,17 @@ Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& l
   const int32_t length = read_varint32(reader_);
   if (!reader_.ok() || length < 0 || static_cast<size_t>(length) > reader_.left())
     return fail(Errc::kCorrupt, fmt::format("record {}: invalid length {}", read_, length));
-  ByteReader body(reader_.bytes(static_cast<size_t>(length)));
-  auto record = read_record(body);
+  auto record = parse_record(batch_, reader_.bytes(static_cast<size_t>(length)), last_delta_);
   if (!record) return fail(record.error(), fmt::format("record {}", read_));
-  record->length = length;
+  last_delta_ = record->offset_delta;
   ++read_;
   return *record;
 }
 
-Result<RecordView> RecordWalk::read_record(ByteReader& body) {
+Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta) {
+  ByteReader body(bytes);
   RecordView r;
+  r.length = static_cast<int32_t>(bytes.size());
   r.attributes = body.i8();
   r.timestamp_delta = read_varint64(body);
   r.offset_delta = read_varint32(body);
@@ -119,15 +120,14 @@ Result<RecordView> RecordWalk::read_record(ByteReader& body) {
     return fail(Errc::kCorrupt, "the headers do not end where the record ends");
   r.headers = HeaderWalk(headers, header_count);
 
-  if (r.offset_delta <= last_delta_ || r.offset_delta > batch_.last_offset_delta())
+  if (r.offset_delta <= previous_delta || r.offset_delta > batch.last_offset_delta())
     return fail(Errc::kCorrupt,
                 fmt::format("offset delta {} must be above the previous delta {}, and at most {}",
-                            r.offset_delta, last_delta_, batch_.last_offset_delta()));
-  last_delta_ = r.offset_delta;
-  r.offset = batch_.base_offset() + r.offset_delta;
-  r.timestamp = batch_.timestamp_type() == TimestampType::kLogAppendTime
-                    ? batch_.max_timestamp()
-                    : wrapping_add(batch_.base_timestamp(), r.timestamp_delta);
+                            r.offset_delta, previous_delta, batch.last_offset_delta()));
+  r.offset = batch.base_offset() + r.offset_delta;
+  r.timestamp = batch.timestamp_type() == TimestampType::kLogAppendTime
+                    ? batch.max_timestamp()
+                    : wrapping_add(batch.base_timestamp(), r.timestamp_delta);
   return r;
 }
 

@@ -50,6 +50,10 @@ struct RecordView {
 /// the largest timestamp, -1 if no record has one. Errors: kCorrupt.
 Result<int64_t> check_record_lengths(const BatchView& batch);
 
+/// Parses the bytes that follow a record's length. `previous_delta` is the offset delta of the
+/// record before it in `batch`, or -1. The result points into `bytes`. Errors: kCorrupt.
+Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta);
+
 /// Reads the records of one batch, one by one:
 ///
 ///   RecordWalk records = TRY(RecordWalk::open(batch));
@@ -73,7 +77,6 @@ class RecordWalk {
 
  private:
   RecordWalk(const BatchView& batch, Slice owned, std::function<bool()> keep_going);
-  Result<RecordView> read_record(ByteReader& body);
 
   BatchView batch_;
   Slice owned_;  ///< Unpacked bytes of a compressed batch; empty otherwise.

@@ -7,6 +7,7 @@
 
 #include "client/record.h"
 #include "record/builder.h"
+#include "record/record_stream.h"
 
 namespace taffrail::client {
 namespace {
@@ -122,6 +123,52 @@ TEST(Fetched, LeavesOutWhatWasAbortedAndAllMarkers) {
   const auto all = read_fetched(as_bytes(bytes), Offset(0), {});
   ASSERT_TRUE(all);
   EXPECT_THAT(values(*all), ElementsAre("aborted", "kept", "second", "plain"));
+}
+
+// Each value repeats a byte that tells its index.
+Slice batch_of_sizes(Codec codec, const std::vector<size_t>& sizes) {
+  BatchBuilder builder({.codec = codec, .base_offset = Offset(0)});
+  for (size_t i = 0; i < sizes.size(); ++i)
+    builder.add(1000, "k", std::string(sizes[i], static_cast<char>(i)));
+  return builder.finish();
+}
+
+TEST(Fetched, ReadsALargeBatchInPartsAndResumesWithinIt) {
+  for (const Codec codec : {Codec::kGzip, Codec::kSnappy, Codec::kLz4, Codec::kZstd}) {
+    const Slice bytes = batch_of_sizes(codec, std::vector<size_t>(230, 500'000));
+    CodecScratch scratch;
+    for (Offset next(0); next < Offset(230);) {
+      const Fetched part = read_fetched(bytes, next, {}, &scratch, 2 << 20).value();
+      ASSERT_EQ(part.records.size(), 5u) << codec_name(codec);
+      for (const ConsumedRecord& record : part.records) {
+        ASSERT_EQ(record.offset, next);
+        ASSERT_TRUE(record.value == std::string(500'000, static_cast<char>(next.value)));
+        next = next + 1;
+      }
+      ASSERT_EQ(part.next, next);
+    }
+    // Each call has taken the stream of the call before it, so none is left.
+    const BatchView batch = BatchView::parse(bytes).value();
+    EXPECT_FALSE(scratch.unfinished().take(batch, Offset(229)));
+    for (const Offset from : {Offset(7), Offset(7), Offset(3)})
+      EXPECT_EQ(read_fetched(bytes, from, {}, &scratch, 1).value().records.at(0).offset, from);
+    EXPECT_TRUE(scratch.unfinished().take(batch, Offset(4)));
+  }
+}
+
+TEST(Fetched, ReportsARecordThatIsTooLargeAndReadsItsNeighbours) {
+  const std::string bytes =
+      std::string(as_text(batch_of_sizes(Codec::kZstd, {1, kReadRecordBytesMax, 2}).view())) +
+      make({.base_offset = Offset(3)}, {"later"});
+  const Fetched before = read_fetched(as_bytes(bytes), Offset(0), {}).value();
+  EXPECT_EQ(before.records.size(), 1u);
+  EXPECT_EQ(before.next, Offset(1));
+  const auto large = read_fetched(as_bytes(bytes), Offset(1), {});
+  ASSERT_FALSE(large);
+  EXPECT_EQ(large.error().code, Errc::kTooLarge);
+  EXPECT_THAT(large.error().message, testing::StartsWith("the record at offset 1 has 104857610"));
+  EXPECT_THAT(values(read_fetched(as_bytes(bytes), Offset(2), {}).value()),
+              ElementsAre("\2\2", "later"));
 }
 
 // The vectors of the Java client.

@@ -23,6 +23,7 @@ struct Consumer::Partition {
   Offset high_watermark = kNoOffset;
   int32_t read_epoch = -1;    ///< Epoch of the batch before `position`; -1: none was read.
   int32_t leader_epoch = -1;  ///< The leadership under which `position` was last known to be good.
+  Offset oversized_at = kNoOffset;  ///< The record that the last fetch found too large.
   bool fetching = false;
   /// Ready, but its broker has another fetch on its way: an arrival wakes us.
   bool queued = false;
@@ -122,6 +123,12 @@ Offset Consumer::position(const TopicPartition& of) const {
 Offset Consumer::high_watermark(const TopicPartition& of) const {
   const Partition* p = find(of);
   return p == nullptr ? kNoOffset : p->high_watermark;
+}
+
+std::optional<TopicPartition> Consumer::oversized() const {
+  for (const auto& [from, p] : partitions_)
+    if (p->position != kNoOffset && p->oversized_at == p->position) return from;
+  return std::nullopt;
 }
 
 Result<std::vector<Polled>> Consumer::poll(Task& task, Instant deadline) {
@@ -291,6 +298,7 @@ Result<> Consumer::lose_place(Partition& p, StartAt then, const Error& why) {
   p.lost = {p.position, why};
   p.position = kNoOffset;
   p.read_epoch = -1;
+  p.oversized_at = kNoOffset;
   p.start = then;
   return {};
 }
@@ -364,7 +372,8 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
     if (p != nullptr && p->generation == asked.generation) p->fetching = false;
   }
   std::optional<Error> first_error;
-  const size_t share = options_.held_bytes_max / (answered ? sharers(*fetch.answer) : 1);
+  const size_t share =
+      std::min(options_.held_bytes_max, kFetchedBytesMax) / (answered ? sharers(*fetch.answer) : 1);
   if (fetch.answer)
     for (const auto& node : fetch.answer->node_endpoints)
       cluster_.learn_broker(node.node_id, {node.host, static_cast<uint16_t>(node.port)}, node.rack);
@@ -429,6 +438,7 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
     for (const auto& a : *part.aborted_transactions)
       aborted.push_back({a.producer_id, a.first_offset});
   auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_, held_bytes_max);
+  p.oversized_at = !fetched && fetched.error().code == Errc::kTooLarge ? asked : kNoOffset;
   if (!fetched) {
     p.resume_at = runtime_.now() + p.pause.next();
     return fail(fetched.error(), p.from.text());

@@ -93,8 +93,11 @@ class Consumer {
   /// Leader changes, broken connections and brokers that are away are waited out.
   /// Errors: kCancelled; kNotFound (no such topic or partition); kOutOfRange under ResetTo::kFail;
   /// kCorrupt for a batch that is damaged, with its offset: the position stays before it;
-  /// kRefused (not allowed). After an error the other partitions can still be polled.
+  /// kTooLarge likewise for one record; kRefused (not allowed). After an error the other partitions
+  /// can still be polled.
   Result<std::vector<Polled>> poll(Task& task, Instant deadline);
+  /// A partition whose position is at a record that is too large. assign() moves past the record.
+  std::optional<TopicPartition> oversized() const;
 
   /// Drops the fetches in flight and ends its fibers.
   void close(Task& task);

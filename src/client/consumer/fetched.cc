@@ -6,12 +6,15 @@
 #include <set>
 
 #include "record/batch.h"
+#include "record/record_stream.h"
 #include "record/records.h"
 
 namespace taffrail::client {
 namespace {
 
 constexpr int16_t kAbortMarker = 0;
+/// A batch with more bytes of records is decompressed in pieces.
+constexpr size_t kWholeBatchBytesMax = 16 << 20;
 
 std::optional<std::string> text_of(const std::optional<ByteView>& bytes) {
   if (!bytes) return std::nullopt;
@@ -27,31 +30,6 @@ Result<bool> aborts(const BatchView& batch) {
   key.i16();
   const int16_t type = key.i16();
   return key.ok() && type == kAbortMarker;
-}
-
-// Returns the offset at which reading goes on. Takes the records' memory from `bytes_left`.
-Result<Offset> read_batch(const BatchView& batch, Offset from, Offset end, CodecScratch* scratch,
-                          size_t& bytes_left, std::vector<ConsumedRecord>& out) {
-  RecordWalk records = TRY(RecordWalk::open(batch, {}, scratch));
-  for (;;) {
-    // TRY would copy the record.
-    const Result<std::optional<RecordView>> next = records.next();
-    if (!next) return std::unexpected(next.error());
-    const std::optional<RecordView>& record = *next;
-    if (!record) return batch.next_offset();
-    if (record->offset < from) continue;
-    if (bytes_left == 0 || record->offset >= end) return record->offset;
-    ConsumedRecord& r = out.emplace_back();
-    r.offset = record->offset;
-    r.timestamp_ms = record->timestamp;
-    if (record->key) r.key.emplace(as_text(*record->key));
-    if (record->value) r.value.emplace(as_text(*record->value));
-    for (HeaderWalk headers = record->headers; const auto h = headers.next();)
-      r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
-    r.leader_epoch = batch.leader_epoch();
-    r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
-    bytes_left -= std::min(bytes_left, held_bytes(r));
-  }
 }
 
 // The headers have not been checked yet, so their counts are also bounded by the sizes.
@@ -71,7 +49,7 @@ class Reader {
         end_(end),
         not_begun_(aborted),
         scratch_(scratch),
-        bytes_left_(std::max<size_t>(bytes_max, 1)),
+        bytes_left_(std::clamp<size_t>(bytes_max, 1, kFetchedBytesMax)),
         out_{.records = {}, .next = from} {}
 
   Result<> take(const BatchView& batch) {
@@ -86,8 +64,7 @@ class Reader {
       // All of a batch or nothing: a reader that stops in the middle of a bad one would show its
       // first records again and again.
       const size_t count_before = out_.records.size();
-      const Result<Offset> read =
-          read_batch(batch, from_, end_, scratch_, bytes_left_, out_.records);
+      const Result<Offset> read = read_batch(batch);
       if (!read) out_.records.resize(count_before);
       next = TRY(read);
     }
@@ -96,9 +73,64 @@ class Reader {
     return {};
   }
   Fetched& out() { return out_; }
-  bool is_full() const { return bytes_left_ == 0 || out_.next >= end_; }
+  bool is_full() const { return stops_before(out_.next); }
 
  private:
+  // Returns the offset at which reading goes on.
+  Result<Offset> read_batch(const BatchView& batch) {
+    if (scratch_ != nullptr)
+      if (auto begun = scratch_->unfinished().take(batch, from_))
+        return read_in_pieces(batch, std::move(begun));
+    Result<RecordWalk> walk = RecordWalk::open(batch, {.max_bytes = kWholeBatchBytesMax}, scratch_);
+    if (!walk && walk.error().code == Errc::kTooLarge)
+      return read_in_pieces(batch, std::make_unique<RecordStream>(batch));
+    if (!walk) return std::unexpected(walk.error());
+    for (;;) {
+      // TRY would copy the record.
+      const Result<std::optional<RecordView>> next = walk->next();
+      if (!next) return std::unexpected(next.error());
+      const std::optional<RecordView>& record = *next;
+      if (!record) return batch.next_offset();
+      if (record->offset < from_) continue;
+      if (stops_before(record->offset)) return record->offset;
+      append(batch, *record);
+    }
+  }
+
+  Result<Offset> read_in_pieces(const BatchView& batch, std::unique_ptr<RecordStream> stream) {
+    while (const auto head = TRY(stream->seek(from_))) {
+      if (!stops_before(head->offset) && head->size_bytes <= kReadRecordBytesMax) {
+        append(batch, TRY(stream->read()));
+        continue;
+      }
+      if (scratch_ != nullptr) scratch_->unfinished().keep(std::move(stream));
+      if (head->offset == from_ && from_ < end_)
+        return fail(
+            Errc::kTooLarge,
+            fmt::format("the record at offset {} has {} bytes, and the limit is {}; to "
+                        "pass it, read from offset {}",
+                        from_.value, head->size_bytes, kReadRecordBytesMax, from_.value + 1));
+      bytes_left_ = 0;
+      return head->offset;
+    }
+    return batch.next_offset();
+  }
+
+  bool stops_before(Offset offset) const { return bytes_left_ == 0 || offset >= end_; }
+
+  void append(const BatchView& batch, const RecordView& record) {
+    ConsumedRecord& r = out_.records.emplace_back();
+    r.offset = record.offset;
+    r.timestamp_ms = record.timestamp;
+    if (record.key) r.key.emplace(as_text(*record.key));
+    if (record.value) r.value.emplace(as_text(*record.value));
+    for (HeaderWalk headers = record.headers; const auto h = headers.next();)
+      r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
+    r.leader_epoch = batch.leader_epoch();
+    r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
+    bytes_left_ -= std::min(bytes_left_, held_bytes(r));
+  }
+
   Offset from_;
   Offset end_;
   std::span<const AbortedRange> not_begun_;
@@ -144,6 +176,7 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
     if (!damage && reader.is_full()) return std::move(reader.out());
     if (!damage) continue;
     if (at > from) return std::move(reader.out());
+    if (damage->code == Errc::kTooLarge) return std::unexpected(*damage);
     return std::unexpected(
         Error{damage->code, fmt::format("the batch at offset {}: {}", at.value, damage->message)});
   }

@@ -12,6 +12,11 @@
 
 namespace taffrail::client {
 
+/// The limit of one record after decompression. No larger record fits into a request uncompressed.
+inline constexpr size_t kReadRecordBytesMax = 100 << 20;
+/// The most memory that the records of one response take, apart from the last of each partition.
+inline constexpr size_t kFetchedBytesMax = 256 << 20;
+
 /// The records of a producer from `first` up to its next abort marker were never committed.
 struct AbortedRange {
   ProducerId producer;
@@ -28,8 +33,10 @@ struct Fetched {
 /// batches, and records in `aborted` (in any order) are skipped, and a batch cut off at the
 /// end is left for the next fetch. Checks each batch's CRC first. Stops before a batch that is
 /// damaged if there were good ones; an error is always about the batch at `from`. Errors: kCorrupt;
-/// kUnsupported (message format, codec); kTooLarge. Stops after the record with which the result
-/// reaches `held_bytes_max`, even within a batch, and before the first record at or after `end`.
+/// kUnsupported (message format, codec); kTooLarge if the record at `from` exceeds
+/// kReadRecordBytesMax, in which case the next offset can be read. Stops after the record with
+/// which the result reaches `held_bytes_max` or kFetchedBytesMax, even within a batch, and before
+/// the first record at or after `end`. With `scratch`, the next call resumes within a large batch.
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
                              CodecScratch* scratch = nullptr, size_t held_bytes_max = SIZE_MAX,
                              Offset end = Offset(INT64_MAX));

@@ -279,7 +279,7 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
       for (const auto& each : *part->aborted_transactions)
         aborted.push_back({each.producer_id, each.first_offset});
     Offset& offset = cursor_.offsets[index];
-    auto fetched = client::read_fetched(part->records.flat(), offset, aborted, nullptr,
+    auto fetched = client::read_fetched(part->records.flat(), offset, aborted, &scratch_,
                                         kFetchedHeldMax / std::max<size_t>(with_records, 1));
     if (!fetched) {
       postpone(index, fetched.error().text());

@@ -15,6 +15,7 @@
 #include "client/metadata.h"
 #include "gateway/records/cursor.h"
 #include "gateway/route.h"
+#include "record/compression.h"
 
 namespace taffrail::client {
 struct Fetched;
@@ -113,6 +114,7 @@ class TopicReader {
   std::set<BrokerId> asked_;
   std::set<BrokerId> silent_;
   std::vector<std::shared_ptr<Exchange>> answered_;
+  CodecScratch scratch_;
   WaitQueue answer_;
   Scope scope_;
 };

@@ -71,6 +71,7 @@ constexpr Field kCreate[] = {
     {"auto.offset.reset", kString,
      "Where to begin without a commit: latest (the default) or earliest."},
     {"auto.commit.enable", kAny, "true (the default) or false."},
+    {"isolation.level", kString, "read_uncommitted (the default) or read_committed."},
     {"fetch.min.bytes", kAny, "The bytes for which a broker waits up to half a second."},
     {"consumer.request.timeout.ms", kAny, "How long a read waits for records. By default, 1000."},
 };

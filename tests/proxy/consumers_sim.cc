@@ -1,5 +1,6 @@
 // Goal: a consumer of v2 loses no record, and commits none that its client has not received.
 // Method: what it delivers is compared with what its group has committed.
+#include "client/producer/transactional_producer.h"
 #include "gateway/consumers.h"
 #include "proxy/support/proxy_world.h"
 
@@ -243,6 +244,113 @@ TEST(Consumers, ACommitOfOnePartitionKeepsWhereTheOthersBegan) {
   EXPECT_THAT(all, ElementsAre("1"));
 }
 
+// A consumer of group "g" that begins at the end.
+std::string subscriber_from_end(ProxyWorld& w, const std::string& name,
+                                const std::string& subscription,
+                                const std::string& auto_commit = "true") {
+  w.post("/consumers/g",
+         R"({"format":"json","name":")" + name + R"(","auto.commit.enable":)" + auto_commit + "}");
+  const std::string path = "/consumers/g/instances/" + name;
+  EXPECT_EQ(w.post(path + "/subscription", subscription).status, 204);
+  return path;
+}
+
+TEST(Consumers, AFirstCommitThatFailsAtARebalanceSkipsNoRecord) {
+  ProxyWorld w;
+  w.create_topic("t", 2);
+  for (const int32_t partition : {0, 1}) w.write("t", partition, {"0"});
+  const std::string a = subscriber_from_end(w, "a", kSubscribeToT, "false");
+  EXPECT_THAT(w.consume(a, 1), IsEmpty());
+  for (const int32_t partition : {0, 1}) w.write("t", partition, {"1"});
+  EXPECT_THAT(w.consume(a, 2), ElementsAre("1", "1"));
+  const std::string b = subscriber_from_end(w, "b", kSubscribeToT, "false");
+  w.world.run_for(20_s);
+  EXPECT_EQ(w.post(a + "/offsets", "").code(), 40903);
+  for (const int32_t partition : {0, 1}) w.write("t", partition, {"2"});
+  EXPECT_THAT(w.consume(a, 2), ElementsAre("1", "2"));
+  EXPECT_THAT(w.consume(b, 2), ElementsAre("1", "2"));
+  EXPECT_EQ(w.committed("g", "t"), -1);
+  // The member that is left has never owned one of the partitions.
+  EXPECT_EQ(w.send("DELETE", a).status, 204);
+  w.world.run_for(20_s);
+  EXPECT_THAT(w.consume(b, 4), testing::UnorderedElementsAre("1", "1", "2", "2"));
+}
+
+TEST(Consumers, AutoCommitStoresTheBeginningBeforeTheFirstDelivery) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.write("t", 0, {"0"});
+  const std::string a = subscriber_from_end(w, "a", kSubscribeToT);
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.get(a + "/records?timeout=100").body, "[]");
+  w.write("t", 0, {"1"});
+  ASSERT_EQ(w.committed("g", "t"), -1);
+  EXPECT_THAT(w.consume(a, 1), ElementsAre("1"));
+  EXPECT_EQ(w.committed("g", "t"), 1);
+}
+
+TEST(Consumers, TopicsThatAreNewerThanTheSubscriptionAreReadFromTheirStart) {
+  for (const char* subscription :
+       {R"({"topic_pattern":"t-.*"})", R"({"topics":["t-first","t-second"]})"}) {
+    ProxyWorld w;
+    w.create_topic("t-first");
+    w.write("t-first", 0, {"-1"});
+    const std::string c = subscriber_from_end(w, "a", subscription);
+    for (const int first : {0, 100}) {
+      w.create_topic("t-second");
+      w.write("t-second", 0, numbered("", 20, first));
+      EXPECT_EQ(w.consume(c, 20), numbered("", 20, first)) << subscription;
+      w.delete_topic("t-second");
+      w.world.run_for(20_s);
+    }
+  }
+}
+
+TEST(Consumers, ADeletedTopicStopsNeitherReadsNorCommitsOfTheOthers) {
+  ProxyWorld w;
+  w.create_topic("gone", 20);
+  w.create_topic("t");
+  w.write("gone", 0, {"-1"});
+  const std::string c = w.consumer("g", "a");
+  w.post(c + "/subscription", R"({"topics":["gone","t"]})");
+  EXPECT_THAT(w.consume(c, 1), ElementsAre("-1"));
+  w.delete_topic("gone");
+  for (const std::string& value : numbered("", 15)) {
+    w.write("t", 0, {value});
+    w.world.run_for(2_s);
+    EXPECT_THAT(each(w.get(c + "/records"), "", "value"), ElementsAre(value));
+  }
+  EXPECT_EQ(w.get(c + "/assignments").body, kPartitionT0);
+  EXPECT_EQ(w.post(c + "/offsets", "").status, 200);
+  EXPECT_EQ(w.committed("g", "t"), 15);
+}
+
+TEST(Consumers, ReadCommittedLeavesOutAbortedAndOpenTransactions) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.with_kafka([](Task& task, client::Cluster& kafka) {
+    client::TransactionalProducer producer(kafka, {"tx"});
+    EXPECT_TRUE(producer.init(task, Instant::never()));
+    for (const std::string value : {"0", "1", "2"}) {
+      EXPECT_TRUE(producer.begin());
+      EXPECT_TRUE(producer.send(task, "t", 0, {{}, value}).value().wait(task));
+      if (value == "2") break;
+      EXPECT_TRUE(value == "0" ? producer.abort(task, Instant::never())
+                               : producer.commit(task, Instant::never()));
+    }
+    producer.close(task);
+  });
+  const std::string all = w.consumer("all", "a");
+  const std::string c = w.consumer("g", "a", R"("isolation.level":"read_committed")");
+  for (const std::string& consumer : {all, c}) w.post(consumer + "/assignments", kPartitionT0);
+  EXPECT_EQ(w.consume(all, 3), numbered("", 3));
+  EXPECT_THAT(w.consume(c, 3), ElementsAre("1"));
+  // The end is before the open transaction, whose records may yet be committed.
+  EXPECT_EQ(w.post(c + "/positions/end", kPartitionT0).status, 204);
+  EXPECT_EQ(w.post(c + "/offsets", "").status, 200);
+  EXPECT_EQ(w.committed("g", "t"), 4);
+}
+
 TEST(Consumers, ASeekSurvivesARebalanceWithAutoCommit) {
   ProxyWorld w;
   w.create_topic("t");
@@ -349,8 +457,9 @@ TEST(Consumers, ConcurrentRequestsOnOneInstanceGetEachRecordOnce) {
 
 TEST(Consumers, AreLimitedInNumberAndRefuseBadSettings) {
   ProxyWorld w;
-  for (const char* bad : {R"({"auto.offset.reset":"none"})", R"({"auto.commit.enable":1})",
-                          R"({"name":""})", R"({"fetch.min.bytes":"many"})"})
+  for (const char* bad :
+       {R"({"auto.offset.reset":"none"})", R"({"auto.commit.enable":1})", R"({"name":""})",
+        R"({"isolation.level":"committed"})", R"({"fetch.min.bytes":"many"})"})
     EXPECT_EQ(w.post("/consumers/g", bad).code(), 42204) << bad;
   const Reply named = w.post("/consumers/g%2F1", R"({"name":"a b"})");
   EXPECT_EQ(at(named, "base_uri"), "http://gateway1:8081/consumers/g%2F1/instances/a%20b");

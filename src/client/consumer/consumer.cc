@@ -20,6 +20,7 @@ struct Consumer::Partition {
   uint64_t generation = 0;  ///< New with each assign(): answers to older questions are dropped.
   StartAt start;            ///< Where to begin, while `position` is kNoOffset.
   Offset position = kNoOffset;
+  Offset first_found = kNoOffset;
   Offset high_watermark = kNoOffset;
   int32_t read_epoch = -1;    ///< Epoch of the batch before `position`; -1: none was read.
   int32_t leader_epoch = -1;  ///< The leadership under which `position` was last known to be good.
@@ -107,6 +108,7 @@ void Consumer::assign(const TopicPartition& from, StartAt at) {
   auto made = std::make_unique<Partition>(from, cluster_.backoff());
   made->generation = ++generation_;
   made->start = at;
+  made->first_found = first_found(from);
   if (at.kind == StartAt::kOffset) made->position = Offset(at.value);
   partitions_[from] = std::move(made);
 }
@@ -118,6 +120,11 @@ Offset Consumer::position(const TopicPartition& of) const {
   if (p == nullptr) return kNoOffset;
   const TopicView* topic = cluster_.find_topic(of.topic);
   return topic != nullptr && differ(topic->id, p->topic_id) ? kNoOffset : p->position;
+}
+
+Offset Consumer::first_found(const TopicPartition& of) const {
+  const Partition* p = find(of);
+  return p == nullptr ? kNoOffset : p->first_found;
 }
 
 Offset Consumer::high_watermark(const TopicPartition& of) const {
@@ -159,13 +166,20 @@ Result<std::vector<Polled>> Consumer::poll(Task& task, Instant deadline) {
 }
 
 // Brings every partition as far as it can go without its next records: a place to read from that
-// its leader agrees with, and a fetch on its way.
+// its leader agrees with, and a fetch on its way. A partition that fails does not keep the
+// others from being fetched, so the first error is returned last.
 Result<> Consumer::prepare(Task& task) {
   std::map<BrokerId, std::vector<Partition*>> ready;
+  Result<> result;
+  const Partition* missing = nullptr;
   for (const auto& [from, place] : partitions_) {
     Partition& p = *place;
     p.queued = false;
     if (p.fetching || p.resume_at > runtime_.now()) continue;
+    if (missing != nullptr && missing->from.topic == from.topic) {
+      p.resume_at = missing->resume_at;  // The later partitions of its topic are missing too.
+      continue;
+    }
     const Instant deadline = runtime_.now() + attempt_time(cluster_);
     const auto leader = cluster_.leader(task, from, deadline);
     Result<> prepared =
@@ -177,10 +191,12 @@ Result<> Consumer::prepare(Task& task) {
     if (!prepared) {
       p.resume_at = runtime_.now() + p.pause.next();
       const Errc why = prepared.error().code;
-      const bool final = why == Errc::kCancelled || why == Errc::kNotFound ||
-                         why == Errc::kInvalid || why == Errc::kOutOfRange || why == Errc::kRefused;
-      if (final) return prepared;
-      cluster_.forget_leader(from, leader ? leader->epoch : p.leader_epoch);
+      if (why == Errc::kCancelled) return prepared;
+      if (why == Errc::kNotFound && !leader) missing = &p;
+      const bool final = why == Errc::kNotFound || why == Errc::kInvalid ||
+                         why == Errc::kOutOfRange || why == Errc::kRefused;
+      if (final && result) result = prepared;
+      if (!final) cluster_.forget_leader(from, leader ? leader->epoch : p.leader_epoch);
       continue;
     }
     p.queued = on_their_way_.contains(leader->broker);
@@ -194,9 +210,9 @@ Result<> Consumer::prepare(Task& task) {
     }
     if (connection.error().code == Errc::kCancelled) return std::unexpected(connection.error());
     for (Partition* p : partitions) doubt(*p, p->leader_epoch);
-    if (connection.error().code == Errc::kRefused) return std::unexpected(connection.error());
+    if (connection.error().code == Errc::kRefused) result = std::unexpected(connection.error());
   }
-  return {};
+  return result;
 }
 
 Result<> Consumer::follow_topic(Partition& p, const TopicId& id) {
@@ -245,6 +261,7 @@ Result<> Consumer::find_start(Task& task, Partition& p, const LeaderView& leader
     return find_start(task, p, leader, deadline);
   }
   p.position = found.offset;
+  if (p.first_found == kNoOffset) p.first_found = found.offset;
   p.leader_epoch = leader.epoch;
   p.pause.reset();
   if (p.lost && observer_ != nullptr)

@@ -86,6 +86,8 @@ class Consumer {
   /// Where the next read begins; kNoOffset while that is not known, also for a topic that has just
   /// been created again.
   Offset position(const TopicPartition& of) const;
+  /// The first position that it has looked up, such as the end; kNoOffset if there is none.
+  Offset first_found(const TopicPartition& of) const;
   /// One past the last readable offset when last heard; kNoOffset before.
   Offset high_watermark(const TopicPartition& of) const;
 

@@ -16,27 +16,35 @@ std::string take_text(ByteReader& in) {
   return size < 0 ? std::string() : std::string(as_text(in.bytes(static_cast<size_t>(size))));
 }
 
+void put_user_data(ByteWriter& out, std::string_view data) {
+  if (data.empty())
+    out.i32(-1);
+  else
+    out.sized(data);
+}
+
 }  // namespace
 
-Slice encode_subscription(const std::vector<std::string>& topics) {
+Slice encode_subscription(const std::vector<std::string>& topics, std::string_view user_data) {
   ByteWriter out;
   out.i16(0);
   out.i32(static_cast<int32_t>(topics.size()));
   for (const std::string& topic : topics) put_text(out, topic);
-  out.i32(-1);  // User data.
+  put_user_data(out, user_data);
   return Slice(out.view());
 }
 
-Result<std::vector<std::string>> decode_subscription(ByteView bytes) {
+Result<std::vector<std::string>> decode_subscription(ByteView bytes, ByteView* user_data) {
   ByteReader in(bytes);
   (void)in.i16();
   std::vector<std::string> topics;
   for (int32_t left = in.i32(); left > 0 && in.ok(); --left) topics.push_back(take_text(in));
   if (!in.ok()) return fail(Errc::kCorrupt, "a member's subscription is truncated");
+  if (user_data != nullptr) *user_data = in.sized();
   return topics;
 }
 
-Slice encode_assignment(const std::vector<TopicPartition>& partitions) {
+Slice encode_assignment(const std::vector<TopicPartition>& partitions, std::string_view user_data) {
   std::map<std::string, std::vector<int32_t>> by_topic;
   for (const TopicPartition& at : partitions) by_topic[at.topic].push_back(at.partition);
   ByteWriter out;
@@ -47,11 +55,11 @@ Slice encode_assignment(const std::vector<TopicPartition>& partitions) {
     out.i32(static_cast<int32_t>(list.size()));
     for (const int32_t p : list) out.i32(p);
   }
-  out.i32(-1);
+  put_user_data(out, user_data);
   return Slice(out.view());
 }
 
-Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes) {
+Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes, ByteView* user_data) {
   std::vector<TopicPartition> out;
   if (bytes.empty()) return out;
   ByteReader in(bytes);
@@ -61,6 +69,7 @@ Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes) {
     for (int32_t left = in.i32(); left > 0 && in.ok(); --left) out.push_back({topic, in.i32()});
   }
   if (!in.ok()) return fail(Errc::kCorrupt, "a member's assignment is truncated");
+  if (user_data != nullptr) *user_data = in.sized();
   return out;
 }
 

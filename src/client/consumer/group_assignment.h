@@ -13,13 +13,17 @@
 
 namespace taffrail::client {
 
-Slice encode_subscription(const std::vector<std::string>& topics);
-/// Reads later versions, too: they only append. Errors: kCorrupt.
-Result<std::vector<std::string>> decode_subscription(ByteView bytes);
+// Empty user data is written as null. Decoded user data points into `bytes`.
 
-Slice encode_assignment(const std::vector<TopicPartition>& partitions);
+Slice encode_subscription(const std::vector<std::string>& topics, std::string_view user_data = {});
+/// Reads later versions, too: they only append. Errors: kCorrupt.
+Result<std::vector<std::string>> decode_subscription(ByteView bytes, ByteView* user_data = nullptr);
+
+Slice encode_assignment(const std::vector<TopicPartition>& partitions,
+                        std::string_view user_data = {});
 /// An empty one is no partitions. Errors: kCorrupt.
-Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes);
+Result<std::vector<TopicPartition>> decode_assignment(ByteView bytes,
+                                                      ByteView* user_data = nullptr);
 
 struct GroupMemberView {
   std::string id;

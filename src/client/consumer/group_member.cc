@@ -20,6 +20,8 @@ namespace {
 constexpr std::string_view kProtocol = "range";
 /// What a join may take past the time that the group gives its members.
 constexpr Duration kJoinGrace = 10_s;
+/// The coordinator stores the subscriptions and assignments of all members in one record.
+constexpr size_t kSharedBeginningsBytesMax = 64 << 10;
 
 }  // namespace
 
@@ -31,7 +33,8 @@ GroupMember::GroupMember(Cluster& cluster, GroupMemberOptions options, GroupObse
       observer_(observer == nullptr ? none_ : *observer),
       link_(cluster, options_.group),
       consumer_(cluster, options_.consumer, reads),
-      assigned_(cluster) {
+      assigned_(cluster),
+      beginnings_(cluster) {
   place_.instance = options_.instance;
 }
 
@@ -71,7 +74,10 @@ Result<> GroupMember::stay_joined(Task& task) {
 
 void GroupMember::give_back(Task& task) {
   if (!owned_.empty() && before_giving_back) before_giving_back(task);
-  for (const TopicPartition& at : owned_) consumer_.unassign(at);
+  for (const TopicPartition& at : owned_) {
+    if (resets_to_end()) beginnings_.remember(at, consumer_.first_found(at));
+    consumer_.unassign(at);
+  }
   owned_.clear();
 }
 
@@ -92,20 +98,14 @@ Result<> GroupMember::join(Task& task) {
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   trouble_.reset();
-  const auto is_known = [&](const std::string& name) {
-    return cluster_.find_topic(name) != nullptr;
-  };
-  if (!at_first_) {
-    std::vector<std::string> known;
-    std::ranges::copy_if(options_.topics, std::back_inserter(known), is_known);
-    at_first_.emplace(cluster_).watch(known);
-  }
   return {};
 }
 
 // True once it owns what it was given; false if it has to ask again.
 Result<bool> GroupMember::join_once(Task& task) {
   assigned_.watch({});
+  if (resets_to_end())
+    TRY(beginnings_.subscribe(task, options_.topics, runtime_.now() + CoordinatorLink::kLookup));
   protocol::JoinGroupRequest request;
   request.group_id = options_.group;
   request.session_timeout_ms = static_cast<int32_t>(options_.session_timeout.ms());
@@ -113,7 +113,9 @@ Result<bool> GroupMember::join_once(Task& task) {
   request.member_id = place_.member;
   request.group_instance_id = options_.instance;
   request.protocol_type = "consumer";
-  request.protocols.push_back({std::string(kProtocol), encode_subscription(options_.topics), {}});
+  const std::string begun = beginnings_.encode(beginnings_.remembered());
+  request.protocols.push_back(
+      {std::string(kProtocol), encode_subscription(options_.topics, begun), {}});
   const int64_t asked = observer_.mark();
   const auto answer =
       TRY(link_.ask(task, request, runtime_.now() + options_.rebalance_timeout + kJoinGrace));
@@ -141,9 +143,14 @@ Result<bool> GroupMember::join_once(Task& task) {
   std::map<std::string, Slice> given;
   if (answer.leader == place_.member) {
     std::vector<GroupMemberView> members;
-    for (const auto& m : answer.members)
-      members.push_back({m.member_id, m.group_instance_id, TRY(decode_subscription(m.metadata))});
-    given = TRY(assign_all(task, members));
+    Beginnings of_all = beginnings_;
+    for (const auto& m : answer.members) {
+      ByteView user_data;
+      members.push_back(
+          {m.member_id, m.group_instance_id, TRY(decode_subscription(m.metadata, &user_data))});
+      of_all.merge(user_data);
+    }
+    given = TRY(assign_all(task, members, answer.skip_assignment ? Beginnings(cluster_) : of_all));
     // A static leader that restarts is told to keep the old assignment (KIP-814), which lacks the
     // partitions that were added while it was down. Another join begins a rebalance.
     if (answer.skip_assignment && !is_in_force(task, std::exchange(given, {}))) return false;
@@ -162,7 +169,7 @@ bool GroupMember::is_in_force(Task& task, const std::map<std::string, Slice>& gi
 }
 
 Result<std::map<std::string, Slice>> GroupMember::assign_all(
-    Task& task, const std::vector<GroupMemberView>& members) {
+    Task& task, const std::vector<GroupMemberView>& members, const Beginnings& beginnings) {
   std::map<std::string, int32_t> counts;
   for (const GroupMemberView& member : members)
     for (const std::string& topic : member.topics) counts[topic];
@@ -177,8 +184,16 @@ Result<std::map<std::string, Slice>> GroupMember::assign_all(
   }
   assigned_.watch(topics);
   std::map<std::string, Slice> given;
-  for (const auto& [member, partitions] : assign_range(members, counts))
-    given[member] = encode_assignment(partitions);
+  const auto assignments = assign_range(members, counts);
+  std::vector<TopicPartition> all;
+  for (const auto& [member, partitions] : assignments)
+    all.insert(all.end(), partitions.begin(), partitions.end());
+  // A member that knows the beginnings of the others can also succeed one that dies.
+  const std::string of_all = beginnings.encode(all);
+  const bool tells_all = of_all.size() * members.size() <= kSharedBeginningsBytesMax;
+  for (const auto& [member, partitions] : assignments)
+    given[member] =
+        encode_assignment(partitions, tells_all ? of_all : beginnings.encode(partitions));
   return given;
 }
 
@@ -201,7 +216,10 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
     (void)link_.moved(answer.error_code);
     return false;
   }
-  const std::vector<TopicPartition> partitions = TRY(decode_assignment(answer.assignment));
+  ByteView user_data;
+  const std::vector<TopicPartition> partitions =
+      TRY(decode_assignment(answer.assignment, &user_data));
+  beginnings_.merge(user_data);
   observer_.on_assigned(place_, partitions);
   // Clear the flag first: from here on a heartbeat may already demand the next rejoin.
   rejoin_ = false;
@@ -216,22 +234,24 @@ Result<bool> GroupMember::take_assignment(Task& task, const std::map<std::string
 Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition>& partitions) {
   Backoff pause = cluster_.backoff();
   std::map<TopicPartition, Offset> committed;
-  while (!partitions.empty()) {
-    const protocol::OffsetFetchRequest request = committed_question(options_.group, partitions);
+  std::set<TopicPartition> wanted(partitions.begin(), partitions.end());
+  for (const TopicPartition& at : beginnings_.remembered()) wanted.insert(at);
+  while (!wanted.empty()) {
+    const protocol::OffsetFetchRequest request = committed_question(options_.group, wanted);
     const int64_t asked = observer_.mark();
     const auto answer = link_.ask(task, request, runtime_.now() + options_.request_timeout, 9);
     if (!answer && !is_passing(answer.error().code)) return std::unexpected(answer.error());
     if (!answer) trouble_ = answer.error();
     if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
-    if (committed.size() == partitions.size()) break;
+    if (committed.size() == wanted.size()) break;
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   TRY(learn_partitions(task, cluster_, partitions));
+  for (const auto& [at, offset] : committed)
+    if (offset != kNoOffset) beginnings_.forget(at);
   for (const TopicPartition& at : partitions) {
-    const bool from_start = committed.at(at) == kNoOffset && at_first_ && at_first_->is_new(at) &&
-                            options_.consumer.reset == ResetTo::kEnd;
-    if (from_start)
-      consumer_.assign(at, StartAt::start());
+    if (committed.at(at) == kNoOffset && resets_to_end())
+      consumer_.assign(at, beginnings_.start_of(at));
     else
       assign_from(consumer_, options_.consumer, at, committed.at(at));
     owned_.insert(at);

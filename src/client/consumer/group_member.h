@@ -2,8 +2,8 @@
 // the group has committed, and tells the coordinator that it is alive. Kafka's classic protocol,
 // with the `range` assignor: all of a generation is given back before the next one is joined.
 //
-// The group's leader begins a rebalance when a topic has changed. A partition that appears while a
-// member runs is read from its start if nothing is committed: all of its records are new.
+// The group's leader begins a rebalance when a topic has changed. With ResetTo::kEnd,
+// beginnings.h decides where a partition without a committed offset is read from.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "client/consumer/beginnings.h"
 #include "client/consumer/consumer.h"
 #include "client/consumer/group_assignment.h"
 #include "client/consumer/topic_watch.h"
@@ -91,7 +92,7 @@ class GroupMember {
   bool must_join() const { return rejoin_; }
   /// The second half of poll(). It reads the owned partitions, and can be moved within them.
   Consumer& consumer() { return consumer_; }
-  /// Replaces the topics, from the next join on.
+  /// Replaces the topics, from the next join on. A topic that is added counts as newly created.
   void subscribe(std::vector<std::string> topics);
   /// Stores how far it has read. Errors: kFenced (it is no member of this generation any more: the
   /// partitions are somebody else's), kUnavailable, kTimedOut (unknown whether it was stored), as
@@ -115,11 +116,13 @@ class GroupMember {
   bool silent = false;
 
  private:
+  bool resets_to_end() const { return options_.consumer.reset == ResetTo::kEnd; }
   Result<> join(Task& task);
   Result<bool> join_once(Task& task);
   Result<bool> take_assignment(Task& task, const std::map<std::string, Slice>& given);
   Result<std::map<std::string, Slice>> assign_all(Task& task,
-                                                  const std::vector<GroupMemberView>& members);
+                                                  const std::vector<GroupMemberView>& members,
+                                                  const Beginnings& beginnings);
   /// Whether the coordinator confirms that the members have this assignment.
   bool is_in_force(Task& task, const std::map<std::string, Slice>& given);
   Result<> begin_reading(Task& task, const std::vector<TopicPartition>& partitions);
@@ -134,7 +137,7 @@ class GroupMember {
   CoordinatorLink link_;
   Consumer consumer_;
   TopicWatch assigned_;  ///< The topics that this member has assigned, while it leads.
-  std::optional<TopicWatch> at_first_;  ///< Its own topics when it first joined.
+  Beginnings beginnings_;
   GroupPlace place_;
   std::set<TopicPartition> owned_;
   std::optional<Error> trouble_;

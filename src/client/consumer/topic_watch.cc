@@ -42,8 +42,8 @@ std::vector<TopicWatch::Change> TopicWatch::poll(Task& task) {
 
 bool TopicWatch::is_new(const TopicPartition& at) const {
   const auto known = shapes_.find(at.topic);
-  return known != shapes_.end() &&
-         (at.partition >= known->second.partitions || shape_of(at.topic).id != known->second.id);
+  return known == shapes_.end() || at.partition >= known->second.partitions ||
+         shape_of(at.topic).id != known->second.id;
 }
 
 Result<> learn_partitions(Task& task, Cluster& cluster,

@@ -31,7 +31,7 @@ class TopicWatch {
   /// Asks a broker if the last poll was some seconds ago, and waits a second at most. Returns what
   /// has changed since the last call. A topic that is absent for the moment has not changed.
   std::vector<Change> poll(Task& task);
-  /// Whether the partition did not exist yet when its topic was last polled.
+  /// Whether the partition was not among those of the watched topics at the last poll.
   bool is_new(const TopicPartition& at) const;
 
  private:

@@ -29,10 +29,18 @@ client::GroupMemberOptions member_options(const ConsumerSettings& settings,
   client::GroupMemberOptions options{settings.group, std::move(topics)};
   options.heartbeat_interval = 1_s;
   options.consumer.reset = settings.from_start ? client::ResetTo::kStart : client::ResetTo::kEnd;
+  if (settings.committed_only)
+    options.consumer.isolation = protocol::IsolationLevel::kReadCommitted;
   options.consumer.min_bytes = settings.fetch_min_bytes;
   options.consumer.max_bytes = 1_MiB;
   options.consumer.held_bytes_max = 2_MiB;
   return options;
+}
+
+// The next commit mends a passing error, and the next join mends a lost membership.
+bool passes_by_itself(const Refusal& of_commit, bool is_subscribed) {
+  return of_commit.code == rest::kRetriable ||
+         (of_commit.code == rest::kIllegalState && is_subscribed);
 }
 
 }  // namespace
@@ -79,7 +87,12 @@ Outcome<Mutex::Lock> ConsumerInstance::enter(Task& task, Instant deadline) {
 
 ConsumerInstance::Partitions ConsumerInstance::assignment() const {
   if (!session_) return {};
-  return session_->subscribed ? session_->member.owned() : session_->by_hand;
+  Partitions all = session_->subscribed ? session_->member.owned() : session_->by_hand;
+  std::erase_if(all, [this](const client::TopicPartition& at) {
+    const client::TopicView* topic = cluster_.find_topic(at.topic);
+    return topic != nullptr && topic->error == protocol::ErrorCode::kUnknownTopicOrPartition;
+  });
+  return all;
 }
 
 TopicId ConsumerInstance::known_id(const std::string& topic) const {
@@ -125,10 +138,13 @@ Outcome<> ConsumerInstance::subscribe(Task& task, std::vector<std::string> topic
   for (const std::string& topic : topics)
     if (const auto* view = cluster_.find_topic(topic); view && client::is_denial(view->error))
       return std::unexpected(refusal_of(client::kafka_error(view->error, "topic " + topic)));
+  // A topic that is created after the response must count as new.
+  if (pattern) topics = TRY(matching_topics(task, *pattern, deadline));
   // After a failed commit, records are delivered again.
   (void)end_session(task, true);
   begin_session(std::move(topics), true);
   session_->pattern = std::move(pattern);
+  session_->match_at = runtime_.now() + kTopicWatchInterval;
   return {};
 }
 
@@ -243,27 +259,30 @@ void ConsumerInstance::give_back(Task& task, Session& session) {
   session.stored.clear();
 }
 
-Outcome<> ConsumerInstance::match_pattern(Task& task, Session& session) {
-  const auto all = TRY(from_brokers(cluster_.list_topics(task, runtime_.now() + kCoordinatorTime)));
+Outcome<std::vector<std::string>> ConsumerInstance::matching_topics(Task& task,
+                                                                    const Regex& pattern,
+                                                                    Instant deadline) {
+  const auto all = TRY(from_brokers(cluster_.list_topics(task, deadline)));
   std::vector<std::string> matching;
   int64_t work = 0;
   for (const client::TopicView& topic : all) {
-    if (!topic.internal && session.pattern->matches(topic.name)) matching.push_back(topic.name);
-    if ((work += session.pattern->work_to_match(topic.name)) < Regex::kWorkPerTurn) continue;
+    if (!topic.internal && pattern.matches(topic.name)) matching.push_back(topic.name);
+    if ((work += pattern.work_to_match(topic.name)) < Regex::kWorkPerTurn) continue;
     work = 0;
     runtime_.scheduler().yield(task);
   }
   if (matching.size() > kSubscribedTopicsMax)
     return refuse(422,
                   fmt::format("the pattern matches more than {} topics", kSubscribedTopicsMax));
-  session.match_at = runtime_.now() + kTopicWatchInterval;
-  topics_ = matching;
-  session.member.subscribe(std::move(matching));
-  return {};
+  return matching;
 }
 
 Outcome<> ConsumerInstance::keep_up(Task& task, Session& session) {
-  if (session.pattern && runtime_.now() >= session.match_at) TRY(match_pattern(task, session));
+  if (session.pattern && runtime_.now() >= session.match_at) {
+    topics_ = TRY(matching_topics(task, *session.pattern, runtime_.now() + kCoordinatorTime));
+    session.match_at = runtime_.now() + kTopicWatchInterval;
+    session.member.subscribe(topics_);
+  }
   const bool awaits_client =
       session.unconfirmed_at && runtime_.now() < *session.unconfirmed_at + kConfirmationTime;
   if (session.subscribed && !awaits_client) {
@@ -279,11 +298,8 @@ Outcome<> ConsumerInstance::keep_up(Task& task, Session& session) {
   }
   if (runtime_.now() < session.commit_at && !session.failure) return {};
   const Outcome<> committed = auto_commit(task, session);
-  // The next commit mends a passing error, and the next join mends a lost membership.
-  const bool passes =
-      !committed && (committed.error().code == rest::kRetriable ||
-                     (committed.error().code == rest::kIllegalState && session.subscribed));
-  return passes ? Outcome<>() : committed;
+  return committed || passes_by_itself(committed.error(), session.subscribed) ? Outcome<>()
+                                                                              : committed;
 }
 
 void ConsumerInstance::run_upkeep(Task& task, Session& session) {
@@ -318,8 +334,24 @@ Outcome<> ConsumerInstance::fill_buffer(Task& task, Instant until) {
     consumer.assign(at, client::StartAt::start());
     session_->buffer.erase(at);
   }
-  if (!polled) return std::unexpected(refusal_of(polled.error()));
-  return {};
+  if (polled) return {};
+  // A deleted topic is waited for, unless a consumer without a subscription has nothing else.
+  if (polled.error().code == Errc::kNotFound && (session_->subscribed || !assignment().empty()))
+    return {};
+  return std::unexpected(refusal_of(polled.error()));
+}
+
+// If the gateway died before its first commit, the next owner would begin at the end again, after
+// records that nobody has confirmed.
+Outcome<bool> ConsumerInstance::commit_beginnings(Task& task) {
+  Session& session = *session_;
+  const auto lacks_commit = [&](const auto& buffered) {
+    return session.confirmed.contains(buffered.first) && !session.stored.contains(buffered.first);
+  };
+  if (settings_.from_start || std::ranges::none_of(session.buffer, lacks_commit)) return true;
+  const Outcome<> stored = auto_commit(task, session);
+  if (stored || passes_by_itself(stored.error(), session.subscribed)) return stored.has_value();
+  return std::unexpected(stored.error());
 }
 
 Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offer) {
@@ -381,6 +413,7 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
       TRY(filled);
     }
     if (!needs_upkeep && !session_->buffer.empty()) {
+      if (!TRY(commit_beginnings(task))) return Offer{"[]", {}, {}};
       Offer made{"[", {}, *std::move(held)};
       TRY(write_offer(task, size_max, made));
       made.json += ']';

@@ -35,6 +35,7 @@ struct ConsumerSettings {
   Format format = Format::kBinary;
   bool from_start = false;  ///< Where to begin without a committed offset.
   bool auto_commit = true;
+  bool committed_only = false;
   int32_t fetch_min_bytes = 1;
   Duration read_timeout = 1_s;
 };
@@ -63,6 +64,7 @@ class ConsumerInstance {
   const CallerPtr& owner() const { return owner_; }
   const ConsumerSettings& settings() const { return settings_; }
   const std::vector<std::string>& topics() const { return topics_; }
+  /// Partitions that are known to be deleted are left out.
   Partitions assignment() const;
 
   /// With `pattern`, `topics` is empty. Errors: 40301; 40903 if partitions are assigned by hand.
@@ -118,12 +120,15 @@ class ConsumerInstance {
   Outcome<> end_session(Task& task, bool confirms);
   void run_upkeep(Task& task, Session& session);
   Outcome<> keep_up(Task& task, Session& session);
-  Outcome<> match_pattern(Task& task, Session& session);
+  Outcome<std::vector<std::string>> matching_topics(Task& task, const Regex& pattern,
+                                                    Instant deadline);
   void give_back(Task& task, Session& session);
   TopicId known_id(const std::string& topic) const;
   CommittedMap positions() const;
   void confirm();
   Outcome<> auto_commit(Task& task, Session& session);
+  /// Returns whether the buffered records may be delivered.
+  Outcome<bool> commit_beginnings(Task& task);
   Outcome<> fill_buffer(Task& task, Instant until);
   Outcome<> write_offer(Task& task, size_t size_max, Offer& offer);
 

@@ -67,6 +67,12 @@ Outcome<ConsumerSettings> settings_of(Call& call) {
   settings.auto_commit = equal_ignoring_case(commits, "true");
   if (!settings.auto_commit && !equal_ignoring_case(commits, "false"))
     return refuse(rest::kInvalidConsumerConfig, "auto.commit.enable must be true or false");
+  const std::string isolation =
+      consumer_setting(call, "isolation.level").value_or("read_uncommitted");
+  settings.committed_only = isolation == "read_committed";
+  if (!settings.committed_only && isolation != "read_uncommitted")
+    return refuse(rest::kInvalidConsumerConfig,
+                  "isolation.level must be read_committed or read_uncommitted");
   const int64_t min_bytes = TRY(consumer_number(call, "fetch.min.bytes", -1, -1, 10'000'000));
   settings.fetch_min_bytes = static_cast<int32_t>(std::max<int64_t>(min_bytes, 1));
   settings.read_timeout = Duration::from_ms(
@@ -116,15 +122,17 @@ Outcome<CommittedMap> offsets_of_body(const Call& call, int64_t step) {
 }
 
 // Adds the offsets that `timestamp` gives for `partitions` to `to`.
-Outcome<> resolve_seek(Task& task, Call& call, const ConsumerInstance::Partitions& partitions,
-                       int64_t timestamp, std::map<client::TopicPartition, Offset>& to) {
+Outcome<> resolve_seek(Task& task, Call& call, const ConsumerSettings& settings,
+                       const ConsumerInstance::Partitions& partitions, int64_t timestamp,
+                       std::map<client::TopicPartition, Offset>& to) {
   std::map<std::string, std::vector<int32_t>> by_topic;
   for (const auto& at : partitions) by_topic[at.topic].push_back(at.partition);
   client::Cluster& cluster = call.caller->cluster();
   for (const auto& [topic, indexes] : by_topic) {
     const auto view = TRY(current_topic(task, cluster, topic, call.deadline));
     TRY(partition_in(topic, view.partitions.size(), indexes.back()));
-    const auto found = TRY(find_offsets(task, cluster, {topic, indexes, timestamp}, call.deadline));
+    const auto found = TRY(find_offsets(
+        task, cluster, {topic, indexes, timestamp, settings.committed_only}, call.deadline));
     for (const auto& [index, offset] : found) to[{topic, index}] = offset;
   }
   return {};
@@ -135,7 +143,7 @@ Outcome<http::Response> seek_to_edge(Task& task, Call& call, int64_t edge) {
   ConsumerInstance::Partitions partitions = TRY(partitions_of_body(call));
   if (partitions.empty()) partitions = instance->assignment();  // As in Kafka's Java client.
   std::map<client::TopicPartition, Offset> to;
-  TRY(resolve_seek(task, call, partitions, edge, to));
+  TRY(resolve_seek(task, call, instance->settings(), partitions, edge, to));
   TRY(instance->seek(task, to, call.deadline));
   return no_content();
 }
@@ -226,7 +234,7 @@ Outcome<http::Response> seek(Task& task, Call& call) {
     by_time[time->ms].insert(TRY(partition_named_by(item)));
   }
   for (const auto& [time, partitions] : by_time)
-    TRY(resolve_seek(task, call, partitions, time, to));
+    TRY(resolve_seek(task, call, instance->settings(), partitions, time, to));
   TRY(instance->seek(task, to, call.deadline));
   return no_content();
 }

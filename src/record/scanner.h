@@ -11,6 +11,8 @@
 
 namespace taffrail {
 
+class CodecPieces;
+
 /// Used by one call at a time.
 class RecordScanner {
  public:
@@ -28,10 +30,8 @@ class RecordScanner {
   /// The effort for one byte of output.
   static uint64_t weight(Codec codec);
 
-  struct State;
-
  private:
-  std::unique_ptr<State> state_;
+  std::unique_ptr<CodecPieces> pieces_;
 };
 
 }  // namespace taffrail

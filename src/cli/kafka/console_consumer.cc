@@ -264,6 +264,13 @@ class ConsoleReader {
     return {};
   }
 
+  /// The topics of a pattern may come and go.
+  Result<> print_polled(Task& task, const Result<std::vector<client::Polled>>& polled) {
+    if (polled) return printer_.print(task, *polled);
+    if (polled.error().code == Errc::kNotFound && !run_.given.has("topic")) return {};
+    return std::unexpected(polled.error());
+  }
+
   Result<> read_alone(Task& task, client::Consumer& consumer) {
     const int64_t only = run_.given.number("partition", -1);
     const auto start = [&] {
@@ -282,7 +289,7 @@ class ConsoleReader {
           if ((only < 0 || at.partition == only) && assigned.insert(at).second)
             consumer.assign(at, start());
       }
-      TRY(printer_.print(task, TRY(consumer.poll(task, runtime_.now() + kPoll))));
+      TRY(print_polled(task, consumer.poll(task, runtime_.now() + kPoll)));
     }
     return {};
   }
@@ -310,7 +317,7 @@ class ConsoleReader {
   Result<> poll_until_change(Task& task, Member& member) {
     Instant next_commit = runtime_.now() + run_.settings.commit_interval;
     while (goes_on() && !TRY(find_topics(task))) {
-      TRY(printer_.print(task, TRY(member.poll(task, runtime_.now() + kPoll))));
+      TRY(print_polled(task, member.poll(task, runtime_.now() + kPoll)));
       if (runtime_.now() < next_commit) continue;
       // What fails here is committed with the next turn.
       (void)commit_positions(task, member);

@@ -116,9 +116,10 @@ http::Response reply_configs(const Call& call, const Paging& paging,
   std::erase_if(configs, [&](const auto& config) { return !paging.matches(config.name); });
   std::vector<SortKey> keys;
   for (const admin::SurveyedConfig& config : configs) {
-    // Within a source, the configs that are only stored come last.
-    const int64_t rank =
-        2 * static_cast<int64_t>(config.source) + (config.help.ends_with("no effect.") ? 1 : 0);
+    // Within a source, retention comes first, and the configs that are only stored come last.
+    const bool is_main = config.name == "cleanup.policy" || config.name.starts_with("retention.");
+    const int64_t place = config.help.ends_with("no effect.") ? 2 : is_main ? 0 : 1;
+    const int64_t rank = 3 * static_cast<int64_t>(config.source) + place;
     keys.push_back(paging.column == "source" ? SortKey(rank) : SortKey(config.name));
   }
   json::Array items;

@@ -1,6 +1,7 @@
 // Topics, with their partitions and configs.
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/console/console.h"
 #include "gateway/records/brokers.h"
@@ -59,16 +60,22 @@ json::Object describe_topic(const Call& call, const client::TopicView& topic,
   return out;
 }
 
-/// Null if it is unknown. Many users lack DescribeConfigs, so a refusal is not reported as a gap.
-json::Value cleanup_policy_of(Task& task, admin::Inquiry& inquiry, const std::string& topic) {
+/// Unknown configs are null. Many users lack DescribeConfigs, so a refusal is not reported as a
+/// gap.
+void put_cleanup(Task& task, admin::Inquiry& inquiry, const std::string& topic, json::Object& out) {
   const auto configs = admin::survey_topic_configs(task, inquiry, topic);
-  if (!configs) {
-    if (configs.error().code != Errc::kRefused)
-      inquiry.missing.insert("The cleanup policy is unknown: " + configs.error().text() + ".");
-    return {};
-  }
-  const auto found = std::ranges::find(*configs, "cleanup.policy", &admin::SurveyedConfig::name);
-  return found != configs->end() && found->value ? json::Value(*found->value) : json::Value();
+  if (!configs && configs.error().code != Errc::kRefused)
+    inquiry.missing.insert("The cleanup policy is unknown: " + configs.error().text() + ".");
+  const auto value_of = [&](std::string_view name) -> std::optional<std::string> {
+    if (!configs) return std::nullopt;
+    const auto found = std::ranges::find(*configs, name, &admin::SurveyedConfig::name);
+    return found == configs->end() ? std::nullopt : found->value;
+  };
+  const std::optional<std::string> policy = value_of("cleanup.policy");
+  put(out, "cleanup_policy", policy ? json::Value(*policy) : json::Value());
+  put(out, "retention_ms", number_or_null(parse_number(value_of("retention.ms").value_or(""))));
+  put(out, "retention_bytes",
+      number_or_null(parse_number(value_of("retention.bytes").value_or(""))));
 }
 
 }  // namespace
@@ -112,7 +119,7 @@ Outcome<http::Response> get_topic(Task& task, Call& call) {
   const client::TopicView topic = TRY(topic_in_path(task, call, inquiry));
   const Totals totals = totals_by_topic(task, inquiry, {&topic}, true).front();
   json::Object out = describe_topic(call, topic, totals);
-  put(out, "cleanup_policy", cleanup_policy_of(task, inquiry, topic.name));
+  put_cleanup(task, inquiry, topic.name, out);
   return reply_surveyed(call, std::move(out), inquiry);
 }
 

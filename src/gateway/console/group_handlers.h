@@ -22,7 +22,11 @@ Outcome<http::Response> set_offsets(Task& task, Call& call);
 Outcome<http::Response> delete_group(Task& task, Call& call);
 Outcome<http::Response> delete_offsets(Task& task, Call& call);
 
+// queue_redrive.cc
+Outcome<http::Response> redrive_queue(Task& task, Call& call);
+
 // transaction_handlers.cc
+Outcome<http::Response> list_hidden_offsets(Task& task, Call& call);
 Outcome<http::Response> list_transactions(Task& task, Call& call);
 Outcome<http::Response> get_transaction(Task& task, Call& call);
 Outcome<http::Response> list_transaction_partitions(Task& task, Call& call);

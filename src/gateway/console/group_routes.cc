@@ -148,6 +148,8 @@ std::vector<Route> group_routes() {
        "Aborts a transaction as its timeout would, if it is still the one that was reported.",
        {},
        api::kAbort},
+      {"GET", "/api/v1/topics/{topic}/hidden-offsets", kOwn, login, api::list_hidden_offsets,
+       "Lists the offsets that open transactions hide from readers of committed records."},
       {"GET", "/api/v1/hanging-transactions", kOwn, login, api::list_hanging,
        "Searches all partitions for open transactions that no coordinator will end."},
       {"POST",

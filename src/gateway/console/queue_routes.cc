@@ -39,6 +39,12 @@ constexpr Field kQueueMembersQuery[] = {
     kOffsetField,
     kLimitField,
 };
+constexpr Field kRedriveBody[] = {
+    {"count", Field::kInteger, "Stops after this many letters. By default, there is no limit."},
+    {"skip_refused", Field::kBoolean, "Passes over letters that cannot be sent back, for good."},
+    {"allow_duplicates", Field::kBoolean, "Allows a queue that delivers aborted records."},
+    {"allow_compacted", Field::kBoolean, "Allows compacted topics."},
+};
 
 void add_counts(json::Object& object, std::span<const QueuePartition> over, bool are_all) {
   const admin::QueueTotals totals = admin::totals_of(over);
@@ -213,6 +219,14 @@ std::vector<Route> queue_routes() {
        api::kQueuePartitionsQuery},
       {"GET", "/api/v1/queues/{queue}/members", kOwn, login, api::list_queue_members,
        "Lists the members of a share group with their assignments.", api::kQueueMembersQuery},
+      {"POST",
+       "/api/v1/queues/{queue}/redrive",
+       kOwn,
+       login,
+       group_api::redrive_queue,
+       "Sends dead letters back to their topics, each once. Repeat it while `more` is true.",
+       {},
+       api::kRedriveBody},
   };
 }
 

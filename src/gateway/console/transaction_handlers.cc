@@ -116,6 +116,39 @@ Outcome<http::Response> list_transactions(Task& task, Call& call) {
   return reply_with_gaps(call, page_of(std::move(items), all.size()), inquiry);
 }
 
+Outcome<http::Response> list_hidden_offsets(Task& task, Call& call) {
+  admin::Inquiry inquiry = inquiry_for(call);
+  const auto topic = TRY(current_topic(task, inquiry.cluster(), call.part("topic"), call.deadline));
+  std::set<TopicPartition> partitions;
+  for (const client::PartitionView& p : topic.partitions) partitions.insert({topic.name, p.index});
+  admin::LogRanges held = TRY(from_brokers(inquiry.ranges(task, partitions)));
+  for (const auto& [at, log] : held)
+    if (!log)
+      inquiry.missing.insert(fmt::format("Some offsets are unknown: {}.", log.error().message));
+  std::erase_if(held, [](const auto& each) {
+    return !each.second || each.second->stable >= each.second->end;
+  });
+  if (held.empty()) return reply_with_gaps(call, page_of({}, 0), inquiry);
+
+  std::map<TopicPartition, ProducerId> producers;
+  for (const client::OpenTxn& open : admin::open_transactions(task, inquiry, held))
+    if (open.first <= held.at(open.in)->stable) producers[open.in] = open.producer;
+  std::map<ProducerId, std::string> ids;
+  if (const auto all = admin::list_transactions(task, inquiry, /*only_open=*/true))
+    for (const TxnDescription& t : *all) ids[t.producer] = t.id;
+  json::Array items;
+  for (const auto& [at, log] : held) {
+    const bool is_known = producers.contains(at);
+    items.emplace_back(json::Object{
+        {"partition", at.partition},
+        {"first_offset", log->stable.value},
+        {"last_offset", log->end.value - 1},
+        {"producer_id", is_known ? producers[at].value : json::Value()},
+        {"transactional_id", is_known ? text_or_null(ids[producers[at]]) : json::Value()}});
+  }
+  return reply_with_gaps(call, page_of(std::move(items), held.size()), inquiry);
+}
+
 Outcome<http::Response> get_transaction(Task& task, Call& call) {
   admin::Inquiry inquiry = inquiry_for(call);
   return call.reply(transaction_as_json(TRY(transaction_of_path(task, call, inquiry))));

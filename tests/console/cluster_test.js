@@ -1,4 +1,6 @@
 // The overview, the brokers, and the topics with their partitions and configs.
+import {statfsSync} from 'node:fs';
+
 import {MARKUP, assert, eventually, test} from './support/harness.js';
 
 /** @typedef {import('./support/harness.js').Test} Test */
@@ -130,6 +132,23 @@ test('the topic of the schemas is internal, and its deletion is explained', asyn
     await t.open(`topics/_schemas${tab}`);
     await t.page.getByText('Cleanup policy: compact').waitFor();
   }
+});
+
+test('each page of a topic has its size, its retention and its deletion', async (t) => {
+  await t.cluster.run(['topic', 'create', 'headed', '-C', 'retention.bytes=1073741824']);
+  for (const tab of ['', '/partitions', '/groups', '/configs']) {
+    await t.open(`topics/headed${tab}`);
+    for (const text of [/^Size: \d/, 'Retention: 7 d or 1 GiB a partition', 'Delete topic']) await t.page.locator('.page-header').getByText(text).waitFor();
+    await t.screenshot(`topic-header${tab.replace('/', '-')}`);
+  }
+  const box = await t.page.getByText('retention.ms', {exact: true}).boundingBox();
+  assert.ok(box && box.y < 800, 'retention.ms is on the first screen');
+});
+
+test('the blocks that a file system reserves do not count as used', async (t) => {
+  const {items: [{disks: [disk]}]} = await t.http('GET', '/api/v1/brokers');
+  const {blocks, bfree, bavail, bsize} = statfsSync(t.cluster.directory);
+  assert.ok(Math.abs(disk.total_bytes / ((blocks - bfree + bavail) * bsize) - 1) < 0.02);
 });
 
 test('a config is changed and reset', async (t) => {

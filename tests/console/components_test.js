@@ -11,14 +11,14 @@ const VIEW = `
   import {jsonView} from '../lib/json_view.js';
   import {live} from '../lib/live.js';
   import {pagedTable} from '../lib/table.js';
-  import {topicHeader} from '../lib/topic.js';
+  import {topicHeader} from './topic_header.js';
   import {badge, button, columns, link, section, tiles, toast} from '../lib/ui.js';
   import {href, path} from '../lib/urls.js';
   const remove = (name) => dialog({title: 'Delete the row?', danger: true, submit: 'Delete', typed: name, body: h('p', name),
     action: async () => { await send('DELETE', path\`/rows/\${name}\`); toast('Deleted.'); }});
   const points = (phase) => Array.from({length: 60}, (_, i) => [i * 5000, i === 20 ? null : 3e6 + 1e6 * Math.sin(i / 5 + phase)]);
   export default (view) => append(view.root,
-    topicHeader('orders', 'records', {actions: button('Send', () => {}, {kind: 'primary', icon: 'send'})}),
+    topicHeader({...view, params: {topic: 'orders'}}, 'records', button('Send', () => {}, {kind: 'primary', icon: 'send'})).elements,
     live(view, {every: 0, load: (signal) => get('/rows', {signal, raw: (at) => at[0] === 'data'}), draw: ({data, total}) => [
       tiles([{label: 'Rows', value: total, detail: 'in all'}, {label: 'Health', value: 'Healthy', tone: 'good'}, {label: 'Size', value: bytes(null)}]),
       columns(timeChart({title: 'Throughput', binary: true, format: bytes, series: [{name: 'In', points: points(0)}, {name: 'Out', points: points(2)}]}),

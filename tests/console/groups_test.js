@@ -176,6 +176,37 @@ test('a transaction shows the groups that it holds back, and is aborted', async 
   assert.ok(!(await t.cluster.run(['txn', 'ls', '--open', '--names'])).includes(id));
 });
 
+test('an open transaction is named where it hides records, and keeps its case', async (t) => {
+  await t.cluster.run(['topic', 'create', 'hidden', '-p', '2']);
+  await leaveOpen(t.cluster, 'hidden', 'ledger-1');
+  await t.cluster.run(['produce', 'hidden', '-p', '0'], 'later\n'.repeat(3));
+  await t.open('topics/hidden');
+  await sees(t, 'Offsets 0 to 3 of partition 0 wait for transaction ledger-1.');
+  await sees(t, 'No records before the open transaction');
+  await t.check('records-hidden');
+  await t.page.getByLabel('Uncommitted').selectOption('Shown');
+  await sees(t, '4 records');
+  assert.deepEqual((await t.rows('Records')).map((row) => row[5]), ['later', 'later', 'later', 'uncommitted']);
+  await t.open('topics/hidden?partition=1');
+  await sees(t, 'No records here');
+  await eventually('health reports it', async () => JSON.stringify(await t.http('GET', '/api/v1/cluster/health')).includes('ledger-1'));
+  await t.open('');
+  await sees(t, /ledger-1 \(producer/);
+  await t.screenshot('overview-transaction');
+  await t.cluster.run(['produce', 'hidden', '--txn', 'ledger-1'], 'This aborts the open transaction.\n');
+});
+
+test('a long lag is told apart from a short one', async (t) => {
+  for (const name of ['aged-long', 'aged-short']) await lagging(t, name, name);
+  const page = await t.http('GET', '/api/v1/groups?search=aged-');
+  for (const [i, age] of [3_600_000, 740].entries()) Object.assign(page.items[i], {lag_ms: age, stalls: []});
+  await t.page.route(/\/api\/v1\/groups/, (route) => route.fulfill({json: page}));
+  await t.open('groups');
+  await t.page.locator('.badge.warn', {hasText: '1 h behind'}).waitFor();
+  await t.page.locator('.badge.neutral', {hasText: '740 ms behind'}).waitFor();
+  await t.screenshot('groups-behind');
+});
+
 test('a hanging transaction is found and aborted', async (t) => {
   const cluster = await t.run.cluster('hanging', {nodes: 1});
   await cluster.run(['topic', 'create', 'torn', '-p', '1']);

@@ -48,8 +48,8 @@ test('a queue shows its records by state, why it stands still, its configs and i
 
   await t.open('queues?search=states');
   assert.deepEqual((await t.rows('Queues')).map((row) => [...row.slice(0, 8), row[9]]), [
-    [queue, 'Empty', '0', '6', '4', '0', '2', '0', 'No workers'],
-    ['states unread', 'Empty', '0', '10', '10', '0', '0', '0', 'No workers']]);
+    [queue, 'No members', '0', '6', '4', '0', '2', '0', 'No workers'],
+    ['states unread', 'No members', '0', '10', '10', '0', '0', '0', 'No workers']]);
   await t.check('queues');
   await t.open('queues?search=states&sort=-lag');
   assert.deepEqual((await t.rows('Queues')).map((row) => row[0]), ['states unread', queue]);
@@ -57,7 +57,7 @@ test('a queue shows its records by state, why it stands still, its configs and i
   await follow(t, queue);
   await sees(t, 'The queue has unfinished records, but no members.');
   await t.check('queue');
-  assert.deepEqual((await t.rows('Partitions')).map((row) => [...row.slice(1, 9), row[10]]), [
+  assert.deepEqual((await t.rows('Partitions')).map((row) => [...row.slice(1, 9), row[10].replace(/.* behind/, 'Behind')]), [
     ['0', '0', '4', '6', '4', '0', '2', '0', 'Behind'],
     ['1', '0', '0', '0', '0', '0', '0', '0', 'Caught up']]);
 
@@ -96,4 +96,41 @@ test('a missing dead-letter topic is named, and is no link', async (t) => {
   assert.equal(await t.page.getByRole('link', {name: 'dlq.orphan'}).count(), 0);
   // Later tests wait for a healthy cluster.
   await t.cluster.run(['queue', 'alter', 'orphan', '--no-dead-letters']);
+});
+
+test('dead letters are redriven once, with the rights of the user', async (t) => {
+  const cluster = await t.secureCluster();
+  const login = {user: 'watcher', password: 'a long password'};
+  const lag = async () => (await t.http('GET', '/api/v1/queues/failed', undefined, cluster)).lag;
+  const submit = () => t.page.getByRole('button', {name: 'Redrive', exact: true}).click();
+  const redrive = async (limit = '') => {
+    await t.page.getByRole('button', {name: 'Redrive dead letters'}).click();
+    await t.page.getByLabel('Number of letters').fill(limit);
+    await submit();
+  };
+  await cluster.run(['queue', 'create', 'failed']);
+  await cluster.run(['produce', 'failed', '-p', '0'], 'a\nb\nc\n');
+  await cluster.run(['queue', 'take', 'failed', '-n', '3', '--reject']);
+  await eventually('the letters are committed', async () => await lag() === 0);
+  await cluster.run(['user', 'add', login.user, '--password-file', '-'], login.password);
+  for (const resource of [['--group', 'failed'], ['--topic', 'failed'], ['--topic', 'dlq.failed']]) {
+    await cluster.run(['acl', 'grant', login.user, ...resource, '--operation', 'read', '--operation', 'describe-configs']);
+  }
+  await t.logIn('queues/failed', cluster, login);
+  await redrive();
+  await sees(t, 'transactional id taffrail-redrive-failed');
+  assert.equal(await lag(), 0);
+
+  await t.logIn('queues/failed', cluster);
+  await redrive('1');
+  await sees(t, 'Sent back 1 dead letter.');
+  await cluster.run(['queue', 'alter', 'failed', '-C', 'share.isolation.level=read_uncommitted']);
+  await redrive();
+  await sees(t, 'would deliver dead letters twice');
+  await t.check('queue-redrive');
+  await t.page.getByLabel('Allow duplicates').check();
+  await submit();
+  await sees(t, 'Sent back 2 dead letters.');
+  assert.equal(JSON.parse(await cluster.run(['queue', 'redrive', 'failed', '--allow-duplicates', '-o', 'json'])).redriven, 0);
+  assert.equal(await cluster.run(['consume', 'failed', '-e']), 'a\nb\nc\n'.repeat(2));
 });

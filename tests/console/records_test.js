@@ -244,3 +244,13 @@ test('a topic that is too wide for a cursor is read in ranges', async (t) => {
   await t.open('topics/records-missing');
   await t.page.getByText('topic records-missing does not exist').waitFor();
 });
+
+test('a row shows all fields of a typical event', async (t) => {
+  const id = '6f1c2a9e-3b7d-4e58-9a10-c2d4e6f80b13';
+  const event = {event_id: id, type: 'order.paid', at: '2026-01-01T00:00:00Z', customer: 'Ada Lovelace', total: 12.5, currency: 'EUR'};
+  await create(t, 'records-events');
+  await produce(t, 'records-events', Array(8).fill({key: binary(id), value: binary(JSON.stringify(event))}));
+  await t.open('topics/records-events');
+  await t.check('records-events');
+  assert.ok(await t.page.locator('.record-value .truncate').first().evaluate((cell) => cell.scrollWidth <= cell.clientWidth && cell.scrollHeight <= cell.clientHeight));
+});

@@ -31,6 +31,9 @@ const TONES = {
 /** @param {string | null} state Kafka's name for the state of a group or of a transaction. */
 export const stateBadge = (state) => (state === null ? null : badge(state, TONES[state]));
 
+/** @param {string | null} state Kafka calls a group without members empty, however many records wait for it. */
+export const queueStateBadge = (state) => stateBadge(state === 'Empty' ? 'No members' : state);
+
 /** @param {string} name The empty name would leave nothing to click. */
 export const groupLink = (name) => link(href`groups/${name}`, name || h('em', 'empty name'));
 
@@ -76,6 +79,14 @@ export const lagColumns = (sort) => [
   {title: 'Time lag', number: true, cell: (row) => lagFigure(row, 'lag_ms'), help: 'The age of the first unread record.'},
 ];
 
+const LAG_ORDINARY_MS = 60_000; // Readers commit only now and then, so they always have some lag.
+
+/** @param {number | null} age Of the oldest record that is left, in milliseconds. */
+export function lagBadge(age) {
+  if (age === null) return badge('Behind');
+  return badge(`${duration(age)} behind`, age < LAG_ORDINARY_MS ? 'neutral' : 'warn');
+}
+
 /**
  * @param {Stall | null | undefined} stall
  * @param {any} row A group or a partition.
@@ -86,7 +97,7 @@ export function progressBadge(stall, row) {
   if (row.lag_ms === 0 && row.lag_ms_complete !== false) {
     return badge('Caught up', 'good', row.lag > 0 ? 'Only transaction markers, or aborted or removed records, are left.' : undefined);
   }
-  return row.lag > 0 ? badge('Behind') : '';
+  return row.lag > 0 ? lagBadge(row.lag_ms) : '';
 }
 
 /** @param {any} group */
@@ -123,7 +134,7 @@ export function groupsTable(view, topic) {
       ['A group appears when a consumer joins it or commits an offset, as with ', h('code', `taffrail consume ${topic ?? 'TOPIC'} --group NAME`), '.']),
     columns: [
       {title: 'Group', sort: 'name', cell: (group) => (group.type === 'share' ? link(href`queues/${group.name}`, group.name) : groupLink(group.name))},
-      {title: 'State', sort: 'state', cell: (group) => stateBadge(group.state)},
+      {title: 'State', sort: 'state', cell: (group) => (group.type === 'share' ? queueStateBadge : stateBadge)(group.state)},
       {title: 'Protocol', sort: 'type', cell: (group) => group.type},
       {title: 'Members', number: true, cell: (group) => count(group.members)},
       topic ? {title: 'Partitions', number: true, cell: (group) => count(group.partitions)} : {title: 'Topics', cell: topicsOf},

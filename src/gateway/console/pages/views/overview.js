@@ -19,8 +19,8 @@ const LIVE_MS = 300_000;
 /** @type {(text: string) => string} */
 const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** @type {(why: string) => import('../lib/dom.js').Child} A finding quotes commands in backticks. */
-const explanation = (why) => `${capitalized(why)}.`.split('`').map((part, i) => (i % 2 === 1 ? h('code', part) : part));
+/** @type {(why: string) => import('../lib/dom.js').Child} A finding quotes commands in backticks. It may begin with a name, so its case is kept. */
+const explanation = (why) => why.split('`').map((part, i) => (i % 2 === 1 ? h('code', part) : part));
 
 /** @type {(signal: AbortSignal) => Promise<any>} Null for a user without the right, as most users are. */
 const loadHealth = (signal) => get('/api/v1/cluster/health', {signal}).catch((error) => {

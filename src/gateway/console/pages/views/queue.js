@@ -7,8 +7,9 @@ import {pagedTable, table} from '../lib/table.js';
 import {badge, emptyState, facts, link, notice, pageHeader, tabs, tiles} from '../lib/ui.js';
 import {href, path, withQuery} from '../lib/urls.js';
 import {meaningOf, missingNotice} from './cluster_parts.js';
-import {assignmentOf, recordsHref, stateBadge, topicLink} from './group_parts.js';
+import {assignmentOf, queueStateBadge, recordsHref, topicLink} from './group_parts.js';
 import {CAUSES, COUNT_COLUMNS, STATES, lagFigure, oldestFigure, progressBadge} from './queue_parts.js';
+import {redriveButton} from './queue_redrive.js';
 
 /** @typedef {import('../lib/router.js').View} View */
 
@@ -90,7 +91,7 @@ export default function show(view) {
   const name = view.params.queue;
   const address = path`/api/v1/queues/${name}`;
   const tab = ['members', 'configs'].find((each) => each === view.query.get('tab')) ?? 'partitions';
-  const [badges, configs] = [h('span.row'), h('div')];
+  const [badges, actions, configs] = [h('span.row'), h('div.actions'), h('div')];
   const details = h('div.stack', tabs('Queue', ['Partitions', 'Members', 'Configs'].map((label) => ({
     label, current: label.toLowerCase() === tab, href: withQuery(href`queues/${name}`, {tab: label === 'Partitions' ? null : label.toLowerCase()}),
   }))), tab === 'configs' ? configs : (tab === 'members' ? membersTable : partitionsTable)(view, address));
@@ -99,18 +100,20 @@ export default function show(view) {
     try {
       const queue = await get(address, {signal});
       wasLoaded = true;
-      details.hidden = badges.hidden = false;
+      details.hidden = badges.hidden = actions.hidden = false;
       return queue;
     } catch (error) {
       // The error is shown once, in place of the summary.
-      if (!signal.aborted && (!wasLoaded || [403, 404].includes(/** @type {any} */ (error).status))) details.hidden = badges.hidden = true;
+      if (!signal.aborted && (!wasLoaded || [403, 404].includes(/** @type {any} */ (error).status))) details.hidden = badges.hidden = actions.hidden = true;
       throw error;
     }
   };
+  /** @type {import('../lib/live.js').Live} */
   const summary = live(view, {load, draw: (queue) => {
-    patch(badges, stateBadge(queue.state));
+    patch(badges, queueStateBadge(queue.state));
+    patch(actions, redriveButton(queue, summary.reload));
     patch(configs, configsTable(queue.configs));
     return summaryOf(queue);
   }});
-  append(view.root, pageHeader({title: name, crumbs: [['Queues', href`queues`]], badges}), summary, details);
+  append(view.root, pageHeader({title: name, crumbs: [['Queues', href`queues`]], badges, actions}), summary, details);
 }

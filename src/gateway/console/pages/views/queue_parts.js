@@ -2,6 +2,7 @@
 import {h} from '../lib/dom.js';
 import {count, duration} from '../lib/format.js';
 import {badge} from '../lib/ui.js';
+import {lagBadge} from './group_parts.js';
 
 /** @typedef {import('../lib/dom.js').Child} Child */
 
@@ -45,6 +46,6 @@ export const COUNT_COLUMNS = [
  */
 export function progressBadge(stall, row) {
   if (stall) return badge(...CAUSES[stall.cause], stall.reason);
-  if (row.lag > 0) return badge('Behind');
+  if (row.lag > 0) return row.lag === row.waiting ? badge('Waiting', 'neutral', 'All unfinished records wait for a retry or a time.') : lagBadge(row.oldest_age_ms);
   return row.lag === 0 && row.lag_complete ? badge('Caught up', 'good') : '';
 }

@@ -5,7 +5,7 @@ import {pagedTable} from '../lib/table.js';
 import {emptyState, link, pageHeader} from '../lib/ui.js';
 import {href} from '../lib/urls.js';
 import {missingNotice} from './cluster_parts.js';
-import {stateBadge} from './group_parts.js';
+import {queueStateBadge} from './group_parts.js';
 import {COUNT_COLUMNS, progressBadge} from './queue_parts.js';
 
 /** @param {import('../lib/router.js').View} view */
@@ -15,7 +15,7 @@ export default function show(view) {
     empty: emptyState('No queues to show', ['A queue appears when a share consumer joins its group, or with ', h('code', 'taffrail queue create'), '.']),
     columns: [
       {title: 'Queue', sort: 'name', cell: (queue) => link(href`queues/${queue.name}`, queue.name)},
-      {title: 'State', sort: 'state', cell: (queue) => stateBadge(queue.state)},
+      {title: 'State', sort: 'state', cell: (queue) => queueStateBadge(queue.state)},
       {title: 'Members', number: true, cell: (queue) => count(queue.members)},
       ...COUNT_COLUMNS,
       {title: 'Progress', cell: (queue) => progressBadge(queue.stalls[0], queue)},

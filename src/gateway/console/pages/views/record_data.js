@@ -42,7 +42,7 @@ export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).pa
  * @returns {Promise<TopicRecord>}
  */
 export async function whole(topic, {partition, offset, timestamp}, format) {
-  const query = {partition, from: offset, limit: 1, format, preview: WHOLE};
+  const query = {partition, from: offset, limit: 1, format, preview: WHOLE, isolation: 'read_uncommitted'};
   const {records: [found], unavailable: [trouble]} = await get(path`/api/v1/topics/${topic}/records`, {query});
   if (found?.offset === offset && found.timestamp === timestamp) return found;
   if (trouble) throw new ApiError(503, `Partition ${partition} cannot be read: ${trouble.message}`);

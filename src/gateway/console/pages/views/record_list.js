@@ -5,6 +5,7 @@ import {path} from '../lib/urls.js';
 
 /** @typedef {import('./record_data.js').TopicRecord} TopicRecord */
 /** @typedef {{partition: number, message: string}} Trouble */
+/** @typedef {{partition: number, first_offset: number, last_offset: number, producer_id: number | null, transactional_id: string | null}} Hidden */
 
 const PAGE_RECORDS = 50;
 const PREVIEW_BYTES = 2048;
@@ -13,6 +14,7 @@ export const LIVE_RECORDS_MAX = 200;
 // A live view that receives this many records in this time skips to the end, so that it never lags.
 const BURST_RECORDS = 2000;
 const BURST_MS = 2000;
+const HIDDEN_INTERVAL_MS = 5000;
 
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -25,7 +27,7 @@ export class RecordList {
   /** Where reading continues. */
   cursor = '';
   more = true;
-  /** Of the latest request. */
+  /** @type {{scanned: number, undecoded: number, remaining: number, warnings?: string[]}} Of the latest request. */
   progress = {scanned: 0, undecoded: 0, remaining: 0};
   /** The records that were shown, or that a live view has passed, and are not shown now. */
   hasDropped = false;
@@ -34,6 +36,8 @@ export class RecordList {
   unavailable = [];
   /** @type {{partition: number, first_offset: number, last_offset: number}[]} */
   lost = [];
+  /** @type {Hidden[]} The offsets behind open transactions. */
+  hidden = [];
   /** @type {unknown} */
   error = null;
 
@@ -44,6 +48,7 @@ export class RecordList {
    */
   constructor(topic, query, onchange) {
     this.address = path`/api/v1/topics/${topic}/records`;
+    this.hiddenAddress = path`/api/v1/topics/${topic}/hidden-offsets`;
     /** @type {import('../lib/urls.js').Query} */
     this.query = {...query, preview: PREVIEW_BYTES};
     this.searches = Boolean(query.search || query.where);
@@ -67,14 +72,30 @@ export class RecordList {
     const {signal} = (this.work = cancellable());
     Object.assign(this, {state, error: null, progress: {scanned: 0, undecoded: 0, remaining: 0}});
     this.onchange();
+    const looked = this.findHidden(signal);
     try {
       await body(signal);
+      // An empty page must not claim that there are no records before that is known.
+      if (this.records.length === 0) await looked;
     } catch (error) {
       if (!signal.aborted) this.error = error;
     }
     if (signal.aborted) return;
     this.state = state === 'live' ? 'paused' : 'idle';
     this.onchange();
+  }
+
+  /** @param {AbortSignal} signal A live view repeats it until this is aborted. */
+  async findHidden(signal) {
+    if (this.query.isolation || signal.aborted) return;
+    // The read of the records reports the same errors.
+    const {items} = await get(this.hiddenAddress, {signal}).catch(() => ({items: this.hidden}));
+    if (signal.aborted) return;
+    const first = Number(this.query.partition);
+    const end = this.query.partition ? first + Number(this.query.partition_count ?? 1) : Infinity;
+    this.hidden = items.filter((/** @type {Hidden} */ {partition}) => partition >= first && partition < end);
+    this.onchange();
+    if (this.state === 'live' || this.state === 'reconnecting') setTimeout(() => this.findHidden(signal), HIDDEN_INTERVAL_MS);
   }
 
   /**

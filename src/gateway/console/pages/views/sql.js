@@ -48,6 +48,7 @@ class Result {
   rows = [];
   /** @type {'running' | 'complete' | 'limited' | 'cancelled' | 'failed'} */
   state = 'running';
+  /** @type {{scanned: number, bytes: number, undecoded: number, warnings?: string[]}} */
   progress = {scanned: 0, bytes: 0, undecoded: 0};
   /** @type {unknown} */
   error = null;
@@ -135,7 +136,7 @@ function summaryOf({state, rows, progress, began, ended}) {
  * @param {() => void} draw
  */
 function resultView(result, draw) {
-  const {state, rows, columns, firstShown, progress: {undecoded}} = result;
+  const {state, rows, columns, firstShown, progress: {undecoded, warnings = []}} = result;
   const failure = state === 'failed' && mistakeNotice(result.error, result.sql);
   if (failure && rows.length === 0) return failure;
   const shown = rows.slice(firstShown, firstShown + PAGE_ROWS);
@@ -148,6 +149,7 @@ function resultView(result, draw) {
       button('CSV', () => result.save('csv'), {icon: 'download', name: 'Download the rows as CSV', disabled}))),
     state === 'limited' && notice('warn', `The result has more than these ${plural(rows.length, 'row')}. Narrow the query, or run it with `, h('code', 'taffrail sql'), '.'),
     (state === 'cancelled' || failure) && rows.length > 0 && notice('warn', 'These rows are not the whole result.'),
+    warnings.map((text) => notice('warn', text)),
     undecoded > 0 && notice('info', `The key or value of ${plural(undecoded, 'record')} is not JSON or does not decode. The columns `, h('code', 'value_format'), ' and ', h('code', 'value_error'), ' say more.'),
     (rows.length > 0 || state === 'complete') && table({
       label: 'Result', rows: shown, empty: emptyState('The query returned no rows'),

@@ -152,7 +152,7 @@ async function emptyTopic(topic, done) {
 export const whyFixed = (topic) => topic.internal && !topic.holds_schemas && 'The brokers manage this topic.';
 
 /**
- * The buttons in the header of a topic.
+ * The buttons above a topic's partitions.
  * @param {any} topic
  * @param {() => unknown} changed
  */
@@ -161,6 +161,5 @@ export function topicButtons(topic, changed) {
   return [
     button('Add partitions', () => addPartitions(topic, changed), {...options, icon: 'plus'}),
     button('Delete all records', () => emptyTopic(topic, changed), {...options, kind: 'danger'}),
-    button('Delete topic', () => deleteTopic(topic, () => navigate(href`topics`)), {...options, kind: 'danger', icon: 'trash'}),
   ];
 }

@@ -3,10 +3,10 @@ import {get, send} from '../lib/api.js';
 import {append, h} from '../lib/dom.js';
 import {dialog, field, input, select} from '../lib/forms.js';
 import {pagedTable} from '../lib/table.js';
-import {topicHeader} from '../lib/topic.js';
 import {button, notice, toast} from '../lib/ui.js';
 import {path} from '../lib/urls.js';
 import {CONFIG_COLUMNS, meaningOf} from './cluster_parts.js';
+import {topicHeader} from './topic_header.js';
 
 const DELETING = ['cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms'];
 
@@ -17,6 +17,8 @@ const shownValue = (name, value) => (value ? [h('code', value), meaningOf(name, 
 export default function show(view) {
   const {topic} = view.params;
   const address = path`/api/v1/topics/${topic}/configs`;
+  const header = topicHeader(view, 'configs');
+  header.load();
 
   /** @type {(config: any, options: {title: string, submit: string, body: import('../lib/dom.js').Child}) => Promise<boolean>} */
   const ask = (config, {title, submit, body}) => dialog({
@@ -28,6 +30,7 @@ export default function show(view) {
       await send('PATCH', address, {topic_id: config.id, configs: {[config.name]: value}});
       toast(`The config ${config.name} was ${value === null ? 'reset' : 'changed'}.`);
       list.reload();
+      header.load();
     },
   });
 
@@ -58,5 +61,5 @@ export default function show(view) {
       h('span', {key: 'edit'}, button(`Change ${config.name}`, () => edit(config), {...small, icon: 'edit', disabled: config.read_only && 'The config cannot be changed.'})),
     ]}],
   });
-  append(view.root, topicHeader(topic, 'configs'), list);
+  append(view.root, header.elements, list);
 }

@@ -1,9 +1,11 @@
 // The groups that read a topic, with their lag in that topic.
 import {append} from '../lib/dom.js';
-import {topicHeader} from '../lib/topic.js';
 import {groupsTable} from './group_parts.js';
+import {topicHeader} from './topic_header.js';
 
 /** @param {import('../lib/router.js').View} view */
 export default function show(view) {
-  append(view.root, topicHeader(view.params.topic, 'groups'), groupsTable(view, view.params.topic));
+  const header = topicHeader(view, 'groups');
+  header.load();
+  append(view.root, header.elements, groupsTable(view, view.params.topic));
 }

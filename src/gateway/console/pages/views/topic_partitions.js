@@ -4,23 +4,24 @@ import {append, h, patch} from '../lib/dom.js';
 import {bytes, count, exact} from '../lib/format.js';
 import {live} from '../lib/live.js';
 import {pagedTable} from '../lib/table.js';
-import {topicBadges, topicHeader} from '../lib/topic.js';
 import {button, link, tiles} from '../lib/ui.js';
 import {href, path} from '../lib/urls.js';
 import {RECORDS_HELP, healthBadge, leaderLink, missingNotice, partitionsTile, replicaBadges} from './cluster_parts.js';
 import {topicButtons, trimPartition} from './topic_actions.js';
+import {topicHeader} from './topic_header.js';
 
 /** @param {import('../lib/router.js').View} view */
 export default function show(view) {
   const name = view.params.topic;
-  const [badges, actions] = [h('span.row'), h('div.actions')];
+  const actions = h('div.actions');
+  const header = topicHeader(view, 'partitions', actions);
   const changed = () => Promise.all([summary.reload(), list.reload()]);
   /** @type {import('../lib/live.js').Live} */
   const summary = live(view, {
     // The list below shows the same error.
     load: (signal) => get(path`/api/v1/topics/${name}`, {signal}).catch((error) => ([403, 404].includes(error.status) ? null : Promise.reject(error))),
     draw: (topic) => {
-      patch(badges, topic && topicBadges(topic));
+      header.show(topic);
       patch(actions, topic && topicButtons(topic, changed));
       return topic && [tiles([
         partitionsTile(topic),
@@ -54,5 +55,5 @@ export default function show(view) {
       })},
     ],
   });
-  append(view.root, topicHeader(name, 'partitions', {badges, actions}), summary, list);
+  append(view.root, header.elements, summary, list);
 }

@@ -1,5 +1,6 @@
 // The records of a topic. The parameters of the URL are `start` (oldest), `offset` or `time`, `partition`
-// (3, or 1000-1999), `search`, `where`, `format`, `live`, and `open` for a record that is shown in full.
+// (3, or 1000-1999), `search`, `where`, `format`, `uncommitted`, `live`, and `open` for a record that is
+// shown in full.
 import {get} from '../lib/api.js';
 import {append, h, patch} from '../lib/dom.js';
 import {bytes, count, exact, plural, preciseTime} from '../lib/format.js';
@@ -7,13 +8,13 @@ import {field, input, select} from '../lib/forms.js';
 import {icon} from '../lib/icons.js';
 import {mistakeNotice} from '../lib/sql_mistake.js';
 import {table} from '../lib/table.js';
-import {topicBadges, topicHeader} from '../lib/topic.js';
 import {badge, button, emptyState, errorState, link, loadingState, meter, notice} from '../lib/ui.js';
 import {href, path, withQuery} from '../lib/urls.js';
 import {idOf, saveRecords} from './record_data.js';
 import {dataLine, showDetail, sizeOf} from './record_detail.js';
 import {LIVE_RECORDS_MAX, RECORDS_MAX, RecordList} from './record_list.js';
 import {sendDialog} from './record_send.js';
+import {topicHeader} from './topic_header.js';
 
 export const style = 'topic_records.css';
 
@@ -46,7 +47,8 @@ function routeQuery(query, partitions) {
   const [, first = chosen, last] = /^(\d+)-(\d+)$/.exec(chosen) ?? [];
   const from = query.get('offset') ?? (query.has('time') ? `@${query.get('time')}` : query.has('start') ? 'start' : null);
   return {order: from === null ? 'newest' : 'oldest', from, partition: first, partition_count: last && Number(last) - Number(first) + 1,
-    search: query.get('search'), where: query.get('where'), format: query.get('format') ?? 'auto'};
+    search: query.get('search'), where: query.get('where'), format: query.get('format') ?? 'auto',
+    isolation: query.has('uncommitted') ? 'read_uncommitted' : null};
 }
 
 /**
@@ -72,6 +74,7 @@ function controls(view, partitions, reload) {
   });
   const partition = select(choices, {value: chosen('partition') || choices[0][0], onchange: submit});
   const format = select([['', 'Automatic'], ['json', 'JSON'], ['text', 'Text'], ['base64', 'Bytes']], {value: chosen('format'), onchange: submit});
+  const uncommitted = select([['', 'Hidden'], ['1', 'Shown']], {value: chosen('uncommitted'), onchange: submit});
   const search = input({type: 'search', value: chosen('search'), placeholder: 'In keys, values and headers', 'aria-keyshortcuts': '/'});
   const where = input({type: 'search', class: 'mono', value: chosen('where'), placeholder: 'value->>\'total\' > 100'});
   offset.required = time.required = true;
@@ -79,13 +82,13 @@ function controls(view, partitions, reload) {
     event.preventDefault();
     view.setQuery({
       start: start.value === 'oldest' ? 'oldest' : null, offset: start.value === 'offset' ? offset.value : null,
-      time: start.value === 'time' ? new Date(time.value).toJSON() : null, partition: partition.value, format: format.value,
+      time: start.value === 'time' ? new Date(time.value).toJSON() : null, partition: partition.value, format: format.value, uncommitted: uncommitted.value,
       search: search.value, where: where.value.trim(), open: null, live: start.value === 'newest' ? view.query.get('live') : null,
     }, {push: true});
     reload();
   };
   const element = h('form.card.record-controls', {onsubmit, role: 'search', 'aria-label': 'Records'},
-    field('Order', start), places.offset, places.time, field('Partition', partition), field('Decode as', format),
+    field('Order', start), places.offset, places.time, field('Partition', partition), field('Decode as', format), field('Uncommitted', uncommitted),
     h('div.record-search', h('div.search', field('Search for text', search)), field('SQL condition', where), button('Search', 'submit', {icon: 'search'})));
   showPlace();
   const showNewest = () => {
@@ -110,19 +113,31 @@ function statusOf({state, searches, progress, records, more, error}) {
   return `${found}, ${examined}.${error ? '' : more ? ' There is more to search.' : ' The search is complete.'}`;
 }
 
+/** @param {import('./record_list.js').Hidden[]} hidden */
+function hiddenNotice(hidden) {
+  const items = hidden.slice(0, 3).map(({partition, first_offset: first, last_offset: last, transactional_id: id, producer_id: producer}) =>
+    h('li', `Offsets ${first} to ${last} of partition ${partition} wait for `,
+      id !== null ? ['transaction ', link(href`transactions/${id}`, id)] : producer !== null ? `a transaction of producer ${producer}` : 'a transaction', '.'));
+  return notice('warn', 'An open transaction hides its own records and all later ones. To see them, set Uncommitted to Shown.',
+    h('ul', items, hidden.length > 3 && h('li', `And ${count(hidden.length - 3)} more.`)));
+}
+
 /**
  * @param {RecordList} list
  * @param {boolean} isLive
  */
 function noticesOf(list, isLive) {
-  const {unavailable, lost, progress: {undecoded}} = list;
+  const {unavailable, lost, progress: {undecoded, warnings = []}} = list;
   return [
     list.error && (list.records.length > 0 || list.searches) ? mistakeNotice(list.error, String(list.query.where ?? '')) : null,
     unavailable.length > 0 && notice('warn', `The records of ${plural(unavailable.length, 'partition')} are missing.`,
       h('ul', unavailable.slice(0, 3).map(({partition, message}) => h('li', `Partition ${partition}: ${message}`)),
         unavailable.length > 3 && h('li', `And ${count(unavailable.length - 3)} more.`))),
+    list.hidden.length > 0 && hiddenNotice(list.hidden),
+    list.query.isolation && notice('info', 'The records of open and aborted transactions are included.'),
     lost.length > 0 && notice('warn', 'These records were deleted before they could be read: ',
       lost.slice(0, 3).map((each) => `offsets ${each.first_offset} to ${each.last_offset} of partition ${each.partition}`).join('; '), lost.length > 3 ? '; and more.' : '.'),
+    warnings.map((text) => notice('warn', text)),
     undecoded > 0 && notice('info', `The key or value of ${plural(undecoded, 'record')} could not be decoded for this search.`),
     list.hasSkipped ? notice('info', 'Records arrive faster than they can be shown, so some were skipped. A search narrows them down.')
       : list.hasDropped && h('p.hint', `The page keeps the ${isLive ? `newest ${LIVE_RECORDS_MAX}` : `last ${count(RECORDS_MAX)}`} records that it has read.`),
@@ -130,12 +145,13 @@ function noticesOf(list, isLive) {
 }
 
 /** @param {RecordList} list */
-function emptyOf({state, error, searches, more, query, unavailable}) {
+function emptyOf({state, error, searches, more, query, unavailable, hidden}) {
   if (error) return searches ? emptyState('No matches') : errorState(error);
   if (state === 'reading') return loadingState(searches ? 'Searching…' : 'Loading…');
   if (state === 'live' || state === 'reconnecting' || state === 'paused') return emptyState(searches ? 'No matches yet' : 'No records yet');
   if (searches) return emptyState(more ? 'No matches so far' : 'No record matches');
   if (unavailable.length > 0) return emptyState('No records could be read');
+  if (hidden.length > 0) return emptyState('No records before the open transaction');
   return query.from ? emptyState('No records from here on') : emptyState(query.partition ? 'No records here' : 'This topic has no records', 'Send a record, or choose Live to wait for records.');
 }
 
@@ -259,11 +275,10 @@ export default async function show(view) {
   const query = link(withQuery(href`sql`, {query: `SELECT *\nFROM "${topic.replaceAll('"', '""')}"\nLIMIT 100`}), icon('sql'), 'Query');
   query.className = 'button';
   const loading = loadingState();
-  const badges = h('span.row');
-  append(view.root, topicHeader(topic, 'records', {badges, actions: [query, button('Send a record', () => page?.send(), {kind: 'primary', icon: 'send', changes: true})]}), loading);
+  const header = topicHeader(view, 'records', [query, button('Send a record', () => page?.send(), {kind: 'primary', icon: 'send', changes: true})]);
+  header.load();
+  append(view.root, header.elements, loading);
   const {length: partitions} = await get(path`/topics/${topic}/partitions`).finally(() => loading.remove());
-  // The page works without the badges, and reports its own errors.
-  get(path`/api/v1/topics/${topic}`, {signal: view.signal}).then((found) => patch(badges, topicBadges(found)), () => {});
   page = new RecordsPage(view, partitions);
   append(view.root, h('div.stack', page.controls.element,
     partitions > PARTITIONS_AT_ONCE && notice('info', `This topic has ${count(partitions)} partitions, and this page reads ${count(PARTITIONS_AT_ONCE)} at a time. Choose the others under Partition, or use Query to search them all.`),

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
+#include "client/admin/admin.h"
 #include "client/producer/producer.h"
 #include "client/producer/transactional_producer.h"
 
@@ -71,7 +72,7 @@ TEST(KafkaConsoleConsumer, TakesItsPropertiesFromFilesAndOptions) {
               HasSubstr(R"({"key":{"type":1,"data":{"group":"g","topic":"t","partition":0}},)"));
 }
 
-TEST(KafkaConsoleConsumer, FindsATopicThatIsCreatedLater) {
+TEST(KafkaConsoleConsumer, FindsATopicThatIsCreatedLaterAndOutlivesADeletedOne) {
   for (const char* group : {"group.id=", "group.id=g"}) {
     Terminal t(4);
     t.ok({"topic", "create", "t-early"});
@@ -79,6 +80,7 @@ TEST(KafkaConsoleConsumer, FindsATopicThatIsCreatedLater) {
     const auto write_later = [&](Task& task, Runtime& runtime) {
       if (!runtime.sleep_for(task, 8_s)) return;
       client::Cluster cluster(runtime, t.cluster.bootstrap());
+      EXPECT_TRUE(client::Admin(cluster).delete_topic(task, "t-early", runtime.now() + 5_s));
       client::Producer producer(cluster, {});
       const auto sent = producer.send(task, "t-late", 0, {std::nullopt, "late"});
       EXPECT_TRUE(sent && sent->wait(task));

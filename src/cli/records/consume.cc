@@ -244,6 +244,36 @@ Result<> follow_topics(Task& task, Session& session, const Consume& options, boo
   return {};
 }
 
+/// Lets reading without an end outlive a deleted topic, for as long as another topic is left.
+class DeletedTopics {
+ public:
+  DeletedTopics(Session& session, const client::Cluster& cluster, const Consume& options,
+                bool has_end)
+      : session_(session), cluster_(cluster), topics_(options.topics), has_end_(has_end) {}
+
+  Result<std::vector<client::Polled>> pass(Task& task, Result<std::vector<client::Polled>> polled) {
+    if (polled || polled.error().code != Errc::kNotFound || has_end_) return polled;
+    std::vector<std::string> deleted;
+    for (const std::string& name : topics_)
+      if (const client::TopicView* topic = cluster_.find_topic(name);
+          topic != nullptr && topic->error == protocol::ErrorCode::kUnknownTopicOrPartition)
+        deleted.push_back(name);
+    if (deleted.empty() || deleted.size() == topics_.size()) return polled;
+    for (const std::string& name : deleted)
+      if (std::ranges::count(reported_, name) == 0)
+        TRY(session_.out.note(task, "note: topic " + name + " was deleted; reading the others"));
+    reported_ = std::move(deleted);
+    return std::vector<client::Polled>();
+  }
+
+ private:
+  Session& session_;
+  const client::Cluster& cluster_;
+  const std::vector<std::string>& topics_;
+  bool has_end_;
+  std::vector<std::string> reported_;
+};
+
 Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
                          const Consume& options, const Shown& shown, client::Consumer& consumer,
                          Assigned assigned) {
@@ -259,9 +289,10 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
   RecordPrinter printer(session, cluster, options, shown);
   client::TopicWatch watch(cluster);
   watch.watch(options.topics);
+  DeletedTopics deleted(session, cluster, options, assigned.ends);
   while (left > 0 && (!assigned.ends || !ends.empty())) {
     const Instant began = session.runtime.now();
-    const auto polled = TRY(consumer.poll(task, began + 1_s));
+    const auto polled = TRY(deleted.pass(task, consumer.poll(task, began + 1_s)));
     const Duration waited = session.runtime.now() - began;
     TRY(follow_topics(task, session, options, assigned.ends, watch, consumer));
     for (const client::Polled& part : polled) {
@@ -361,10 +392,11 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
   Result<> done;
   Result<> decoded;
   ReadStall stall(session);
+  DeletedTopics deleted(session, cluster, options, options.until_end);
   while (done && decoded && !is_over()) {
     constexpr Duration kMemberPoll = 300_ms;
     const Instant began = session.runtime.now();
-    const auto polled = TRY(member.poll(task, began + kMemberPoll));
+    const auto polled = TRY(deleted.pass(task, member.poll(task, began + kMemberPoll)));
     // A longer poll has waited for the group, and not for records.
     const Duration waited = std::min(session.runtime.now() - began, kMemberPoll);
     for (const client::Polled& part : polled)

@@ -7,6 +7,7 @@
 
 #include "client/admin/admin.h"
 #include "client/consumer/topic_watch.h"
+#include "query/hidden_records.h"
 
 namespace taffrail::pipe {
 namespace {
@@ -46,9 +47,17 @@ Result<> Input::open(Task& task) {
   topic_id_ = topic.id;
   if (!options_.until_end) return {};
   client::Admin admin(cluster_, protocol::IsolationLevel::kReadCommitted);
-  for (const client::PartitionView& p : topic.partitions)
-    ends_[p.index] = TRY(admin.find_offset(task, {options_.input, p.index},
-                                           protocol::ListOffsetsTimestamp::kLatest, deadline()));
+  constexpr int64_t kEnd = protocol::ListOffsetsTimestamp::kLatest;
+  std::vector<query::Unread> unread;
+  for (const client::PartitionView& p : topic.partitions) {
+    const client::TopicPartition at{options_.input, p.index};
+    const Offset written = TRY(client::Admin(cluster_).find_offset(task, at, kEnd, deadline()));
+    const Offset end = ends_[p.index] = TRY(admin.find_offset(task, at, kEnd, deadline()));
+    if (end < written) unread.push_back({at, end, written});
+  }
+  if (const std::string text = query::describe_hidden(task, cluster_, unread, deadline());
+      !text.empty())
+    options_.report(task, text);
   return {};
 }
 

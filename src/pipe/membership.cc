@@ -43,7 +43,12 @@ void Membership::close(Task& task) {
 
 Result<bool> Membership::stay_joined(Task& task) {
   is_joining_ = true;
-  const Result<> joined = member_.stay_joined(task);
+  Result<> joined = member_.stay_joined(task);
+  // A static member inherits its predecessor's assignment, even if it subscribes to another topic.
+  if (joined && std::exchange(has_other_topic_, false)) {
+    rejoin();
+    joined = member_.stay_joined(task);
+  }
   is_joining_ = false;
   TRY(Result<>(joined));
   return std::exchange(is_assigned_anew_, false);
@@ -72,6 +77,7 @@ void Membership::on_assigned(const client::GroupPlace& place,
   for (const client::TopicPartition& at : partitions)
     if (at.topic == options_.input && at.partition >= 0) partitions_.push_back(at.partition);
   std::ranges::sort(partitions_);
+  has_other_topic_ = partitions_.size() < partitions.size();
   ++assignments_;
   is_assigned_anew_ = true;
   to_abort_.assign(partitions_.begin(), partitions_.end());

@@ -55,6 +55,7 @@ class Membership final : private client::GroupObserver {
   std::vector<int32_t> partitions_;
   uint64_t assignments_ = 0;
   bool is_assigned_anew_ = false;
+  bool has_other_topic_ = false;  ///< In the last assignment.
   bool is_joining_ = false;
   std::deque<int32_t> to_abort_;  ///< The partitions whose ids have not been checked yet.
   WaitQueue changed_;

@@ -68,6 +68,7 @@ Pipe::Pipe(client::Cluster& cluster, Options options, Transform transform)
       transform_(std::move(transform)),
       input_(cluster, options_),
       output_(cluster, options_),
+      retention_(cluster, options_),
       coordinator_(cluster, options_.group),
       watch_(cluster),
       pause_(cluster.backoff()),
@@ -93,6 +94,7 @@ std::unexpected<Error> Pipe::halt(Error error) {
 Result<> Pipe::run(Task& task, const Event& stop) {
   TRY(check_topics(task, cluster_, options_));
   TRY(input_.open(task));
+  retention_.open(task);
   watch_.watch(topics_of_pipe(options_));
   while (!outcome_ && !stop.is_set()) {
     const Result<> done = take_turn(task, stop);
@@ -169,10 +171,10 @@ Result<> Pipe::check_that_group_is_own(Task& task) {
 // Moves the input to the group's offsets. It leaves `must_rewind_` set if they are not known yet.
 Result<> Pipe::rewind(Task& task) {
   Positions from;
+  TRY(check_that_group_is_own(task));
   if (!partitions().empty()) {
     if (!output_.is_open()) TRY(output_.open(task, TRY(membership_.transactional_id(task))));
     GroupOffsets group = TRY(group_offsets(task));
-    TRY(check_that_group_is_own(task));
     if (group.committed.empty() && group.pending.empty()) return begin_group(task);
     const auto is_pending = [&](int32_t p) { return group.pending.contains(p); };
     if (group.committed.empty() || std::ranges::any_of(partitions(), is_pending)) {
@@ -254,6 +256,7 @@ Result<> Pipe::fill(Task& task, const Event& stop) {
 
 Result<> Pipe::process(Task& task) {
   const Instant until = runtime_.fine_now() + kWorkSlice;
+  retention_.advance();
   do {
     TRY(process_record(task));
     if (obstacle_) break;
@@ -280,6 +283,7 @@ Result<> Pipe::process_record(Task& task) {
   Outcome& outcome = *made;
   if (outcome.kind == Outcome::kDropped) return {};
   if (outcome.kind == Outcome::kOutput) {
+    retention_.check(task, outcome.record);
     ++uncommitted_.written;
     return output_.send(task, partition, record.offset, std::move(outcome.record));
   }

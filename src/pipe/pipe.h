@@ -11,6 +11,7 @@
 #include "pipe/input.h"
 #include "pipe/membership.h"
 #include "pipe/output.h"
+#include "pipe/retention.h"
 #include "pipe/transform.h"
 
 namespace taffrail::pipe {
@@ -82,6 +83,7 @@ class Pipe {
   const Transform transform_;
   Input input_;
   Output output_;
+  RetentionCheck retention_;
   client::CoordinatorLink coordinator_;
   client::TopicWatch watch_;
   client::Backoff pause_;

@@ -1,9 +1,13 @@
 #include "pipe/transform.h"
 
 #include <memory>
+#include <set>
 #include <utility>
 
+#include "query/carrying.h"
+#include "query/connect_json.h"
 #include "query/expressions.h"
+#include "query/labelled_text.h"
 
 namespace taffrail::pipe {
 namespace {
@@ -14,9 +18,14 @@ constexpr Duration kTimePerRecordMax = 2_s;
 /// records would fail. They are therefore compiled again well before that.
 constexpr int kUnknownSchemasMax = 16;
 
-std::optional<std::string> bytes_of_cell(const query::Cell& cell) {
-  if (cell.kind == query::Cell::kNull) return std::nullopt;
-  return std::string(cell.bytes);
+// A single labelled value that is wanted as text, and not as JSON.
+std::string bare_text_of(std::string_view json) {
+  const query::LabelledText found = query::take_labels(json);
+  if (!found.notation.is_time())
+    if (std::optional<std::string> common = found.common_form()) return *std::move(common);
+  std::string scratch;
+  return std::string(found.value.starts_with('"') ? query::unquote_json(found.value, scratch)
+                                                  : found.value);
 }
 
 Outcome failed_because(std::string_view reason) {
@@ -29,14 +38,15 @@ struct SqlTransform {
     if (!shape.key.empty()) values.push_back(shape.key);
     if (!shape.value.empty()) values.push_back(shape.value);
     expressions = TRY(query::Expressions::compile(
-        runtime, [this](Task& task, int32_t id) { return look_up(task, id); }, shape.where, values,
-        {.time_max = kTimePerRecordMax}, shape.missing_fields));
+        runtime, [this](Task& task, const query::SchemaName& name) { return look_up(task, name); },
+        shape.where, values, {.time_max = kTimePerRecordMax}, shape.missing_fields));
     unknown_schemas = 0;
+    warning_count = 0;
     return {};
   }
 
-  Result<schema::SchemaPtr> look_up(Task& task, int32_t id) {
-    Result<schema::SchemaPtr> found = schemas(task, id);
+  Result<schema::SchemaPtr> look_up(Task& task, const query::SchemaName& name) {
+    Result<schema::SchemaPtr> found = schemas(task, name);
     if (found) return found;
     if (found.error().code == Errc::kNotFound) {
       ++unknown_schemas;
@@ -62,16 +72,69 @@ struct SqlTransform {
       if (error.code == Errc::kCancelled) return std::unexpected(error);
       return failed_because(error.message);
     }
+    for (; warning_count < expressions->warnings().size(); ++warning_count)
+      warn(task, expressions->warnings()[warning_count]);
     if (!evaluated->undecoded.empty()) return failed_because(evaluated->undecoded);
-    if (!evaluated->matches) return Outcome();
+    if (evaluated->matches) return reshape(task, evaluated->cells, record);
+    if (!record.value && record.key && !filters_tombstones)
+      warn(task, "the condition has dropped a tombstone; `or value is null` passes deletions on");
+    return Outcome();
+  }
 
+  void warn(Task& task, std::string_view text) {
+    if (shape.warn && !warned.contains(text)) shape.warn(task, *warned.emplace(text).first);
+  }
+
+  Result<std::optional<std::string>> bytes_of(const query::Cell& cell, size_t index,
+                                              const Encode& encode) {
+    if (cell.kind == query::Cell::kNull) return std::nullopt;
+    schema::Provenance from = expressions->provenance_of(index);
+    from.has_labels = query::has_labels(cell.bytes) &&
+                      (cell.kind == query::Cell::kJson ||
+                       (cell.kind == query::Cell::kText && !query::json_mistake(cell.bytes)));
+    std::string bytes;
+    if (encode) {
+      TRY(encode(bytes = cell.bytes, from));
+      return bytes;
+    }
+    if (!from.has_labels && !from.has_converted_times) return std::string(cell.bytes);
+    if (cell.kind == query::Cell::kText && cell.bytes.starts_with(schema::kLabelOpening))
+      return bare_text_of(cell.bytes);
+    std::string envelope;
+    const bool is_envelope =
+        cell.kind != query::Cell::kBlob && TRY(connect.fit(cell.bytes, from, envelope));
+    const std::string_view text = is_envelope ? envelope : cell.bytes;
+    if (!from.has_labels) return std::string(text);
+    query::append_without_labels(bytes, text, query::Form::kWritten);
+    return bytes;
+  }
+
+  bool is_deletion(Task& task, const query::Cell& cell, const client::ConsumedRecord& record) {
+    if (!record.value && !replaces_tombstones) {
+      if (cell.kind != query::Cell::kNull)
+        warn(task, "a tombstone stays a tombstone, unless --value tests `value is null`");
+      return true;
+    }
+    if (cell.kind != query::Cell::kJson || cell.bytes != "null" || shape.value == "value_json")
+      return false;
+    warn(task, "--value has given JSON's null, which is written as a tombstone");
+    return true;
+  }
+
+  Outcome reshape(Task& task, std::span<const query::Cell> cells, client::ConsumedRecord& record) {
     Outcome outcome{.kind = Outcome::kOutput};
     client::Record& made = outcome.record;
-    if (!shape.key.empty()) made.key = bytes_of_cell(evaluated->cells.front());
-    if (!shape.value.empty()) made.value = bytes_of_cell(evaluated->cells.back());
-    if (shape.encode)
-      if (const Result<> encoded = shape.encode(made); !encoded)
-        return failed_because(encoded.error().message);
+    const auto make_parts = [&]() -> Result<> {
+      if (!shape.key.empty()) made.key = TRY(bytes_of(cells.front(), 0, shape.encode_key));
+      if (!shape.value.empty() && !is_deletion(task, cells.back(), record))
+        made.value = TRY(bytes_of(cells.back(), cells.size() - 1, shape.encode_value));
+      return {};
+    };
+    if (const Result<> done = make_parts(); !done) return failed_because(done.error().message);
+    if (!shape.key.empty() && made.key != record.key)
+      query::remove_schema_header(record.headers, query::Side::kKey);
+    if (!shape.value.empty() && made.value != record.value)
+      query::remove_schema_header(record.headers, query::Side::kValue);
     if (shape.key.empty()) made.key = std::move(record.key);
     if (shape.value.empty()) made.value = std::move(record.value);
     made.headers = std::move(record.headers);
@@ -86,12 +149,20 @@ struct SqlTransform {
   std::optional<Error> lookup_error = {};
   int unknown_schemas = 0;
   int64_t record_count = 0;
+  const bool filters_tombstones = query::handles_null_value(query::Tokens(shape.where));
+  const bool replaces_tombstones = query::handles_null_value(query::Tokens(shape.value));
+  query::ConnectJson connect = {};
+  size_t warning_count = 0;  ///< Those of `expressions` that were passed on.
+  std::set<std::string, std::less<>> warned = {};
 };
 
 }  // namespace
 
 query::Answer<Transform> compile_transform(Runtime& runtime, query::SchemaLookup schemas,
                                            Shape shape) {
+  // An encoder takes JSON, which is what these columns give for a record of any format.
+  if (shape.encode_key && shape.key.empty()) shape.key = "key_json";
+  if (shape.encode_value && shape.value.empty()) shape.value = "value_json";
   const auto self =
       std::make_shared<SqlTransform>(SqlTransform{runtime, std::move(schemas), std::move(shape)});
   if (query::Answer<> compiled = self->compile(); !compiled) {

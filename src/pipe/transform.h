@@ -22,14 +22,20 @@ struct Outcome {
 /// topic for errors.
 using Transform = std::function<Result<Outcome>(Task&, int32_t partition, client::ConsumedRecord&)>;
 
-/// Expressions of SQL. If `key` or `value` is empty, that part passes unchanged, as the headers and
-/// the timestamp always do.
+/// Replaces the JSON of a result. Its errors are the record's fault.
+using Encode = std::function<Result<>(std::string&, const schema::Provenance&)>;
+
+/// Expressions of SQL. If `key` or `value` is empty, that part keeps its content, as the timestamp
+/// and the headers do. A part that is replaced loses the header that names its schema. A tombstone
+/// stays one, unless `value` itself tests for it.
 struct Shape {
   std::string where = {};
   std::string key = {};
   std::string value = {};
-  /// If set, it replaces the results of `key` and `value`. Its errors are the record's fault.
-  std::function<Result<>(client::Record&)> encode = nullptr;
+  Encode encode_key = nullptr;
+  Encode encode_value = nullptr;
+  /// Gets each warning once. The text is not escaped.
+  std::function<void(Task&, const std::string&)> warn = nullptr;
   /// If set, it learns which fields the records have. It outlives the transform.
   query::MissingFields* missing_fields = nullptr;
   /// Called once, when enough records have been seen to report the missing fields.

@@ -8,6 +8,7 @@
 #include "query/missing_fields.h"
 #include "query/result_cells.h"
 #include "query/table.h"
+#include "query/type_checks.h"
 
 namespace taffrail::query {
 namespace {
@@ -99,6 +100,7 @@ class Query {
     if (followed_) followed_->close(task);
     if (!done) return std::unexpected(std::move(done).error());
     note_missing_fields();
+    decoding_.progress.warnings = engine_.warnings();
     return decoding_.progress;
   }
 
@@ -126,6 +128,8 @@ class Query {
       if (const Result<> begun = topics_.emplace_back(cluster_, guard, entry.topic).begin(task);
           !begun)
         return stop(begun.error());
+    for (TopicSource& topic : topics_)
+      topic.on_hidden = [this](const std::string& text) { engine_.warn(text); };
     if (follows_) followed_ = std::make_unique<FollowedSource>(topics_[0], decoding_.progress);
     return {};
   }
@@ -155,6 +159,7 @@ class Query {
 
     std::vector<Edit> edits = catalog_.edits;
     for (Edit& edit : guard_json_tables(tokens_)) edits.push_back(std::move(edit));
+    add_type_checks(engine_, tokens_, edits);
     const Edited plain(tokens_.sql(), edits);
     std::vector<Engine::Read> reads;
     sqlite3_finalize(TRY(engine_.prepare(plain.text(), &reads)));
@@ -186,9 +191,12 @@ class Query {
     guard.on_progress = [this](Task& task) {
       if (follows_ && decoding_.progress.records >= MissingFields::kRecordsBeforeNote)
         note_missing_fields();
+      decoding_.progress.warnings = engine_.warnings();
       return rows_.progress(task, decoding_.progress);
     };
     while (taken && TRY(engine_.step(statement))) {
+      // The receiver may end the query at any row, and must have had the warnings by then.
+      if (engine_.warnings().size() > decoding_.progress.warnings.size()) guard.report_progress();
       const std::span<const Cell> cells = TRY(cells_->read(statement));
       taken = guard.waiting([&](Task& task) { return rows_.row(task, cells); });
     }

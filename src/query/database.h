@@ -2,6 +2,8 @@
 // topics had at its start.
 #pragma once
 
+#include <vector>
+
 #include "query/query.h"
 
 namespace taffrail::client {
@@ -16,8 +18,9 @@ struct Progress {
   int64_t undecoded = 0;  ///< Records whose key or value was needed and does not decode.
   /// Names the first of those records, with the reason. It may hold any bytes.
   std::string first_undecoded = {};
-  /// A likely mistake in the query that is no error, or what a followed query waits for.
-  std::string warning = {};
+  /// Likely mistakes that are no errors, and what the answer leaves out. The list only grows.
+  std::vector<std::string> warnings = {};
+  std::string waiting = {};  ///< What a followed query waits for.
   /// Names the fields that no record had. It is set at the end, or once while a query is followed,
   /// and may hold any bytes.
   std::string missing_fields = {};

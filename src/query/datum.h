@@ -10,6 +10,8 @@ struct sqlite3_value;
 namespace taffrail::query {
 
 using Real = double;
+/// A real keeps every decimal of this many digits.
+inline constexpr size_t kRealDigits = 15;
 
 /// SQLite's subtype for JSON text. Sorting and temporary tables drop a subtype.
 inline constexpr uint8_t kJsonSubtype = 'J';
@@ -24,6 +26,7 @@ struct Datum {
   Real real = 0;
   std::string_view bytes = {};
 
+  bool is_number() const { return type == kInteger || type == kReal; }
   static Datum of(int64_t number) { return {.type = kInteger, .integer = number}; }
   static Datum text(std::string_view bytes, uint8_t subtype = 0) {
     return {.type = kText, .subtype = subtype, .bytes = bytes};

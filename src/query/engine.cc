@@ -4,9 +4,15 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <list>
 
+#include "base/printable.h"
+#include "base/text/numbers.h"
 #include "base/text/quantity.h"
 #include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "query/database.h"
 #include "query/functions.h"
 #include "query/scratch_vfs.h"
@@ -94,6 +100,8 @@ Answer<> Engine::open() {
   define_json_functions(*this);
   define_text_functions(*this);
   define_time_functions(*this);
+  define_sum_functions(*this);
+  define_number_functions(*this);
   TRY(connect_table("json_each"));
   return connect_table("json_tree");
 }
@@ -200,9 +208,8 @@ void Engine::define(const char* name, int count, Function function, bool is_dete
     definition.function(*definition.engine, context, arguments);
     if (definition.engine->guard_.failure()) sqlite3_result_error_code(context, SQLITE_INTERRUPT);
   };
-  // Newer versions keep a function's subtype only with the second flag.
-  constexpr int kSubtypes = SQLITE_SUBTYPE | 0x1000000;
-  const int flags = SQLITE_UTF8 | kSubtypes | (is_deterministic ? SQLITE_DETERMINISTIC : 0);
+  const int flags =
+      SQLITE_UTF8 | SQLITE_SUBTYPE | kGivesSubtype | (is_deterministic ? SQLITE_DETERMINISTIC : 0);
   if (sqlite3_create_function(db_, name, count, flags, &definitions_.emplace_back(this, function),
                               call, nullptr, nullptr) != SQLITE_OK)
     guard_.stop(failure_of(db_).error);
@@ -249,18 +256,53 @@ Datum Engine::stock(const std::string& expression, std::span<const Datum> argume
 Datum Engine::call_stock(std::string_view name, Arguments arguments, const Datum& first) {
   std::string expression = std::string(name) + "(";
   std::vector<Datum> data;
+  std::list<std::string> blobs;
   for (sqlite3_value* argument : arguments) {
     if (!data.empty()) expression += ',';
     data.push_back(data.empty() ? first : datum_of(argument));
     if (name.starts_with("json")) data.back() = without_infinity(data.back());
+    if (name.starts_with("json") && data.back().type == Datum::kBlob) {
+      append_bytes_as_json(blobs.emplace_back(), data.back().bytes);
+      data.back() = Datum::text(blobs.back(), kJsonSubtype);
+    }
     expression += data.size() > 1 && data.back().subtype == kJsonSubtype ? "json(?)" : "?";
   }
   return stock(expression + ")", data);
 }
 
 Real Engine::real_of(std::string_view digits) {
+  // SQLite rounds twice, which cannot matter with a divisor of at most 1,000. So prices and times
+  // need no statement.
+  if (const size_t point = digits.find('.');
+      digits.size() <= kRealDigits && point != std::string_view::npos &&
+      digits.size() - point <= 4 && std::ranges::all_of(digits.substr(point + 1), is_digit))
+    if (const std::optional<Real> number = parse_number<Real>(digits)) return *number;
   const Datum argument = Datum::text(digits);
   return run_stock(real_statement_, "cast(? as real)", {&argument, 1}).real;
+}
+
+std::string Engine::digits_of(Real number) {
+  if (std::isinf(number)) return number < 0 ? "-9e999" : "9e999";
+  char digits[40];
+  char* const end = digits + sizeof digits;
+  std::string text(
+      digits, std::to_chars(digits, end, number, std::chars_format::general, int{kRealDigits}).ptr);
+  // SQLite's reading is the nearest real or its neighbour.
+  const Real nearest = parse_number<Real>(text).value_or(0);
+  if (nearest != number && (std::nextafter(nearest, number) != number || real_of(text) != number))
+    text.assign(digits, std::to_chars(digits, end, number).ptr);
+  return text.find_first_of(".e") == std::string::npos ? text + ".0" : text;
+}
+
+void Engine::warn(std::string_view text, const Datum& example) {
+  if (warned_.contains(text)) return;
+  std::string& warning = warnings_.emplace_back(*warned_.emplace(text).first);
+  if (example.type == Datum::kNull) return;
+  warning += fmt::format("; the first case is {}",
+                         example.type == Datum::kInteger ? std::to_string(example.integer)
+                         : example.type == Datum::kReal
+                             ? digits_of(example.real)
+                             : "'" + printable(shortened(example.bytes, 60)) + "'");
 }
 
 }  // namespace taffrail::query

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,8 @@ struct sqlite3_stmt;
 namespace taffrail::query {
 
 inline constexpr size_t kSqlSizeMax = 128_KiB;
+/// Newer versions of SQLite keep the subtype of a function's result only with this flag.
+inline constexpr int kGivesSubtype = 0x1000000;
 
 class MissingFields;
 
@@ -64,11 +67,19 @@ class Engine {
   Datum call_stock(std::string_view name, Arguments arguments, const Datum& first);
   /// Reads a number as SQLite reads a literal, which is not always the nearest real.
   Real real_of(std::string_view digits);
+  /// A JSON number that stands for this real, with 15 digits if that is possible.
+  std::string digits_of(Real number);
+
+  /// Reports a result that is probably not what was meant. Each `text` is reported once.
+  void warn(std::string_view text, const Datum& example = {});
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
   /// Called when a JSON function gets a text with kNotJsonSubtype.
   std::function<void()> on_not_json;
   /// If set, it learns of each member that a path looks up.
   MissingFields* missing_fields = nullptr;
+  /// As in schema::Provenance. The engine never clears it.
+  bool has_converted_times = false;
   /// For the result of a function.
   std::string scratch;
 
@@ -90,6 +101,8 @@ class Engine {
   sqlite3_stmt* real_statement_ = nullptr;
   std::deque<Definition> definitions_;
   std::vector<Read>* reads_ = nullptr;
+  std::set<std::string, std::less<>> warned_;
+  std::vector<std::string> warnings_;
   bool is_connecting_ = false;
   size_t value_size_max_;
 };

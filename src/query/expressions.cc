@@ -6,9 +6,11 @@
 #include <algorithm>
 
 #include "base/text/strings.h"
+#include "query/carrying.h"
 #include "query/result_cells.h"
 #include "query/rewrite.h"
 #include "query/table.h"
+#include "query/type_checks.h"
 
 namespace taffrail::query {
 namespace {
@@ -115,6 +117,7 @@ class CompiledExpressions final : public Expressions {
     const Guard::Inside inside(engine_.guard(), &task);
     record_.chunk = {partition, {&record, 1}};
     decoding_.undecoded.clear();
+    engine_.has_converted_times = false;
     Evaluated evaluated{TRY(engine_.step(statement_))};
     if (evaluated.matches) {
       const std::span<const Cell> cells = TRY(cells_->read(statement_));
@@ -123,6 +126,21 @@ class CompiledExpressions final : public Expressions {
     evaluated.undecoded = decoding_.undecoded;
     return evaluated;
   }
+
+  schema::Provenance provenance_of(size_t index) const override {
+    const Lineage& lineage = lineages_[index];
+    schema::Provenance from{.kind = schema::Provenance::kWritten,
+                            .has_converted_times = engine_.has_converted_times && !lineage.is_copy};
+    const Side side = lineage.carries_key && !lineage.carries_value ? Side::kKey : Side::kValue;
+    const Row* row = decoding_.current_row;
+    if (const auto type = row == nullptr ? std::nullopt : row->binary_type(side)) {
+      from.kind = lineage.is_copy ? schema::Provenance::kCopied : schema::Provenance::kComputed;
+      if (lineage.carries_whole) from.type = *type;
+    }
+    return from;
+  }
+
+  const std::vector<std::string>& warnings() const override { return engine_.warnings(); }
 
  private:
   // Starting a statement costs more than most conditions, so scan_ stays open between records.
@@ -159,13 +177,17 @@ class CompiledExpressions final : public Expressions {
     if (const Answer<> whole = check_expression(tokens); !whole) return failed(whole.error());
     std::vector<Edit> edits = guard_json_tables(tokens);
     edits.push_back({text.size(), text.size(), "\n)"});
-    std::string enclosed = "(" + Edited(text, edits).text();
     edits.push_back({0, 0, "select 1 from record where ("});
     const Edited trial(text, edits);
     const Answer<sqlite3_stmt*> statement = engine_.prepare(trial.text());
     if (statement) {
       sqlite3_finalize(*statement);
-      return enclosed;
+      edits = guard_json_tables(tokens);
+      add_type_checks(engine_, tokens, edits, "select 1 from record where ");
+      const Edited typed(text, std::exchange(edits, {}));
+      const Lineage lineage = carry_labels(Tokens(typed.text()), index > 0, edits);
+      if (index > 0) lineages_.push_back(lineage);
+      return "(" + Edited(typed.text(), edits).text() + "\n)";
     }
     Failure failure = explained(statement.error(), tokens, trial);
     if (failure.at == text.size()) failure.error.message = "the expression ends too early";
@@ -177,6 +199,7 @@ class CompiledExpressions final : public Expressions {
   OneRecord record_;
   std::unique_ptr<Table> table_;
   sqlite3_stmt* statement_ = nullptr;
+  std::vector<Lineage> lineages_;
   std::optional<ResultCells> cells_;
   /// Gives a row of 1 or 0 for each record. Null if statement_ has to run for each record.
   sqlite3_stmt* scan_ = nullptr;

@@ -16,7 +16,8 @@ class Expressions {
  public:
   struct Evaluated {
     bool matches = false;
-    std::span<const Cell> cells = {};  ///< One for each value, if the record matches.
+    /// One for each value, if the record matches. Copied fields keep their labels (carrying.h).
+    std::span<const Cell> cells = {};
     /// Not empty if the key or the value was needed and does not decode: the reason.
     std::string_view undecoded = {};
   };
@@ -33,6 +34,10 @@ class Expressions {
   /// The result is valid until the next call. After a failure, it can be called again.
   virtual Answer<Evaluated> evaluate(Task& task, int32_t partition,
                                      const client::ConsumedRecord& record) = 0;
+  /// For the cell with that index, of the record that has just matched.
+  virtual schema::Provenance provenance_of(size_t index) const = 0;
+  /// As Progress::warnings.
+  virtual const std::vector<std::string>& warnings() const = 0;
 };
 
 }  // namespace taffrail::query

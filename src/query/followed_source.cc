@@ -66,7 +66,7 @@ class FollowedSource::Tail final : public Feed {
             {topic_.name(), adopted_},
             client::StartAt::offset(adopted_ < topic_.partition_count() ? topic_.end_of(adopted_)
                                                                         : Offset(0)));
-    std::string& warning = source_.progress_.warning;
+    std::string& warning = source_.progress_.waiting;
     if (std::exchange(has_warned_, false)) warning.clear();
     for (const client::PartitionView& partition : now->partitions)
       if (partition.leader == kNoBroker && partitions_.contains(partition.index) &&

@@ -12,6 +12,17 @@ void define_json_functions(Engine& engine);
 /// SQLite's LIKE, GLOB, instr, replace, trim and printf can take minutes in one step.
 void define_text_functions(Engine& engine);
 void define_time_functions(Engine& engine);
+/// SQLite's sums round at each step, and count text as 0.
+void define_sum_functions(Engine& engine);
+void define_number_functions(Engine& engine);
+
+/// Orders texts that are numbers by their values, and before other texts.
+inline constexpr const char* kValueCollation = "^numbers";
+
+/// A JSON number as an integer if it is written as one and fits, and otherwise as a real.
+Datum number_datum(Engine& engine, std::string_view digits);
+/// The milliseconds of a date or a time of day in ISO 8601; NULL for any other text.
+Datum time_in_text(Engine& engine, std::string_view text);
 
 /// `json ->> path` for valid JSON. The result may point into `json` or into Engine::scratch.
 Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path);

@@ -8,7 +8,9 @@
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "query/functions.h"
+#include "query/labelled_text.h"
 #include "query/missing_fields.h"
+#include "schema/json_schema/decimal.h"
 
 namespace taffrail::query {
 namespace {
@@ -36,9 +38,18 @@ std::string_view document_in(Engine& engine, sqlite3_value* value) {
 }
 
 std::string_view follow_path(Engine& engine, std::string_view json, const JsonPath& path) {
-  for (const PathStep& step : path) {
+  for (size_t i = 0; i < path.size(); ++i) {
+    const PathStep& step = path[i];
     if (json.empty() || !engine.guard().work(json.size())) return {};
+    if (json[0] == '[') json = take_labels(json).value;
     const std::string_view child = json_child(json, step);
+    if (step.kind == PathStep::kWholeName) {
+      if (child.empty()) continue;
+      // Records without that member go on to the first step, which must not count as missing.
+      if (engine.missing_fields != nullptr)
+        engine.missing_fields->add(json, path[i + 1].name, true);
+      i += step.index;
+    }
     if (engine.missing_fields != nullptr && step.kind == PathStep::kMember)
       engine.missing_fields->add(json, step.name, !child.empty());
     json = child;
@@ -80,18 +91,72 @@ bool is_whole_number(std::string_view json) {
   return std::ranges::none_of(json, [](char c) { return c == '.' || c == 'e' || c == 'E'; });
 }
 
+Datum as_sql(Engine& engine, std::string_view json, uint8_t subtype);
+
+Datum labelled_as_sql(Engine& engine, const LabelledText& found) {
+  std::optional<std::string> common = found.common_form();
+  if (!common)
+    return found.value.starts_with('[') ? Datum::text(found.value) : as_sql(engine, found.value, 0);
+  const std::string& text = engine.scratch = *std::move(common);
+  if (found.notation.meaning() == schema::Meaning::kBytes) return Datum::blob(text);
+  if (found.is_converted_time()) engine.has_converted_times = true;
+  const Datum number = number_datum(engine, text);
+  if (found.notation.is_time() || number.type != Datum::kReal || text.size() <= kRealDigits)
+    return number;
+  if (is_whole_number(text)) return Datum::text(text, kJsonSubtype);
+  if (schema::json_schema::Decimal::parse(text).digits.size() > kRealDigits)
+    engine.warn(
+        "->> has rounded a decimal of more than 15 digits; -> keeps them, as in "
+        "decimal_sum(value->'price')",
+        Datum::text(text));
+  return number;
+}
+
+// Labels stay only in what is marked as JSON.
+Datum container_as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
+  if (const LabelledText found = take_labels(json); found.value.size() < json.size())
+    return labelled_as_sql(engine, found);
+  constexpr std::string_view kBlobOpening = R"({"base64":")";
+  if (json.starts_with(kBlobOpening) && json.ends_with("\"}"))
+    if (auto bytes =
+            from_base64(json.substr(kBlobOpening.size(), json.size() - kBlobOpening.size() - 2)))
+      return Datum::blob(engine.scratch = *std::move(bytes));
+  std::string plain;
+  if (subtype == 0 && has_labels(json)) {
+    if (append_without_labels(plain, json, Form::kSql)) engine.has_converted_times = true;
+    json = plain;
+  }
+  return Datum::text(as_json(engine, json).bytes, subtype);
+}
+
 // Objects and arrays get `subtype`.
 Datum as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
   if (json.empty() || json[0] == 'n') return {};
   if (json[0] == '"') return Datum::text(unquote_json(json, engine.scratch));
   if (json[0] == 't' || json[0] == 'f') return Datum::of(json[0] == 't' ? 1 : 0);
-  if (json[0] == '{' || json[0] == '[') return Datum::text(as_json(engine, json).bytes, subtype);
+  if (json[0] == '{' || json[0] == '[') return container_as_sql(engine, json, subtype);
   if (is_whole_number(json)) {
     if (const std::optional<int64_t> number = parse_number(json)) return Datum::of(*number);
     // An integer beyond 64 bits stays text, because a real would round it.
     return Datum::text(json, kJsonSubtype);
   }
   return {.type = Datum::kReal, .real = engine.real_of(json)};
+}
+
+// As ->> '$', for a field that is only copied (carrying.h). It keeps labels and digits.
+template <bool kIsWhole>
+void copy_field(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (sqlite3_value_subtype(given[0]) != kJsonSubtype)
+    return sqlite3_result_value(context, given[0]);
+  const std::string_view json = text_of(given[0]);
+  if (json.starts_with(schema::kLabelOpening))
+    return give(context, Datum::text(json, kIsWhole ? 0 : kJsonSubtype));
+  if (is_json_container(json) ? kIsWhole : json.size() > kRealDigits && is_json_number(json))
+    return sqlite3_result_value(context, given[0]);
+  if (!is_json_container(json)) return give(context, as_sql(engine, json, 0));
+  engine.scratch.clear();
+  append_without_labels(engine.scratch, json, Form::kWritten);
+  give(context, Datum::text(engine.scratch));
 }
 
 std::string_view json_type_name(std::string_view json) {
@@ -147,10 +212,12 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
     if (is_name && sqlite3_value_type(given[i]) != SQLITE_TEXT)
       return refuse_call(engine, context, "the names of json_object() must be text");
     const Datum datum = without_infinity(datum_of(given[i]));
-    if (datum.type == Datum::kBlob || (datum.subtype != kJsonSubtype && !is_utf8(datum.bytes)))
-      return refuse_call(engine, context, "JSON cannot hold a BLOB, or text that is not UTF-8");
+    if (datum.type == Datum::kText && datum.subtype != kJsonSubtype && !is_utf8(datum.bytes))
+      return refuse_call(engine, context, "JSON cannot hold text that is not UTF-8");
     if (datum.type == Datum::kNull)
       out += "null";
+    else if (datum.type == Datum::kBlob)
+      append_bytes_as_json(out, datum.bytes);
     else if (datum.type != Datum::kText)
       out += text_of(given[i]);
     else if (datum.subtype == kJsonSubtype && !is_name)
@@ -166,9 +233,7 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
 void find_header(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   if (sqlite3_value_type(given[1]) == SQLITE_NULL) return;
   const std::string_view found = last_json_member(document_in(engine, given[0]), text_of(given[1]));
-  if (!found.starts_with('{')) return give(context, as_sql(engine, found, 0));
-  const std::string_view encoded = unquote_json(last_json_member(found, "base64"), engine.scratch);
-  if (const auto bytes = from_base64(encoded)) give(context, Datum::blob(*bytes));
+  give(context, as_sql(engine, found, 0));
 }
 
 }  // namespace
@@ -224,6 +289,8 @@ void define_json_functions(Engine& engine) {
   engine.define("json_quote", 1,
                 [](Engine& e, sqlite3_context* c, Given g) { build_json(e, c, g, "", ""); });
   engine.define("json_patch", 2, patch_json);
+  engine.define("^whole", 1, copy_field<true>);
+  engine.define("^part", 1, copy_field<false>);
   engine.define("header", 2, find_header);
 }
 

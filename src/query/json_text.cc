@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstring>
 
+#include "base/base64.h"
 #include "base/printable.h"
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
@@ -204,8 +205,12 @@ std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short
   if (!text.starts_with('$')) {
     if (!may_be_short || text.empty()) return std::nullopt;
     const std::string rest(text);
-    if (!std::ranges::all_of(text, is_digit))
-      return parse_json_path((text[0] == '[' ? "$" : "$.") + rest, false);
+    if (!std::ranges::all_of(text, is_digit)) {
+      std::optional<JsonPath> path = parse_json_path((text[0] == '[' ? "$" : "$.") + rest, false);
+      if (path && path->size() > 1)
+        path->insert(path->begin(), {PathStep::kWholeName, rest, path->size()});
+      return path;
+    }
     PathStep step{PathStep::kIndex, rest};
     if (!read_number_into(text, step.index)) step.kind = PathStep::kMember;
     return JsonPath{step};
@@ -230,6 +235,13 @@ size_t json_array_size(std::string_view json) {
 }
 
 std::string_view json_child(std::string_view json, const PathStep& step) {
+  if (step.kind == PathStep::kWholeName) {
+    // A search for the bytes is much faster than a scan of the members.
+    const bool may_occur =
+        json.contains("\\u") || json.contains("\\/") ||
+        memmem(json.data(), json.size(), step.name.data(), step.name.size()) != nullptr;
+    return may_occur ? find_json_member(json, step.name, false) : std::string_view();
+  }
   if (step.kind == PathStep::kMember || (!step.name.empty() && JsonScanner(json).take_token('{')))
     return find_json_member(json, step.name, false);
   size_t index = step.index;
@@ -246,6 +258,17 @@ std::string_view json_child(std::string_view json, const PathStep& step) {
 
 std::string_view last_json_member(std::string_view json, std::string_view name) {
   return find_json_member(json, name, true);
+}
+
+std::string_view first_json_value(std::string_view text) { return JsonScanner(text).take_value(); }
+
+bool is_json_number(std::string_view text) {
+  JsonScanner scanner(text);
+  return scanner.peek() <= '9' && scanner.take_literal() && scanner.at == scanner.end;
+}
+
+void append_bytes_as_json(std::string& out, std::string_view bytes) {
+  out.append(R"({"base64":")").append(to_base64(bytes)).append("\"}");
 }
 
 bool is_json_container(std::string_view json) {

@@ -12,9 +12,13 @@ namespace taffrail::query {
 /// Nothing if `text` is one JSON value in UTF-8, at most 1,000 levels deep. Otherwise the place of
 /// the first byte that does not fit.
 std::optional<size_t> json_mistake(std::string_view text);
+bool is_json_number(std::string_view text);
+/// Appends {"base64":"..."}, which stands for a BLOB.
+void append_bytes_as_json(std::string& out, std::string_view bytes);
 
 struct PathStep {
-  enum Kind : uint8_t { kMember, kIndex, kFromEnd };
+  /// If there is a member with the name of a kWholeName, it stands for the next `index` steps.
+  enum Kind : uint8_t { kMember, kIndex, kFromEnd, kWholeName };
   Kind kind = kMember;
   std::string name = {};  ///< If kIndex has a name, it selects that member of an object.
   size_t index = 0;
@@ -23,7 +27,8 @@ struct PathStep {
 using JsonPath = std::vector<PathStep>;
 
 /// Reads a path of SQLite: $.a."b.c"[0][#-1]. With `may_be_short`, as for its operators, "a" stands
-/// for "$.a" and "0" for "$[0]" or "$.0". Nothing if it is no path.
+/// for "$.a" and "0" for "$[0]" or "$.0", and "a.b" is first tried as one name. Nothing if it is no
+/// path.
 std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short);
 
 // The following functions expect valid JSON.
@@ -31,6 +36,8 @@ std::optional<JsonPath> parse_json_path(std::string_view text, bool may_be_short
 /// The text of the value at `step`; empty if there is none. Of several members of one name, the
 /// first counts, as in SQLite.
 std::string_view json_child(std::string_view json, const PathStep& step);
+/// The text of the value with which `text` begins.
+std::string_view first_json_value(std::string_view text);
 /// The text of the last member of that name; empty if there is none.
 std::string_view last_json_member(std::string_view json, std::string_view name);
 /// Whether it is an object or an array.

@@ -9,7 +9,7 @@
 //   key, value         TEXT     JSON if the bytes are JSON or decode by their schema; other UTF-8
 //                               as it is; a BLOB if they do not decode; NULL if they are null.
 //                               Only an object or an array is a Cell::kJson. A string that has a
-//                               schema loses its quotes.
+//                               schema loses its quotes, and a number with a schema is a number.
 //   headers            TEXT     A JSON object. A value is a string, null or {"base64": "..."}.
 //
 // `select *` leaves out these columns:
@@ -18,7 +18,10 @@
 //   key_format, value_format        TEXT     json, avro, protobuf, text or bytes.
 //   key_error, value_error          TEXT     Why it does not decode; NULL if it does.
 //   key_json, value_json            TEXT     As key and value, but a string keeps its quotes.
-//   key_schema_id, value_schema_id  INTEGER  NULL unless it decodes by a schema.
+//   key_schema_id, value_schema_id  INTEGER  NULL unless it decodes by a schema that an id names.
+//   key_type, value_type            TEXT     The name of its record or message, if it has a schema.
+//
+// Declared times are milliseconds, decimals are numbers, and bytes are BLOBs (labelled_text.h).
 //
 // JSON operators and functions return NULL for an argument that is not JSON. A record counts as
 // undecoded if its `key` or `value` is read as a BLOB, or is other text and is used as JSON. A
@@ -33,14 +36,15 @@
 #include <string>
 #include <string_view>
 
+#include "query/record_schema.h"
 #include "runtime/runtime.h"
 #include "schema/schema.h"
 
 namespace taffrail::query {
 
-/// Finds the schema that the id of a record names. Errors: kNotFound or kRefused if the record is
+/// Finds the schema that a record names. Errors: kNotFound or kRefused if the record is
 /// to count as one that does not decode; every other error ends the query.
-using SchemaLookup = std::function<Result<schema::SchemaPtr>(Task&, int32_t id)>;
+using SchemaLookup = std::function<Result<schema::SchemaPtr>(Task&, const SchemaName&)>;
 
 struct Limits {
   /// For a whole query, or for the expressions on one record. Nothing: no limit.

@@ -2,8 +2,6 @@
 
 #include <sqlite3.h>
 
-#include <charconv>
-#include <cmath>
 #include <set>
 
 #include "base/text/utf8.h"
@@ -16,10 +14,11 @@ namespace {
 // Whether an expression that ends with the token `last` gives JSON.
 bool ends_with_json(const Tokens& tokens, size_t last) {
   if (tokens[last - 1].is("->")) return true;
-  return tokens[last].is(")") && tokens[tokens.partner(last) - 1].is_any(
-                                     {"json", "json_array", "json_object", "json_group_array",
-                                      "json_group_object", "json_set", "json_insert",
-                                      "json_replace", "json_remove", "json_patch", "json_quote"});
+  return tokens[last].is(")") &&
+         tokens[tokens.partner(last) - 1].is_any(
+             {"decimal_sum", "json", "json_array", "json_object", "json_group_array",
+              "json_group_object", "json_set", "json_insert", "json_replace", "json_remove",
+              "json_patch", "json_quote"});
 }
 
 }  // namespace
@@ -46,26 +45,13 @@ ResultCells::ResultCells(Engine& engine, sqlite3_stmt* statement, const Tokens& 
   cells_.resize(slots_.size());
 }
 
-// With 15 digits if SQLite reads them back as this number, as it does for most that it has read.
-void ResultCells::spell_real(Real number, std::string& out) {
-  if (std::isinf(number)) {
-    out = number < 0 ? "-9e999" : "9e999";
-    return;
-  }
-  char digits[40];
-  char* const end = digits + sizeof digits;
-  out.assign(digits, std::to_chars(digits, end, number, std::chars_format::general, 15).ptr);
-  if (engine_.real_of(out) != number) out.assign(digits, std::to_chars(digits, end, number).ptr);
-  if (out.find_first_of(".e") == std::string::npos) out += ".0";
-}
-
 Answer<std::span<const Cell>> ResultCells::read(sqlite3_stmt* statement) {
   for (size_t i = 0; i < slots_.size(); ++i) {
     const Datum datum = datum_of(sqlite3_column_value(statement, static_cast<int>(i)));
     Slot& slot = slots_[i];
     Cell& cell = cells_[i] = {Cell::kNull, datum.bytes};
     if (datum.type == Datum::kInteger) slot.digits = std::to_string(datum.integer);
-    if (datum.type == Datum::kReal) spell_real(datum.real, slot.digits);
+    if (datum.type == Datum::kReal) slot.digits = engine_.digits_of(datum.real);
     if (datum.type == Datum::kInteger || datum.type == Datum::kReal)
       cell = {Cell::kNumber, slot.digits};
     if (datum.type == Datum::kBlob) cell.kind = Cell::kBlob;

@@ -22,7 +22,6 @@ class ResultCells {
     bool is_record_part = false;
     std::string digits;
   };
-  void spell_real(Real number, std::string& out);
 
   Engine& engine_;
   std::vector<std::string> names_;

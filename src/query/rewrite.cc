@@ -95,7 +95,8 @@ std::string advice_for_column(std::string_view name, const Token& token) {
   const std::string column(name.substr(dot + 1));
   if (qualifier == "value." || qualifier == "key." || qualifier == "headers.")
     return fmt::format("; a field is written {}->>'{}'", name.substr(0, dot), column);
-  const std::string near = nearest_name(column, {std::begin(kColumnNames), std::end(kColumnNames)});
+  const std::string near = nearest_name(
+      column, {std::begin(kColumnNames), std::begin(kColumnNames) + kLabelledKeyColumn});
   if (near == lower_case(column)) return "; check the tables and aliases of the FROM clause";
   return fmt::format(
       "; {}a field of the value is written {}value->>'{}', and a topic's columns are partition, "

@@ -2,10 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "base/base64.h"
-#include "base/schema_id.h"
 #include "base/text/utf8.h"
 #include "query/functions.h"
+#include "query/labelled_text.h"
 
 namespace taffrail::query {
 namespace {
@@ -37,26 +36,27 @@ Decoding::Decoding(Engine& its_engine, SchemaLookup lookup)
   };
 }
 
-Result<const schema::Schema*> Decoding::schema_with(int32_t id) {
+Result<const schema::Schema*> Decoding::schema_with(const SchemaName& name) {
   Guard& guard = engine.guard();
   if (guard.runtime().now() >= forget_at_ || schemas_.size() >= kKeptSchemasMax) {
     schemas_.clear();
     misses_ = 0;
     forget_at_ = guard.runtime().now() + kSchemaMemoryTime;
   }
-  auto known = schemas_.find(id);
+  auto known = schemas_.find(name);
   if (known == schemas_.end()) {
     if (!lookup_) return fail(Errc::kNotFound, "there is no schema registry");
     if (misses_ >= kSchemaMissesMax)
       return fail(Errc::kNotFound,
                   fmt::format("it was not looked up, because {} other ids were unknown", misses_));
-    auto found = guard.waiting([&](Task& task) { return lookup_(task, id); });
+    auto found = guard.waiting([&](Task& task) { return lookup_(task, name); });
     if (!found && found.error().code != Errc::kNotFound && found.error().code != Errc::kRefused) {
-      guard.stop(fail(found.error(), fmt::format("schema {} cannot be looked up", id)).error());
+      guard.stop(
+          fail(found.error(), fmt::format("schema {} cannot be looked up", name.text())).error());
       return std::unexpected(found.error());
     }
     if (!found) ++misses_;
-    known = schemas_.emplace(id, std::move(found)).first;
+    known = schemas_.emplace(name, std::move(found)).first;
   }
   if (!known->second) return fail(Errc::kNotFound, known->second.error());
   return known->second->get();
@@ -64,6 +64,11 @@ Result<const schema::Schema*> Decoding::schema_with(int32_t id) {
 
 Row::Row(Decoding& decoding, std::string_view topic)
     : decoding_(decoding), topic_(topic), charge_(decoding.engine.guard()) {}
+
+Row::~Row() {
+  forget_text();
+  if (decoding_.current_row == this) decoding_.current_row = nullptr;
+}
 
 void Row::forget_text() {
   if (decoding_.text_row_ == this) decoding_.text_row_ = nullptr;
@@ -73,6 +78,7 @@ void Row::reset(int32_t partition, const client::ConsumedRecord& record) {
   partition_ = partition;
   record_ = &record;
   parts_[0].is_known = parts_[1].is_known = false;
+  decoding_.current_row = this;
   is_counted_ = false;
   forget_text();
 }
@@ -81,23 +87,48 @@ const std::optional<std::string>& Row::bytes_of(bool is_value) const {
   return is_value ? record_->value : record_->key;
 }
 
-void Row::decode(Part& part, std::string_view bytes, int32_t id) {
-  const Result<const schema::Schema*> schema = decoding_.schema_with(id);
+void Row::count_decoding(Part& part) {
+  decoding_.engine.guard().work(part.decoded.size() * 8);
+  size_t held = 0;
+  for (const Part& each : parts_) held += each.decoded.capacity() + each.for_sql.capacity();
+  charge_.set(held);
+}
+
+bool Row::decode_connect(Part& part, std::string_view bytes) {
+  const Result<bool> labelled = decoding_.connect_.label(bytes, part.decoded);
+  if (!labelled) {
+    part.error = "it cannot be read by its Connect schema: " + labelled.error().message;
+  } else if (*labelled) {
+    count_decoding(part);
+    part.has_labels = true;
+    part.format = "json";
+    part.datum = json_datum(part.decoded);
+  }
+  return labelled.value_or(true);
+}
+
+void Row::decode(Part& part, const Framed& framed) {
+  const SchemaName& name = framed.schema;
+  const Result<const schema::Schema*> schema = decoding_.schema_with(name);
   if (!schema) {
-    part.error = fmt::format("its schema {} is not available: {}", id, schema.error().message);
+    part.error =
+        fmt::format("its schema {} is not available: {}", name.text(), schema.error().message);
     return;
   }
   part.decoded.clear();
-  const Result<> decoded = (*schema)->decode(bytes.substr(kSchemaIdPrefixBytes),
-                                             schema::Spelling::kForQueries, part.decoded);
-  decoding_.engine.guard().work(part.decoded.size() * 8);
-  charge_.set(parts_[0].decoded.capacity() + parts_[1].decoded.capacity());
+  const std::string_view payload = framed.payload(part.unquoted);
+  const Result<> decoded = (*schema)->decode(payload, schema::Spelling::kLabelled, part.decoded);
+  count_decoding(part);
   if (!decoded) {
-    part.error = fmt::format("it does not match schema {}: {}", id, decoded.error().message);
+    part.error =
+        fmt::format("it does not match schema {}: {}", name.text(), decoded.error().message);
     return;
   }
   part.format = format_name((*schema)->type());
-  part.schema_id = id;
+  part.schema_id = name.id;
+  part.type = (*schema)->type_of(payload);
+  part.has_schema = true;
+  part.has_labels = !part.decoded.starts_with('"') && has_labels(part.decoded);
   part.datum = json_datum(part.decoded);
   // A string with a schema equals the same string without a schema, so that keys can be joined.
   if (!part.decoded.starts_with('"')) return;
@@ -105,11 +136,13 @@ void Row::decode(Part& part, std::string_view bytes, int32_t id) {
   part.datum = json_mistake(text) ? Datum::text(text, kNotJsonSubtype) : json_datum(text);
 }
 
-const Row::Part& Row::part(bool is_value) {
+Row::Part& Row::part(bool is_value) {
   Part& part = parts_[is_value ? 1 : 0];
   if (std::exchange(part.is_known, true)) return part;
   part.schema_id = 0;
   part.error.clear();
+  part.has_schema = part.has_labels = false;
+  part.for_sql.clear();
   if (!bytes_of(is_value)) {
     part.datum = {};
     part.format = {};
@@ -117,12 +150,17 @@ const Row::Part& Row::part(bool is_value) {
   }
   const std::string_view bytes = *bytes_of(is_value);
   decoding_.engine.guard().work(bytes.size());
+  part.datum = Datum::blob(bytes);
+  part.format = "bytes";
+  if (const auto framed = find_schema(*record_, is_value ? Side::kValue : Side::kKey)) {
+    decode(part, *framed);
+    return part;
+  }
+  if (decode_connect(part, bytes)) return part;
   const std::optional<size_t> wrong_at = json_mistake(bytes);
-  part.datum = wrong_at ? Datum::blob(bytes) : json_datum(bytes);
-  part.format = wrong_at ? "bytes" : "json";
-  if (!wrong_at) return part;
-  if (const int32_t id = schema_id_of(bytes).value_or(0); id > 0) {
-    decode(part, bytes, id);
+  if (!wrong_at) {
+    part.datum = json_datum(bytes);
+    part.format = "json";
   } else if (is_plain_text(bytes)) {
     part.datum = Datum::text(bytes, kNotJsonSubtype);
     part.format = "text";
@@ -147,7 +185,7 @@ void Row::count_undecoded(bool is_value) {
                                                      offset().value, topic_, partition_, why);
 }
 
-Datum Row::content(bool is_value) {
+Datum Row::labelled_content(bool is_value) {
   const Datum& datum = part(is_value).datum;
   if (datum.subtype == kNotJsonSubtype) {
     decoding_.text_row_ = this;
@@ -156,6 +194,30 @@ Datum Row::content(bool is_value) {
     count_undecoded(is_value);
   }
   return datum;
+}
+
+std::string_view Row::json_for_sql(Part& part) {
+  if (!part.has_labels) return part.decoded;
+  if (part.for_sql.empty()) {
+    if (append_without_labels(part.for_sql, part.decoded, Form::kSql))
+      decoding_.engine.has_converted_times = true;
+    count_decoding(part);
+  }
+  return part.for_sql;
+}
+
+Datum Row::content(bool is_value) {
+  Part& found = part(is_value);
+  if (found.has_schema &&
+      (found.decoded.starts_with(schema::kLabelOpening) || is_json_number(found.decoded)))
+    return extract_value(decoding_.engine, found.decoded, {});
+  return found.has_labels ? json_datum(json_for_sql(found)) : labelled_content(is_value);
+}
+
+std::optional<std::string_view> Row::binary_type(Side side) const {
+  const Part& found = parts_[static_cast<size_t>(side)];
+  if (!found.is_known || !found.has_schema || found.format == "json") return std::nullopt;
+  return found.type;
 }
 
 Datum Row::headers() {
@@ -169,7 +231,7 @@ Datum Row::headers() {
     else if (is_plain_text(*header.value))
       json::write_string(headers_, *header.value);
     else
-      headers_.append(R"({"base64":")").append(to_base64(*header.value)).append("\"}");
+      append_bytes_as_json(headers_, *header.value);
   }
   decoding_.engine.guard().work(headers_.size());
   return Datum::text(headers_ += '}', kJsonSubtype);
@@ -185,16 +247,21 @@ Datum Row::column(int index) {
   const bool is_value = (index - kRawKeyColumn) % 2 == 1;
   if (!bytes_of(is_value)) return {};
   if (index < kKeyFormatColumn) return Datum::blob(*bytes_of(is_value));
-  const Part& found = part(is_value);
+  Part& found = part(is_value);
   if (index < kKeyErrorColumn) return Datum::text(found.format);
   if (index < kKeyJsonColumn) return found.error.empty() ? Datum() : Datum::text(found.error);
   if (index < kKeySchemaIdColumn)
-    return found.schema_id == 0 ? content(is_value) : Datum::text(found.decoded, kJsonSubtype);
-  return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
+    return found.has_schema ? Datum::text(json_for_sql(found), kJsonSubtype) : content(is_value);
+  if (index < kKeyTypeColumn) return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
+  if (index < kLabelledKeyColumn) return found.has_schema ? Datum::text(found.type) : Datum();
+  if (found.has_schema && (index >= kLabelledKeyJsonColumn || is_json_number(found.decoded)))
+    return Datum::text(found.decoded, kJsonSubtype);
+  return labelled_content(is_value);
 }
 
 Datum Row::field(const Field& field) {
-  const Datum source = column(field.source);
+  const Datum source =
+      field.source == kHeadersColumn ? headers() : labelled_content(field.source == kValueColumn);
   if (source.subtype == kNotJsonSubtype) count_undecoded(field.source == kValueColumn);
   if (source.type != Datum::kText || source.subtype == kNotJsonSubtype) return {};
   return extract_value(decoding_.engine, source.bytes, field.path);

@@ -7,6 +7,7 @@
 #include <bit>
 #include <list>
 
+#include "query/functions.h"
 #include "query/held_rows.h"
 
 namespace taffrail::query {
@@ -74,11 +75,13 @@ int64_t share_of(const Condition& condition) {
 std::string declaration_with(size_t field_count) {
   std::string text = "create table x(";
   for (int i = 0; i < kColumnCount; ++i) {
-    const std::string_view type = i <= kTimestampColumn || i >= kKeySchemaIdColumn ? "INTEGER"
-                                  : i <= kHeadersColumn                            ? kJsonColumnType
-                                  : i < kKeyFormatColumn                           ? "BLOB"
-                                                                                   : "TEXT";
-    text += fmt::format("\"{}\" {}{},", kColumnNames[i], type, i > kHeadersColumn ? " HIDDEN" : "");
+    const std::string_view type =
+        i <= kTimestampColumn || (i >= kKeySchemaIdColumn && i < kKeyTypeColumn) ? "INTEGER"
+        : i <= kHeadersColumn                                                    ? kJsonColumnType
+        : i < kKeyFormatColumn                                                   ? "BLOB"
+                                                                                 : "TEXT";
+    text += fmt::format("\"{}\" {}{}", kColumnNames[i], type, i > kHeadersColumn ? " HIDDEN" : "");
+    text += i == kValueColumn ? fmt::format(" COLLATE \"{}\",", kValueCollation) : ",";
   }
   for (size_t i = 0; i < field_count; ++i)
     text += fmt::format("\"{}\" BLOB HIDDEN,", field_column_name(i));
@@ -226,9 +229,9 @@ class VirtualTable final : public Table {
     sqlite3_value* copy = sqlite3_value_dup(bound);
     if (copy == nullptr) return {};
     if (sqlite3_value_numeric_type(copy) == SQLITE_TEXT && condition.column == kTimestampColumn)
-      decoding_.progress.warning =
+      decoding_.engine.warn(
           "timestamp is a number of milliseconds, and is compared with a text; write "
-          "millis('2026-12-18 10:30') or ago('15m')";
+          "millis('2026-12-18 10:30') or ago('15m')");
     const Numbers::Span span = Numbers::satisfying(condition.comparison, datum_of(copy));
     sqlite3_value_free(copy);
     return span;

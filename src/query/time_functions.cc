@@ -1,8 +1,12 @@
 #include <fmt/core.h>
 #include <sqlite3.h>
 
+#include <cmath>
+
 #include "base/text/quantity.h"
+#include "base/text/times.h"
 #include "query/functions.h"
+#include "schema/notation.h"
 
 namespace taffrail::query {
 namespace {
@@ -25,10 +29,11 @@ std::optional<int64_t> duration_ms_in(Engine& engine, sqlite3_context* context,
 
 void read_time(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum text = datum_of(given[0]);
-  if (text.type == Datum::kNull) return;
-  // SQLite would take a number for a Julian day, and a time of day for one in the year 2000.
-  Datum ms;
-  if (text.bytes.size() >= 10 && text.bytes[4] == '-')
+  if (text.type < Datum::kText) return give(context, text);
+  // SQLite would take a time of day for one in the year 2000.
+  const bool has_date = text.bytes.size() >= 10 && text.bytes[4] == '-';
+  Datum ms = has_date ? time_in_text(engine, text.bytes) : Datum();
+  if (has_date && ms.type == Datum::kNull)
     ms = engine.stock("cast(round((julianday(?) - 2440587.5) * 86400000) as integer)", {&text, 1});
   if (ms.type != Datum::kNull) return give(context, ms);
   refuse_call(engine, context,
@@ -37,23 +42,65 @@ void read_time(Engine& engine, sqlite3_context* context, Engine::Arguments given
                           text_of(given[0]).substr(0, 100)));
 }
 
+// The microseconds of a time in the years 0 to 9999. Nothing for NULL, and after a warning.
+std::optional<int64_t> micros_in(Engine& engine, sqlite3_value* value) {
+  const Datum given = datum_of(value);
+  if (given.type == Datum::kNull) return std::nullopt;
+  const Datum ms = given.type != Datum::kText    ? given
+                   : is_json_number(given.bytes) ? number_datum(engine, given.bytes)
+                                                 : time_in_text(engine, given.bytes);
+  const Real real = ms.type == Datum::kReal ? ms.real : static_cast<Real>(ms.integer);
+  if (ms.is_number() && real >= -62'167'219'200'000 && real < 253'402'300'800'000) {
+    const Real whole = std::floor(real);
+    return static_cast<int64_t>(whole) * 1000 +
+           std::min<int64_t>(std::llround((real - whole) * 1000), 999);
+  }
+  engine.warn(
+      "a function of times has given NULL for what is neither ISO 8601 nor milliseconds since 1970",
+      given);
+  return std::nullopt;
+}
+
+int64_t divided_down(int64_t number, int64_t divisor) {
+  return number / divisor - (number % divisor < 0 ? 1 : 0);
+}
+
 void write_time(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
-  const Datum ms = datum_of(given[0]);
-  if (ms.type == Datum::kInteger || ms.type == Datum::kReal)
-    give(context,
-         engine.stock("strftime('%Y-%m-%dT%H:%M:%fZ', ? / 1000.0, 'unixepoch')", {&ms, 1}));
+  const std::optional<int64_t> micros = micros_in(engine, given[0]);
+  if (!micros) return;
+  const int64_t seconds = divided_down(*micros, 1'000'000);
+  std::string text = utc_text(seconds, static_cast<int32_t>(*micros - seconds * 1'000'000) * 1000);
+  if (!text.contains('.')) text.insert(text.size() - 1, ".000");
+  give(context, Datum::text(text));
 }
 
 void round_time_down(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const std::optional<int64_t> width = duration_ms_in(engine, context, given[0]);
-  if (!width || sqlite3_value_type(given[1]) != SQLITE_INTEGER) return;
-  const int64_t ms = sqlite3_value_int64(given[1]);
-  int64_t start = 0;
-  if (!__builtin_sub_overflow(ms, (ms % *width + *width) % *width, &start))
-    give(context, Datum::of(start));
+  if (const std::optional<int64_t> micros = micros_in(engine, given[1]); width && micros)
+    give(context, Datum::of(divided_down(divided_down(*micros, 1000), *width) * *width));
+}
+
+// SQLite's own functions take a number for a Julian day, and give NULL for milliseconds. The
+// second argument says whether the query computes with Julian days.
+void adapt_time(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  constexpr int64_t kJulianDaysEnd = 5'373'485;
+  const Datum datum = datum_of(given[0]);
+  if (datum.is_number())
+    if (const int64_t day = sqlite3_value_int64(given[0]);
+        sqlite3_value_int(given[1]) == 0 || day <= 0 || day >= kJulianDaysEnd)
+      return write_time(engine, context, given);
+  give(context, datum);
 }
 
 }  // namespace
+
+Datum time_in_text(Engine& engine, std::string_view text) {
+  using schema::Notation;
+  if (text.size() < 5 || text.size() > 40) return {};
+  const auto ms = schema::to_common_form(
+      {text[2] == ':' ? Notation::kClockText : Notation::kInstantText}, text);
+  return ms ? number_datum(engine, *ms) : Datum();
+}
 
 void define_time_functions(Engine& engine) {
   engine.define("now", 0, [](Engine& e, sqlite3_context* c, Engine::Arguments) {
@@ -63,6 +110,7 @@ void define_time_functions(Engine& engine) {
     if (const auto ms = duration_ms_in(e, c, given[0]))
       give(c, Datum::of(e.guard().started_at().ms - *ms));
   });
+  engine.define("^time", 2, adapt_time);
   engine.define("millis", 1, read_time);
   engine.define("iso_time", 1, write_time);
   engine.define("time_bucket", 2, round_time_down);

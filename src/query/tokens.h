@@ -35,6 +35,13 @@ struct Token {
   std::string unquoted() const;
 };
 
+/// The tokens from `begin` up to, not including, `end`.
+struct TokenRange {
+  size_t begin = 0;
+  size_t end = 0;
+  size_t size() const { return end - begin; }
+};
+
 class Tokens {
  public:
   /// `sql` outlives it.
@@ -50,6 +57,10 @@ class Tokens {
   size_t partner(size_t i) const {
     return i < partners_.size() ? std::min(partners_[i], size()) : size();
   }
+  /// The parts between the commas of the parentheses that begin at `open`. A subquery has none.
+  std::vector<TokenRange> items_in(size_t open) const;
+  /// The index of the END of the CASE at `i`; size() if there is none.
+  size_t case_end(size_t i) const;
 
  private:
   std::string_view sql_;

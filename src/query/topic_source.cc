@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/messages/list_offsets.h"
+#include "query/hidden_records.h"
 
 namespace taffrail::query {
 namespace {
@@ -97,7 +98,7 @@ Result<> TopicSource::await(Task& task, client::KafkaConnection& connection,
 }
 
 TopicSource::Offsets TopicSource::ask_once(Task& task, const std::vector<int32_t>& partitions,
-                                           int64_t what, Instant deadline) {
+                                           int64_t what, Instant deadline, bool committed_only) {
   struct Exchange {
     protocol::ListOffsetsRequest request;
     std::shared_ptr<client::KafkaConnection> connection;
@@ -115,7 +116,7 @@ TopicSource::Offsets TopicSource::ask_once(Task& task, const std::vector<int32_t
     topics[0].partitions.push_back({partition, leader->epoch, what, {}});
   }
   const auto send = [&](BrokerId broker, Exchange& exchange) -> decltype(Exchange::pending) {
-    if (what == kEndOffset)
+    if (what == kEndOffset && committed_only)
       exchange.request.isolation_level = protocol::IsolationLevel::kReadCommitted;
     exchange.connection = TRY(connect(task, broker, deadline));
     return exchange.connection->submit(
@@ -225,6 +226,22 @@ Result<> TopicSource::skip_to_time(Task& task, std::vector<Stretch>& stretches, 
   return {};
 }
 
+void TopicSource::report_hidden(Task& task, const Narrowing& narrowing) {
+  std::vector<int32_t> needed;
+  for (const Stretch& range : ranges_)
+    if (narrowing.partitions.contains(range.partition) &&
+        narrowing.offsets.next_from(range.end.value) &&
+        checked_for_hidden_.insert(range.partition).second)
+      needed.push_back(range.partition);
+  const Instant deadline = std::min(broker_deadline(), guard_.runtime().now() + kFirstRoundTime);
+  std::vector<Unread> unread;
+  for (const auto& [partition, end] : ask_once(task, needed, kEndOffset, deadline, false))
+    if (end && *end > end_of(partition))
+      unread.push_back({{name_, partition}, end_of(partition), *end});
+  if (const std::string text = describe_hidden(task, cluster_, unread, deadline); !text.empty())
+    on_hidden(text);
+}
+
 Result<std::vector<TopicSource::Stretch>> TopicSource::stretches(Task& task,
                                                                  const Narrowing& narrowing) {
   std::vector<int32_t> unknown;
@@ -235,6 +252,7 @@ Result<std::vector<TopicSource::Stretch>> TopicSource::stretches(Task& task,
   const auto ends = TRY(ask(task, unknown, kEndOffset));
   for (const auto& [partition, first] : TRY(ask(task, unknown, kFirstOffset)))
     ranges_[static_cast<size_t>(partition)] = {partition, first, ends.at(partition)};
+  if (on_hidden) report_hidden(task, narrowing);
   std::vector<Stretch> wanted;
   for (const Stretch& range : ranges_) {
     if (!narrowing.partitions.contains(range.partition)) continue;

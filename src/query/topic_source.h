@@ -2,6 +2,8 @@
 // scans read the same range. Whatever keeps a scan from reading all of it is an error.
 #pragma once
 
+#include <set>
+
 #include "client/metadata.h"
 #include "query/guard.h"
 #include "query/source.h"
@@ -38,6 +40,9 @@ class TopicSource final : public Source {
   /// The parts of the partitions that a scan has to read, in their order.
   Result<std::vector<Stretch>> stretches(Task& task, const Narrowing& narrowing);
 
+  /// If set, it is told once of each partition that a scan needs beyond an open transaction.
+  std::function<void(const std::string&)> on_hidden;
+
   // For the scans.
   /// When to give up on a broker, counted from now.
   Instant broker_deadline() const;
@@ -59,8 +64,9 @@ class TopicSource final : public Source {
  private:
   using Offsets = std::map<int32_t, Result<Offset>>;
   Offsets ask_once(Task& task, const std::vector<int32_t>& partitions, int64_t what,
-                   Instant deadline);
+                   Instant deadline, bool committed_only = true);
   Result<std::map<int32_t, Offset>> ask(Task& task, std::vector<int32_t> partitions, int64_t what);
+  void report_hidden(Task& task, const Narrowing& narrowing);
   Result<> check_identity() const;
   Result<> skip_to_time(Task& task, std::vector<Stretch>& stretches, int64_t since_ms);
 
@@ -68,6 +74,7 @@ class TopicSource final : public Source {
   Guard& guard_;
   std::string name_;
   TopicId id_;
+  std::set<int32_t> checked_for_hidden_;
   std::vector<Stretch> ranges_;  ///< By partition; `end` is kNoOffset while it is not known.
 };
 

@@ -47,11 +47,32 @@ enum class Newer : uint8_t { kReader, kWriter };
 
 /// How values are spelled in JSON. In the first two, Protobuf follows its JSON mapping.
 enum class Spelling : uint8_t {
-  kStandard,  ///< Avro's JSON encoding, in which a union's value is {"branch": value}.
-  kPlain,     ///< A union's value stands alone, and a decimal is a number.
+  /// As Confluent's REST Proxy: a union's value is {"branch": value}, and a Protobuf field without
+  /// presence is written even if it has its default.
+  kStandard,
+  /// A union's value stands alone, and a decimal is a number. A record that could be taken for
+  /// another branch has its name in the member "@type".
+  kPlain,
   /// As kPlain, but Protobuf's fields have their declared names, 64-bit integers are numbers, and a
   /// field without presence is written even if it has its default.
   kForQueries,
+  kLabelled,  ///< As kForQueries, with the labels of labels.h.
+};
+
+/// Where the JSON for an encoder comes from, which decides how it is read.
+struct Provenance {
+  enum Kind : uint8_t {
+    kStandard,  ///< It may be in any spelling, so a string for an Avro decimal is its bytes.
+    kWritten,   ///< A person or a program has written it, so such a string is refused.
+    kComputed,  ///< An expression has built it from a record of Avro or Protobuf.
+    kCopied,    ///< It is such a record, or a part of it. Strings are text, and nothing is rounded.
+  };
+  Kind kind = kStandard;
+  bool has_labels = false;
+  /// Whether an expression has read a time as milliseconds that was written in another way.
+  bool has_converted_times = false;
+  /// The original's Schema::type_of(). It chooses among the target's messages or branches.
+  std::string_view type = {};
 };
 
 /// Immutable, and safe to use from several threads.
@@ -81,15 +102,14 @@ class Schema {
   /// begins with the message indexes. After an error, `out` may hold a part. Errors: kCorrupt with
   /// the field and the byte; kTooLarge.
   virtual Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const = 0;
-  /// Appends the payload of `value`, which may be in either spelling. `message` names a Protobuf
-  /// message, and is empty for the first. Errors: kInvalid with the field; kTooLarge.
-  virtual Result<> encode(const json::Value& value, std::string_view message,
-                          std::string& out) const = 0;
-  /// The same, but it refuses a string for an Avro decimal, because "9.5" would stand for its
-  /// bytes.
-  virtual Result<> encode_plain(const json::Value& value, std::string_view message,
-                                std::string& out) const {
-    return encode(value, message, out);
+  /// The full name of the record or message that `payload` holds; may be empty.
+  virtual std::string_view type_of(std::string_view payload) const = 0;
+  /// Appends the payload of `value`. `message` names a Protobuf message, and is empty for the
+  /// first. Errors: kInvalid with the field; kTooLarge.
+  virtual Result<> encode_from(const Provenance& from, const json::Value& value,
+                               std::string_view message, std::string& out) const = 0;
+  Result<> encode(const json::Value& value, std::string_view message, std::string& out) const {
+    return encode_from({}, value, message, out);
   }
 };
 using SchemaPtr = std::shared_ptr<const Schema>;

@@ -38,8 +38,9 @@ TEST(AvroValues, ADecimalIsAnExactNumberInThePlainSpelling) {
   EXPECT_THAT(encoded(fixed, "327.68"), HasSubstr("does not fit into 2 bytes"));
   std::string out;
   for (const std::string& schema : {bytes, alone})
-    EXPECT_THAT(avro_of(schema)->encode_plain("9.5", "", out).error().message,
-                HasSubstr("without quotes"));
+    EXPECT_THAT(
+        avro_of(schema)->encode_from({Provenance::kWritten}, "9.5", "", out).error().message,
+        HasSubstr("without quotes"));
 }
 
 TEST(AvroValues, ConvertInBothDirections) {

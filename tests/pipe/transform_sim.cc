@@ -17,7 +17,10 @@ Result<pipe::Outcome> transformed(pipe::Shape shape, client::ConsumedRecord reco
   Result<pipe::Outcome> outcome = fail(Errc::kInvalid, "it does not compile");
   world.run_fiber(node, [&](Task& task, Runtime& runtime) {
     const auto transform = pipe::compile_transform(
-        runtime, [&](Task&, int32_t) -> Result<schema::SchemaPtr> { return fail(lookup_error); },
+        runtime,
+        [&](Task&, const query::SchemaName&) -> Result<schema::SchemaPtr> {
+          return fail(lookup_error);
+        },
         shape);
     if (transform) outcome = (*transform)(task, 3, record);
   });
@@ -70,7 +73,7 @@ TEST(Transform, LooksUpSchemasAfterManyUnknownIds) {
   world.start(node);
   int lookups = 0;
   world.run_fiber(node, [&](Task& task, Runtime& runtime) {
-    const auto unknown = [&](Task&, int32_t) -> Result<schema::SchemaPtr> {
+    const auto unknown = [&](Task&, const query::SchemaName&) -> Result<schema::SchemaPtr> {
       ++lookups;
       return fail(Errc::kNotFound);
     };

@@ -162,8 +162,10 @@ TEST(Records, BuiltJsonIsValid) {
     EXPECT_EQ(
         w.ask(task, "select json_array(null, 1, 2.0, key, value, '[\"]', json_object()) from t"),
         R"([null,1,2.0,"k",{"n":1e999},"[\"]",{}])");
-    for (const std::string call : {"json_array(x'41')", "json_array(cast(x'ff' as text))"})
-      EXPECT_THAT(w.ask(task, "select " + call), HasSubstr("JSON cannot hold"));
+    EXPECT_EQ(w.ask(task, "select json_array(x'41'), json_set('{}', '$.b', x'41')->>'b' = x'41'"),
+              R"([{"base64":"QQ=="}],1)");
+    EXPECT_THAT(w.ask(task, "select json_array(cast(x'ff' as text))"),
+                HasSubstr("JSON cannot hold"));
     w.create(task, "binary");
     w.write(task, "binary", {{"\xff", "{}"}});
     EXPECT_THAT(w.ask(task, "select json_array(cast(key as text)) from binary"),
@@ -191,8 +193,8 @@ TEST(Records, HeadersAndTimesHaveFunctions) {
               R"("2026-12-18T09:30:00.000Z","2026-12-18T09:34:01.123Z",0)");
     EXPECT_THAT(w.ask(task, "select millis('18.12.2026')"), HasSubstr("is not a time"));
     EXPECT_THAT(w.ask(task, "select ago(5)"), HasSubstr("is not a duration"));
-    EXPECT_EQ(w.ask(task, "select 1 from t where timestamp > '2026-01-01'"), "");
-    EXPECT_THAT(w.progress.warning, HasSubstr("millis("));
+    EXPECT_EQ(w.ask(task, "select 1 from t where timestamp > 'yesterday'"), "");
+    EXPECT_THAT(w.progress.warnings, testing::ElementsAre(HasSubstr("millis(")));
   });
 }
 

@@ -119,6 +119,10 @@ TEST(Scans, GiveOnlyCommittedRecords) {
     }
     w.write(task, "t", {{"after the open one", {}}});
     EXPECT_EQ(w.ask(task, "select key from t"), "\"committed\"");
+    EXPECT_THAT(w.progress.warnings,
+                testing::ElementsAre("the open transaction x hides offsets 4 to 5 of t-0"));
+    EXPECT_EQ(w.ask(task, "select count(*) from t where offset < 4"), "1");
+    EXPECT_THAT(w.progress.warnings, testing::IsEmpty());
     producer.close(task);
   });
 }

@@ -58,9 +58,6 @@ Result<> finish_pipe_flags(PipeFlags& flags) {
       (names_schema_file(encoding.key.schema) || names_schema_file(encoding.value.schema)))
     return fail(Errc::kInvalid,
                 "--dry-run registers no schema, so name a subject instead of a file");
-  // The encoder takes JSON, which is what these columns give for a record of any format.
-  if (!encoding.key.schema.empty() && flags.shape.key.empty()) flags.shape.key = "key_json";
-  if (!encoding.value.schema.empty() && flags.shape.value.empty()) flags.shape.value = "value_json";
   return {};
 }
 
@@ -90,8 +87,16 @@ query::Answer<pipe::Transform> transform_of_pipe(Session& session, client::Clust
                                                  const PipeFlags& flags,
                                                  const std::unique_ptr<RecordEncoder>& encoder) {
   pipe::Shape shape = flags.shape;
-  if (flags.encoding.is_on())
-    shape.encode = [&encoder](client::Record& record) { return encoder->encode(record); };
+  const auto encode = [&encoder](query::Side side) {
+    return [&encoder, side](std::string& json, const schema::Provenance& from) {
+      return encoder->encode_side(side, json, from);
+    };
+  };
+  if (!flags.encoding.key.schema.empty()) shape.encode_key = encode(query::Side::kKey);
+  if (!flags.encoding.value.schema.empty()) shape.encode_value = encode(query::Side::kValue);
+  shape.warn = [&session](Task& task, const std::string& text) {
+    (void)session.out.note(task, printable("warning: " + text));
+  };
   return pipe::compile_transform(
       session.runtime, make_schema_lookup(session, cluster, flags.encoding.registry), shape);
 }

@@ -158,8 +158,11 @@ std::string record_as_json(const client::TopicPartition& at, const client::Consu
   std::string line = escape_json_for_terminal(json::Value(std::move(object)).text());
   // Decoded JSON is inserted as text, so that its numbers keep all their digits.
   const auto insert = [&line](std::string_view name, const Decoded& part) {
+    const std::string schema = part.schema_guid.empty()
+                                   ? fmt::format(R"(id":{})", part.schema_id)
+                                   : fmt::format(R"(guid":"{}")", part.schema_guid);
     line.insert(line.size() - 1,
-                fmt::format(R"(,"{0}_schema_id":{1},"{0}":{2})", name, part.schema_id, part.json));
+                fmt::format(R"(,"{0}_schema_{1},"{0}":{2})", name, schema, part.json));
   };
   if (decoded.key) insert("key", *decoded.key);
   if (decoded.value) insert("value", *decoded.value);

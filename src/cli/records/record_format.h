@@ -29,6 +29,7 @@ using RecordFormat = std::vector<FormatPart>;
 struct Decoded {
   int32_t schema_id = 0;
   std::string json;
+  std::string schema_guid = {};  ///< Set instead of the id if a header names the schema so.
 };
 /// The parts of a record that were decoded by their schemas.
 struct DecodedRecord {

@@ -83,7 +83,10 @@ class PiecesInput final : public RecordInput {
                       "-D '\\n' takes its bytes as they are");
         if (saved_.byte_order_mark) text.remove_prefix(3);
       }
-      if (saved_.windows_lines && text.ends_with('\r')) text.remove_suffix(1);
+      if (lines_ && text.ends_with('\r')) {
+        saved_.windows_lines = true;
+        text.remove_suffix(1);
+      }
       ++read_;
       if (!skips_blank_ || text.find_first_not_of(" \t\r\n") != std::string_view::npos) break;
     }

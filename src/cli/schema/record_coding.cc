@@ -10,6 +10,7 @@
 #include "cli/completion.h"
 #include "cli/schema/arguments.h"
 #include "cli/schema/registry_client.h"
+#include "schema/rules.h"
 
 namespace taffrail::cli {
 namespace {
@@ -33,12 +34,14 @@ class CachingDecoder final : public RecordDecoder {
     for (const bool is_key : {true, false}) {
       const std::optional<std::string>& bytes = is_key ? record.key : record.value;
       if (!bytes || !(is_key ? keys_ : values_)) continue;
-      const int32_t id = schema_id_of(*bytes).value_or(-1);
+      const auto framed =
+          query::find_schema(record, is_key ? query::Side::kKey : query::Side::kValue);
       // Keys are often plain text beside values that have a schema.
-      if (id < 0 && (is_key || !options_.always)) continue;
-      Result<std::string> text = to_json(task, id, *bytes);
+      if (!framed && (is_key || !options_.always)) continue;
+      Result<std::string> text = to_json(task, framed);
       if (text)
-        (is_key ? out.key : out.value) = Decoded{id, *std::move(text)};
+        (is_key ? out.key : out.value) = Decoded{framed->schema.id, *std::move(text),
+                                                 framed->schema.guid ? framed->schema.text() : ""};
       else
         TRY(failed(task, text.error(), is_key, at, record.offset));
     }
@@ -46,15 +49,17 @@ class CachingDecoder final : public RecordDecoder {
   }
 
  private:
-  Result<std::string> to_json(Task& task, int32_t id, std::string_view bytes) {
-    if (id < 0) return fail(Errc::kInvalid, "it does not begin with a schema id");
-    const schema::SchemaPtr found = TRY(schema_of(task, id));
-    std::string text;
-    if (const Result<> done =
-            found->decode(bytes.substr(kSchemaIdPrefixBytes), schema::Spelling::kPlain, text);
-        !done)
+  Result<std::string> to_json(Task& task, const std::optional<query::Framed>& framed) {
+    if (!framed)
       return fail(Errc::kInvalid,
-                  fmt::format("it does not match schema {}: {}", id, done.error().message));
+                  "it does not begin with a schema id, and no header names its schema");
+    const schema::SchemaPtr found = TRY(schema_of(task, framed->schema));
+    std::string text, scratch;
+    if (const Result<> done =
+            found->decode(framed->payload(scratch), schema::Spelling::kPlain, text);
+        !done)
+      return fail(Errc::kInvalid, fmt::format("it does not match schema {}: {}",
+                                              framed->schema.text(), done.error().message));
     return escape_json_for_terminal(std::move(text));
   }
 
@@ -76,12 +81,12 @@ class CachingDecoder final : public RecordDecoder {
     return fail(error, what);
   }
 
-  Result<schema::SchemaPtr> schema_of(Task& task, int32_t id) {
-    if (const auto known = schemas_.find(id); known != schemas_.end()) return known->second;
-    if (has_given_up_ || misses_.contains(id)) return fail(Errc::kNotFound);
-    Result<schema::SchemaPtr> found = fetch(task, id);
+  Result<schema::SchemaPtr> schema_of(Task& task, const query::SchemaName& name) {
+    if (const auto known = schemas_.find(name); known != schemas_.end()) return known->second;
+    if (has_given_up_ || misses_.contains(name)) return fail(Errc::kNotFound);
+    Result<schema::SchemaPtr> found = fetch(task, name);
     if (found || options_.always || found.error().code == Errc::kCancelled) return found;
-    misses_.insert(id);
+    misses_.insert(name);
     const bool is_about_this_id = registry_ && found.error().code != Errc::kUnavailable &&
                                   found.error().code != Errc::kTimedOut &&
                                   found.error().code != Errc::kRefused;
@@ -92,7 +97,7 @@ class CachingDecoder final : public RecordDecoder {
     return found;
   }
 
-  Result<schema::SchemaPtr> fetch(Task& task, int32_t id) {
+  Result<schema::SchemaPtr> fetch(Task& task, const query::SchemaName& name) {
     if (!registry_) {
       const Duration timeout = Duration::from_ms(session_.global.timeout_s * 1000 /
                                                  (options_.always ? 1 : kUnaskedTimeoutDivisor));
@@ -100,15 +105,16 @@ class CachingDecoder final : public RecordDecoder {
                                                       session_.runtime.now() + timeout));
       registry_.emplace(session_, std::move(location), timeout, /*retries=*/options_.always);
     }
-    const registry::DefinitionPtr definition = TRY(registry_->definition(task, id));
+    const registry::DefinitionPtr definition = TRY(
+        name.guid ? registry_->definition(task, *name.guid) : registry_->definition(task, name.id));
     const Result<schema::SchemaPtr> parsed = registry_->parse(task, *definition);
-    if (!parsed) return fail(parsed.error(), fmt::format("schema {}", id));
+    if (!parsed) return fail(parsed.error(), fmt::format("schema {}", name.text()));
     cached_bytes_ += definition->text.size();
     if (schemas_.size() == kCachedSchemasMax || cached_bytes_ > kCachedSchemaTextMax) {
       schemas_.clear();
       cached_bytes_ = definition->text.size();
     }
-    return schemas_[id] = *parsed;
+    return schemas_[name] = *parsed;
   }
 
   Session& session_;
@@ -117,9 +123,9 @@ class CachingDecoder final : public RecordDecoder {
   const bool keys_;
   const bool values_;
   std::optional<RegistryClient> registry_;
-  std::map<int32_t, schema::SchemaPtr> schemas_;
+  std::map<query::SchemaName, schema::SchemaPtr> schemas_;
   size_t cached_bytes_ = 0;
-  std::set<int32_t> misses_;
+  std::set<query::SchemaName> misses_;
   bool has_given_up_ = false;
   bool has_noted_ = false;
 };
@@ -130,9 +136,8 @@ struct Encoding {
   schema::SchemaPtr schema = nullptr;  ///< Null: the bytes are sent as they are.
   std::string message = {};
 
-  Result<> apply(std::optional<std::string>& bytes, std::string_view what) const {
-    if (schema == nullptr || !bytes) return {};
-    Result<json::Value> value = json::parse(*bytes);
+  Result<> apply(std::string& bytes, std::string_view what, const schema::Provenance& from) const {
+    Result<json::Value> value = json::parse(bytes);
     if (!value) {
       // The caller names the line of the input, which is not the parser's line 1.
       return fail(value.error().code, fmt::format("the {} is not one whole JSON value: {}", what,
@@ -140,7 +145,7 @@ struct Encoding {
     }
     std::string out;
     append_schema_id(out, id);
-    if (const Result<> done = schema->encode_plain(*value, message, out); !done)
+    if (const Result<> done = schema->encode_from(from, *value, message, out); !done)
       return fail(done.error(), fmt::format("the {} does not match schema {}", what, id));
     bytes = std::move(out);
     return {};
@@ -149,8 +154,19 @@ struct Encoding {
 
 struct SchemaEncoder final : RecordEncoder {
   Result<> encode(client::Record& record) const override {
-    TRY(key.apply(record.key, "key"));
-    return value.apply(record.value, "value");
+    for (const query::Side side : {query::Side::kKey, query::Side::kValue}) {
+      const bool is_key = side == query::Side::kKey;
+      std::optional<std::string>& bytes = is_key ? record.key : record.value;
+      if (!bytes || (is_key ? key : value).schema == nullptr) continue;
+      TRY(encode_side(side, *bytes, {schema::Provenance::kWritten}));
+      query::remove_schema_header(record.headers, side);
+    }
+    return {};
+  }
+  Result<> encode_side(query::Side side, std::string& json,
+                       const schema::Provenance& from) const override {
+    return side == query::Side::kKey ? key.apply(json, "key", from)
+                                     : value.apply(json, "value", from);
   }
   Encoding key;
   Encoding value;
@@ -180,8 +196,7 @@ Result<Encoding> find_encoding(Task& task, Session& session, RegistryClient& reg
   if (!side.message.empty() && definition.type != schema::Type::kProtobuf)
     return fail(Errc::kInvalid, fmt::format("only Protobuf has messages, and {} is of type {}",
                                             side.schema, name_of(definition.type)));
-  // A rule may encrypt a field, which would otherwise be written in the clear.
-  if (definition.rule_set.contains("\"mode\""))
+  if (TRY(schema::check_write_rules(version.id, definition.rule_set)))
     TRY(session.out.note(
         task, fmt::format("warning: schema {} has rules, which are not run here", version.id)));
   return Encoding{version.id, TRY(registry.parse(task, definition)), side.message};

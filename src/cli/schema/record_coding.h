@@ -8,6 +8,8 @@
 #include "cli/records/record_format.h"
 #include "cli/records/record_input.h"
 #include "cli/subcommand.h"
+#include "query/record_schema.h"
+#include "schema/schema.h"
 
 namespace taffrail::client {
 class Cluster;
@@ -59,6 +61,9 @@ class RecordEncoder {
   /// Replaces the JSON of the key and the value. Null stays null. Errors: kInvalid with the field;
   /// kTooLarge.
   virtual Result<> encode(client::Record& record) const = 0;
+  /// The same for one side, which has a schema.
+  virtual Result<> encode_side(query::Side side, std::string& json,
+                               const schema::Provenance& from) const = 0;
 };
 
 /// Fetches the schemas. The schema of a file is registered as TOPIC-key or TOPIC-value. Errors: as

@@ -12,7 +12,7 @@ constexpr ByteCount kLookedUpTextMax = 16_MiB;
 struct LookedUp {
   std::optional<RegistryClient> registry;
   /// The schema of an id never changes, so a registry that is down later does not matter.
-  std::map<int32_t, schema::SchemaPtr> schemas;
+  std::map<query::SchemaName, schema::SchemaPtr> schemas;
   size_t text_bytes = 0;
 };
 
@@ -21,12 +21,13 @@ struct LookedUp {
 query::SchemaLookup make_schema_lookup(Session& session, client::Cluster& cluster,
                                        std::string urls) {
   return [&session, &cluster, urls = std::move(urls), state = std::make_shared<LookedUp>()](
-             Task& task, int32_t id) -> Result<schema::SchemaPtr> {
-    if (const auto known = state->schemas.find(id); known != state->schemas.end())
+             Task& task, const query::SchemaName& name) -> Result<schema::SchemaPtr> {
+    if (const auto known = state->schemas.find(name); known != state->schemas.end())
       return known->second;
     if (!state->registry)
       state->registry.emplace(TRY(RegistryClient::open(task, session, urls, &cluster)));
-    const auto definition = state->registry->definition(task, id);
+    const auto definition = name.guid ? state->registry->definition(task, *name.guid)
+                                      : state->registry->definition(task, name.id);
     // An address without the registry's routes says nothing about the record.
     if (!definition && state->registry->last_code() == 404)
       return fail(Errc::kInvalid, definition.error());
@@ -40,7 +41,7 @@ query::SchemaLookup make_schema_lookup(Session& session, client::Cluster& cluste
       state->text_bytes = 0;
     }
     state->text_bytes += (*definition)->text.size() + 1_KiB;
-    return state->schemas[id] = parsed;
+    return state->schemas[name] = parsed;
   };
 }
 

@@ -111,9 +111,11 @@ Result<> ResultPrinter::flush(Task& task) {
 }
 
 Result<> ResultPrinter::note_news(Task& task, const query::Progress& progress) {
-  if (std::exchange(noted_warning_, progress.warning) != progress.warning &&
-      !progress.warning.empty())
-    TRY(session_.out.note(task, "warning: " + printable(progress.warning)));
+  if (std::exchange(noted_waiting_, progress.waiting) != progress.waiting &&
+      !progress.waiting.empty())
+    TRY(session_.out.note(task, "warning: " + printable(progress.waiting)));
+  for (; noted_warnings_ < progress.warnings.size(); ++noted_warnings_)
+    TRY(session_.out.note(task, "warning: " + printable(progress.warnings[noted_warnings_])));
   if (!progress.missing_fields.empty() && !std::exchange(has_noted_fields_, true))
     TRY(session_.out.note(task, "note: " + printable(progress.missing_fields)));
   // A followed query reports the first of them, and then ever fewer.

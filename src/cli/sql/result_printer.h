@@ -42,7 +42,8 @@ class ResultPrinter final : public query::Rows {
   std::string text_;
   uint64_t row_count_ = 0;
   bool shows_status_ = false;
-  std::string noted_warning_;
+  std::string noted_waiting_;
+  size_t noted_warnings_ = 0;
   bool has_noted_fields_ = false;
   int64_t noted_undecoded_ = 0;
 };

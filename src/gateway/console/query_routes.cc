@@ -30,7 +30,9 @@ struct SqlRequest {
 
   query::Answer<query::Progress> run(Task& task, query::Rows& rows) const {
     Decoder decoder(services.runtime, services.registry, caller);
-    const auto schemas = [&decoder](Task& t, int32_t id) { return decoder.look_up(t, id); };
+    const auto schemas = [&decoder](Task& t, const query::SchemaName& name) {
+      return decoder.look_up(t, name);
+    };
     return query::run(task, caller->cluster(), schemas, sql, {time_max, kSqlMemoryMax}, rows);
   }
 };
@@ -84,8 +86,8 @@ class SentRows final : public query::Rows {
     if (!has_columns_) TRY(columns(task, {}));
     if (answer) progress_ = *answer;
     std::string summary = fmt::format(R"("more":{})", has_more_);
-    // A query that was stopped does not report how far it came.
-    if (answer) summary += R"(,"progress":)" + progress_as_json();
+    // A query that was stopped does not know how far it came, but its warnings count.
+    if (answer || !progress_.warnings.empty()) summary += R"(,"progress":)" + progress_as_json();
     if (!answer && !has_more_)
       summary += R"(,"error":)" + failure_as_json(answer.error(), request_.sql);
     text_ += sends_events_ ? "event: done\ndata: {" + summary + "}\n\n" : "]," + summary + "}\n";
@@ -94,8 +96,10 @@ class SentRows final : public query::Rows {
 
  private:
   std::string progress_as_json() const {
-    return fmt::format(R"({{"scanned":{},"bytes":{},"undecoded":{}}})", progress_.records,
-                       progress_.bytes, progress_.undecoded);
+    std::vector<std::string> warnings = progress_.warnings;
+    if (!progress_.missing_fields.empty()) warnings.push_back(progress_.missing_fields);
+    return fmt::format(R"({{"scanned":{},"bytes":{},"undecoded":{}{}}})", progress_.records,
+                       progress_.bytes, progress_.undecoded, warnings_as_json(warnings));
   }
   // After a failure, a part of the text may have been sent, so nothing more is. A client that reads
   // slowly cannot keep its turn, because the limit of time counts the writes too.

@@ -367,10 +367,11 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
       decoder_.yield_if_due(task);
       const size_t before = out.size();
       out += fmt::format(R"({}{{"topic":"{}","key":)", is_first ? "" : ",", at.topic);
-      Outcome<> decoded = decoder_.append(task, record.key, settings_.format, out);
+      Outcome<> decoded = decoder_.append(task, record, query::Side::kKey, settings_.format, out);
       const std::string_view side = decoded ? "value" : "key";
       if (decoded)
-        decoded = decoder_.append(task, record.value, settings_.format, out.append(R"(,"value":)"));
+        decoded = decoder_.append(task, record, query::Side::kValue, settings_.format,
+                                  out.append(R"(,"value":)"));
       if (!decoded) {
         // The records before it are delivered. It stays first in the buffer until a seek.
         out.resize(before);

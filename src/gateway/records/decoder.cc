@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/base64.h"
-#include "base/schema_id.h"
 #include "base/text/utf8.h"
 #include "gateway/registry_routes.h"
 
@@ -45,33 +44,40 @@ Outcome<> append_compact_json(std::string_view bytes, std::string& out) {
 
 }  // namespace
 
-Outcome<schema::SchemaPtr> Decoder::schema_with(Task& task, int32_t id) {
+Outcome<Decoder::Found> Decoder::fetch(Task& task, const query::SchemaName& name) {
+  const registry::Access access = access_of(caller_, runtime_.now() + kSchemaLookupTime);
+  const int32_t id = name.guid ? TRY(registry_.ids_of(task, access, *name.guid)).front() : name.id;
+  return Found{id, TRY(registry_.parsed(task, access, id))};
+}
+
+Outcome<Decoder::Found> Decoder::schema_with(Task& task, const query::SchemaName& name) {
   if (runtime_.now() >= forget_at_) {
     schemas_.clear();
     failed_lookups_ = 0;
   }
-  if (const auto known = schemas_.find(id); known != schemas_.end()) return known->second;
+  if (const auto known = schemas_.find(name); known != schemas_.end()) return known->second;
   if (failed_lookups_ >= kFailedLookupsMax)
     return refuse(rest::kRetriable,
                   fmt::format("the id {} was not looked up, because the last {} ids were unknown",
-                              id, kFailedLookupsMax));
-  auto found = registry_.parsed(task, access_of(caller_, runtime_.now() + kSchemaLookupTime), id);
+                              name.text(), kFailedLookupsMax));
+  auto found = fetch(task, name);
   if (!found) ++failed_lookups_;
   if (schemas_.size() >= kCachedSchemasMax) schemas_.clear();
   if (schemas_.empty()) forget_at_ = runtime_.now() + kSchemaCacheTime;
-  schemas_.emplace(id, found);
+  schemas_.emplace(name, found);
   return found;
 }
 
-Outcome<> Decoder::decode(const schema::Schema& schema, std::string_view bytes,
+Outcome<> Decoder::decode(const schema::Schema& schema, const query::Framed& framed,
                           schema::Spelling spelling, std::string& out) {
   const size_t before = out.size();
-  const Result<> decoded = schema.decode(bytes.substr(kSchemaIdPrefixBytes), spelling, out);
+  std::string scratch;
+  const Result<> decoded = schema.decode(framed.payload(scratch), spelling, out);
   // A few bytes can decode to megabytes, and a failure may have cost as much.
   decoded_since_yield_ += decoded ? out.size() - before : kDecodedPerTurn;
   if (decoded) return {};
   return refuse(rest::kBrokerError, fmt::format("it does not match schema {}: {}",
-                                                *schema_id_of(bytes), decoded.error().message));
+                                                framed.schema.text(), decoded.error().message));
 }
 
 bool Decoder::yield_if_due(Task& task) {
@@ -81,30 +87,29 @@ bool Decoder::yield_if_due(Task& task) {
   return true;
 }
 
-Result<schema::SchemaPtr> Decoder::look_up(Task& task, int32_t id) {
-  Outcome<schema::SchemaPtr> found = schema_with(task, id);
-  if (found) return *std::move(found);
+Result<schema::SchemaPtr> Decoder::look_up(Task& task, const query::SchemaName& name) {
+  const Outcome<Found> found = schema_with(task, name);
+  if (found) return found->schema;
   const Refusal& why = found.error();
-  const bool is_unknown = why.status() < 500 || !schemas_.contains(id);
+  const bool is_unknown = why.status() < 500 || !schemas_.contains(name);
   return fail(is_unknown && why.status() != 401 ? Errc::kNotFound : Errc::kUnavailable,
               why.message);
 }
 
-Outcome<Format> Decoder::append_by_schema(Task& task, std::string_view bytes, std::string& out) {
-  const schema::SchemaPtr found = TRY(schema_with(task, *schema_id_of(bytes)));
-  // A field that is shown must have the same name and type in a condition.
-  TRY(decode(*found, bytes, schema::Spelling::kForQueries, out));
-  return format_of(found->type());
+Outcome<> Decoder::append_by_schema(Task& task, const query::Framed& framed, std::string& out) {
+  const Found found = TRY(schema_with(task, framed.schema));
+  // A field that is shown must have the same name in a condition.
+  return decode(*found.schema, framed, schema::Spelling::kForQueries, out);
 }
 
 // Unknown fields of Protobuf, and the branches of some unions of Avro, are not in the JSON.
-bool Decoder::is_reversible(Task& task, std::string_view bytes, std::string_view decoded) {
-  const Outcome<schema::SchemaPtr> found = schema_with(task, *schema_id_of(bytes));
+bool Decoder::is_reversible(Task& task, const query::Framed& framed, std::string_view decoded) {
+  const Outcome<Found> found = schema_with(task, framed.schema);
   const Result<json::Value> value = json::parse(decoded);
-  std::string encoded;
+  std::string encoded, scratch;
   decoded_since_yield_ += kDecodedPerTurn / 16;
-  return found && value && (*found)->encode(*value, "", encoded) &&
-         encoded == bytes.substr(kSchemaIdPrefixBytes);
+  return found && value && found->schema->encode(*value, "", encoded) &&
+         encoded == framed.payload(scratch);
 }
 
 struct Decoder::Shown {
@@ -115,12 +120,15 @@ struct Decoder::Shown {
 };
 
 // The data of the result is `bytes` or `decoded`.
-Decoder::Shown Decoder::show(Task& task, std::string_view bytes, View view, std::string& decoded) {
-  const int32_t id = schema_id_of(bytes).value_or(0);
-  if (view == View::kAuto && id > 0) {
-    const Outcome<Format> format = append_by_schema(task, bytes, decoded);
-    if (format) return {name_of(*format), decoded, id};
-    return {"base64", bytes, 0, format.error().message};
+Decoder::Shown Decoder::show(Task& task, std::string_view bytes,
+                             const std::optional<query::Framed>& framed, View view,
+                             std::string& decoded) {
+  if (view == View::kAuto && framed) {
+    const Outcome<Found> found = schema_with(task, framed->schema);
+    const Outcome<> done =
+        found ? append_by_schema(task, *framed, decoded) : std::unexpected(found.error());
+    if (done) return {name_of(format_of(found->schema->type())), decoded, found->id};
+    return {"base64", bytes, 0, done.error().message};
   }
   if (view == View::kAuto && is_json_line(bytes)) return {"json", bytes};
   if (view == View::kAuto) return {looks_like_text(bytes) ? "text" : "base64", bytes};
@@ -134,21 +142,22 @@ Decoder::Shown Decoder::show(Task& task, std::string_view bytes, View view, std:
   return {"base64", bytes, 0, "it is not UTF-8"};
 }
 
-void Decoder::describe(Task& task, const std::optional<std::string>& bytes, const Showing& showing,
+void Decoder::describe(Task& task, const std::optional<std::string>& bytes,
+                       const std::optional<query::Framed>& framed, const Showing& showing,
                        std::string& out) {
   if (!bytes) {
     out += "null";
     return;
   }
   std::string decoded;
-  const Shown shown = show(task, *bytes, showing.view, decoded);
+  const Shown shown = show(task, *bytes, framed, showing.view, decoded);
   const bool is_binary = shown.format == "base64";
   out.append(R"({"format":")").append(shown.format).append("\",");
   if (shown.schema_id > 0) out += fmt::format(R"("schema_id":{},)", shown.schema_id);
   size_t size = std::min(shown.data.size(), showing.preview_bytes.value_or(SIZE_MAX));
   while (!is_binary && size < shown.data.size() && !begins_character(shown.data[size])) ++size;
   if (showing.preview_bytes && shown.schema_id > 0 && size == shown.data.size())
-    out += fmt::format(R"("reversible":{},)", is_reversible(task, *bytes, decoded));
+    out += fmt::format(R"("reversible":{},)", is_reversible(task, *framed, decoded));
   if (showing.preview_bytes)
     out += fmt::format(R"("size":{},"cut":{},"text":)", bytes->size(), size < shown.data.size());
   else
@@ -168,8 +177,9 @@ void Decoder::describe_record(Task& task, int32_t partition, const client::Consu
   yield_if_due(task);
   out += fmt::format(R"({{"partition":{},"offset":{},"timestamp":{},"key":)", partition,
                      record.offset.value, record.timestamp_ms);
-  describe(task, record.key, showing, out);
-  describe(task, record.value, showing, out.append(R"(,"value":)"));
+  describe(task, record.key, query::find_schema(record, query::Side::kKey), showing, out);
+  describe(task, record.value, query::find_schema(record, query::Side::kValue), showing,
+           out.append(R"(,"value":)"));
   if (showing.preview_bytes) out += fmt::format(R"(,"header_count":{})", record.headers.size());
   out += R"(,"headers":[)";
   const size_t first = out.size();
@@ -182,14 +192,15 @@ void Decoder::describe_record(Task& task, int32_t partition, const client::Consu
       json::write_string(out.append(R"({"name":)"), header.key);
     else
       json::write_string(out.append(R"({"name_base64":)"), to_base64(header.key));
-    describe(task, header.value, of_headers, out.append(R"(,"value":)"));
+    describe(task, header.value, std::nullopt, of_headers, out.append(R"(,"value":)"));
     out += '}';
   }
   out += "]}";
 }
 
-Outcome<> Decoder::append(Task& task, const std::optional<std::string>& bytes, Format format,
-                          std::string& out) {
+Outcome<> Decoder::append(Task& task, const client::ConsumedRecord& record, query::Side side,
+                          Format format, std::string& out) {
+  const std::optional<std::string>& bytes = side == query::Side::kKey ? record.key : record.value;
   if (!bytes) {
     out += "null";
     return {};
@@ -199,13 +210,13 @@ Outcome<> Decoder::append(Task& task, const std::optional<std::string>& bytes, F
     out.append("\"").append(to_base64(*bytes)).append("\"");
     return {};
   }
-  const std::optional<int32_t> id = schema_id_of(*bytes);
-  if (!id) return refuse(rest::kBrokerError, "it does not begin with a schema id");
-  const schema::SchemaPtr found = TRY(schema_with(task, *id));
+  const std::optional<query::Framed> framed = query::find_schema(record, side);
+  if (!framed) return refuse(rest::kBrokerError, "it does not begin with a schema id");
+  const auto [id, found] = TRY(schema_with(task, framed->schema));
   if (format_of(found->type()) != format)
-    return refuse(rest::kBrokerError, fmt::format("its schema {} has the format {}", *id,
+    return refuse(rest::kBrokerError, fmt::format("its schema {} has the format {}", id,
                                                   name_of(format_of(found->type()))));
-  return decode(*found, *bytes, schema::Spelling::kStandard, out);
+  return decode(*found, *framed, schema::Spelling::kStandard, out);
 }
 
 }  // namespace taffrail::gateway

@@ -8,6 +8,7 @@
 #include "client/record.h"
 #include "gateway/caller.h"
 #include "gateway/records/format.h"
+#include "query/record_schema.h"
 #include "registry/registry.h"
 
 namespace taffrail::gateway {
@@ -34,30 +35,37 @@ class Decoder {
   /// are shown in base64, with a "reason".
   void describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
                        const Showing& showing, std::string& out);
-  /// Appends the JSON of `bytes`, which begin with a schema id. Errors: as append().
-  Outcome<Format> append_by_schema(Task& task, std::string_view bytes, std::string& out);
+  /// Appends the JSON of a key or a value that names its schema. Errors: as append().
+  Outcome<> append_by_schema(Task& task, const query::Framed& framed, std::string& out);
   /// As query::SchemaLookup, with the caller's rights.
-  Result<schema::SchemaPtr> look_up(Task& task, int32_t id);
+  Result<schema::SchemaPtr> look_up(Task& task, const query::SchemaName& name);
   /// Appends the data as v2 spells it. Errors: 50002 if it is not in that format; as
   /// Registry::parsed(). After an error, `out` may hold a part.
-  Outcome<> append(Task& task, const std::optional<std::string>& bytes, Format format,
-                   std::string& out);
+  Outcome<> append(Task& task, const client::ConsumedRecord& record, query::Side side,
+                   Format format, std::string& out);
 
  private:
-  Outcome<schema::SchemaPtr> schema_with(Task& task, int32_t id);
-  Outcome<> decode(const schema::Schema& schema, std::string_view bytes, schema::Spelling spelling,
-                   std::string& out);
-  bool is_reversible(Task& task, std::string_view bytes, std::string_view decoded);
+  struct Found {
+    int32_t id = 0;
+    schema::SchemaPtr schema;
+  };
+  Outcome<Found> fetch(Task& task, const query::SchemaName& name);
+  Outcome<Found> schema_with(Task& task, const query::SchemaName& name);
+  Outcome<> decode(const schema::Schema& schema, const query::Framed& framed,
+                   schema::Spelling spelling, std::string& out);
+  bool is_reversible(Task& task, const query::Framed& framed, std::string_view decoded);
   struct Shown;
-  Shown show(Task& task, std::string_view bytes, View view, std::string& decoded);
-  void describe(Task& task, const std::optional<std::string>& bytes, const Showing& showing,
+  Shown show(Task& task, std::string_view bytes, const std::optional<query::Framed>& framed,
+             View view, std::string& decoded);
+  void describe(Task& task, const std::optional<std::string>& bytes,
+                const std::optional<query::Framed>& framed, const Showing& showing,
                 std::string& out);
 
   Runtime& runtime_;
   registry::Registry& registry_;
   CallerPtr caller_;
   /// Forgotten at `forget_at_`, because rights change and missing ids appear.
-  std::map<int32_t, Outcome<schema::SchemaPtr>> schemas_;
+  std::map<query::SchemaName, Outcome<Found>> schemas_;
   size_t failed_lookups_ = 0;
   Instant forget_at_;
   size_t decoded_since_yield_ = 0;

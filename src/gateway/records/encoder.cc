@@ -5,8 +5,21 @@
 #include "base/base64.h"
 #include "base/schema_id.h"
 #include "gateway/registry_routes.h"
+#include "schema/rules.h"
 
 namespace taffrail::gateway {
+
+namespace {
+
+Outcome<> check_rules_of(Task& task, registry::Registry& registry, const registry::Access& access,
+                         int32_t id) {
+  const registry::DefinitionPtr definition = TRY(registry.definition(task, access, id));
+  const Result<bool> checked = schema::check_write_rules(id, definition->rule_set);
+  if (!checked) return refuse(rest::kUnusableSchema, checked.error().message);
+  return {};
+}
+
+}  // namespace
 
 Outcome<Encoder> Encoder::with_inline_schema(Task& task, Format format, const std::string& text) {
   give_way(task);  // Each record of a stream may bring another schema.
@@ -23,6 +36,7 @@ Outcome<Encoder> Encoder::with_schema_id(Task& task, registry::Registry& registr
   Encoder made;
   made.version.id = static_cast<int32_t>(id);
   made.schema = TRY(registry.parsed(task, access, made.version.id));
+  TRY(check_rules_of(task, registry, access, made.version.id));
   made.format = format_of(made.schema->type());
   return made;
 }
@@ -67,6 +81,8 @@ Outcome<> Encoder::register_schema(Task& task, registry::Registry& registry,
     if (!known) return may_write;
     version = *std::move(known);
   }
+  // A new version inherits the rules of its subject.
+  TRY(check_rules_of(task, registry, access, version.id));
   unregistered_text.reset();
   return {};
 }

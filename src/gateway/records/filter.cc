@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/schema_id.h"
 #include "base/text/utf8.h"
 #include "client/consumer/fetched.h"
 #include "gateway/records/brokers.h"
@@ -33,10 +32,17 @@ RecordFilter::~RecordFilter() = default;
 query::Answer<> RecordFilter::compile(const Search& search) {
   assign_in_lower_case(text_, search.text);
   if (search.where.empty()) return {};
-  const auto schemas = [this](Task& task, int32_t id) { return decoder_.look_up(task, id); };
+  const auto schemas = [this](Task& task, const query::SchemaName& name) {
+    return decoder_.look_up(task, name);
+  };
   condition_ =
       TRY(query::Expressions::compile(runtime_, schemas, search.where, {}, kConditionLimits));
   return {};
+}
+
+std::span<const std::string> RecordFilter::warnings() const {
+  if (condition_ == nullptr) return {};
+  return condition_->warnings();
 }
 
 // memmem() takes linear time for every text, which string_view::find() does not.
@@ -46,20 +52,22 @@ bool RecordFilter::has_text(std::string_view bytes) {
   return memmem(lowered_.data(), lowered_.size(), text_.data(), text_.size()) != nullptr;
 }
 
-bool RecordFilter::has_text_decoded(Task& task, const std::optional<std::string>& bytes,
-                                    bool& is_undecoded) {
+bool RecordFilter::has_text_decoded(Task& task, const client::ConsumedRecord& record,
+                                    query::Side side, bool& is_undecoded) {
+  const std::optional<std::string>& bytes = side == query::Side::kKey ? record.key : record.value;
   if (!bytes) return false;
-  if (schema_id_of(*bytes).value_or(0) <= 0) return has_text(*bytes);
+  const std::optional<query::Framed> framed = query::find_schema(record, side);
+  if (!framed) return has_text(*bytes);
   decoded_.clear();
-  const bool decodes = decoder_.append_by_schema(task, *bytes, decoded_).has_value();
+  const bool decodes = decoder_.append_by_schema(task, *framed, decoded_).has_value();
   bytes_since_yield_ += decoded_.size();
   is_undecoded = is_undecoded || !decodes;
   return has_text(decodes ? decoded_ : *bytes);
 }
 
 bool RecordFilter::has_text(Task& task, const client::ConsumedRecord& record, bool& is_undecoded) {
-  return has_text_decoded(task, record.value, is_undecoded) ||
-         has_text_decoded(task, record.key, is_undecoded) ||
+  return has_text_decoded(task, record, query::Side::kValue, is_undecoded) ||
+         has_text_decoded(task, record, query::Side::kKey, is_undecoded) ||
          std::ranges::any_of(record.headers, [this](const client::Header& header) {
            return has_text(header.key) || (header.value && has_text(*header.value));
          });
@@ -113,6 +121,11 @@ std::string failure_as_json(const query::Failure& failure, std::string_view sql)
     members.emplace_back("position",
                          1 + std::ranges::count_if(sql.substr(0, *failure.at), begins_character));
   return json::Value(std::move(members)).text();
+}
+
+std::string warnings_as_json(std::span<const std::string> warnings) {
+  if (warnings.empty()) return {};
+  return R"(,"warnings":)" + json::Value(json::Array(warnings.begin(), warnings.end())).text();
 }
 
 }  // namespace taffrail::gateway

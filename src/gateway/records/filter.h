@@ -38,10 +38,12 @@ class RecordFilter {
   int64_t scanned() const { return scanned_; }
   /// The records whose key or value was needed, and does not decode.
   int64_t undecoded() const { return undecoded_; }
+  std::span<const std::string> warnings() const;
 
  private:
   bool has_text(std::string_view bytes);
-  bool has_text_decoded(Task& task, const std::optional<std::string>& bytes, bool& is_undecoded);
+  bool has_text_decoded(Task& task, const client::ConsumedRecord& record, query::Side side,
+                        bool& is_undecoded);
   bool has_text(Task& task, const client::ConsumedRecord& record, bool& is_undecoded);
 
   Runtime& runtime_;
@@ -62,5 +64,8 @@ Refusal refusal_of(const query::Failure& failure);
 /// The JSON of that refusal, with the member "position" if the failure has a place in `sql`. The
 /// position counts characters from 1, as PostgreSQL does.
 std::string failure_as_json(const query::Failure& failure, std::string_view sql);
+
+/// The member "warnings" with a comma before it; empty if there are none.
+std::string warnings_as_json(std::span<const std::string> warnings);
 
 }  // namespace taffrail::gateway

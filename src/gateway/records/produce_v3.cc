@@ -14,6 +14,7 @@
 #include "gateway/records/splitter.h"
 #include "gateway/records/write.h"
 #include "gateway/registry_routes.h"
+#include "query/record_schema.h"
 
 namespace taffrail::gateway::records {
 namespace {
@@ -236,6 +237,9 @@ Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
     if (side.encoder == nullptr) continue;
     TRY(side.encoder->register_schema(task, registry_, caller_, deadline_));
     side.encoder->stamp(side.bytes);
+    if (side.encoder->schema != nullptr)
+      query::remove_schema_header(placed.record.headers,
+                                  &side == &sides[0] ? query::Side::kKey : query::Side::kValue);
     description += v3_description(side.name, *side.encoder, side.bytes);
   }
   if (topic_refusal_) return std::unexpected(*topic_refusal_);

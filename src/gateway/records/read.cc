@@ -98,8 +98,8 @@ class Reading {
 
  private:
   std::string progress(int64_t remaining) const {
-    return fmt::format(R"({{"scanned":{},"undecoded":{},"remaining":{}}})", filter_.scanned(),
-                       filter_.undecoded(), remaining);
+    return fmt::format(R"({{"scanned":{},"undecoded":{},"remaining":{}{}}})", filter_.scanned(),
+                       filter_.undecoded(), remaining, warnings_as_json(filter_.warnings()));
   }
 
   void end_event(const Cursor& cursor) { text_ += "\nid: " + cursor.text() + "\n\n"; }

@@ -6,10 +6,37 @@
 namespace taffrail::schema {
 namespace {
 
+// Avro ignores a logical type that does not suit its underlying type.
+Notation notation_of_avro(const avro::Node& type) {
+  using avro::Kind;
+  if (type.decimal) return {Notation::kNumber};
+  if (type.kind == Kind::kBytes || type.kind == Kind::kFixed) return {Notation::kLatin1};
+  if (type.kind == Kind::kFloat) return {Notation::kReal32};
+  if (type.kind == Kind::kDouble) return {Notation::kReal64};
+  if (notation_named(type.name).kind == Notation::kScaledBase64 && type.fields.size() == 2 &&
+      type.fields[0].type->kind == Kind::kInt && type.fields[1].type->kind == Kind::kBytes)
+    return {Notation::kScaledLatin1};
+  for (const auto& [name, value] : type.properties) {
+    if ((name != "logicalType" && name != "connect.name") || value.string() == nullptr) continue;
+    const Notation named = notation_named(*value.string());
+    const bool is_whole = type.kind == Kind::kInt || type.kind == Kind::kLong;
+    if (named.is_time() && (named.unit_nanos() > 0 ? is_whole : type.kind == Kind::kString))
+      return named;
+  }
+  return {type.kind == Kind::kString ? Notation::kText : Notation::kNone};
+}
+
 class AvroSchema final : public Schema {
  public:
   explicit AvroSchema(avro::Types types) : types_(std::move(types)) {
-    for (avro::Node& node : types_.nodes) node.decimal = avro::decimal_of(node);
+    for (avro::Node& node : types_.nodes) {
+      node.decimal = avro::decimal_of(node);
+      node.notation = notation_of_avro(node);
+      for (const avro::Node* branch : node.branches) {
+        if (branch->kind == avro::Kind::kRecord) ++node.record_count;
+        if (branch->kind != avro::Kind::kNull) ++node.value_count;
+      }
+    }
   }
 
   Type type() const override { return Type::kAvro; }
@@ -26,26 +53,19 @@ class AvroSchema final : public Schema {
     return avro::compare(*types_.root, *static_cast<const AvroSchema&>(writer).types_.root, newer);
   }
   Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const override {
-    if (spelling == Spelling::kForQueries) spelling = Spelling::kPlain;
     return avro::decode_value(*types_.root, payload, spelling, out);
   }
-  Result<> encode(const json::Value& value, std::string_view message,
-                  std::string& out) const override {
-    return encode_in(Spelling::kStandard, value, message, out);
+  std::string_view type_of(std::string_view payload) const override {
+    return avro::type_in(*types_.root, payload).name;
   }
-  Result<> encode_plain(const json::Value& value, std::string_view message,
-                        std::string& out) const override {
-    return encode_in(Spelling::kPlain, value, message, out);
+  Result<> encode_from(const Provenance& from, const json::Value& value, std::string_view message,
+                       std::string& out) const override {
+    if (!message.empty())
+      return fail(Errc::kInvalid, "a message is named, but only Protobuf schemas have messages");
+    return avro::encode_value(*types_.root, value, from, out);
   }
 
  private:
-  Result<> encode_in(Spelling spelling, const json::Value& value, std::string_view message,
-                     std::string& out) const {
-    if (!message.empty())
-      return fail(Errc::kInvalid, "a message is named, but only Protobuf schemas have messages");
-    return avro::encode_value(*types_.root, value, spelling, out);
-  }
-
   avro::Types types_;
 };
 

@@ -17,11 +17,13 @@ Result<std::vector<Incompatibility>> compare(const Node& reader, const Node& wri
 
 // In both of these, a schema that is only "bytes" has no length before its bytes, because
 // Confluent's serializers write none. A logical type has the form of its underlying type, but a
-// decimal is a number in the plain spelling. With Spelling::kStandard, encode_value() takes both.
+// decimal is a number in the plain spelling.
 Result<> decode_value(const Node& root, std::string_view payload, Spelling spelling,
                       std::string& out);
-Result<> encode_value(const Node& root, const json::Value& value, Spelling spelling,
+Result<> encode_value(const Node& root, const json::Value& value, const Provenance& from,
                       std::string& out);
+/// The branch that `payload` holds if `root` is a union, and otherwise `root`.
+const Node& type_in(const Node& root, std::string_view payload);
 
 /// Fails for the first field whose default Avro's Java library would refuse.
 Result<> check_field_defaults(const Types& types);

@@ -8,6 +8,7 @@
 #include "schema/avro/avro.h"
 #include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
+#include "schema/labels.h"
 
 namespace taffrail::schema::avro {
 namespace {
@@ -22,6 +23,11 @@ class Decoder {
     const bool read = root.kind == Kind::kBytes ? write_bytes_of(root, payload_) : read_all(root);
     if (read && has_space(0)) return {};
     return fail(code_, fmt::format("{}, at byte {}: {}", path_.text(root), item_at_, problem_));
+  }
+
+  const Node& branch_of(const Node& root) {
+    size_t position = 0;
+    return read_position(root.branches.size(), "{}", position) ? *root.branches[position] : root;
   }
 
  private:
@@ -116,9 +122,26 @@ class Decoder {
   }
 
   bool write_bytes_of(const Node& type, std::string_view bytes) {
-    return (type.decimal && spelling_ == Spelling::kPlain &&
-            write_decimal(out_, bytes, *type.decimal)) ||
-           write_bytes(bytes);
+    const bool has_label = spelling_ == Spelling::kLabelled;
+    const size_t start = out_.size();
+    if (has_label) open_label(out_, type.notation);
+    if (!type.decimal || spelling_ == Spelling::kStandard ||
+        !write_decimal(out_, bytes, *type.decimal)) {
+      out_.resize(start);
+      if (has_label) open_label(out_, {Notation::kLatin1});
+      if (!write_bytes(bytes)) return false;
+    }
+    if (has_label) out_ += ']';
+    return true;
+  }
+
+  bool read_labelled(const Node& type, size_t depth) {
+    open_label(out_, type.notation);
+    spelling_ = Spelling::kPlain;
+    const bool read = read_value(type, depth);
+    spelling_ = Spelling::kLabelled;
+    out_ += ']';
+    return read;
   }
 
   bool read_integer(Kind kind) {
@@ -147,6 +170,9 @@ class Decoder {
     if (depth > kValueDepthMax)
       return refuse("the value is nested more than {} levels deep", kValueDepthMax,
                     Errc::kTooLarge);
+    if (type.notation.has_meaning() && spelling_ == Spelling::kLabelled &&
+        type.kind != Kind::kBytes && type.kind != Kind::kFixed)
+      return read_labelled(type, depth);
     std::string_view bytes;
     size_t position = 0;
     switch (type.kind) {
@@ -181,25 +207,48 @@ class Decoder {
         return read_blocks(type, depth);
       case Kind::kUnion:
         return read_position(type.branches.size(), "the union has no branch number {}", position) &&
-               read_branch(*type.branches[position], depth);
+               read_branch(type, *type.branches[position], depth);
       case Kind::kRecord:
         break;
     }
     return read_record(type, depth);
   }
 
-  bool read_branch(const Node& branch, size_t depth) {
-    const bool wrapped = spelling_ == Spelling::kStandard && branch.kind != Kind::kNull;
-    if (wrapped) out_ += branch.wrapper;
+  bool read_branch(const Node& type, const Node& branch, size_t depth) {
+    const bool is_standard = spelling_ == Spelling::kStandard;
+    const bool is_object = branch.kind == Kind::kRecord || branch.kind == Kind::kMap;
+    const bool is_wrapped =
+        branch.kind != Kind::kNull &&
+        (is_standard || (spelling_ == Spelling::kLabelled && type.value_count > 1 && !is_object &&
+                         branch.kind != Kind::kArray));
+    if (is_wrapped && is_standard) out_ += branch.wrapper;
+    if (is_wrapped && !is_standard) open_branch_label(out_, branch.name);
+    if (is_object && !is_standard) name_if_in_doubt(type, branch);
     if (!read_value(branch, depth + 1)) return false;
-    if (wrapped) out_ += '}';
+    if (is_wrapped) out_ += is_standard ? '}' : ']';
     return true;
   }
 
+  /// An encoder could take an object for another record, or for {"branch": value}.
+  void name_if_in_doubt(const Node& type, const Node& branch) {
+    if (branch.kind == Kind::kMap) {
+      if (spelling_ == Spelling::kLabelled) first_member_ = kMapMember;
+    } else if (type.record_count > 1 ||
+               (branch.fields.size() == 1 && type.position_of(branch.fields[0].name))) {
+      json::write_string(first_member_, kTypeMember);
+      json::write_string(first_member_ += ':', branch.name);
+    }
+  }
+
+  void open(char bracket) {
+    out_ += bracket;
+    if (!first_member_.empty()) out_ += std::exchange(first_member_, {});
+  }
+
   bool read_record(const Node& type, size_t depth) {
-    out_ += '{';
+    open('{');
     for (const Field& field : type.fields) {
-      if (&field != type.fields.data()) out_ += ',';
+      if (out_.back() != '{') out_ += ',';
       out_ += '"';
       out_ += field.name;  // A valid name needs no escapes.
       out_ += "\":";
@@ -214,7 +263,7 @@ class Decoder {
 
   bool read_blocks(const Node& type, size_t depth) {
     const bool is_map = type.kind == Kind::kMap;
-    out_ += is_map ? '{' : '[';
+    open(is_map ? '{' : '[');
     for (uint64_t index = 0;;) {
       int64_t signed_count = 0, size = 0;
       if (!read_long(signed_count)) return false;
@@ -228,7 +277,7 @@ class Decoder {
         return refuse("the record is too short for a block with the count {}", signed_count);
       if (!has_space(count)) return false;
       for (; count > 0; --count, ++index) {
-        if (index > 0) out_ += ',';
+        if (is_map ? out_.back() != '{' : index > 0) out_ += ',';
         std::string_view key;
         if (is_map && !read_string(key)) return false;
         if (is_map) out_ += ':';
@@ -251,7 +300,8 @@ class Decoder {
   }
 
   const std::string_view payload_;
-  const Spelling spelling_;
+  Spelling spelling_;
+  std::string first_member_;  ///< For the object that is opened next.
   std::string& out_;
   const size_t out_end_;
   size_t at_ = 0;
@@ -266,6 +316,12 @@ class Decoder {
 Result<> decode_value(const Node& root, std::string_view payload, Spelling spelling,
                       std::string& out) {
   return Decoder(payload, spelling, out).run(root);
+}
+
+const Node& type_in(const Node& root, std::string_view payload) {
+  std::string unused;
+  return root.kind == Kind::kUnion ? Decoder(payload, Spelling::kPlain, unused).branch_of(root)
+                                   : root;
 }
 
 }  // namespace taffrail::schema::avro

@@ -1,16 +1,19 @@
 // Turns JSON into Avro's binary encoding.
 //
-// A union's value is first read in the standard spelling, {"branch": value}, so a standard value
-// always keeps its meaning. Otherwise the branches are tried with the value itself. Those that keep
-// it most exactly come first: see rank_of().
+// A union takes the branch that a label or "@type" names. Next its value is read in the standard
+// spelling, {"branch": value}, so a standard value always keeps its meaning. Otherwise the branches
+// are tried with the value itself, in the order of rank_of(). Two records that fit are an error.
 #include <fmt/core.h>
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "base/text/utf8.h"
 #include "schema/avro/avro.h"
 #include "schema/avro/decimals.h"
 #include "schema/avro/reals.h"
+#include "schema/json_schema/decimal.h"
+#include "schema/labels.h"
 
 namespace taffrail::schema::avro {
 namespace {
@@ -33,13 +36,6 @@ enum class Source : uint8_t {
   /// The same, but of a string or a real number only the kind is checked, as Java does.
   kDefaultToCheck,
 };
-
-constexpr int kRanks = 4;
-int rank_of(Kind kind) {
-  if (kind == Kind::kFloat) return 3;
-  if (kind == Kind::kDouble) return 2;
-  return kind == Kind::kBytes || kind == Kind::kFixed || kind == Kind::kMap ? 1 : 0;
-}
 
 /// Whether `value` is the kind of JSON that the type is written as.
 bool has_shape(Kind kind, const json::Value& value) {
@@ -70,6 +66,27 @@ bool is_decimal_number(const Node& type, const json::Value& value, Source source
   return type.decimal && source == Source::kUser && value.number() != nullptr;
 }
 
+constexpr int kRanks = 5;
+/// The branches that keep a value most exactly have the lowest rank. kRanks rules a branch out.
+int rank_of(const Node& type, const json::Value& value, Source source) {
+  const Kind kind = type.kind;
+  if (source != Source::kUser) return has_shape(kind, value) ? 0 : kRanks;
+  if (is_labelled(value)) {
+    if (kind == Kind::kNull) return kRanks;
+  } else if (!has_shape(kind, value) && !is_decimal_number(type, value, source)) {
+    return type.notation.has_meaning() && !value.is_null() ? 4 : kRanks;
+  }
+  if (kind == Kind::kFloat) return 3;
+  if (kind == Kind::kDouble) return 2;
+  return kind == Kind::kBytes || kind == Kind::kFixed || kind == Kind::kMap ? 1 : 0;
+}
+
+/// As in Avro's resolution of schemas, the namespace need not match.
+bool answers_to(const Node& type, std::string_view name) {
+  return simple_name_of(type.name) == simple_name_of(name) ||
+         std::ranges::count(type.aliases, name) > 0;
+}
+
 size_t steps_of_scalar(const json::Value& value) {
   const std::string* text = value.number() != nullptr ? &value.number()->text : value.string();
   return 1 + (text == nullptr ? 0 : text->size() / kBytesInStep);
@@ -89,24 +106,20 @@ size_t weight_of(const json::Value& value) {
 /// Its functions return false after an error, because a Result for each value would be slow.
 class Encoder {
  public:
-  Encoder(size_t input_weight, Spelling spelling, std::string& out)
-      : spelling_(spelling),
+  Encoder(size_t input_weight, const Provenance& from, std::string& out)
+      : from_(from),
         out_(out),
         out_start_(out.size()),
         steps_allowed_(kStepsAlwaysAllowed + kStepsForInputValue * input_weight) {}
 
   Result<> encode(const Node& root, const json::Value& value) {
-    const bool is_raw = root.kind == Kind::kBytes && value.string() != nullptr &&
-                        !(root.decimal && spelling_ == Spelling::kPlain);
-    if ((is_raw ? write_latin1(*value.string()) : write_value(root, value, Source::kUser, 0)) &&
-        charge(0))
-      return {};
+    if (write_value(root, value, Source::kUser, 0) && charge(0)) return {};
     return error(root);
   }
 
   Result<> check_default(const Node& record, const Field& field) {
     out_.resize(out_start_);
-    if (write_default(field, Source::kDefaultToCheck, 0)) return {};
+    if (write_default(field, Source::kDefaultToCheck, 1)) return {};
     failure_.path.prepend_field(field.name);
     return error(record);
   }
@@ -142,7 +155,10 @@ class Encoder {
     return refuse(problem, std::to_string(limit), Errc::kTooLarge);
   }
   [[gnu::cold]] bool refuse_shape(const Node& type, const json::Value& value) {
-    return refuse(std::string(value.kind_name()) + " does not fit the type {}", describe(type));
+    if (const json::Value* own = value.find(kTypeMember); own && type.kind == Kind::kUnion)
+      return refuse("the union has no branch {}", own->text());
+    return refuse(std::string(unlabelled(value).value->kind_name()) + " does not fit the type {}",
+                  describe(type));
   }
   [[gnu::cold]] bool failed_in_field(std::string_view name) {
     steps_ += kStepsOfRefusal;
@@ -194,10 +210,26 @@ class Encoder {
     return true;
   }
 
-  bool write_bytes(const Node& type, const std::string& text) {
+  bool check_precision(const Node& type, std::string_view bytes) {
+    std::string digits;
+    steps_ += std::min<size_t>(bytes.size(), 128) * 2;
+    if (!write_decimal(digits, bytes, {}) ||
+        digits.size() - (digits[0] == '-' ? 1 : 0) <= type.decimal->precision)
+      return true;
+    return refuse(
+        "a string stands for the bytes of a decimal, and these exceed its precision of {}; write a "
+        "number without quotes",
+        std::to_string(type.decimal->precision));
+  }
+
+  bool write_bytes(const Node& type, const std::string& text, Source source, bool is_whole_record) {
     const auto size = character_count(text);
-    if (type.kind == Kind::kBytes) write_count(size);
+    if (type.kind == Kind::kBytes && !is_whole_record) write_count(size);
+    const size_t start = out_.size();
     if (!write_latin1(text)) return false;
+    if (type.decimal && source == Source::kUser &&
+        !check_precision(type, std::string_view(out_).substr(start)))
+      return false;
     return type.kind == Kind::kBytes || size == type.size_bytes ||
            refuse("the value must have exactly {} bytes", std::to_string(type.size_bytes));
   }
@@ -212,15 +244,20 @@ class Encoder {
     return true;
   }
 
-  bool write_integer(Kind kind, const json::Value& value) {
+  bool write_integer(Kind kind, const json::Value& value, Source source) {
     const std::string& text = value.number()->text;
-    const std::optional<int64_t> number = value.integer();
+    std::optional<int64_t> number = value.integer();
+    if (!number && text.find_first_of(".eE") != std::string::npos) {
+      // Java accepts 1.0 in a record, but not as a default.
+      const auto exact = json_schema::Decimal::parse(text);
+      if (source != Source::kUser || !exact.is_integer())
+        return refuse("{} must be a whole number", text);
+      number = parse_number(exact.text());
+    }
     if (number && (kind == Kind::kLong || (*number >= INT32_MIN && *number <= INT32_MAX))) {
       write_long(*number);
       return true;
     }
-    if (text.find_first_of(".eE") != std::string::npos)
-      return refuse("{} must be a whole number, without a fraction or an exponent", text);
     return refuse(
         kind == Kind::kInt ? "{} is out of range for an int" : "{} is out of range for a long",
         text);
@@ -243,12 +280,36 @@ class Encoder {
   }
 
   bool write_value(const Node& type, const json::Value& value, Source source, size_t depth) {
+    if (source != Source::kUser || type.kind == Kind::kUnion ||
+        !needs_fitting(value, type.notation, from_))
+      return write_fitted(type, value, source, depth);
+    return charge(weight_of(value)) && fit_and_write(type, value, depth);
+  }
+
+  [[gnu::noinline]] bool fit_and_write(const Node& type, const json::Value& value, size_t depth) {
+    const auto made = fitted(value, type.notation, from_);
+    if (!made) {
+      refuse("");
+      failure_.problem = made.error().message;
+      return false;
+    }
+    if (!*made) return write_fitted(type, value, Source::kUser, depth);
+    // The parts of the result must not be converted again, and their addresses do not last.
+    const Provenance from = std::exchange(from_, {Provenance::kWritten});
+    auto choices = std::exchange(choices_, {});
+    const bool written = write_fitted(type, **made, Source::kUser, depth);
+    from_ = from;
+    choices_ = std::move(choices);
+    return written;
+  }
+
+  bool write_fitted(const Node& type, const json::Value& value, Source source, size_t depth) {
     if (!charge(steps_of_scalar(value))) return false;
     if (depth > kValueDepthMax)
       return refuse_beyond("the value is nested more than {} levels deep", kValueDepthMax);
     if (is_decimal_number(type, value, source))
       return write_decimal_number(type, value.number()->text, depth == 0);
-    if (type.decimal && source == Source::kUser && spelling_ == Spelling::kPlain)
+    if (type.decimal && source == Source::kUser && from_.kind != Provenance::kStandard)
       return refuse("a decimal is written as a number, without quotes");
     if (!has_shape(type.kind, value)) return refuse_shape(type, value);
     const bool shape_is_enough = source == Source::kDefaultToCheck;
@@ -260,13 +321,13 @@ class Encoder {
         return true;
       case Kind::kInt:
       case Kind::kLong:
-        return write_integer(type.kind, value);
+        return write_integer(type.kind, value, source);
       case Kind::kFloat:
       case Kind::kDouble:
         return shape_is_enough || write_bits(type.kind, value);
       case Kind::kBytes:
       case Kind::kFixed:
-        return shape_is_enough || write_bytes(type, *value.string());
+        return shape_is_enough || write_bytes(type, *value.string(), source, depth == 0);
       case Kind::kString:
         return shape_is_enough || write_string(*value.string());
       case Kind::kEnum:
@@ -294,7 +355,9 @@ class Encoder {
     return true;
   }
 
-  bool write_map(const Node& type, const json::Object& members, Source source, size_t depth) {
+  bool write_map(const Node& type, std::span<const json::Member> members, Source source,
+                 size_t depth) {
+    if (!members.empty() && members[0].first == kLabelMark) members = members.subspan(1);
     if (!members.empty()) write_count(members.size());
     for (const auto& [key, value] : members) {
       steps_ += key.size() / kBytesInStep;
@@ -305,6 +368,16 @@ class Encoder {
     return true;
   }
 
+  std::optional<uint32_t> field_named(const Node& type, const std::string& name, Source source) {
+    if (const auto position = type.position_of(name); position || source != Source::kUser)
+      return position;
+    for (uint32_t i = 0; i < type.fields.size(); ++i) {
+      steps_ += 1 + type.fields[i].aliases.size();
+      if (std::ranges::count(type.fields[i].aliases, name) > 0) return i;
+    }
+    return std::nullopt;
+  }
+
   bool write_record(const Node& type, const json::Object& members, Source source, size_t depth) {
     if (!charge(type.fields.size() / 4)) return false;
     const size_t first_slot = slots_.size();
@@ -312,9 +385,16 @@ class Encoder {
     for (size_t i = 0; i < members.size(); ++i) {
       const std::string& name = members[i].first;
       steps_ += 1 + name.size() / kBytesInStep;
+      if (name == kLabelMark) continue;
+      if (const std::string* own = members[i].second.string(); own && name == kTypeMember) {
+        if (!answers_to(type, *own))
+          return refuse("a record of the type {} does not fit here", *own);
+        continue;
+      }
       const bool in_order = i < type.fields.size() && type.fields[i].name == name;
       const std::optional<uint32_t> position =
-          in_order ? static_cast<uint32_t>(i) : type.position_of(name);
+          in_order ? static_cast<uint32_t>(i) : field_named(type, name, source);
+      if (!in_order && !charge(0)) return false;
       if (!position && source != Source::kUser) continue;
       if (!position) return refuse("the record has no field \"{}\"", name);
       const json::Value*& slot = slots_[first_slot + *position];
@@ -355,7 +435,55 @@ class Encoder {
     return {*position, true};
   }
 
+  /// The only branch for which `holds` is true, if there is exactly one.
+  std::optional<uint32_t> only_branch(const Node& type, const auto& holds) {
+    steps_ += type.branches.size();
+    if (std::ranges::count_if(type.branches, holds) != 1) return std::nullopt;
+    return static_cast<uint32_t>(std::ranges::find_if(type.branches, holds) -
+                                 type.branches.begin());
+  }
+
+  /// The branch that follows from the type which `value` had before.
+  std::optional<uint32_t> declared_branch(const Node& type, const json::Value& value,
+                                          bool is_root) {
+    const Unlabelled given = unlabelled(value);
+    std::string_view name = given.branch;
+    if (const json::Object* members = value.object()) {
+      steps_ += members->size() / 4;
+      const json::Value* own = type.record_count > 0 ? value.find(kTypeMember) : nullptr;
+      if (is_root && from_.kind == Provenance::kCopied) name = from_.type;
+      if (own != nullptr && own->string() != nullptr) name = *own->string();
+      if (!members->empty() && members->front().first == kLabelMark) name = word_of(Kind::kMap);
+    }
+    const auto means_the_same = [&](const Node* branch) {
+      return branch->notation.meaning() == given.notation.meaning();
+    };
+    if (given.notation.has_meaning())
+      if (const auto position = only_branch(type, means_the_same)) return position;
+    if (name.empty()) return std::nullopt;
+    if (const auto position = type.position_of(name)) return position;
+    return only_branch(type, [&](const Node* branch) { return answers_to(*branch, name); });
+  }
+
+  /// Fails if a record after the one at `chosen` fits too.
+  bool check_only_record(const Node& type, uint32_t chosen, const json::Value& value,
+                         size_t depth) {
+    const size_t end = out_.size();
+    for (const Node* other : std::span(type.branches).subspan(chosen + 1)) {
+      if (other->kind != Kind::kRecord) continue;
+      if (write_value(*other, value, Source::kUser, depth))
+        return refuse("the value fits both {}; name its type in the member \"@type\"",
+                      type.branches[chosen]->name + " and " + other->name);
+      if (failure_.code == Errc::kTooLarge) return false;
+      out_.resize(end);
+    }
+    return true;
+  }
+
   bool write_union(const Node& type, const json::Value& value, Source source, size_t depth) {
+    if (source == Source::kUser && (value.object() != nullptr || value.array() != nullptr))
+      if (const auto position = declared_branch(type, value, depth == 1))
+        return write_choice(type, {*position, false}, value, source, depth);
     const std::pair key(type.id, &value);
     if (const auto known = choices_.find(key); known != choices_.end())
       return known->second.position == kNoBranch
@@ -374,18 +502,19 @@ class Encoder {
       if (failures++ == 0) first_failure = std::move(failure_);
       return false;
     };
-    const Choice wrapped = wrapped_choice(type, value, source);
+    const Choice wrapped =
+        from_.kind == Provenance::kCopied ? Choice() : wrapped_choice(type, value, source);
     bool over = wrapped.wrapped && attempt(wrapped);
     for (int rank = 0; !over && rank < (source == Source::kUser ? kRanks : 1); ++rank) {
       steps_ += type.branches.size() / 4;
-      for (uint32_t i = 0; !over && i < type.branches.size(); ++i) {
-        const Kind kind = type.branches[i]->kind;
-        if ((source != Source::kUser || rank_of(kind) == rank) &&
-            (has_shape(kind, value) || is_decimal_number(*type.branches[i], value, source)))
-          over = attempt({i, false});
-      }
+      for (uint32_t i = 0; !over && i < type.branches.size(); ++i)
+        if (rank_of(*type.branches[i], value, source) == rank) over = attempt({i, false});
     }
-    if (failures > 0 && (value.object() != nullptr || value.array() != nullptr)) {
+    const bool has_rivals = source == Source::kUser && type.record_count > 1 && !chosen.wrapped &&
+                            chosen.position != kNoBranch &&
+                            type.branches[chosen.position]->kind == Kind::kRecord;
+    if (has_rivals && !check_only_record(type, chosen.position, value, depth)) chosen = {};
+    if ((failures > 0 || has_rivals) && (value.object() != nullptr || value.array() != nullptr)) {
       steps_ += kStepsOfChoice;
       choices_.emplace(key, chosen);
     }
@@ -395,7 +524,7 @@ class Encoder {
     return false;
   }
 
-  const Spelling spelling_;
+  Provenance from_;
   std::string& out_;
   const size_t out_start_;
   const size_t steps_allowed_;
@@ -410,9 +539,9 @@ class Encoder {
 
 }  // namespace
 
-Result<> encode_value(const Node& root, const json::Value& value, Spelling spelling,
+Result<> encode_value(const Node& root, const json::Value& value, const Provenance& from,
                       std::string& out) {
-  return Encoder(weight_of(value), spelling, out).encode(root, value);
+  return Encoder(weight_of(value), from, out).encode(root, value);
 }
 
 Result<> check_field_defaults(const Types& types) {
@@ -421,7 +550,7 @@ Result<> check_field_defaults(const Types& types) {
     for (const Field& field : node.fields)
       if (field.default_value) weight += weight_of(*field.default_value);
   std::string scratch;
-  Encoder encoder(weight, Spelling::kStandard, scratch);
+  Encoder encoder(weight, {}, scratch);
   for (const Node& node : types.nodes)
     for (const Field& field : node.fields)
       if (field.default_value) TRY(encoder.check_default(node, field));

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/text/numbers.h"
+#include "schema/json_schema/decimal.h"
 
 namespace taffrail::schema::avro {
 namespace {
@@ -69,6 +70,23 @@ std::optional<uint64_t> parse_real(std::string_view text, Kind kind) {
 
 bool is_non_finite(std::string_view text) {
   return text == "NaN" || text == "Infinity" || text == "-Infinity";
+}
+
+bool keeps_digits(std::string_view text, Kind kind) {
+  if (text.size() <= (kind == Kind::kFloat ? 6u : 15u)) return true;
+  const auto given = json_schema::Decimal::parse(text);
+  const auto is_kept_by = [&](auto number) {
+    char digits[64];
+    const auto gives = [&](auto... precision) {
+      const auto made = std::to_chars(digits, std::end(digits), *number,
+                                      std::chars_format::scientific, precision...);
+      return json_schema::Decimal::parse({digits, made.ptr}) == given;
+    };
+    return number && (gives() || (given.digits.size() <= 40 &&
+                                  gives(static_cast<int>(given.digits.size()) - 1)));
+  };
+  return kind == Kind::kFloat ? is_kept_by(parse_number<float>(text))
+                              : is_kept_by(parse_number<double>(text));
 }
 
 }  // namespace taffrail::schema::avro

@@ -18,6 +18,9 @@ void write_real(std::string& out, Kind kind, uint64_t bits);
 /// near to zero for `kind`.
 std::optional<uint64_t> parse_real(std::string_view text, Kind kind);
 
+/// Whether the nearest number of `kind` has all the digits of the JSON number `text`.
+bool keeps_digits(std::string_view text, Kind kind);
+
 /// Whether `text` is "NaN", "Infinity" or "-Infinity", for which JSON has no number.
 bool is_non_finite(std::string_view text);
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "json/json.h"
+#include "schema/notation.h"
 
 namespace taffrail::schema::avro {
 
@@ -73,6 +74,9 @@ struct Node {
   std::vector<std::string> aliases;  ///< Full names.
   json::Object properties;           ///< All that Avro does not reserve, with "logicalType".
   std::optional<Decimal> decimal;
+  Notation notation;
+  uint32_t record_count = 0;  ///< The branches of a union that are records.
+  uint32_t value_count = 0;   ///< Those that are not null.
 
   const Node* element = nullptr;  ///< An array's items or a map's values.
   std::vector<const Node*> branches;

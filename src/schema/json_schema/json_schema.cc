@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "schema/formats.h"
+#include "schema/json_layout.h"
 #include "schema/json_schema/model.h"
 #include "schema/json_schema/text.h"
 
@@ -20,7 +21,9 @@ class JsonSchema final : public Schema {
       return fail(Errc::kTooLarge,
                   fmt::format("the schema would be stored as {} bytes, and the limit is {}",
                               canonical_.size(), kTextSizeMax));
-    return load(std::move(root), dependencies, model_);
+    TRY(load(std::move(root), dependencies, model_));
+    layout_ = JsonLayout::of_json_schema(model_);
+    return {};
   }
 
   Type type() const override { return Type::kJson; }
@@ -38,23 +41,31 @@ class JsonSchema final : public Schema {
     return compare(model_, static_cast<const JsonSchema&>(writer).model_, newer);
   }
 
-  Result<> decode(std::string_view payload, Spelling, std::string& out) const override {
-    // Writing never makes JSON longer.
+  Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const override {
+    // Only labels make JSON longer, and the parser bounds their number.
     if (payload.size() > kDecodedSizeMax)
       return fail(Errc::kTooLarge, fmt::format("the record has {} bytes, and the limit is {}",
                                                payload.size(), kDecodedSizeMax));
-    const Result<json::Value> value = json::parse(payload);
+    Result<json::Value> value = json::parse(payload);
     if (!value)
       return fail(value.error().code == Errc::kTooLarge ? Errc::kTooLarge : Errc::kCorrupt,
                   value.error().message);
+    if (spelling == Spelling::kLabelled) TRY(layout_.label(*value));
     value->write(out);
     return {};
   }
 
-  Result<> encode(const json::Value& value, std::string_view message,
-                  std::string& out) const override {
+  std::string_view type_of(std::string_view) const override { return model_.title; }
+
+  Result<> encode_from(const Provenance& from, const json::Value& value, std::string_view message,
+                       std::string& out) const override {
     if (!message.empty())
       return fail(Errc::kInvalid, "only a Protobuf schema has messages to choose from");
+    if (from.has_labels || (from.has_converted_times && !layout_.is_empty())) {
+      json::Value plain = value;
+      TRY(layout_.fit(plain, from));
+      return encode(plain, message, out);
+    }
     const size_t before = out.size();
     value.write(out);
     Result<> valid = validate(model_, value, out.size() - before);
@@ -65,6 +76,7 @@ class JsonSchema final : public Schema {
  private:
   std::string canonical_;
   Model model_;
+  JsonLayout layout_;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "schema/json_layout.h"
 #include "schema/json_schema/documents.h"
 #include "schema/json_schema/model.h"
 #include "schema/json_schema/text.h"
@@ -189,6 +190,7 @@ class Loader {
     node.has_default = find("default").has_value();
     const auto connect_type = find("connect.type");
     node.connect_bytes = connect_type && value(*connect_type) == json::Value("bytes");
+    node.notation = JsonLayout::declared_by(value(at_));
   }
 
   void read_references(std::vector<Node>& parts) {

@@ -16,6 +16,7 @@
 
 #include "schema/json_schema/decimal.h"
 #include "schema/json_schema/pattern.h"
+#include "schema/notation.h"
 #include "schema/schema.h"
 
 namespace taffrail::schema::json_schema {
@@ -102,6 +103,7 @@ struct Node {
   bool has_default = false;
   bool unchecked = false;      ///< A string has a `format`, or a kAllOf holds a dynamic reference.
   bool connect_bytes = false;  ///< Kafka Connect's "connect.type" is "bytes".
+  Notation notation;
   /// The branches, the items of a tuple, the subject of a kNot, or the target of a kRef, which is
   /// never a kRef. A kIf has `if`, `then` and `else`.
   std::vector<const Node*> parts;

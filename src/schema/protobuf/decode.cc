@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "base/varint.h"
+#include "schema/labels.h"
 #include "schema/protobuf/builtin.h"
 #include "schema/protobuf/records.h"
 #include "schema/protobuf/scalars.h"
@@ -58,7 +59,9 @@ class Decoder {
   Decoder(const Types& types, std::string_view payload, Spelling spelling, std::string& out)
       : types_(types),
         reader_(payload),
-        is_for_queries_(spelling == Spelling::kForQueries),
+        is_for_queries_(spelling >= Spelling::kForQueries),
+        writes_defaults_(spelling != Spelling::kPlain),
+        writes_labels_(spelling == Spelling::kLabelled),
         out_(out),
         end_max_(out.size() + kDecodedSizeMax) {}
 
@@ -186,7 +189,7 @@ class Decoder {
   Result<> members(const Message& type, Run own, uint32_t end_byte) {
     size_t required = 0;
     std::span<const Field* const> unwritten;
-    if (is_for_queries_) unwritten = type.without_presence;
+    if (writes_defaults_) unwritten = type.without_presence;
     for (Run run{own.begin, own.begin}; run.end < own.end;) {
       const Field& field = *type.numbered(slots_[run.end].number);
       run = find({run.end, own.end}, field.number);
@@ -237,12 +240,26 @@ class Decoder {
   Result<> single(const Field& field, Run run) {
     const std::string_view text = reader_.text(last(run));
     TRY(check_size(field.is_text() ? text.size() : 0));
+    if (writes_labels_ && (field.message != nullptr || field.kind == Kind::kBytes)) {
+      const Notation notation =
+          field.message != nullptr ? notation_of(*field.message) : Notation{Notation::kBase64};
+      if (notation.has_meaning()) return labelled(notation, field, run);
+    }
     if (field.message != nullptr) return message(*field.message, run);
     if (field.kind == Kind::kString) return string(text, last(run).begin);
     if (field.kind == Kind::kBytes)
       out_.append("\"").append(to_base64(text)).append("\"");
     else
       append_scalar(out_, field, reader_.bits(last(run)), !is_for_queries_);
+    return {};
+  }
+
+  Result<> labelled(Notation notation, const Field& field, Run run) {
+    open_label(out_, notation);
+    writes_labels_ = false;
+    TRY(single(field, run));
+    writes_labels_ = true;
+    out_ += ']';
     return {};
   }
 
@@ -326,6 +343,8 @@ class Decoder {
   const Types& types_;
   WireReader reader_;
   const bool is_for_queries_;
+  const bool writes_defaults_;
+  bool writes_labels_;
   std::string& out_;
   size_t end_max_;
   size_t depth_ = 0;
@@ -340,6 +359,18 @@ Result<> decode_record(const Types& types, std::string_view payload, Spelling sp
   if (payload.size() > kDecodedSizeMax)
     return fail(Errc::kTooLarge, fmt::format("the record has more than {} bytes", kDecodedSizeMax));
   return Decoder(types, payload, spelling, out).record();
+}
+
+const Message* type_of_record(const Types& types, std::string_view payload) {
+  const WireReader reader(payload.substr(0, kDecodedSizeMax));
+  Slot range = reader.whole();
+  return take_indexes(types, reader, range).value_or(nullptr);
+}
+
+Notation notation_of(const Message& type) {
+  const bool is_standard = type.is_imported && (type.full_name.starts_with("google.") ||
+                                                type.full_name.starts_with("confluent."));
+  return is_standard ? notation_named(type.full_name) : Notation();
 }
 
 const Message* type_of_any(const Types& types, std::string_view url) {

@@ -8,6 +8,7 @@
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "base/varint.h"
+#include "schema/labels.h"
 #include "schema/protobuf/records.h"
 #include "schema/protobuf/scalars.h"
 #include "schema/protobuf/wire.h"
@@ -16,7 +17,8 @@ namespace taffrail::schema::protobuf {
 namespace {
 
 std::unexpected<Error> wrong_kind(std::string_view expected, const json::Value& value) {
-  return fail(Errc::kInvalid, fmt::format("expected {}, found {}", expected, value.kind_name()));
+  return fail(Errc::kInvalid,
+              fmt::format("expected {}, found {}", expected, unlabelled(value).value->kind_name()));
 }
 
 // The mapping allows both alphabets, with or without padding.
@@ -46,9 +48,23 @@ bool holds_null(const Field& field) {
                                   : field.enumeration != nullptr && field.enumeration->is_null;
 }
 
+Notation notation_of_field(const Field& field) {
+  if (field.message != nullptr) return notation_of(*field.message);
+  if (field.is_text()) return {field.kind == Kind::kBytes ? Notation::kBase64 : Notation::kText};
+  if (field.kind == Kind::kFloat) return {Notation::kReal32};
+  return {field.kind == Kind::kDouble ? Notation::kReal64 : Notation::kNone};
+}
+
+// A record from a union of Avro fits a message of its name, in any package.
+bool is_named_by(const Message& type, const json::Value& name) {
+  const auto simple = [](std::string_view full) { return full.substr(full.rfind('.') + 1); };
+  return name.string() != nullptr && simple(*name.string()) == simple(type.full_name);
+}
+
 class Encoder {
  public:
-  Encoder(const Types& types, std::string& out) : types_(types), out_(out) {}
+  Encoder(const Types& types, const Provenance& from, std::string& out)
+      : types_(types), from_(from), out_(out) {}
 
   Result<> record(const Message& type, const json::Value& value) {
     if (const auto done = message(type, value); !done) return fail_at(done.error(), type, path_);
@@ -73,10 +89,18 @@ class Encoder {
     if (value.object() == nullptr) return wrong_kind("an object", value);
     std::map<uint32_t, const json::Value*> given;
     for (const auto& [name, member] : *value.object()) {
-      if (in_any && name == "@type") continue;
+      if (name == kLabelMark || (name == kTypeMember && (in_any || is_named_by(type, member))))
+        continue;
       const Field* field = type.named(name);
       if (field == nullptr) return unknown_field(type, name);
-      if (member.is_null() && !holds_null(*field)) continue;
+      if (member.is_null() && !holds_null(*field)) {
+        if (from_.kind != Provenance::kCopied || field->has_presence || field->is_repeated())
+          continue;
+        return fail(
+            Errc::kInvalid,
+            fmt::format("a null would become the default of the field {}; declare it optional",
+                        field->name));
+      }
       if (!given.emplace(field->number, &member).second)
         return fail(Errc::kInvalid, fmt::format("the field {} is given twice", field->name));
     }
@@ -103,19 +127,35 @@ class Encoder {
   Result<> any_field(const Field& field, const json::Value& value) {
     if (field.is_map) return map(field, value);
     if (!field.is_repeated()) return single(field, value, field.has_presence);
-    if (value.array() == nullptr) return wrong_kind("an array", value);
+    if (value.array() == nullptr || is_labelled(value)) return wrong_kind("an array", value);
     if (!field.is_packed || value.array()->empty()) {
       for (const json::Value& item : *value.array()) TRY(single(field, item, true));
       return {};
     }
     const size_t begin = begin_nested(out_, field);
-    for (const json::Value& item : *value.array())
-      append_number(out_, wire_of(field.kind), TRY(scalar_bits(field, item)));
+    for (const json::Value& item : *value.array()) {
+      const std::optional<json::Value> made = TRY(fitted(item, notation_of_field(field), from_));
+      append_number(out_, wire_of(field.kind), TRY(scalar_bits(field, made ? *made : item)));
+    }
     end_nested(out_, field, begin);
     return {};
   }
 
   Result<> single(const Field& field, const json::Value& value, bool write_zero) {
+    const Notation notation = notation_of_field(field);
+    const bool is_wrapper = field.message != nullptr && field.message->form == Form::kOnlyField;
+    if (is_wrapper || !needs_fitting(value, notation, from_))
+      return single_fitted(field, value, write_zero);
+    const std::optional<json::Value> made = TRY(fitted(value, notation, from_));
+    if (!made) return single_fitted(field, value, write_zero);
+    // The parts of the result must not be converted again.
+    const Provenance from = std::exchange(from_, {});
+    TRY(single_fitted(field, *made, write_zero));
+    from_ = from;
+    return {};
+  }
+
+  Result<> single_fitted(const Field& field, const json::Value& value, bool write_zero) {
     if (field.message != nullptr) {
       const size_t begin = begin_nested(out_, field);
       TRY(message(*field.message, value));
@@ -140,6 +180,7 @@ class Encoder {
     const Field& key = field.message->fields[0];
     std::set<std::string> keys;
     for (const auto& [name, member] : *value.object()) {
+      if (name == kLabelMark) continue;
       const size_t begin = begin_nested(out_, field);
       const bool is_bool = key.kind == Kind::kBool && (name == "true" || name == "false");
       TRY(single(key, is_bool ? json::Value(name == "true") : json::Value(name), true));
@@ -222,6 +263,7 @@ class Encoder {
   }
 
   const Types& types_;
+  Provenance from_;
   std::string& out_;
   size_t depth_ = 0;
   std::vector<const Field*> path_;  ///< After an error, this leads to its place.
@@ -244,11 +286,23 @@ const Message* find_indexes(const std::vector<const Message*>& messages, std::st
 
 }  // namespace
 
-Result<> encode_record(const Types& types, const json::Value& value, std::string_view name,
-                       std::string& out) {
+Result<> encode_record(const Types& types, const Provenance& from, const json::Value& value,
+                       std::string_view name, std::string& out) {
   if (types.top.empty()) return fail(Errc::kInvalid, "the schema declares no message");
   const Message* type = types.top[0];
   std::vector<int64_t> indexes;
+  if (name.empty() && !from.type.empty()) {
+    // A record keeps its message, unless an expression has made something else of it.
+    const std::string_view simple = from.type.substr(from.type.rfind('.') + 1);
+    const Message* same = types.find(from.type);
+    if (same == nullptr) same = types.find(qualified(types.package, simple));
+    if (same != nullptr && same != type && !same->is_imported) {
+      const size_t before = out.size();
+      const Result<> done = encode_record(types, from, value, same->full_name, out);
+      if (done || from.kind == Provenance::kCopied) return done;
+      out.resize(before);
+    }
+  }
   if (!name.empty()) {
     const std::string package = type->full_name.substr(0, type->package_bytes);
     type = find_indexes(types.top, name.substr(name.starts_with('.') ? 1 : 0), indexes);
@@ -260,7 +314,7 @@ Result<> encode_record(const Types& types, const json::Value& value, std::string
   if (type == types.top[0]) indexes.clear();
   append_number(out, Wire::kVarint, zigzag(static_cast<int64_t>(indexes.size())));
   for (const int64_t index : indexes) append_number(out, Wire::kVarint, zigzag(index));
-  return Encoder(types, out).record(*type, value);
+  return Encoder(types, from, out).record(*type, value);
 }
 
 }  // namespace taffrail::schema::protobuf

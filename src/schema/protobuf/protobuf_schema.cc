@@ -33,9 +33,13 @@ class ProtobufSchema final : public Schema {
   Result<> decode(std::string_view payload, Spelling spelling, std::string& out) const override {
     return decode_record(*types_, payload, spelling, out);
   }
-  Result<> encode(const json::Value& value, std::string_view message,
-                  std::string& out) const override {
-    return encode_record(*types_, value, message, out);
+  std::string_view type_of(std::string_view payload) const override {
+    const Message* found = type_of_record(*types_, payload);
+    return found == nullptr ? std::string_view() : found->full_name;
+  }
+  Result<> encode_from(const Provenance& from, const json::Value& value, std::string_view message,
+                       std::string& out) const override {
+    return encode_record(*types_, from, value, message, out);
   }
 
  private:

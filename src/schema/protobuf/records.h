@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "json/json.h"
+#include "schema/notation.h"
 #include "schema/protobuf/types.h"
 #include "schema/schema.h"
 
@@ -20,8 +21,12 @@ Result<> decode_record(const Types& types, std::string_view payload, Spelling sp
                        std::string& out);
 
 /// `name` is a full name, or a name within the schema's package, or empty for the first message.
-Result<> encode_record(const Types& types, const json::Value& value, std::string_view name,
-                       std::string& out);
+Result<> encode_record(const Types& types, const Provenance& from, const json::Value& value,
+                       std::string_view name, std::string& out);
+
+/// The message that `payload` holds, or null.
+const Message* type_of_record(const Types& types, std::string_view payload);
+Notation notation_of(const Message& type);
 
 /// The message that the URL in an Any names, or null.
 const Message* type_of_any(const Types& types, std::string_view url);

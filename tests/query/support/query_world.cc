@@ -89,9 +89,9 @@ void QueryWorld::fill(Task& task, const std::string& topic, int32_t partitions, 
 
 std::string QueryWorld::ask(Task& task, std::string_view sql, Collected rows) {
   fetches = 0;
-  const auto lookup = [this](Task&, int32_t id) -> Result<schema::SchemaPtr> {
-    if (!schemas.contains(id)) return fail(Errc::kNotFound, "unknown");
-    return schemas.at(id);
+  const auto lookup = [this](Task&, const query::SchemaName& name) -> Result<schema::SchemaPtr> {
+    if (!schemas.contains(name.id)) return fail(Errc::kNotFound, "unknown");
+    return schemas.at(name.id);
   };
   const auto done = query::run(task, *kafka, lookup, sql, limits, rows);
   if (!done)

@@ -1,0 +1,25 @@
+// Edits that let labels (schema/labels.h) travel from a record to the result of an expression.
+//
+// A label must not reach anything that takes JSON as text, such as LIKE. So a column is replaced
+// by its labelled twin only where everything up to the result merely copies JSON. Pure.
+#pragma once
+
+#include "query/rewrite.h"
+
+namespace taffrail::query {
+
+/// What the result of an expression has to do with the record.
+struct Lineage {
+  bool is_copy = false;        ///< It is the key, the value, or a field of either.
+  bool carries_whole = false;  ///< It is made from a whole key or value.
+  bool carries_key = false;
+  bool carries_value = false;
+};
+
+/// Appends the edits for one expression. For a condition, `has_result` is false.
+Lineage carry_labels(const Tokens& tokens, bool has_result, std::vector<Edit>& edits);
+
+/// Whether the expression itself decides what becomes of a record without a value.
+bool handles_null_value(const Tokens& tokens);
+
+}  // namespace taffrail::query

@@ -1,0 +1,123 @@
+// The functions behind the edits of type_checks.h, and the order of the column `value`.
+#include <sqlite3.h>
+
+#include <algorithm>
+
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "query/functions.h"
+#include "schema/json_schema/decimal.h"
+
+namespace taffrail::query {
+namespace {
+
+template <class T>
+int three_way(const T& a, const T& b) {
+  return a < b ? -1 : b < a ? 1 : 0;
+}
+
+int order_of_numbers(const Datum& a, const Datum& b) {
+  if (a.type == b.type)
+    return a.type == Datum::kReal ? three_way(a.real, b.real) : three_way(a.integer, b.integer);
+  if (a.type == Datum::kReal) return -order_of_numbers(b, a);
+  if (b.real >= static_cast<Real>(INT64_MAX)) return -1;
+  // The first comparison rounds a large integer, and the second decides a tie.
+  const int rough = three_way(static_cast<Real>(a.integer), b.real);
+  return rough != 0 ? rough : three_way(a.integer, static_cast<int64_t>(b.real));
+}
+
+// The number or the time that a text spells; otherwise the datum itself.
+Datum by_value(Engine& engine, const Datum& datum) {
+  if (datum.type != Datum::kText) return datum;
+  const std::string_view text = trimmed(datum.bytes);
+  if (!text.empty() && is_digit(text.back()) && parse_number<Real>(text))
+    return number_datum(engine, text);
+  if (text == "Infinity") return number_datum(engine, "9e999");
+  if (text == "-Infinity") return number_datum(engine, "-9e999");
+  const Datum time = time_in_text(engine, text);
+  return time.is_number() ? time : datum;
+}
+
+// Nothing if either is NULL. What cannot be compared by value has SQLite's order of types.
+std::optional<int> order_of(Engine& engine, sqlite3_value* left, sqlite3_value* right,
+                            bool warns = true) {
+  Datum a = datum_of(left), b = datum_of(right);
+  if (a.type == Datum::kNull || b.type == Datum::kNull) return std::nullopt;
+  engine.guard().work(a.bytes.size() + b.bytes.size());
+  if (a.is_number() != b.is_number()) {
+    Datum& other = a.is_number() ? b : a;
+    other = by_value(engine, other);
+    if (warns && !other.is_number())
+      engine.warn(
+          "a number was ordered against text or bytes, which count as greater than every number",
+          other);
+  }
+  if (a.is_number() && b.is_number()) return order_of_numbers(a, b);
+  return a.type == b.type ? three_way(a.bytes, b.bytes) : three_way(a.type, b.type);
+}
+
+void is_between(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const std::optional<int> low = order_of(engine, given[0], given[1]);
+  const std::optional<int> high = order_of(engine, given[0], given[2]);
+  if (low.value_or(0) < 0 || high.value_or(0) > 0) return give(context, Datum::of(0));
+  if (low && high) give(context, Datum::of(1));
+}
+
+// All arguments but the first or the last are literals.
+void is_among(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (given.empty() || sqlite3_value_type(given[0]) == SQLITE_NULL ||
+      sqlite3_value_type(given.back()) == SQLITE_NULL)
+    return;
+  const auto is_equal = [&](sqlite3_value* item) {
+    return order_of(engine, given[0], item, false) == 0;
+  };
+  give(context, Datum::of(std::ranges::any_of(given.subspan(1), is_equal) ? 1 : 0));
+}
+
+void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  if (datum.type < Datum::kText) return give(context, datum);
+  engine.guard().work(datum.bytes.size());
+  std::string_view rest = trimmed(datum.bytes);
+  if (rest.starts_with('+') || rest.starts_with('-')) rest.remove_prefix(1);
+  const size_t first = rest.starts_with('.') ? 1 : 0;
+  if (first >= rest.size() || !is_digit(rest[first]))
+    return engine.warn("a cast has given NULL for what is not a number", datum);
+  if (take_number<Real>(rest) && !rest.empty())
+    engine.warn("a cast has ignored the text after a number", datum);
+  give(context, datum);
+}
+
+// Only the same bytes are equal, so grouping and joins are not affected.
+int collate_values(void*, int a_size, const void* a_bytes, int b_size, const void* b_bytes) {
+  using schema::json_schema::Decimal;
+  const std::string_view a(static_cast<const char*>(a_bytes), static_cast<size_t>(a_size));
+  const std::string_view b(static_cast<const char*>(b_bytes), static_cast<size_t>(b_size));
+  const auto is_number = [](std::string_view text) {
+    return text.size() <= 400 && is_json_number(text);
+  };
+  const bool is_a_number = is_number(a);
+  if (is_a_number != is_number(b)) return is_a_number ? -1 : 1;
+  const int order = is_a_number ? three_way(Decimal::parse(a), Decimal::parse(b)) : 0;
+  return order != 0 ? order : a.compare(b);
+}
+
+}  // namespace
+
+Datum number_datum(Engine& engine, std::string_view digits) {
+  if (const std::optional<int64_t> whole = parse_number(digits)) return Datum::of(*whole);
+  return {.type = Datum::kReal, .real = engine.real_of(digits)};
+}
+
+void define_number_functions(Engine& engine) {
+  engine.define("^order", 2, [](Engine& e, sqlite3_context* c, Engine::Arguments given) {
+    if (const std::optional<int> order = order_of(e, given[0], given[1]))
+      give(c, Datum::of(*order));
+  });
+  engine.define("^between", 3, is_between);
+  engine.define("^among", -1, is_among);
+  engine.define("^cast", 1, check_cast);
+  sqlite3_create_collation(engine.db(), kValueCollation, SQLITE_UTF8, nullptr, collate_values);
+}
+
+}  // namespace taffrail::query

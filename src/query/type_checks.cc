@@ -1,0 +1,225 @@
+#include "query/type_checks.h"
+
+#include <fmt/core.h>
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/text/strings.h"
+#include "base/text/times.h"
+
+namespace taffrail::query {
+namespace {
+
+/// A function takes at most 127 arguments. A longer list keeps SQLite's own comparison.
+constexpr size_t kListedItemsMax = 100;
+
+class TypeChecker {
+ public:
+  TypeChecker(const Tokens& tokens, std::span<const Edit> renamed)
+      : tokens_(tokens), renamed_(renamed) {
+    for (size_t i = 0; i < tokens.size(); ++i) {
+      if (tokens[i].is("collate")) has_collation_ = true;
+      if (tokens[i].is("julianday")) has_julian_days_ = true;
+    }
+  }
+
+  std::vector<Edit> run() {
+    for (size_t i = 0; i < tokens_.size(); ++i) {
+      if (begins_comparison(i)) check_comparison(operand_at(i));
+      if (tokens_[i + 1].is("(")) check_call(i);
+    }
+    // A parenthesis closes before the text that an outer edit appends at the same place.
+    edits_.insert(edits_.begin(), closings_.rbegin(), closings_.rend());
+    return std::move(edits_);
+  }
+
+ private:
+  bool precedes_expression(size_t i) const {
+    return tokens_[i].is_any({"select", "distinct", "all", "where", "on", "having", "by", "and",
+                              "or", "not", "when", "then", "else", ","});
+  }
+  bool begins_comparison(size_t i) const {
+    if (tokens_[i - 1].is("not") && tokens_[i - 2].is("is")) return false;
+    if (bounds_.contains(i)) return false;
+    return i == 0 || precedes_expression(i - 1) || tokens_[i - 1].is_any({"(", "case"});
+  }
+
+  // The index after the literal, column, call, CASE or parentheses at `i`; 0 if there is none.
+  size_t term_end(size_t i) const {
+    const Token token = tokens_[i];
+    if (token.is("(")) return tokens_.items_in(i).size() > 1 ? 0 : tokens_.partner(i) + 1;
+    if (token.is("case")) return tokens_.case_end(i) + 1;
+    if (token.kind == Token::kString || token.kind == Token::kNumber) return i + 1;
+    if (token.is("x") && tokens_[i + 1].kind == Token::kString) return i + 2;
+    if (!token.is_name() || precedes_expression(i) ||
+        token.is_any({"in", "between", "like", "values"}))
+      return 0;
+    while (tokens_[i + 1].is(".")) i += 2;
+    if (!tokens_[i + 1].is("(")) return i + 1;
+    i = tokens_.partner(i + 1) + 1;
+    if (tokens_[i].is("filter") && tokens_[i + 1].is("(")) i = tokens_.partner(i + 1) + 1;
+    if (tokens_[i].is("over")) i = tokens_[i + 1].is("(") ? tokens_.partner(i + 1) + 1 : i + 2;
+    return i;
+  }
+
+  // Terms with the operators that bind more tightly than a comparison. Empty if there are none.
+  TokenRange operand_at(size_t first) const {
+    for (size_t i = first;; ++i) {
+      while (tokens_[i].is_any({"-", "+", "~"})) ++i;
+      i = term_end(i);
+      if (i == 0 || i > tokens_.size() || tokens_[i].is("collate")) return {first, first};
+      if (!tokens_[i].is_any({"->", "->>", "||", "*", "/", "%", "+", "-", "&", "|", "<<", ">>"}))
+        return {first, i};
+    }
+  }
+
+  bool is_column(TokenRange range, std::initializer_list<std::string_view> names) const {
+    const Token last = tokens_[range.end - 1];
+    return (range.size() == 1 || (range.size() == 3 && tokens_[range.begin + 1].is("."))) &&
+           last.is_name() && std::ranges::count(names, lower_case(last.unquoted())) > 0;
+  }
+  bool is_number(TokenRange range) const {
+    return range.size() == (tokens_[range.begin].is("-") ? 2 : 1) &&
+           tokens_[range.end - 1].kind == Token::kNumber;
+  }
+  bool is_time(TokenRange range) const {
+    const Token token = tokens_[range.begin];
+    if (token.is_any({"date", "datetime", "iso_time"}))
+      return tokens_.partner(range.begin + 1) + 1 == range.end;
+    return range.size() == 1 && token.kind == Token::kString && parse_date_time(token.unquoted());
+  }
+
+  bool narrows(TokenRange column, TokenRange bound) const {
+    return is_column(column, {"partition", "offset", "timestamp"}) && !is_time(bound) &&
+           !tokens_[bound.end - 2].is("->>");
+  }
+  // The functions know nothing of collations, which matter only between two texts.
+  bool needs_order(TokenRange a, TokenRange b) const {
+    return b.size() > 0 && !narrows(a, b) && !narrows(b, a) &&
+           (!has_collation_ || is_number(a) || is_number(b));
+  }
+  bool needs_equality(TokenRange a, TokenRange literal) const {
+    return (literal.size() == 1 && is_time(literal)) ||
+           (is_column(a, {"value"}) && is_number(literal));
+  }
+
+  void enclose(TokenRange range, std::string before, std::string after) {
+    const size_t begin = tokens_[range.begin].at, end = tokens_[range.end - 1].end();
+    edits_.push_back({begin, begin, " " + std::move(before)});
+    closings_.push_back({end, end, std::move(after) + " "});
+  }
+  void replace(size_t first, size_t last, std::string text) {
+    edits_.push_back({tokens_[first].at, tokens_[last].end(), std::move(text)});
+  }
+  std::string text_of_column(TokenRange column) const {
+    std::string text;
+    for (size_t i = column.begin; i < column.end; ++i) {
+      const auto edit = std::ranges::find(renamed_, tokens_[i].at, &Edit::begin);
+      text += edit == renamed_.end() ? tokens_[i].text : edit->text;
+    }
+    return text;
+  }
+
+  void check_comparison(TokenRange left) {
+    if (left.size() == 0) return;
+    const size_t at = left.end + (tokens_[left.end].is("not") ? 1 : 0);
+    const Token sign = tokens_[at];
+    const std::string closing = at > left.end || sign.is_any({"!=", "<>"}) ? ")=0" : ")";
+    if (sign.is("in") && tokens_[at + 1].is("(")) return check_list(left, at + 1, closing);
+    const TokenRange right = operand_at(at + 1);
+    const TokenRange both{left.begin, right.end};
+    if (is_ordering(at) && needs_order(left, right)) {
+      enclose(both, "\"^order\"(", fmt::format("){}0", sign.text));
+      replace(at, at, ",");
+    } else if (sign.is("between") && tokens_[right.end].is("and")) {
+      const TokenRange high = operand_at(right.end + 1);
+      bounds_.insert(high.begin);
+      if (high.size() == 0 || is_ordering(high.end) ||
+          !(needs_order(left, right) || needs_order(left, high)))
+        return;
+      enclose({left.begin, high.end}, "\"^between\"(", closing);
+      replace(left.end, at, ",");
+      replace(right.end, right.end, ",");
+    } else if (sign.is_any({"=", "==", "!=", "<>"}) && right.size() > 0 &&
+               !is_ordering(right.end)) {
+      if (needs_equality(left, right) || needs_equality(right, left)) {
+        enclose(both, "\"^among\"(", closing);
+        replace(at, at, ",");
+      } else if (is_column(left, {"key", "value"}) && is_column(right, {"key", "value"}) &&
+                 !has_collation_) {
+        // SQLite converts a number to text only if one side is no column. Each half serves the
+        // join in one direction.
+        enclose(
+            both, "(",
+            fmt::format(" and {}{}+{})", text_of_column(right), sign.text, text_of_column(left)));
+        replace(at, at, std::string(sign.text) + "+");
+      }
+    }
+  }
+  bool is_ordering(size_t i) const { return tokens_[i].is_any({"<", "<=", ">", ">="}); }
+
+  void check_list(TokenRange left, size_t open, const std::string& closing) {
+    // As in a join, only one side may be a column.
+    const size_t selected = open + (tokens_[open + 2].is("distinct") ? 3 : 2);
+    if (is_column(left, {"key"}) && tokens_[open + 1].is("select") &&
+        is_column(operand_at(selected), {"key"}))
+      return enclose(left, "+", "");
+    const std::vector<TokenRange> items = tokens_.items_in(open);
+    if (items.empty() || items.size() > kListedItemsMax ||
+        !std::ranges::all_of(items, [&](TokenRange item) { return needs_equality(left, item); }))
+      return;
+    enclose({left.begin, tokens_.partner(open) + 1}, "\"^among\"(", closing.substr(1));
+    replace(left.end, open, ",");
+  }
+
+  void check_call(size_t name) {
+    const size_t close = tokens_.partner(name + 1);
+    if (tokens_[name].is("cast")) {
+      // A type may have two words, or a precision.
+      size_t as = tokens_[close - 1].is(")") ? tokens_.partner(close - 1) - 2 : close - 2;
+      if (!tokens_[as].is("as")) --as;
+      const std::string type = lower_case(tokens_[as + 1].text);
+      if (tokens_[as].is("as") && !type.contains("char") && !type.contains("text") &&
+          !type.contains("lob"))
+        enclose({name + 2, as}, "\"^cast\"(", ")");
+    } else if (tokens_[name].is_any(
+                   {"date", "time", "datetime", "julianday", "unixepoch", "strftime"})) {
+      const std::vector<TokenRange> given = tokens_.items_in(name + 1);
+      const size_t time = tokens_[name].is("strftime") ? 1 : 0;
+      if (time >= given.size() || (tokens_[close + 1].is("as") && tokens_[close + 2].is("(")) ||
+          is_number(given[time]))
+        return;
+      const std::string unit = lower_case(tokens_[given[time].end + 1].text);
+      if (unit != "'unixepoch'" && unit != "'auto'" && unit != "'julianday'")
+        enclose(given[time], "\"^time\"(", has_julian_days_ ? ",1)" : ",0)");
+    }
+  }
+
+  const Tokens& tokens_;
+  const std::span<const Edit> renamed_;
+  bool has_collation_ = false;
+  bool has_julian_days_ = false;
+  std::set<size_t> bounds_;  ///< The operands after the AND of a BETWEEN.
+  std::vector<Edit> edits_;
+  std::vector<Edit> closings_;
+};
+
+}  // namespace
+
+void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
+                     const std::string& prefix) {
+  std::vector<Edit> all = edits;
+  for (Edit& edit : TypeChecker(tokens, edits).run()) all.push_back(std::move(edit));
+  if (all.size() == edits.size()) return;
+  const Answer<sqlite3_stmt*> statement = engine.prepare(prefix + Edited(tokens.sql(), all).text());
+  if (!statement)
+    return engine.warn(
+        "the types in this query could not be checked, so text counts as greater than every "
+        "number");
+  sqlite3_finalize(*statement);
+  edits = std::move(all);
+}
+
+}  // namespace taffrail::query

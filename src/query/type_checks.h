@@ -1,0 +1,15 @@
+// SQLite takes text as greater than every number, and casts any text to 0, both in silence. Its
+// operators cannot be replaced, so these edits put functions in their place. The functions compare
+// a number with a text by value, and warn if they cannot.
+#pragma once
+
+#include "query/rewrite.h"
+
+namespace taffrail::query {
+
+/// Appends to `edits`, with which SQLite accepts the text after `prefix`. Comparisons that can
+/// narrow a scan stay as they are. If the result exceeds SQLite's limits, it warns instead.
+void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
+                     const std::string& prefix = {});
+
+}  // namespace taffrail::query

@@ -179,6 +179,7 @@ class Driver:
         return self.registry.delete_subject(request["subject"], request["permanent"])
 
 
-driver = Driver(*sys.argv[1:])
-for line in sys.stdin:
-    print(json.dumps(driver.answer(json.loads(line))), flush=True)
+if __name__ == "__main__":
+    driver = Driver(*sys.argv[1:])
+    for line in sys.stdin:
+        print(json.dumps(driver.answer(json.loads(line))), flush=True)

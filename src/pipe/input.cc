@@ -104,6 +104,7 @@ Result<> Input::assign(Task& task, const Positions& from) {
   fetched_.clear();
   index_ = 0;
   postponed_.reset();
+  is_oversized_ = false;
   for (const auto& [partition, offset] : positions_)
     consumer_.unassign({options_.input, partition});
   positions_ = from;
@@ -131,16 +132,34 @@ Result<> Input::poll(Task& task, Instant deadline) {
 
 Result<> Input::fetch(Task& task, Instant deadline) {
   Result<> polled;
-  if (postponed_)
+  const bool was_postponed = postponed_.has_value();
+  if (was_postponed)
     polled = std::unexpected(*std::exchange(postponed_, std::nullopt));
   else
     polled = poll(task, deadline);
   if (!polled && polled.error().code == Errc::kOutOfRange)
     return handle_out_of_range(task, polled.error());
+  if (!polled && polled.error().code == Errc::kTooLarge) {
+    // Without a partition, a postponed error was about one that has reached its end since.
+    if (const auto at = consumer_.oversized())
+      pass_oversized(*at);
+    else if (!was_postponed)
+      return polled;
+    return {};
+  }
   if (!polled || !has_record()) return polled;
   // This sends the next fetches, so that the brokers read while the records are processed.
   if (const Result<> more = poll(task, Instant()); !more) postponed_ = more.error();
   return {};
+}
+
+void Input::pass_oversized(const client::TopicPartition& at) {
+  const Offset offset = consumer_.position(at);
+  if (offset >= end_of(at.partition)) return;
+  const Offset next(offset.value + 1);
+  fetched_.push_back({at, {client::ConsumedRecord{offset, -1, {}, {}, {}}}, next, next});
+  is_oversized_ = true;
+  consumer_.assign(at, client::StartAt::offset(next));
 }
 
 Result<> Input::handle_out_of_range(Task& task, const Error& error) {
@@ -177,6 +196,7 @@ Result<> Input::handle_out_of_range(Task& task, const Error& error) {
 }
 
 void Input::pop() {
+  is_oversized_ = false;
   const client::Polled& part = fetched_.front();
   if (++index_ < part.records.size()) return;
   positions_[part.from.partition] = part.position;

@@ -10,6 +10,8 @@
 
 namespace taffrail::pipe {
 
+inline constexpr const char* kOversizedReason = "it is too large to be read";
+
 /// "the record at offset 7 of orders-0".
 std::string place_of_record(const Options& options, int32_t partition, Offset offset);
 
@@ -43,6 +45,8 @@ class Input {
   bool has_record() const { return !fetched_.empty(); }
   int32_t partition() const { return fetched_.front().from.partition; }
   client::ConsumedRecord& record() { return fetched_.front().records[index_]; }
+  /// Whether the record is too large to be read. record() then has only its offset.
+  bool is_oversized() const { return is_oversized_; }
   void pop();
 
   /// Each position follows the records that were popped. It also passes markers and aborted
@@ -56,6 +60,7 @@ class Input {
  private:
   Offset end_of(int32_t partition) const;
   Result<> poll(Task& task, Instant deadline);
+  void pass_oversized(const client::TopicPartition& at);
   Result<> handle_out_of_range(Task& task, const Error& error);
 
   client::Cluster& cluster_;
@@ -63,6 +68,7 @@ class Input {
   client::Cluster fetches_;
   client::Consumer consumer_;
   TopicId topic_id_;
+  bool is_oversized_ = false;
   Positions ends_;
   Positions positions_;
   std::deque<client::Polled> fetched_;  ///< Each has at least one record.

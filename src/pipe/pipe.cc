@@ -270,7 +270,9 @@ Result<> Pipe::process_record(Task& task) {
   const int32_t partition = input_.partition();
   client::ConsumedRecord& record = input_.record();
   const Refusal* refusal = output_.refusal_of(partition, record.offset);
-  Result<Outcome> made = refusal != nullptr && !refusal->by_output.empty()
+  Result<Outcome> made = input_.is_oversized()
+                             ? Outcome{.kind = Outcome::kFailed, .reason = kOversizedReason}
+                         : refusal != nullptr && !refusal->by_output.empty()
                              ? Outcome{.kind = Outcome::kFailed, .reason = refusal->by_output}
                              : transform_(task, partition, record);
   if (!made) {

@@ -31,7 +31,9 @@ Result<> show_results(Task& task, client::Cluster& cluster, const Options& optio
     TRY(input.fetch(task, cluster.runtime().now() + 200_ms));
     for (; input.has_record(); input.pop()) {
       const Offset offset = input.record().offset;
-      Outcome outcome = TRY(transform(task, input.partition(), input.record()));
+      Outcome outcome = input.is_oversized()
+                            ? Outcome{.kind = Outcome::kFailed, .reason = kOversizedReason}
+                            : TRY(transform(task, input.partition(), input.record()));
       client::Record& made = outcome.record;
       if (outcome.kind == Outcome::kOutput)
         TRY(show(task, input.partition(),

@@ -261,9 +261,8 @@ void add_queue_take(Subcommand queue) {
       return fail(Errc::kInvalid, "--release and --reject need --count");
     if (o.delay_text.empty()) return {};
     const Result<int64_t> delay_ms = parse_quantity(o.delay_text, BaseUnit::kMilliseconds);
-    if (!delay_ms) return fail(delay_ms.error(), "--delay");
-    if (*delay_ms > client::kReleaseDelayMax.ms())
-      return fail(Errc::kInvalid, "--delay must be at most 7 days");
+    if (!delay_ms || *delay_ms > client::kReleaseDelayMax.ms())
+      return fail(Errc::kInvalid, "--delay needs a time with a unit, from 0ms to 7d");
     o.delay = Duration::from_ms(*delay_ms);
     return {};
   });

@@ -48,6 +48,8 @@ class Topics {
   virtual Duration longest_offsets_retention() const { return {}; }
   /// The generation that the cluster's last restore began; zero if there was none.
   virtual ClusterId last_restore() const { return {}; }
+  /// Whether all brokers read the records and messages of format level 5.
+  virtual bool has_operations_format() const { return true; }
 
   /// The options that act on `group`: `options`, overridden by the configs of the group and of the
   /// broker.

@@ -67,6 +67,7 @@ class ShareHistory {
     uint64_t ticket;
     int32_t partition;
     queue::Change change;
+    bool adopts;
   };
 
   size_t pick(size_t count) { return random_.next() % count; }
@@ -80,14 +81,15 @@ class ShareHistory {
                          {.kind = one.order.drops ? Kind::kDrop : Kind::kOpen,
                           .group = one.group,
                           .serial = one.order.serial,
-                          .coordinator = {from, applied}}});
+                          .coordinator = {from, applied}},
+                         one.order.adopts});
     }
   }
 
   void deliver(const Copy& copy, bool is_answered) {
     using Verdict = queue::OrderBook::Verdict;
     queue::OrderBook& book = books_.try_emplace(copy.partition, queue::Table()).first->second;
-    const Verdict verdict = book.judge(copy.change);
+    const Verdict verdict = book.judge(copy.change, queue::kQueuesMax, copy.adopts);
     if (verdict == Verdict::kStale) return;
     if (verdict == Verdict::kAppend) {
       book.record(copy.change);

@@ -269,10 +269,65 @@ TEST_F(ShareGroupTest, ForgetsTheQueuesOfADeletedTopicAndOpensItsSuccessor) {
   bench.topics.drop("t");
   bench.topics.set("t", 1);
   a.beat(bench);
-  EXPECT_EQ(bench.orders_text(), "open ?0, open ?1, open t0");
+  EXPECT_EQ(bench.orders_text(), "open ?0, open ?1, open t0 earliest");
   const std::set<TopicId> unknown = bench.shares().unknown_topics();
   bench.carry([&](const Call&) { return bench.shares().forget_topics(unknown).at(0); }, 0);
-  EXPECT_EQ(bench.orders_text(), "open t0");
+  EXPECT_EQ(bench.orders_text(), "open t0 earliest");
+}
+
+TEST_F(ShareGroupTest, AdoptsAQueueUnlessItIsResetOrBeingDropped) {
+  const auto adopting = [this] {
+    std::vector<int32_t> partitions;
+    for (const auto& [ticket, one] : bench.links.sent)
+      if (one.order.adopts) partitions.push_back(one.key.partition);
+    return partitions;
+  };
+  bench.reset(0, 5);
+  EXPECT_TRUE(adopting().empty());
+  bench.delete_group();
+  a.beat(bench);
+  bench.change_leader();
+  EXPECT_EQ(adopting(), std::vector{1});
+}
+
+TEST_F(ShareGroupTest, AwaitsAMissingTopicUntilItIsDeleted) {
+  a.topics = {"u", "v"};
+  a.beat(bench);
+  a.leave(bench);
+  bench.change_leader();
+  bench.topics.set("u", 2);
+  bench.carry([&](const Call&) { return bench.shares().open_added_partitions().at(0); }, 0);
+  EXPECT_EQ(bench.orders_text(), "open u0 earliest, open u1 earliest");
+  bench.delete_group();
+  bench.confirm_all();
+  EXPECT_EQ(bench.table, Table());
+}
+
+TEST_F(ShareGroupTest, DoesNotReopenASuccessorThatWasDropped) {
+  bench.reset(0, 5);
+  bench.topics.drop("t");
+  bench.topics.set("t", 1);
+  bench.reset(0, 0);
+  bench.drop("t");
+  bench.confirm_all();
+  EXPECT_FALSE(bench.shares().has_added_partitions());
+}
+
+TEST(ShareQueues, StoreNothingNewBelowLevel5AndBoundTheAwaitedNames) {
+  ShareQueues queues;
+  for (size_t i = 0; i <= ShareQueues::kAwaitedMax; ++i) queues.await({std::to_string(i)});
+  EXPECT_EQ(queues.awaited().size(), ShareQueues::kAwaitedMax);
+  EXPECT_TRUE(queues.awaited().contains(std::to_string(ShareQueues::kAwaitedMax)));
+  EXPECT_FALSE(queues.value(/*has_operations_format=*/false));
+  queues.open_missing({{7, 1}, "t", 1});
+  for (const bool is_new : {false, true})
+    EXPECT_EQ(queues.value(is_new)->initializing_topics.at(0).openings.at(0).adopts, is_new);
+}
+
+TEST_F(ShareGroupTest, GivesANewWorkerThePartitionsOfSilentOnes) {
+  open_for(a);
+  open_for(b);
+  EXPECT_EQ(b.text(bench), "t0 t1");
 }
 
 TEST_F(ShareGroupTest, RefusesTheRequestsOfOtherTypes) {
@@ -320,12 +375,13 @@ TEST_F(ShareGroupTest, SurvivesASnapshotWithEveryTypeOfRecord) {
   EXPECT_EQ(Table::load(bench.table.save().view()).value(), bench.table);
 }
 
-TEST(ShareAssignor, GivesEveryMemberAndEveryOpenPartitionAnEvenShare) {
+TEST(ShareAssignor, SpreadsALargeGroupEvenly) {
   const std::set<TopicId> topics{{7, 1}};
   const PartitionSet open{{{7, 1}, {1, 4, 5}}};
   AssignorMembers members;
-  for (int count = 1; count <= 10; ++count) {
+  for (int count = 1; count <= 350; ++count) {
     members[std::to_string(count)].topics = &topics;
+    if (members.size() * 3 + 3 <= kSmallShareGroupMax) continue;
     const Assignment assignment = assign_shared(members, open);
     std::map<int32_t, int> sharers;
     for (auto& [id, member] : members) {
@@ -334,6 +390,7 @@ TEST(ShareAssignor, GivesEveryMemberAndEveryOpenPartitionAnEvenShare) {
       for (const int32_t partition : member.had.begin()->second) ++sharers[partition];
     }
     ASSERT_EQ(sharers.size(), 3u);
+    if (members.size() * 3 <= kSmallShareGroupMax) continue;
     for (const int32_t partition : {1, 4, 5}) {
       EXPECT_GE(sharers[partition], std::max(count / 3, 1));
       EXPECT_LE(sharers[partition], (count + 2) / 3);

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "api/routing/groups.h"
+#include "controller/configs/features.h"
 #include "queue/ranges.h"
 
 namespace taffrail::handlers {
@@ -19,6 +20,13 @@ Outcome<AlterShareGroupOffsetsResponse> alter_share_group_offsets(
   if (!serves_share_groups(request.broker))
     return Response{.error_code = ErrorCode::kUnsupportedVersion};
   if (message.group_id.empty()) return Response{.error_code = ErrorCode::kInvalidGroupId};
+  using Mode = AlterShareGroupOffsetsRequest::Mode;
+  if (message.mode < Mode::kReset || message.mode > Mode::kPurge)
+    return Response{.error_code = ErrorCode::kInvalidRequest};
+  if (message.mode == Mode::kPurge &&
+      feature_level(request.broker.controller().image(), kFormatVersion) < kOperationsFormatLevel)
+    return Response{.error_code = ErrorCode::kUnsupportedVersion};
+  const auto mode = static_cast<group::QueueReset::Mode>(message.mode);
   group::Service* groups = find_groups(request.broker, message.group_id);
   if (groups == nullptr) return not_coordinator<Response>();
   Response response;
@@ -41,7 +49,7 @@ Outcome<AlterShareGroupOffsetsResponse> alter_share_group_offsets(
       if (out.error_code != ErrorCode::kNone) continue;
       const auto [place, fresh] = places.try_emplace({record->id, index}, resets.size());
       const auto count = static_cast<int32_t>(record->partitions.size());
-      if (fresh) resets.push_back({{record->id, record->name, count}, index});
+      if (fresh) resets.push_back({{record->id, record->name, count}, index, kNoOffset, mode});
       resets[place->second].offset = partition.start_offset;
     }
   }

@@ -42,11 +42,8 @@ PartitionSet share_one(const AssignorMember& member, Sharers& sharers) {
   return {{topic, {place}}};
 }
 
-}  // namespace
-
 // assign_uniform() numbers partitions without gaps, so this works on their places in `open`.
-Assignment assign_shared(const AssignorMembers& members, const PartitionSet& open) {
-  if (members.empty()) return {};
+Assignment spread_shared(const AssignorMembers& members, const PartitionSet& open) {
   AssignorTopics topics;
   Sharers sharers;
   for (const auto& [topic, partitions] : open) {
@@ -63,6 +60,21 @@ Assignment assign_shared(const AssignorMembers& members, const PartitionSet& ope
   for (auto& [id, set] : out)
     for (auto& [topic, places] : set)
       for (int32_t& place : places) place = open.at(topic)[static_cast<size_t>(place)];
+  return out;
+}
+
+}  // namespace
+
+Assignment assign_shared(const AssignorMembers& members, const PartitionSet& open) {
+  size_t count = 0;
+  for (const auto& [topic, partitions] : open) count += partitions.size();
+  if (count * members.size() > kSmallShareGroupMax) return spread_shared(members, open);
+  Assignment out;
+  for (const auto& [id, member] : members) {
+    PartitionSet& all = out[id];
+    for (const auto& topic : open)
+      if (member.topics->contains(topic.first)) all.insert(topic);
+  }
   return out;
 }
 

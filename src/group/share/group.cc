@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "group/consumer/state.h"
 #include "group/share/assignor.h"
+#include "protocol/limits.h"
 
 namespace taffrail::group {
 
@@ -49,7 +50,8 @@ Record ShareGroup::apply(const Record& record) {
 }
 
 void ShareGroup::store(const ShareQueues& queues, Effects& out) {
-  emit(ShareQueuesRecord{id_, queues.value()}, out);
+  auto value = queues.value(context_.topics.has_operations_format());
+  if (value != state_.queues) emit(ShareQueuesRecord{id_, std::move(value)}, out);
 }
 
 void ShareGroup::undo(const std::vector<Record>& undo, Instant now) {
@@ -147,7 +149,7 @@ void ShareGroup::remove_members(const std::vector<std::string>& ids, Effects& ou
 }
 
 // The stored hash also counts the open queues. While a group has members, their number falls only
-// together with a change of the topics.
+// together with a change of the topics, or for the moment of a purge.
 void ShareGroup::renew_epoch(bool bump, Effects& out) {
   auto sum = static_cast<uint64_t>(subscriptions_.hash(context_.topics));
   for (const auto& [topic, partitions] : assignable()) sum += partitions.size();
@@ -158,13 +160,17 @@ void ShareGroup::renew_epoch(bool bump, Effects& out) {
 
 void ShareGroup::open_queues(Effects& out) {
   std::vector<Topic> lacking;
-  for (const std::string& name : subscriptions_.names())
-    if (const auto topic = context_.topics.find(name); topic && queues_.lacks_queues(*topic))
-      lacking.push_back(*topic);
-  if (lacking.empty()) return;
+  std::set<std::string> missing;
+  for (const std::string& name : subscriptions_.names()) {
+    const auto topic = context_.topics.find(name);
+    if (topic && queues_.lacks_queues(*topic)) lacking.push_back(*topic);
+    if (!topic && name.size() <= protocol::kOrdinaryName) missing.insert(name);
+  }
+  if (lacking.empty() && std::ranges::includes(queues_.awaited(), missing)) return;
   ShareQueues queues = queues_;
-  queues.take_serial(context_.applied, context_.serial_skip);
+  if (!lacking.empty()) queues.take_serial(context_.applied, context_.serial_skip);
   for (const Topic& topic : lacking) queues.open_missing(topic);
+  queues.await(missing);
   store(queues, out);
 }
 
@@ -230,10 +236,16 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
     emit(ShareEpochRecord{id_, protocol::ShareGroupMetadataValue{epoch(), 0, {}}}, out);
   ShareQueues queues = queues_;
   queues.take_serial(context_.applied, context_.serial_skip);
-  for (const QueueReset& one : resets)
-    queues.open(one.topic, one.partition,
-                one.offset == kNoOffset ? QueueStart::kByPolicy : QueueStart::kAtOffset,
-                one.offset);
+  for (const QueueReset& one : resets) {
+    const QueueStart start =
+        one.offset == kNoOffset ? QueueStart::kByPolicy : QueueStart::kAtOffset;
+    if (one.mode == QueueReset::Mode::kPurge)
+      queues.open(one.topic, one.partition, QueueStart::kLatest);
+    else if (one.mode == QueueReset::Mode::kComplete)
+      queues.complete(one.topic, one.partition, start, one.offset);
+    else
+      queues.open(one.topic, one.partition, start, one.offset);
+  }
   store(queues, out);
 }
 
@@ -261,19 +273,27 @@ void ShareGroup::remove(Effects& out) {
   std::vector<TopicId> topics;
   for (const auto& [id, topic] : queues_.topics()) topics.push_back(id);
   drop(topics, out);
+  ShareQueues queues = queues_;
+  queues.await_nothing();
+  store(queues, out);
   if (state_.target_epoch) emit(ShareTargetEpochRecord{id_, {}}, out);
   if (state_.epoch) emit(ShareEpochRecord{id_, {}}, out);
 }
 
 std::vector<std::pair<Topic, int32_t>> ShareGroup::added_partitions() const {
   std::vector<std::pair<Topic, int32_t>> added;
+  std::set<std::string_view> missing(queues_.awaited().begin(), queues_.awaited().end());
   for (const auto& [id, known] : queues_.topics()) {
     const auto topic = context_.topics.find(id);
+    if (!topic) missing.insert(known.name);
     // Every change of any topic asks this of every group, so the usual case visits no partition.
     if (!topic || std::ssize(known.partitions) == topic->partitions || !known.keeps_any()) continue;
     for (int32_t index = known.first_partition_count; index < topic->partitions; ++index)
       if (!known.keeps(index)) added.emplace_back(*topic, index);
   }
+  for (const std::string_view name : missing)
+    if (const auto topic = context_.topics.find(name); topic && queues_.awaits(*topic))
+      for (int32_t index = 0; index < topic->partitions; ++index) added.emplace_back(*topic, index);
   return added;
 }
 
@@ -283,16 +303,15 @@ void ShareGroup::open_added_partitions(Effects& out) {
   if (added.empty()) return;
   ShareQueues queues = queues_;
   queues.take_serial(context_.applied, context_.serial_skip);
-  for (const auto& [topic, index] : added) queues.open(topic, index, QueueStart::kEarliest);
+  for (const auto& [topic, index] : added) queues.complete(topic, index, QueueStart::kEarliest);
   store(queues, out);
 }
 
 void ShareGroup::forget_topics(const std::set<TopicId>& topics, Effects& out) {
   ShareQueues queues = queues_;
-  bool changed = false;
   for (const auto& [id, topic] : queues_.topics())
-    if (topics.contains(id) && !context_.topics.find(id)) changed = queues.forget(id);
-  if (changed) store(queues, out);
+    if (topics.contains(id) && !context_.topics.find(id)) queues.forget(id);
+  if (queues.topics().size() != queues_.topics().size()) store(queues, out);
 }
 
 void ShareGroup::confirm(const PartitionKey& key, int64_t serial, Instant now) {

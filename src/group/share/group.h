@@ -28,9 +28,13 @@ namespace taffrail::group {
 
 /// One partition of AlterShareGroupOffsets, whose topic was looked up.
 struct QueueReset {
+  /// As AlterShareGroupOffsetsRequest::Mode.
+  enum class Mode : uint8_t { kReset, kComplete, kPurge };
+
   Topic topic;
   int32_t partition = 0;
   Offset offset = kNoOffset;  ///< kNoOffset: as the group's share.auto.offset.reset says.
+  Mode mode = Mode::kReset;
 };
 
 class ShareGroup {
@@ -56,7 +60,7 @@ class ShareGroup {
   /// The request is valid. A heartbeat that is refused changes nothing.
   void heartbeat(const Beat& beat, Effects& out);
 
-  // These three require a group without members.
+  // These three require a group without members, except to complete or purge queues.
   /// Creates the group if it does not exist.
   void reset(const std::vector<QueueReset>& resets, Effects& out);
   /// Drops the queues of the topics, and returns one code for each topic.
@@ -65,7 +69,8 @@ class ShareGroup {
 
   /// A partition has committed the order with that serial. on_time() soon records that.
   void confirm(const PartitionKey& key, int64_t serial, Instant now);
-  /// The partitions that were added to the topics in which the group has queues, and have none yet.
+  /// The partitions without a queue that were added to the group's topics, or belong to an awaited
+  /// topic.
   std::vector<std::pair<Topic, int32_t>> added_partitions() const;
   void open_added_partitions(Effects& out);
   /// Forgets the queues in those of `topics` that are unknown.

@@ -134,7 +134,10 @@ ErrorCode ShareGroups::check_change(const std::string& group, bool creates) cons
 
 Effects ShareGroups::reset(const Call& call, const std::string& group,
                            const std::vector<QueueReset>& resets) {
-  const ErrorCode error = check_change(group, true);
+  ErrorCode error = check_change(group, true);
+  if (error == ErrorCode::kNonEmptyGroup && !resets.empty() &&
+      std::ranges::count(resets, QueueReset::Mode::kReset, &QueueReset::mode) == 0)
+    error = ErrorCode::kNone;
   Effects out = only_answer(call, group, OffsetsReply{error, {}});
   // A request whose partitions were all refused creates no group, and so takes no id.
   if (error == ErrorCode::kNone && !resets.empty()) find_or_make(group).group.reset(resets, out);

@@ -17,6 +17,7 @@ bool ShareQueues::OfTopic::keeps_any() const {
 ShareQueues::ShareQueues(const std::optional<Value>& value) {
   if (!value) return;
   last_serial_ = value->last_serial;
+  awaited_.insert(value->awaited_topics.begin(), value->awaited_topics.end());
   const auto add = [this](const auto& stored, const std::optional<QueueOrder>& order) -> OfTopic& {
     OfTopic& topic = topics_[stored.topic_id];
     topic.name = stored.topic_name;
@@ -29,16 +30,18 @@ ShareQueues::ShareQueues(const std::optional<Value>& value) {
   for (const Value::Topic& stored : value->initializing_topics) {
     OfTopic& topic = add(stored, QueueOrder{});
     for (const Value::Opening& opening : stored.openings)
-      topic.partitions[opening.partition] = {opening.serial, false, opening.start, opening.offset};
+      topic.partitions[opening.partition] = {opening.serial, false, opening.start, opening.offset,
+                                             opening.adopts};
   }
   for (const Value::DeletingTopic& stored : value->deleting_topics)
     add(stored, QueueOrder{.serial = stored.serial, .drops = true});
   std::erase_if(topics_, [](const auto& topic) { return topic.second.partitions.empty(); });
 }
 
-std::optional<ShareQueues::Value> ShareQueues::value() const {
-  if (topics_.empty()) return std::nullopt;
+std::optional<ShareQueues::Value> ShareQueues::value(bool has_operations_format) const {
   Value out;
+  if (has_operations_format) out.awaited_topics.assign(awaited_.begin(), awaited_.end());
+  if (topics_.empty() && out.awaited_topics.empty()) return std::nullopt;
   out.last_serial = last_serial_;
   for (const auto& [id, topic] : topics_) {
     Value::Topic open{.topic_id = id,
@@ -54,7 +57,8 @@ std::optional<ShareQueues::Value> ShareQueues::value() const {
         dropping.serial = order->serial;  // drop() gives all of a topic the same.
       } else {
         opening.partitions.push_back(partition);
-        opening.openings.push_back({partition, order->serial, order->start, order->offset, {}});
+        opening.openings.push_back({partition, order->serial, order->start, order->offset,
+                                    order->adopts && has_operations_format});
       }
     }
     if (!open.partitions.empty()) out.initialized_topics.push_back(std::move(open));
@@ -68,10 +72,41 @@ void ShareQueues::take_serial(LogIndex applied, int64_t skip) {
   last_serial_ = std::max(last_serial_, static_cast<int64_t>(applied.value)) + 1 + skip;
 }
 
+bool ShareQueues::keeps_topic_named(const std::string& name) const {
+  return std::ranges::any_of(topics_, [&](const auto& known) {
+    return known.second.name == name && known.second.keeps_any();
+  });
+}
+
+bool ShareQueues::awaits(const Topic& topic) const {
+  return !topics_.contains(topic.id) &&
+         (awaited_.contains(topic.name) || keeps_topic_named(topic.name));
+}
+
+void ShareQueues::await(const std::set<std::string>& names) {
+  auto other = awaited_.begin();
+  for (const std::string& name : names) {
+    if (awaited_.contains(name) || keeps_topic_named(name)) continue;
+    if (awaited_.size() >= kAwaitedMax) {
+      while (other != awaited_.end() && names.contains(*other)) ++other;
+      if (other == awaited_.end()) return;
+      other = awaited_.erase(other);
+    }
+    awaited_.insert(name);
+  }
+}
+
+void ShareQueues::forget(const TopicId& topic) {
+  const OfTopic gone = std::move(topics_.extract(topic).mapped());
+  if (gone.keeps_any()) await({gone.name});
+}
+
 ShareQueues::OfTopic& ShareQueues::come_to(const Topic& topic) {
+  const bool was_awaited = awaits(topic);
+  awaited_.erase(topic.name);
   OfTopic& known = topics_[topic.id];
   known.name = topic.name;
-  if (!known.keeps_any()) known.first_partition_count = topic.partitions;
+  if (!known.keeps_any()) known.first_partition_count = was_awaited ? 0 : topic.partitions;
   return known;
 }
 
@@ -79,21 +114,30 @@ void ShareQueues::open(const Topic& topic, int32_t partition, QueueStart start, 
   come_to(topic).partitions[partition] = {last_serial_, false, start, offset};
 }
 
-void ShareQueues::open_missing(const Topic& topic) {
-  if (!lacks_queues(topic)) return;
+void ShareQueues::complete(const Topic& topic, int32_t partition, QueueStart start, Offset offset) {
   OfTopic& known = come_to(topic);
-  for (int32_t partition = 0; partition < topic.partitions; ++partition) {
-    if (known.keeps(partition)) continue;
-    const bool is_added = partition >= known.first_partition_count;
-    known.partitions[partition] = {last_serial_, false,
-                                   is_added ? QueueStart::kEarliest : QueueStart::kByPolicy};
+  if (known.keeps(partition)) return;
+  if (partition >= known.first_partition_count) {
+    start = QueueStart::kEarliest;
+    offset = kNoOffset;
   }
+  const bool adopts = !known.partitions.contains(partition);
+  known.partitions[partition] = {last_serial_, false, start, offset, adopts};
 }
 
-// A queue that is still opening is dropped too, because its order may be on its way.
+void ShareQueues::open_missing(const Topic& topic) {
+  for (int32_t partition = 0; partition < topic.partitions; ++partition)
+    complete(topic, partition, QueueStart::kByPolicy);
+}
+
+// A queue that is still opening is dropped too, because its order may be on its way. So are those
+// of a deleted topic of the same name, which would bring this one back as its successor.
 void ShareQueues::drop(const TopicId& topic) {
-  auto& partitions = topics_.at(topic).partitions;
-  for (auto& [partition, order] : partitions) order = {.serial = last_serial_, .drops = true};
+  const std::string& name = topics_.at(topic).name;
+  for (auto& [id, known] : topics_)
+    if (known.name == name)
+      for (auto& [partition, order] : known.partitions)
+        order = {.serial = last_serial_, .drops = true};
 }
 
 bool ShareQueues::confirm(const PartitionKey& key, int64_t serial) {

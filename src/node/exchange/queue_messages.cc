@@ -17,13 +17,16 @@ enum class QueueMessageKind : uint8_t {
   kReport = 5,
   kCensus = 6,
 };
+enum class QueueOrderVerb : uint8_t { kReset = 0, kDrop = 1, kAdopt = 2 };
 
 void write_queue_body(ByteWriter& out, const QueueOrderMessage& message) {
   out.u8(static_cast<uint8_t>(QueueMessageKind::kOrder));
   write_key(out, message.partition);
   out.sized(message.group);
   out.i64(message.order.serial);
-  out.u8(message.order.drops ? 1 : 0);
+  out.u8(static_cast<uint8_t>(message.order.drops    ? QueueOrderVerb::kDrop
+                              : message.order.adopts ? QueueOrderVerb::kAdopt
+                                                     : QueueOrderVerb::kReset));
   out.u8(static_cast<uint8_t>(message.order.start));
   out.i64(message.order.offset.value);
   message.coordinator.encode(out);
@@ -91,13 +94,16 @@ void read_queue_body(ByteReader& in, QueueOrderMessage& message) {
   message.partition = read_key(in);
   message.group = read_queue_text(in, group::kShareGroupIdMax);
   message.order.serial = in.i64();
-  message.order.drops = read_queue_flag(in);
+  const auto verb = static_cast<QueueOrderVerb>(in.u8());
+  message.order.drops = verb == QueueOrderVerb::kDrop;
+  message.order.adopts = verb == QueueOrderVerb::kAdopt;
   const uint8_t start = in.u8();
   message.order.start = static_cast<group::QueueStart>(start);
   message.order.offset = Offset(in.i64());
   message.coordinator = queue::Coordinator::decode(in);
-  if (message.group.empty() || start > static_cast<uint8_t>(group::QueueStart::kAtOffset) ||
-      message.order.serial < 0 || message.coordinator.applied.term.value < 0)
+  if (message.group.empty() || start > static_cast<uint8_t>(group::QueueStart::kLatest) ||
+      verb > QueueOrderVerb::kAdopt || message.order.serial < 0 ||
+      message.coordinator.applied.term.value < 0)
     in.fail();
 }
 

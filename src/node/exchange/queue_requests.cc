@@ -25,10 +25,13 @@ QueueOrder order_for(Partition& partition, QueueHost& host, const QueueOrderMess
                    .group = message.group,
                    .coordinator = message.coordinator,
                    .serial = message.order.serial,
-                   .start = QueueOrder::Start::kEarliest};
+                   .start = QueueOrder::Start::kEarliest,
+                   .adopts = message.order.adopts};
   if (message.order.start == group::QueueStart::kAtOffset) {
     order.start = QueueOrder::Start::kOffset;
     order.at = message.order.offset.value;
+  } else if (message.order.start == group::QueueStart::kLatest) {
+    order.start = QueueOrder::Start::kLatest;
   } else if (starts_by_policy(message)) {
     const queue::Config config = host.config_of(message.group);
     if (config.reset == queue::Config::Reset::kLatest) order.start = QueueOrder::Start::kLatest;
@@ -177,18 +180,27 @@ std::vector<QueueVerdict> answer_censuses(Task& task, BrokerContext& broker,
   group::Service* service = broker.coordinators().find<group::Service>(coordinator);
   if (service == nullptr || service->coordinator() == nullptr) return for_all(not_ready);
   std::vector<QueueVerdict> verdicts = for_all({QueueVerdict::Kind::kCommitted});
-  std::set<TopicId> topics;
-  for (const QueueCensus& census : censuses) topics.insert(census.partition.topic);
-  const auto is_asked = [&](const auto& topic) { return topics.contains(topic.topic_id); };
+  // A group may await a topic by its name, which this broker must therefore know.
+  std::vector<group::Topic> topics(censuses.size());
+  std::set<std::string> names;
+  for (size_t i = 0; i < censuses.size(); ++i) {
+    const TopicRecord* topic = broker.controller().image().find_topic(censuses[i].partition.topic);
+    if (topic == nullptr)
+      verdicts[i] = not_ready;
+    else
+      topics[i] = {topic->id, *names.insert(topic->name).first};
+  }
+  const auto is_asked = [&](const auto& topic) { return names.contains(topic.topic_name); };
   for (const auto& [id, state] : service->table().shares()) {
-    if (!state.queues || (std::ranges::none_of(state.queues->initialized_topics, is_asked) &&
+    if (!state.queues || (state.queues->awaited_topics.empty() &&
+                          std::ranges::none_of(state.queues->initialized_topics, is_asked) &&
                           std::ranges::none_of(state.queues->initializing_topics, is_asked)))
       continue;
     const group::ShareQueues queues(state.queues);
     // A reset that is still on its way may need older records than the queue that it replaces.
     const auto orders = queues.orders();
     for (size_t i = 0; i < censuses.size(); ++i)
-      if (queues.reads(censuses[i].partition) &&
+      if ((queues.reads(censuses[i].partition) || queues.awaits(topics[i])) &&
           (orders.contains(censuses[i].partition) ||
            std::ranges::count(censuses[i].groups, queue::group_hash(id)) == 0))
         verdicts[i] = {QueueVerdict::Kind::kRefused,

@@ -2,6 +2,7 @@
 
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
+#include "controller/configs/features.h"
 
 namespace taffrail {
 namespace {
@@ -22,6 +23,11 @@ void override_group_times(const ClusterImage& image, const NodeConfig& node,
 
 Duration ImageTopics::longest_offsets_retention() const {
   return cluster_ == nullptr ? Duration{} : longest_expiries(cluster_->image()).offsets;
+}
+
+bool ImageTopics::has_operations_format() const {
+  return cluster_ != nullptr &&
+         feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
 }
 
 group::ShareOptions ImageTopics::share_options(std::string_view group,

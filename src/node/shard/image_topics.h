@@ -60,6 +60,7 @@ class ImageTopics final : public group::Topics {
   ClusterId last_restore() const override {
     return cluster_ == nullptr ? ClusterId{} : cluster_->image().rewound().generation;
   }
+  bool has_operations_format() const override;
   group::ShareOptions share_options(std::string_view group,
                                     const group::ShareOptions& options) const override;
   group::StreamsOptions streams_options(std::string_view group,

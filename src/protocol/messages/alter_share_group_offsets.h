@@ -23,6 +23,15 @@ struct AlterShareGroupOffsetsRequest {
                             .flexible_from = 0};
   using Response = AlterShareGroupOffsetsResponse;
 
+  static constexpr int16_t kModeTag = 10'010;
+
+  /// Taffrail's own. Only kReset needs a group without members. A decoded value may be any number.
+  enum class Mode : int8_t {
+    kReset = 0,
+    kComplete = 1,  ///< Queues that exist stay as they are.
+    kPurge = 2,     ///< Each queue goes on at the end of its log, whatever start_offset says.
+  };
+
   struct Partition {
     int32_t partition_index = 0;
     Offset start_offset = Offset(0);
@@ -49,11 +58,13 @@ struct AlterShareGroupOffsetsRequest {
 
   std::string group_id = {};
   std::vector<Topic> topics = {};
+  Mode mode = Mode::kReset;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("group_id", self.group_id);
     walk("topics", self.topics);
+    walk("mode", self.mode, always().tag(kModeTag));
   }
   bool operator==(const AlterShareGroupOffsetsRequest&) const = default;
 };

@@ -120,12 +120,15 @@ struct ShareGroupStatePartitionMetadataValue {
   static constexpr int16_t kPartitionsToDropTag = 10'000;
   static constexpr int16_t kDropSerialTag = 10'001;
   static constexpr int16_t kLastSerialTag = 10'000;
+  static constexpr int16_t kAwaitedTopicsTag = 10'001;
+  static constexpr int16_t kAdoptsTag = 10'000;
 
   /// Where a queue starts. A decoded value may be any number.
   enum class Start : int8_t {
     kByPolicy = 0,  ///< As the group's share.auto.offset.reset says.
     kEarliest = 1,  ///< At the start of the log.
     kAtOffset = 2,
+    kLatest = 3,  ///< At the end of the log; from format level 5 on.
   };
 
   /// Taffrail's own: the order to open or reset the queue of one partition.
@@ -135,6 +138,7 @@ struct ShareGroupStatePartitionMetadataValue {
     int64_t serial = 0;
     Start start = Start::kByPolicy;
     Offset offset = kNoOffset;  ///< With kAtOffset.
+    bool adopts = false;        ///< From format level 5 on.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -142,6 +146,7 @@ struct ShareGroupStatePartitionMetadataValue {
       walk("serial", self.serial);
       walk("start", self.start);
       walk("offset", self.offset);
+      walk("adopts", self.adopts, since(0).tag(kAdoptsTag));
     }
     bool operator==(const Opening&) const = default;
   };
@@ -188,6 +193,8 @@ struct ShareGroupStatePartitionMetadataValue {
   std::vector<Topic> initialized_topics = {};
   std::vector<DeletingTopic> deleting_topics = {};
   int64_t last_serial = 0;  ///< Taffrail's own: the highest serial that an order has had.
+  /// Taffrail's own, from format level 5 on: missing topics that are to be read from their start.
+  std::vector<std::string> awaited_topics = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -195,6 +202,7 @@ struct ShareGroupStatePartitionMetadataValue {
     walk("initialized_topics", self.initialized_topics);
     walk("deleting_topics", self.deleting_topics);
     walk("last_serial", self.last_serial, since(0).tag(kLastSerialTag));
+    walk("awaited_topics", self.awaited_topics, since(0).tag(kAwaitedTopicsTag));
   }
   bool operator==(const ShareGroupStatePartitionMetadataValue&) const = default;
 };

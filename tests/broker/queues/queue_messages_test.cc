@@ -9,7 +9,7 @@ namespace {
 
 Slice every_queue_message() {
   const PartitionKey key{{1, 2}, 3};
-  const group::QueueOrder order{7, false, group::QueueStart::kAtOffset, Offset(9)};
+  const group::QueueOrder order{7, false, group::QueueStart::kAtOffset, Offset(9), /*adopts=*/true};
   group::QueueReport report{.start_offset = Offset(4), .leader_epoch = 5, .lag = 6};
   report.error_message = "why";
   report.queue = {1, 2, 3, 4, 5, "locks"};

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <span>
 
@@ -26,6 +27,8 @@ constexpr size_t kRedriveBytesMax = 4 << 20;
 constexpr Duration kRedriveTimeout = 30_s;
 /// How far a producer's clock may be ahead of its broker's.
 constexpr int64_t kClockDifferenceMs = 1000;
+/// A redrive goes on with the next of these if a copy is too large. Every consumer can read gzip.
+constexpr std::array kRedriveCodecs{Codec::kNone, Codec::kGzip, Codec::kZstd};
 
 std::optional<int64_t> natural_number(std::string_view text) {
   const std::optional<int64_t> number = parse_number(text);
@@ -74,14 +77,16 @@ bool refuses_a_record(const Error& error) {
 class Redrive {
  public:
   Redrive(client::Cluster& cluster, const DeadLetters& letters, const RedriveOptions& options,
-          RedriveCounts& counts)
+          RedriveCounts& counts, Codec codec)
       : cluster_(cluster),
         letters_(letters),
         options_(options),
         counts_(counts),
+        codec_(codec),
         producer_(cluster, {.id = letters.transactional_id(),
                             .timeout = kRedriveTimeout,
-                            .producer = {.linger = 1_ms, .create_topics = false}}) {}
+                            .producer = {.codec = codec, .linger = 1_ms, .create_topics = false}}) {
+  }
 
   Result<> run(Task& task) {
     topic_ = TRY(cluster_.topic(task, letters_.topic, deadline()));
@@ -219,15 +224,7 @@ class Redrive {
       return fmt::format("names partition {}, which does not exist", source.text());
     if (letter.is_complete) return "";
     const Offset offset = letter.source_offset;
-    const auto log = TRY(client::Admin(cluster_).offsets(task, source, deadline()));
-    std::optional<ConsumedRecord> found;
-    if (offset >= log.begin && offset < log.end)
-      TRY(scan(task, cluster_, {{source, {offset, offset + 1}}},
-               protocol::IsolationLevel::kReadUncommitted, letters_.timeout,
-               [&](Task&, const TopicPartition&, ConsumedRecord& record) -> Result<ScanStep> {
-                 found = std::move(record);
-                 return ScanStep::kEnd;
-               }));
+    auto found = TRY(record_at(task, cluster_, source, offset, letters_.timeout));
     const std::string lacks =
         fmt::format("has no copy of the value, and offset {} of {}", offset.value, source.text());
     if (!found) return lacks + " has been deleted";
@@ -284,6 +281,8 @@ class Redrive {
     }
     if (copies.empty() || !refuses_a_record(sent.error())) return std::unexpected(sent.error());
     TRY(producer_.abort(task, deadline()));
+    if (sent.error().code == Errc::kTooLarge && codec_ != kRedriveCodecs.back())
+      return std::unexpected(sent.error());
     return std::optional(sent.error());
   }
 
@@ -306,6 +305,7 @@ class Redrive {
   const DeadLetters& letters_;
   const RedriveOptions& options_;
   RedriveCounts& counts_;
+  const Codec codec_;
   client::TransactionalProducer producer_;
   client::TopicView topic_;
   std::set<int32_t> stopped_;  ///< The partitions with a letter whose copy a topic has refused.
@@ -379,9 +379,15 @@ Result<> list_dead_letters(Task& task, client::Cluster& cluster, const DeadLette
 
 Result<> redrive(Task& task, client::Cluster& cluster, const DeadLetters& letters,
                  const RedriveOptions& options, RedriveCounts& counts) {
-  Redrive redrive(cluster, letters, options, counts);
-  const Result<> done = redrive.run(task);
-  redrive.close(task);
+  Result<> done;
+  for (const Codec codec : kRedriveCodecs) {
+    // By rule 3, each pass reads the progress anew, and so meets the same refusals.
+    counts.refusals.clear();
+    Redrive pass(cluster, letters, options, counts, codec);
+    done = pass.run(task);
+    pass.close(task);
+    if (done || done.error().code != Errc::kTooLarge) break;
+  }
   if (done || !is_taken_over(done.error())) return done;
   return fail(
       Errc::kFenced,

@@ -55,4 +55,20 @@ Result<> scan(Task& task, client::Cluster& cluster, ScanRanges ranges,
   return done;
 }
 
+Result<std::optional<client::ConsumedRecord>> record_at(Task& task, client::Cluster& cluster,
+                                                        const client::TopicPartition& at,
+                                                        Offset offset, Duration timeout) {
+  const auto log = TRY(client::Admin(cluster).offsets(task, at, cluster.runtime().now() + timeout));
+  std::optional<client::ConsumedRecord> found;
+  if (offset >= log.begin && offset < log.end)
+    TRY(scan(task, cluster, {{at, {offset, offset + 1}}},
+             protocol::IsolationLevel::kReadUncommitted, timeout,
+             [&](Task&, const client::TopicPartition&,
+                 client::ConsumedRecord& record) -> Result<ScanStep> {
+               found = std::move(record);
+               return ScanStep::kEnd;
+             }));
+  return found;
+}
+
 }  // namespace taffrail::admin

@@ -21,4 +21,9 @@ using ScanVisitor =
 Result<> scan(Task& task, client::Cluster& cluster, ScanRanges ranges,
               protocol::IsolationLevel isolation, Duration timeout, const ScanVisitor& visit);
 
+/// The record at `offset`, even an aborted one; nothing if there is none. Errors: as scan().
+Result<std::optional<client::ConsumedRecord>> record_at(Task& task, client::Cluster& cluster,
+                                                        const client::TopicPartition& at,
+                                                        Offset offset, Duration timeout);
+
 }  // namespace taffrail::admin

@@ -1,6 +1,7 @@
 // The batch that tells a dead-letter topic of records that a share group has given up.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,26 +26,31 @@ class DeadLetterBatch {
   };
   explicit DeadLetterBatch(Options options) : options_(std::move(options)) {}
 
-  /// Both add a letter for a dying record with Kafka's six headers. They return false, and add
-  /// nothing, if the batch is full. An empty batch takes any letter. Offsets must rise.
+  enum class Fit : uint8_t { kAdded, kBatchIsFull, kTooLarge };
+
+  /// Both add a letter for a dying record with Kafka's six headers, or else change nothing. Only
+  /// an empty batch finds a letter too large. Offsets must rise.
   ///
   /// This letter has no key and no value. `omitted`, unless empty, says why it has no copy.
-  bool add(Offset offset, const Status& status, std::string_view omitted = {});
-  /// This letter has the record's key, value and headers. If it is too large for the topic even by
-  /// itself, the value is left out, or else all three, and a header says so.
-  bool add_copy(const RecordView& record, const Status& status);
+  Fit add(Offset offset, const Status& status, std::string_view omitted = {});
+  /// This letter has the record's key, value and headers. If it fits the topic only when it is
+  /// compressed, it fills the batch.
+  Fit add_copy(const RecordView& record, const Status& status) {
+    return try_add(record, status, {});
+  }
 
   /// The offsets that have a letter here.
   const std::vector<Span>& offsets() const { return offsets_; }
-  /// An uncompressed batch without a producer. This object is spent, but for offsets().
-  Slice finish() { return builder_.finish(); }
+  bool is_compressed() const { return compressed_.has_value(); }
+  /// A batch without a producer. Call it once.
+  Slice finish() { return compressed_ ? *std::move(compressed_) : builder_.finish(); }
 
  private:
-  enum class Fit : uint8_t { kAdded, kBatchIsFull, kTooLarge };
-  Fit try_add(const RecordView& record, const Status& status, std::string_view omitted, bool must);
+  Fit try_add(const RecordView& record, const Status& status, std::string_view omitted);
 
   Options options_;
   BatchBuilder builder_;
+  std::optional<Slice> compressed_;
   std::vector<Span> offsets_;
 };
 

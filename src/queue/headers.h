@@ -24,8 +24,6 @@ inline constexpr std::string_view kDeadMessageHeader = "__dlq.errors.message";
 
 /// A dead letter has this header if it should hold a copy of its record, and lacks some of it.
 inline constexpr std::string_view kOmittedHeader = "taffrail-omitted";
-inline constexpr std::string_view kOmittedValue = "value too large";
-inline constexpr std::string_view kOmittedRecord = "record too large";
 inline constexpr std::string_view kOmittedDeleted = "record deleted";
 inline constexpr std::string_view kOmittedUnreadable = "record unreadable";
 

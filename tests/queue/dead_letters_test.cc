@@ -1,4 +1,4 @@
-// Goal: a dead letter has Kafka's headers and as much of its record as its topic takes. Method:
+// Goal: a dead letter has Kafka's headers and its whole record, or is not made. Method:
 // batches are built, and read back.
 #include "queue/dead_letters.h"
 
@@ -10,6 +10,7 @@ namespace taffrail::queue::test {
 namespace {
 
 using testing::ElementsAre;
+using enum DeadLetterBatch::Fit;
 
 constexpr Status kRejectedOnce{State::kDying, Reason::kRejected, 1};
 
@@ -26,7 +27,7 @@ std::vector<std::vector<std::string>> read_letters(const Slice& bytes) {
   return letters;
 }
 
-bool copy_into(DeadLetterBatch& letters, const Sent& sent, int64_t offset = 7) {
+DeadLetterBatch::Fit copy_into(DeadLetterBatch& letters, const Sent& sent, int64_t offset = 7) {
   const Slice batch = batch_of({sent}, 0, {.base_offset = Offset(offset)});
   return letters.add_copy(*RecordWalk::open(*BatchView::parse(batch))->next().value(),
                           kRejectedOnce);
@@ -34,7 +35,7 @@ bool copy_into(DeadLetterBatch& letters, const Sent& sent, int64_t offset = 7) {
 
 TEST(DeadLetters, HaveKafkasSixHeaders) {
   DeadLetterBatch letters({"jobs", 3, "g", 1000, 1_MiB});
-  ASSERT_TRUE(letters.add(Offset(41), {State::kDying, Reason::kExhausted, 5}));
+  ASSERT_EQ(letters.add(Offset(41), {State::kDying, Reason::kExhausted, 5}), kAdded);
   EXPECT_THAT(
       read_letters(letters.finish()).at(0),
       ElementsAre("null|null", "__dlq.errors.topic=jobs", "__dlq.errors.partition=3",
@@ -52,23 +53,22 @@ TEST(DeadLetters, ACopyKeepsItsOwnHeadersButNotThoseOfAnEarlierLetter) {
   EXPECT_EQ(letter[7], "__dlq.errors.message=Offset rejected by client.");
 }
 
-TEST(DeadLetters, WhatIsTooLargeIsLeftOutAndAHeaderSaysSo) {
-  const std::string large(2000, 'x');
+TEST(DeadLetters, ALargeLetterIsCompressedByItselfOrRefused) {
+  const std::string large(5000, 'x');
   DeadLetterBatch letters({"jobs", 3, "g", 1000, 2000});
-  ASSERT_TRUE(copy_into(letters, {"k", {}, large}, 1));
-  ASSERT_TRUE(copy_into(letters, {large, {}, "v"}, 2));
-  const auto read = read_letters(letters.finish());
-  EXPECT_EQ(read.at(0).front(), "k|null");
-  EXPECT_EQ(read.at(0).back(), "taffrail-omitted=value too large");
-  EXPECT_EQ(read.at(1).front(), "null|null");
-  EXPECT_EQ(read.at(1).back(), "taffrail-omitted=record too large");
+  ASSERT_EQ(copy_into(letters, {"k", {}, large}, 1), kAdded);
+  EXPECT_EQ(copy_into(letters, {"k", {}, "v"}, 2), kBatchIsFull);
+  EXPECT_EQ(read_letters(letters.finish()).at(0).front(), "k|" + large);
+  DeadLetterBatch tiny({"jobs", 3, "g", 1000, 100});
+  EXPECT_EQ(copy_into(tiny, {"k", {}, large}), kTooLarge);
+  EXPECT_TRUE(tiny.offsets().empty());
 }
 
 TEST(DeadLetters, ABatchStaysWithinTheTopicsLimit) {
   for (size_t size = 0; size < 3000; size += 37) {
     DeadLetterBatch letters({"jobs", 3, "g", 1000, 2500});
     int64_t added = 0;
-    while (copy_into(letters, {"k", {}, std::string(size, 'v')}, added)) ++added;
+    while (copy_into(letters, {"k", {}, std::string(size, 'v')}, added) == kAdded) ++added;
     ASSERT_GT(added, 0);
     EXPECT_THAT(letters.offsets(), ElementsAre(Span{Offset(0), Offset(added)}));
     EXPECT_LE(letters.finish().size(), 2500u);

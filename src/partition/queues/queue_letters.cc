@@ -1,6 +1,10 @@
 // The dead letters of a queue. A dying record is finished only when its letter is committed (I-Q5),
 // however long that takes, so a failover or a lost response may double a letter. The record may be
 // deleted or compacted meanwhile; its letter then has no copy, and says so.
+//
+// A record whose copy the topic cannot take stays dying, and so keeps its place in the log. Letters
+// go on behind it, from LedQueue::letters_from. That pass ends as a failure, and after the pause
+// the next one begins with the oldest record.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -19,10 +23,10 @@ const NoteKind kNoteNoLetters("queue.no_letters");
 constexpr Duration kLetterPauseMin = 100_ms;
 constexpr Duration kLetterPauseMax = 5_s;
 
-// The oldest dying records, as many as one batch can take.
-std::vector<queue::Outcome> next_dying(const queue::Queue& queue) {
+// The dying records from `from` on, as many as one batch can take.
+std::vector<queue::Outcome> next_dying(const queue::Queue& queue, Offset from) {
   std::vector<queue::Outcome> dying;
-  queue::Span rest = queue::kAllOffsets;
+  queue::Span rest{from, queue::kOffsetLimit};
   for (int64_t left = queue::DeadLetterBatch::kLettersMax; left > 0;) {
     auto range = queue.dying.first_in(rest);
     if (!range) break;
@@ -62,14 +66,23 @@ class LetterWriter {
         return fail(Errc::kIo, fmt::format("this broker could not read offset {}", next_.value));
       const Result<> copied = copy_from(task, *batch);
       if (task.cancelled()) return fail(Errc::kCancelled);
+      if (!copied && copied.error().code == Errc::kTooLarge) {
+        obstacle_ = fmt::format(
+            "raise max.message.bytes of topic {} above the decompressed size of its batch",
+            p_.topic_name);
+        break;
+      }
       add_below(batch->next_offset(), copied ? queue::kOmittedDeleted : queue::kOmittedUnreadable);
     }
     return {};
   }
 
+  /// The remedy if the next record is too large to be read; otherwise empty.
+  const std::string& obstacle() const { return obstacle_; }
+
  private:
-  void step(bool added) {
-    if (!added) return void(rest_ = {});
+  void step(queue::DeadLetterBatch::Fit fit) {
+    if (fit != queue::DeadLetterBatch::Fit::kAdded) return void(rest_ = {});
     if (++next_ < rest_.front().span.end) return;
     rest_ = rest_.subspan(1);
     if (!rest_.empty()) next_ = rest_.front().span.first;
@@ -94,7 +107,16 @@ class LetterWriter {
   std::span<const queue::Outcome> rest_;
   Offset next_;
   queue::DeadLetterBatch& letters_;
+  std::string obstacle_;
 };
+
+void pass_over_letter(LedQueue& led, Offset offset, std::string_view remedy) {
+  if (led.letters_from == Offset(0))
+    led.letters_error =
+        fmt::format("the large record at offset {} has no letter yet, and others pass it; {}",
+                    offset.value, remedy);
+  led.letters_from = offset + 1;
+}
 
 void about_dying(Note& note, const PartitionState& s, const LedQueue& led, queue::Span span) {
   note.about(subject::group(led.group))
@@ -105,7 +127,10 @@ void about_dying(Note& note, const PartitionState& s, const LedQueue& led, queue
 
 void QueueLeader::begin_letters(const Led& led, Instant now) {
   if (led->writes_letters) return;
-  if (led->decider.queue().dying.empty()) return led->letters_error.clear();
+  if (led->decider.queue().dying.empty()) {
+    led->letters_from = Offset(0);
+    return led->letters_error.clear();
+  }
   QueueBudget& budget = host_->budget;
   if (led->letters_due <= now && budget.letter_writers >= budget.letter_writers_max)
     led->letters_due = now + kLetterPauseMin;
@@ -127,6 +152,11 @@ void QueueLeader::begin_letters(const Led& led, Instant now) {
         p_.runtime.log().warn(
             "partition", "{}: could not write dead letters of the share group {}: {}; retrying",
             p_.name(), escaped(led->group), written.error().text());
+    }
+    if (!written) led->letters_from = Offset(0);
+    if (led->letters_from > Offset(0)) {
+      led->letters_due = p_.runtime.now() + kLetterPauseMin;
+      return follow_up(led, conditions());
     }
     led->letters_error = written ? "" : written.error().text();
     led->letters_pause =
@@ -160,10 +190,16 @@ Result<> QueueLeader::end_without_letters(Task& task, const Led& led,
 Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   // A fetch that is still reading may have decisions that no round lists yet.
   follow_up(led, conditions());
-  const std::vector<queue::Outcome> dying = next_dying(led->decider.queue());
+  const std::vector<queue::Outcome> dying = next_dying(led->decider.queue(), led->letters_from);
+  const auto end_pass = [&] {
+    return led->letters_from == Offset(0) ? Result<>() : fail(Errc::kTooLarge, led->letters_error);
+  };
+  if (dying.empty()) return end_pass();
+  const Offset end = dying.back().span.end;
+  const bool has_more = led->decider.queue().dying.first_in({end, queue::kOffsetLimit}).has_value();
   // A record whose death is not committed may yet be delivered, and accepted, under another leader.
   if (!wait_for_round(task, ticket().round, Instant::never())) return fail(Errc::kNotLeader);
-  if (led->is_closed || dying.empty()) return {};
+  if (led->is_closed) return {};
   const queue::Config config = led->decider.config();
   if (config.dead_letter_topic.empty()) return end_without_letters(task, led, dying);
 
@@ -176,6 +212,14 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   else
     writer.add_below(queue::kOffsetLimit, {});
   if (led->is_closed) return {};
+  const std::string raise_limit =
+      fmt::format("raise the limit with `taffrail topic alter {} -C max.message.bytes=N`",
+                  config.dead_letter_topic);
+  if (letters.offsets().empty()) {
+    pass_over_letter(*led, dying.front().span.first,
+                     writer.obstacle().empty() ? raise_limit : writer.obstacle());
+    return {};
+  }
   p_.runtime.note(kNoteSendLetters, [&](Note& note) {
     note.says("sends dead letters of {} for {} to {}", p_.key.text(), escaped(led->group),
               config.dead_letter_topic);
@@ -183,10 +227,16 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   });
   const Result<> written = host_->write_dead_letters(
       task, {led->group, config.dead_letter_topic, p_.key, letters.finish()});
-  if (written && !led->is_closed)
-    for (const queue::Span& span : letters.offsets())
-      led->decider.finish_dying(span, /*has_letter=*/true);
-  return written;
+  if (led->is_closed) return {};
+  // The topic may force a codec under which the letter is larger.
+  if (!written && letters.is_compressed()) {
+    pass_over_letter(*led, dying.front().span.first, written.error().text());
+    return {};
+  }
+  TRY(written);
+  for (const queue::Span& span : letters.offsets())
+    led->decider.finish_dying(span, /*has_letter=*/true);
+  return has_more || letters.offsets().back().end < end ? Result<>() : end_pass();
 }
 
 }  // namespace taffrail

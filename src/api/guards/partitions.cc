@@ -1,4 +1,6 @@
 // Guards of the requests that read or write partitions.
+#include <fmt/core.h>
+
 #include "api/guards/lists.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_producers.h"
@@ -65,7 +67,16 @@ Ruling<protocol::ShareFetchResponse> reads_group(Guard& guard,
 
 Ruling<protocol::ShareAcknowledgeResponse> reads_group(Guard& guard,
                                                        protocol::ShareAcknowledgeRequest& message) {
-  return guard_share_session(guard, message);
+  if (!message.schedule || !message.group_id) return guard_share_session(guard, message);
+  const protocol::ScheduleQuestion& question = *message.schedule;
+  auto denial = guard.check(on_group_id(Operation::kRead, *message.group_id));
+  if (!denial) denial = guard.check(Operation::kRead, question.topic_id);
+  if (denial) return guard.filled<protocol::ShareAcknowledgeResponse>(*denial);
+  if (question.cancels)
+    guard.audit(fmt::format("cancel offset {} of partition {} of topic {} for share group {}",
+                            question.offset.value, question.partition_index,
+                            question.topic_id.text(), escaped(*message.group_id)));
+  return {};
 }
 
 Ruling<protocol::ListOffsetsResponse> describes_topics(Guard& guard,

@@ -3,6 +3,7 @@
 #include "protocol/messages/share_acknowledge.h"
 
 #include "api/share/request.h"
+#include "api/share/schedule.h"
 #include "api/share/turns.h"
 
 namespace taffrail::handlers {
@@ -29,6 +30,7 @@ ShareAcknowledgeResponse acknowledgements_of(protocol::ShareFetchResponse done) 
 
 Outcome<ShareAcknowledgeResponse> share_acknowledge(Task& task, const Request& request,
                                                     protocol::ShareAcknowledgeRequest message) {
+  if (message.schedule) return answer_schedule(request, std::move(message));
   const int32_t epoch = message.share_session_epoch;
   ErrorCode error =
       check_share_request(request.broker, message.group_id, message.member_id, message.topics);

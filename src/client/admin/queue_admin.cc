@@ -4,6 +4,7 @@
 #include "client/admin/group_calls.h"
 #include "protocol/messages/alter_share_group_offsets.h"
 #include "protocol/messages/delete_share_group_offsets.h"
+#include "protocol/messages/share_acknowledge.h"
 
 namespace taffrail::client {
 
@@ -45,6 +46,68 @@ Result<QueueStates> states_in(const protocol::DescribeShareGroupOffsetsResponse:
       if (p.lag != -1) state->lag = std::max<int64_t>(p.lag, 0);
     }
   return states;
+}
+
+using AlterMode = protocol::AlterShareGroupOffsetsRequest::Mode;
+
+Result<> alter_queues(Task& task, Cluster& cluster, AlterMode mode, const std::string& group,
+                      const std::map<TopicPartition, Offset>& offsets, Instant deadline) {
+  protocol::AlterShareGroupOffsetsRequest request;
+  request.group_id = group;
+  request.mode = mode;
+  for (const auto& [at, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().topic_name != at.topic)
+      request.topics.emplace_back().topic_name = at.topic;
+    request.topics.back().partitions.push_back({at.partition, offset, {}});
+  }
+  const auto attempt = [&](KafkaConnection& connection, BrokerId) -> Result<> {
+    const auto response = TRY(connection.call(task, request, deadline));
+    if (response.error_code == ErrorCode::kGroupIdNotFound)
+      return fail(Errc::kInvalid, fmt::format("group {} is not a share group", group));
+    TRY(share_verdict(response, group));
+    size_t changed = 0;
+    for (const auto& topic : response.responses)
+      for (const auto& p : topic.partitions) {
+        TRY(calls::verdict(p, TopicPartition{topic.topic_name, p.partition_index}.text()));
+        ++changed;
+      }
+    if (changed != offsets.size()) return mismatched_response("AlterShareGroupOffsets");
+    return {};
+  };
+  return calls::until_level_allows(task, cluster, deadline, [&] {
+    return at_coordinator(task, cluster, group, deadline, attempt);
+  });
+}
+
+std::unexpected<Error> needs_operations(std::string_view what) {
+  return fail(Errc::kUnsupported,
+              fmt::format("{} needs Taffrail 0.5 or later on all brokers", what));
+}
+
+Result<protocol::ScheduleAnswer> ask_about_schedule(Task& task, Cluster& cluster,
+                                                    const std::string& group,
+                                                    const TopicPartition& at,
+                                                    protocol::ScheduleQuestion question,
+                                                    Instant deadline) {
+  question.partition_index = at.partition;
+  const auto attempt = [&]() -> Result<protocol::ScheduleAnswer> {
+    const LeaderView leader = TRY(cluster.leader(task, at, deadline));
+    // In a topic that was created again meanwhile, the offset would name another record.
+    if (question.topic_id.is_zero()) question.topic_id = leader.topic_id;
+    const protocol::ShareAcknowledgeRequest request{.group_id = group, .schedule = question};
+    auto sent = cluster.call(task, leader.broker, request, deadline);
+    if (!sent || sent->error_code != ErrorCode::kNone) cluster.forget_leader(at, leader.epoch);
+    auto response = TRY(std::move(sent));
+    const Result<> verdict = calls::verdict(response, at.text());
+    if (!response.schedule && (verdict || (verdict.error().code != Errc::kRefused &&
+                                           verdict.error().code != Errc::kNotFound)))
+      return needs_operations("listing or cancelling scheduled records");
+    TRY(verdict);
+    return *std::move(response.schedule);
+  };
+  return calls::until_settled(task, cluster, deadline, attempt, [](Errc code) {
+    return code == Errc::kNotLeader || calls::may_pass(code);
+  });
 }
 
 }  // namespace
@@ -109,30 +172,40 @@ Result<QueueStates> QueueAdmin::states(Task& task, const std::string& group, Ins
 Result<> QueueAdmin::set_offsets(Task& task, const std::string& group,
                                  const std::map<TopicPartition, Offset>& offsets,
                                  Instant deadline) {
-  protocol::AlterShareGroupOffsetsRequest request;
-  request.group_id = group;
-  for (const auto& [at, offset] : offsets) {
-    if (request.topics.empty() || request.topics.back().topic_name != at.topic)
-      request.topics.emplace_back().topic_name = at.topic;
-    request.topics.back().partitions.push_back({at.partition, offset, {}});
-  }
-  const auto attempt = [&](KafkaConnection& connection, BrokerId) -> Result<> {
-    const auto response = TRY(connection.call(task, request, deadline));
-    if (response.error_code == ErrorCode::kGroupIdNotFound)
-      return fail(Errc::kInvalid, fmt::format("group {} is not a share group", group));
-    TRY(share_verdict(response, group));
-    size_t changed = 0;
-    for (const auto& topic : response.responses)
-      for (const auto& p : topic.partitions) {
-        TRY(calls::verdict(p, TopicPartition{topic.topic_name, p.partition_index}.text()));
-        ++changed;
-      }
-    if (changed != offsets.size()) return mismatched_response("AlterShareGroupOffsets");
-    return {};
+  return alter_queues(task, cluster_, AlterMode::kReset, group, offsets, deadline);
+}
+
+Result<> QueueAdmin::complete(Task& task, const std::string& group,
+                              const std::map<TopicPartition, Offset>& offsets, Instant deadline) {
+  return alter_queues(task, cluster_, AlterMode::kComplete, group, offsets, deadline);
+}
+
+Result<> QueueAdmin::purge(Task& task, const std::string& group,
+                           const std::vector<TopicPartition>& partitions, Instant deadline) {
+  if (!TRY(has_operations(task, group, deadline))) return needs_operations("a purge");
+  std::map<TopicPartition, Offset> offsets;
+  for (const TopicPartition& at : partitions) offsets[at] = kNoOffset;
+  return alter_queues(task, cluster_, AlterMode::kPurge, group, offsets, deadline);
+}
+
+Result<bool> QueueAdmin::has_operations(Task& task, const std::string& group, Instant deadline) {
+  const auto attempt = [&](KafkaConnection& connection, BrokerId) -> Result<bool> {
+    return TRY(connection.feature_level(task, "taffrail.version", deadline)) >= 5;
   };
-  return calls::until_level_allows(task, cluster_, deadline, [&] {
-    return at_coordinator(task, cluster_, group, deadline, attempt);
-  });
+  return at_coordinator(task, cluster_, group, deadline, attempt);
+}
+
+Result<protocol::ScheduleAnswer> QueueAdmin::scheduled(Task& task, const std::string& group,
+                                                       const TopicPartition& at, Offset from,
+                                                       int32_t most, Instant deadline) {
+  return ask_about_schedule(task, cluster_, group, at, {.offset = from, .max_records = most},
+                            deadline);
+}
+
+Result<> QueueAdmin::cancel(Task& task, const std::string& group, const TopicPartition& at,
+                            Offset offset, Instant deadline) {
+  TRY(ask_about_schedule(task, cluster_, group, at, {.cancels = true, .offset = offset}, deadline));
+  return {};
 }
 
 Result<> QueueAdmin::forget_topics(Task& task, const std::string& group,

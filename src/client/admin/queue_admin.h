@@ -9,6 +9,7 @@
 
 #include "client/admin/group_admin.h"
 #include "protocol/messages/describe_share_group_offsets.h"
+#include "protocol/messages/queue_schedule.h"
 
 namespace taffrail::client {
 
@@ -40,6 +41,25 @@ class QueueAdmin {
   /// above.
   Result<> set_offsets(Task& task, const std::string& group,
                        const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+  /// As set_offsets(), but queues that exist stay as they are, and the group may have members.
+  /// Kafka and version 0.4 treat it as set_offsets().
+  Result<> complete(Task& task, const std::string& group,
+                    const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+  /// Finishes all records of these partitions, also while the group has members. Errors:
+  /// kUnsupported unless has_operations(); as set_offsets().
+  Result<> purge(Task& task, const std::string& group,
+                 const std::vector<TopicPartition>& partitions, Instant deadline);
+  /// Whether the group's coordinator is a Taffrail broker at format level 5. Errors: as describe().
+  Result<bool> has_operations(Task& task, const std::string& group, Instant deadline);
+  /// The scheduled records of a part of the log that begins at `from`. Errors: kUnsupported from
+  /// Kafka and version 0.4; kNotFound, kRefused, kUnavailable, kTimedOut, kCancelled.
+  Result<protocol::ScheduleAnswer> scheduled(Task& task, const std::string& group,
+                                             const TopicPartition& at, Offset from, int32_t most,
+                                             Instant deadline);
+  /// Finishes a record without a delivery. Errors: INVALID_RECORD_STATE if it is locked, missing or
+  /// finished, which an attempt whose response was lost may have caused; as scheduled().
+  Result<> cancel(Task& task, const std::string& group, const TopicPartition& at, Offset offset,
+                  Instant deadline);
   /// Drops the group's queues in these topics. Errors: kBusy if the group has members; kNotFound
   /// for the group, or for a topic in which it has no queue; as above.
   Result<> forget_topics(Task& task, const std::string& group,

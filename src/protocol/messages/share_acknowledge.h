@@ -9,6 +9,7 @@
 
 #include "protocol/errors.h"
 #include "protocol/fields.h"
+#include "protocol/messages/queue_schedule.h"
 #include "protocol/messages/share_session.h"
 
 namespace taffrail::protocol {
@@ -28,6 +29,7 @@ struct ShareAcknowledgeRequest {
   int32_t share_session_epoch = 0;
   bool is_renew_ack = false;  ///< Whether some acknowledgement is a renewal.
   std::vector<ShareTopic> topics = {};
+  std::optional<ScheduleQuestion> schedule = {};  ///< Taffrail's own.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -36,6 +38,7 @@ struct ShareAcknowledgeRequest {
     walk("share_session_epoch", self.share_session_epoch);
     walk("is_renew_ack", self.is_renew_ack, since(2));
     walk("topics", self.topics);
+    walk("schedule", self.schedule, always().tag(kScheduleTag));
   }
   bool operator==(const ShareAcknowledgeRequest&) const = default;
 };
@@ -77,6 +80,7 @@ struct ShareAcknowledgeResponse {
   int32_t acquisition_lock_timeout_ms = 0;
   std::vector<Topic> responses = {};
   std::vector<ShareNode> node_endpoints = {};
+  std::optional<ScheduleAnswer> schedule = {};  ///< Taffrail's own.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -86,6 +90,7 @@ struct ShareAcknowledgeResponse {
     walk("acquisition_lock_timeout_ms", self.acquisition_lock_timeout_ms, since(2).ignorable());
     walk("responses", self.responses);
     walk("node_endpoints", self.node_endpoints);
+    walk("schedule", self.schedule, always().tag(kScheduleTag));
   }
   bool operator==(const ShareAcknowledgeResponse&) const = default;
 };

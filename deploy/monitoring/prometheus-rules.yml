@@ -76,12 +76,13 @@ groups:
       - alert: TaffrailQueueStalled
         expr: |
           sum by (job, group, topic) (taffrail_queue_lag) > 0
+            unless sum by (job, group, topic) (taffrail_queue_records{state="waiting"}) >= sum by (job, group, topic) (taffrail_queue_lag)
             unless sum by (job, group, topic) (increase(taffrail_queue_finished_total[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The queue {{ $labels.group }} finishes none of its {{ $value }} records in {{ $labels.topic }}."
-          description: "Run `taffrail queue show`. Records with a long delay or back-off also raise this alert."
+          description: "Run `taffrail queue show`. A long --delay, or scheduled records without a worker, also raise this alert."
 
   - name: taffrail-disks
     rules:

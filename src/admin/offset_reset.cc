@@ -45,7 +45,8 @@ Result<GroupOffsetMap> offsets_of_stopped_group(Task& task, client::Cluster& clu
                 fmt::format("{} is a share group, which has no committed offsets; `taffrail queue "
                             "seek` changes its position",
                             name));
-  if (group && !group->members.empty())
+  // The coordinator itself refuses to reset a queue that has members.
+  if (group && !group->members.empty() && !is_queue)
     return fail(
         Errc::kBusy, Cause::kGroupHasMembers,
         fmt::format("group {} has active members; stop them before you change its offsets", name));

@@ -28,15 +28,22 @@ constexpr KnownStall kKnownStalls[] = {
     {"locks", false, "The members hold as many records as share.partition.max.record.locks allows.",
      "Check that the workers acknowledge their records, or raise that config."},
     {"waiting", false, "As many records wait as taffrail.share.max.waiting allows.",
-     "New records follow when waiting ones are finished. Look for failing records, a busy key, "
-     "or records that are scheduled with taffrail-deliver-at, which need a topic of their own. You "
-     "can also raise that config."},
+     "New records follow when waiting ones are finished. Look for failing records, many blocked "
+     "keys, or scheduled records that are also ordered by key. You can also raise that config."},
+    {"last_attempt", false,
+     "A record's last attempt waits for a worker that holds no other record.",
+     "It follows when a worker has finished all its records, or when you start another worker."},
+    {"hand_over", false, "The leadership is about to move, and waits for running jobs.",
+     "Deliveries resume when these jobs have ended, or after share.drain_ms."},
+    {"parked", true, "The leader cannot find the records that wait for their time or their key.",
+     "These records are kept, and the leader tries again. Check its disk and its log."},
     {"transaction", false, "The queue has reached an open transaction.",
      "If this lasts, `taffrail txn ls --open` shows the transaction."},
     {"unknown_key", false, "A locked record was deleted, so its key is unknown.",
      "Deliveries go on when that record is acknowledged, or when its lock ends."},
     {"memory", true, "The queues of the leader's shard have used up their memory.",
-     "Finish or reset the queues with the most waiting records; `taffrail queue ls` lists them."},
+     "Raise the setting share.memory_bytes, or finish the queues with the most waiting records; "
+     "`taffrail queue ls` lists them."},
     {"filter", true, "The config taffrail.share.filter is invalid.",
      "Correct it with `taffrail queue alter`."},
     {"unreadable", true, "The log is damaged where the queue reads.",
@@ -44,7 +51,8 @@ constexpr KnownStall kKnownStalls[] = {
     {"disk_full", true, "The leader's disk is full, so deliveries cannot be recorded.",
      "Free space with `taffrail topic trim`, a shorter retention, or a larger disk."},
     {"dead_letters", true, "Dead letters cannot be written, so their records stay unfinished.",
-     "Check that the dead-letter topic has leaders, and that its config "
+     "Check that the dead-letter topic has leaders, that its max.message.bytes fits the records, "
+     "and that its config "
      "errors.deadletterqueue.group.enable is true."},
     {"deleting", true, "Dead letters cannot be written.",
      "The queue is being deleted, which waits for these letters. Remove the cause, or give them up "
@@ -74,6 +82,9 @@ Result<std::vector<Result<QueueConfigs>>> queue_configs_at(Task& task, Inquiry& 
           !config.name.starts_with("streams."))
         (*own)[config.name] = {*config.value,
                                config.config_source == protocol::ConfigSource::kGroupConfig};
+    // The default of one of Kafka's configs does not act while a wider config replaces it.
+    std::erase_if(*own,
+                  [&](const auto& config) { return own->contains("taffrail." + config.first); });
     if (result.error_code != protocol::ErrorCode::kNone)
       own =
           std::unexpected(client::kafka_error(result.error_code, "group " + result.resource_name));
@@ -214,10 +225,11 @@ std::vector<QueueStall> stalls_of(const QueueReport& queue) {
     return stall_name_in(p.state) == "deleting";
   });
   if (queue.description && queue.description->members.empty() && !is_deleted &&
-      totals.lag.value_or(0) > totals.dying.value_or(0))
+      totals.locked.value_or(0) == 0 && totals.lag.value_or(0) > totals.dying.value_or(0))
     add({QueueStall::kNoMembers,
          "The queue has unfinished records, but no members.",
-         "Start a worker, or remove the queue if it is no longer used.",
+         "Start a worker, or remove the queue if it is no longer used. Workers that use HTTP are "
+         "not members.",
          {},
          false});
   std::vector<QueueStall> stalls;
@@ -291,6 +303,19 @@ Result<QueueReport> read_queue(Task& task, client::Cluster& cluster, const std::
     if (!is_temporary(known.error()) || next >= deadline) return std::unexpected(known.error());
     TRY(cluster.runtime().sleep_until(task, next));
   }
+}
+
+std::map<std::string, std::map<std::string, int64_t>> unfinished_by_topic(Task& task,
+                                                                          client::Cluster& cluster,
+                                                                          Instant deadline) {
+  std::map<std::string, std::map<std::string, int64_t>> unfinished;
+  Inquiry inquiry(cluster, deadline, kQueueRequestTime);
+  const auto groups = list_queues(task, inquiry);
+  if (!groups || groups->empty()) return unfinished;
+  for (const QueueReport& queue : read_queues(task, inquiry, *groups))
+    for (const QueuePartition& p : queue.partitions)
+      if (p.state && p.state->lag > 0) unfinished[p.at.topic][queue.listing.group] += *p.state->lag;
+  return unfinished;
 }
 
 Result<> check_queues(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings) {

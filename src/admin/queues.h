@@ -97,6 +97,12 @@ Result<client::GroupDescription> describe_queue(Task& task, client::Cluster& clu
 Result<QueueReport> read_queue(Task& task, client::Cluster& cluster, const std::string& group,
                                Instant deadline);
 
+/// For each topic, the queues with unfinished records in it, and how many they have. It leaves out
+/// what the client may not see, or cannot learn by `deadline`.
+std::map<std::string, std::map<std::string, int64_t>> unfinished_by_topic(Task& task,
+                                                                          client::Cluster& cluster,
+                                                                          Instant deadline);
+
 /// Adds a finding for each stall but kUnavailable, which has its own, and kNoMembers.
 Result<> check_queues(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings);
 

@@ -87,8 +87,11 @@ std::optional<Stall> stall_of_queue(const GroupLag& group, const PartitionLag& p
                  own->reason, own->advice};
   if (!group.description || !group.description->members.empty() || p.lag().value_or(0) == 0)
     return std::nullopt;
+  const Result<client::QueueState>& state = *p.queue;
+  if (state && state->counts && state->counts->locked_records > 0) return std::nullopt;
   return Stall{Stall::kNoOwner, "The queue has unfinished records, but no members.",
-               "Start a worker, or remove the queue if it is no longer used."};
+               "Start a worker, or remove the queue if it is no longer used. Workers that use HTTP "
+               "are not members."};
 }
 
 // The causes that are checked before open transactions.

@@ -134,6 +134,22 @@ TEST_F(AccessCommands, TakeRejectsNothingIfItMayNotReadTheQueuesConfigs) {
   EXPECT_EQ(as("ann", {"queue", "take", "orders", "--idle", "3"}).out, "a\n");
 }
 
+TEST_F(AccessCommands, ScheduledRecordsNeedTheRightsOfAWorker) {
+  start();
+  admin({"queue", "create", "jobs", "-p", "1"});
+  admin({"produce", "jobs", "-v", "a", "-H", "taffrail-deliver-at=99999999999999"});
+  for (const std::string user : {"topic", "group"}) {
+    add_user(user);
+    admin({"acl", "grant", user, "--operation", "describe", "--topic", "jobs", "--group", "jobs"});
+    admin({"acl", "grant", user, "--operation", "read", "--" + user, "jobs"});
+    EXPECT_EQ(as(user, {"queue", "scheduled", "jobs"}).code, ExitCode::kNotAllowed);
+    EXPECT_EQ(as(user, {"queue", "cancel", "jobs", "0"}).code, ExitCode::kNotAllowed);
+    EXPECT_EQ(as(user, {"queue", "purge", "jobs", "--yes"}).code, ExitCode::kNotAllowed);
+  }
+  admin({"acl", "grant", "topic", "--operation", "read", "--group", "jobs"});
+  EXPECT_EQ(as("topic", {"queue", "cancel", "jobs", "0"}).code, ExitCode::kOk);
+}
+
 TEST_F(AccessCommands, ARedriveSkipsNoLetterOfATopicThatItMayNotSee) {
   start();
   add_user("ann");

@@ -49,7 +49,7 @@ TEST(Queue, TakeLocksNoMoreRecordsThanItPrints) {
 
 TEST(Queue, TakeAcceptsNothingThatItCouldNotWrite) {
   Terminal t(4);
-  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"queue", "create", "jobs", "-p", "1", "--backoff", "0"});
   t.ok({"produce", "jobs"}, "a\nb\n");
   t.host.broken_output = Error{Errc::kNoSpace, "the disk is full"};
   const Said said = t.type({"queue", "take", "jobs"});
@@ -193,7 +193,7 @@ TEST(Queue, CreateDoesNotResetAQueueThatWasCreatedMeanwhile) {
                                                         deadline));
   };
   EXPECT_EQ(type_with_step_after_plan(t, {"queue", "create", "jobs", "--from", "7"}, open).code,
-            ExitCode::kExists);
+            ExitCode::kOk);
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
 }
 
@@ -208,22 +208,9 @@ TEST(Queue, NamesItsDelayAndTheRecordsThatASeekSkips) {
   EXPECT_EQ(t.type({"queue", "seek", "jobs", "--to", "start"}).error, "");
 }
 
-TEST(Queue, GivesTheCommandThatAllowsALockOutOfRange) {
-  Terminal t(37);
-  t.ok({"queue", "create", "jobs"});
-  for (const auto& [lock, bound] :
-       {std::pair("5m", "group.share.max.record.lock.duration.ms=300000"),
-        std::pair("2s", "group.share.min.record.lock.duration.ms=2000")}) {
-    EXPECT_THAT(t.type({"queue", "alter", "jobs", "--lock", lock}).error, HasSubstr(bound));
-    t.ok({"cluster", "config", "-C", bound});
-    t.ok({"queue", "alter", "jobs", "--lock", lock});
-  }
-  EXPECT_THAT(t.type({"queue", "alter", "jobs", "--lock", "2h"}).error, Not(HasSubstr("allows")));
-}
-
 TEST(Queue, AReleaseUsesUpOneAttempt) {
   Terminal t(5);
-  t.ok({"queue", "create", "jobs", "-p", "1"});
+  t.ok({"queue", "create", "jobs", "-p", "1", "--backoff", "0"});
   t.ok({"produce", "jobs", "-v", "a"});
   EXPECT_EQ(t.ok({"queue", "take", "jobs", "--release", "-n", "9"}), "a\n");
   EXPECT_THAT(t.ok({"-o", "json", "queue", "take", "jobs", "-n", "1"}),
@@ -267,7 +254,7 @@ TEST(Queue, SeekDeliversRecordsAgain) {
 
 TEST(Queue, RemovalKeepsTheTopicsAndForgetsTheConfigs) {
   Terminal t(9);
-  t.ok({"queue", "create", "jobs", "-p", "1", "--backoff", "2s"});
+  t.ok({"queue", "create", "jobs", "-p", "1", "--backoff", "2s", "--delay", "1"});
   t.ok({"queue", "alter", "jobs", "--attempts", "3"});
   EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}),
               AllOf(ContainsRegex("backoff.ms +2000 +yes"), ContainsRegex("count.limit +3 +yes")));
@@ -281,7 +268,8 @@ TEST(Queue, RemovalKeepsTheTopicsAndForgetsTheConfigs) {
   t.ok({"queue", "create", "jobs"});
   // A config that Kafka lacks is described only while it is set.
   EXPECT_THAT(t.ok({"queue", "show", "jobs", "--configs"}),
-              AllOf(Not(HasSubstr("backoff.ms")), ContainsRegex("count.limit +5 +no")));
+              AllOf(ContainsRegex("backoff.ms +5000"), Not(HasSubstr("delay.ms")),
+                    ContainsRegex("count.limit +5 +no")));
 }
 
 TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
@@ -292,10 +280,11 @@ TEST(Queue, MistakesSayWhatToDoAndLeaveNothingBehind) {
   t.ok({"consume", "jobs", "-e", "-g", "readers"});
   const std::string topics = t.ok({"topic", "ls", "--names"});
   const std::pair<std::vector<std::string>, const char*> mistakes[] = {
-      {{"queue", "create", "jobs"}, "taffrail queue alter"},
+      {{"queue", "create", "jobs", "--attempts", "3"}, "taffrail queue alter"},
+      {{"queue", "create", "jobs", "-t", "other"}, "other topics"},
       {{"queue", "create", "readers"}, "readers is a consumer group"},
       {{"queue", "create", "q", "-t", "absent"}, "absent"},
-      {{"queue", "create", "q", "--attempts", "99"}, "share.delivery.count.limit"},
+      {{"queue", "create", "q", "--attempts", "999"}, "share.delivery.count.limit"},
       {{"queue", "create", "q", "--attempts", "3", "-C", "share.delivery.count.limit=4"}, "twice"},
       {{"queue", "create", "q", "-C", "taffrail.share.backof.ms=1"}, "did you mean"},
       {{"queue", "create", "q", "-C", "retention.ms=1"}, "taffrail topic alter"},

@@ -5,6 +5,7 @@
 
 #include "admin/dead_letters.h"
 #include "cli/support/queues.h"
+#include "client/producer/producer.h"
 
 namespace taffrail::cli::test {
 namespace {
@@ -147,7 +148,7 @@ TEST(Redrive, RefusesALetterWhoseRecordIsGone) {
 TEST(Redrive, RefusesOnlyTheLetterThatItsTopicRefuses) {
   Terminal t(11);
   t.ok({"queue", "create", "jobs", "-p", "1"});
-  t.ok({"produce", "jobs"}, "a\n" + std::string(5000, 'x') + "\nb\n");
+  t.ok({"produce", "jobs"}, "a\n" + noisy_job(5000) + "\nb\n");
   reject_jobs(t, "jobs", 3);
   t.ok({"topic", "alter", "jobs", "-C", "max.message.bytes=2000"});
   t.world.run_for(1_s);
@@ -160,6 +161,55 @@ TEST(Redrive, RefusesOnlyTheLetterThatItsTopicRefuses) {
               ContainsRegex("redriven +1\nskipped +1"));
   EXPECT_EQ(take_all(t, "jobs"), "b\n");
   EXPECT_EQ(t.ok({"queue", "dead", "jobs"}), "");
+}
+
+TEST(Redrive, KeepsAnOldJobThatFitsOnlyWhenItIsCompressed) {
+  Terminal t(40);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  const std::string large(3'000'000, 'x');
+  as_queue_client(t, [&](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    client::Producer producer(cluster, {.codec = Codec::kZstd});
+    const int64_t old_ms = runtime.wall_now().ms - 8 * 86'400'000;
+    EXPECT_TRUE(producer.send(task, "jobs", 0, {"k", large, {}, old_ms})->wait(task));
+    producer.close(task);
+  });
+  reject_jobs(t, "jobs", 1);
+  t.world.run_for(100_s);
+  EXPECT_EQ(t.ok({"consume", "jobs", "-e"}).size(), 0u);
+  t.ok({"topic", "alter", "jobs", "-C", "taffrail.share.retain=false", "--yes"});
+  EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +1"));
+  t.world.run_for(100_s);
+  EXPECT_TRUE(take_all(t, "jobs") == large + "\n");
+}
+
+TEST(Redrive, LettersPassAJobThatTheirTopicCannotTake) {
+  for (const std::string& large : {noisy_job(5000), std::string(5000, 'x')}) {
+    Terminal t(41);
+    t.ok({"queue", "create", "jobs", "-p", "1"});
+    t.ok({"topic", "alter", "dlq.jobs", "-C", "max.message.bytes=2000", "-C",
+          "compression.type=uncompressed"});
+    t.ok({"produce", "jobs"}, "a\n" + large + "\nb\nc\n");
+    reject_jobs(t, "jobs", 3);
+    reject_jobs(t, "jobs", 1);
+    t.world.run_for(10_s);
+    EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}), "a\nb\nc\n");
+    EXPECT_THAT(t.ok({"queue", "show", "jobs"}),
+                AllOf(HasSubstr("lag: 1 record"), HasSubstr("record at offset 1"),
+                      HasSubstr("max.message.bytes")));
+    t.ok({"topic", "alter", "dlq.jobs", "-C", "max.message.bytes=9000"});
+    t.world.run_for(10_s);
+    EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}), "a\nb\nc\n" + large + "\n");
+    EXPECT_THAT(t.ok({"queue", "show", "jobs"}), testing::Not(HasSubstr("still")));
+  }
+}
+
+TEST(Redrive, ANewDeadLetterTopicTakesTheLargestJob) {
+  Terminal t(42);
+  t.ok({"topic", "create", "jobs", "-p", "1", "-C", "max.message.bytes=3000100"});
+  t.ok({"queue", "create", "jobs"});
+  t.ok({"produce", "jobs"}, noisy_job(3'000'000));
+  reject_jobs(t, "jobs", 1);
+  EXPECT_EQ(t.ok({"consume", "dlq.jobs", "-e"}).size(), 3'000'001u);
 }
 
 TEST(Redrive, AForgedLetterDoesNotWidenTheList) {

@@ -40,7 +40,7 @@ Result<> commit_shared(Task& task, Runtime& runtime, ShareConsumer& consumer) {
 TEST(ShareConsumer, KeepsItsLimitAndAcknowledgesWithTheNextPoll) {
   for (const auto limit : {client::ShareLimit::kPerLeader, client::ShareLimit::kTotal}) {
     Terminal t(1, 3);
-    t.ok({"queue", "create", "jobs", "-p", "6"});
+    t.ok({"queue", "create", "jobs", "-p", "6", "--backoff", "0"});
     for (int p = 0; p < 6; ++p) t.ok({"produce", "jobs", "-p", std::to_string(p)}, job_lines(20));
     int64_t confirmed = 0;
     const auto count = [&](const client::Acknowledged& outcome) {
@@ -67,7 +67,7 @@ TEST(ShareConsumer, KeepsItsLimitAndAcknowledgesWithTheNextPoll) {
 
 TEST(ShareConsumer, ARenewalKeepsALockThatWouldRunOut) {
   Terminal t(2);
-  t.ok({"queue", "create", "jobs", "-p", "1", "--lock", "15s"});
+  t.ok({"queue", "create", "jobs", "-p", "1", "--lock", "15s", "--backoff", "0"});
   t.ok({"produce", "jobs"}, "renewed\nexpired\n");
   as_share_consumer(t, {}, [](Task& task, Runtime& runtime, ShareConsumer& consumer) {
     const auto polled = poll_shared(task, runtime, consumer, 2);

@@ -47,18 +47,26 @@ struct BeforeQueues : testing::Test, SmallCluster {
 };
 
 struct ShareConfigs : BeforeQueues {
-  ShareConfigs() { raise_to(kQueueFormatLevel); }
+  ShareConfigs() { raise_to(kOperationsFormatLevel); }
 };
 
-TEST_F(BeforeQueues, NewGroupConfigsWaitForLevel4) {
+TEST_F(BeforeQueues, NewGroupConfigsWaitForTheirLevel) {
   for (const TopicConfigKey& key : group_config_keys()) {
     const std::string refusal = set(key.name, std::string(key.default_value));
     EXPECT_EQ(refusal.contains("needs taffrail.version 4"), !key.name.starts_with("consumer."))
         << key.name;
   }
   raise_to(4);
+  std::vector<std::string_view> newer;
   for (const TopicConfigKey& key : group_config_keys())
-    EXPECT_EQ(set(key.name, std::string(key.default_value)), "");
+    if (const std::string refusal = set(key.name, std::string(key.default_value));
+        !refusal.empty()) {
+      EXPECT_THAT(refusal, HasSubstr("needs taffrail.version 5"));
+      newer.push_back(key.name);
+    }
+  EXPECT_THAT(newer, testing::ElementsAre(
+                         "taffrail.share.acquire.mode", "taffrail.share.delivery.count.limit",
+                         "taffrail.share.free.closes", "taffrail.share.record.lock.duration.ms"));
   queue::Config other{.lock_duration = 1_s, .delivery_limit = 9, .locks_max = 1, .waiting_max = 1};
   EXPECT_TRUE(queue_config(image, "g", other) == queue::Config()) << "the defaults agree";
 }
@@ -114,6 +122,8 @@ TEST_F(ShareConfigs, EachReachesItsField) {
                  {"streams.heartbeat.interval.ms", "6000"},
                  {"streams.initial.rebalance.delay.ms", "0"},
                  {"streams.num.standby.replicas", "2"},
+                 {"taffrail.share.acquire.mode", "record_limit"},
+                 {"taffrail.share.free.closes", "2"},
                  {"taffrail.share.backoff.max.ms", "5"},
                  {"taffrail.share.backoff.ms", "4"},
                  {"taffrail.share.delay.ms", "6"},
@@ -135,7 +145,9 @@ TEST_F(ShareConfigs, EachReachesItsField) {
                                .delay = 6_ms,
                                .waiting_max = 7,
                                .orders_by_key = true,
-                               .filter = "header.a=b=c"};
+                               .filter = "header.a=b=c",
+                               .limits_records = true,
+                               .free_closes = 2};
   EXPECT_TRUE(queue_config(image, "g", {}) == expected);
   EXPECT_EQ(queue_config(image, "h", {.locks_max = 1}).locks_max, 1);
   EXPECT_EQ(group_settings(image, "g", "share").session_timeout, 46_s);
@@ -178,6 +190,17 @@ TEST_F(ShareConfigs, BoundsComeFromTheClusterOrElseFromTheController) {
   EXPECT_NE(set("streams.num.standby.replicas", "3"), "");
   static_configs["group.streams.max.standby.replicas"] = "3";
   EXPECT_EQ(set("streams.num.standby.replicas", "3"), "");
+}
+
+TEST_F(ShareConfigs, AWiderConfigObeysOnlyBoundsThatAreSet) {
+  const std::string lock = "taffrail.share.record.lock.duration.ms";
+  ASSERT_EQ(set(lock, "7200000"), "");
+  ASSERT_EQ(set("taffrail.share.delivery.count.limit", "1"), "");
+  EXPECT_EQ(queue_config(image, "g", {}).lock_duration, 7200_s);
+  EXPECT_EQ(queue_config(image, "g", {}).delivery_limit, 1);
+  EXPECT_THAT(set("share.delivery.count.limit", "3"), HasSubstr("remove one of the two"));
+  static_configs["group.share.max.record.lock.duration.ms"] = "60000";
+  EXPECT_THAT(set(lock, "60001"), HasSubstr("group.share.max.record.lock.duration.ms"));
 }
 
 TEST_F(ShareConfigs, ValuesMustFitEachOther) {

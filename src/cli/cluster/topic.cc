@@ -4,9 +4,11 @@
 #include <algorithm>
 
 #include "admin/health/raft_state.h"
+#include "admin/queues.h"
 #include "admin/retention_preview.h"
 #include "admin/stalls.h"
 #include "base/internal_topics.h"
+#include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/cluster/compaction.h"
 #include "cli/cluster/given_configs.h"
@@ -222,11 +224,19 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const TopicRemoval& opti
   return with_cluster(
       task, session, needs_on_topics(security::Operation::kDelete, names),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        TRY(cluster.connect_any(task, deadline));
+        auto unfinished = admin::unfinished_by_topic(task, cluster, session.runtime.now() + 2_s);
+        deadline = session.deadline();
         for (const std::string& name : names) {
           const int64_t kept_ms =
               TRY(client::Admin(cluster).remove_topic(task, name, options.purge, deadline));
           TRY(session.out.fields(task, {{"removed", name}}));
           if (kept_ms > 0 || !options.purge) TRY(session.out.note(task, trash_note(name, kept_ms)));
+          for (const auto& [group, count] : unfinished[name])
+            TRY(session.out.note(
+                task, printable(fmt::format(
+                          "warning: queue {} had {} in topic {}", group,
+                          count_of(static_cast<uint64_t>(count), "unfinished record"), name))));
           if (const std::string_view loss = loss_with_topic(name); !loss.empty())
             TRY(session.out.note(task,
                                  fmt::format("warning: with the removal of {}, {}", name, loss)));

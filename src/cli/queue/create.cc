@@ -1,5 +1,5 @@
-// taffrail queue create | alter. `create` opens the queue last, so that a failed command can be
-// repeated, and so that no record is given up before its dead-letter topic exists.
+// taffrail queue create | alter. `create` makes whatever is missing and moves no queue, so it can
+// be repeated.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -14,12 +14,9 @@
 #include "cli/records/place.h"
 #include "cli/words.h"
 #include "client/admin/config_admin.h"
-#include "client/admin/group_calls.h"
 #include "controller/commands.h"
-#include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
-#include "protocol/messages/api_versions.h"
 
 namespace taffrail::cli {
 namespace {
@@ -110,8 +107,31 @@ bool deletes_dead_letters(const client::ConfigEntry& config) {
          !config.value->starts_with('-');
 }
 
+// A letter is larger than its record by its headers, and may be compressed less well.
+client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster,
+                                       const std::string& name,
+                                       const std::vector<std::string>& topics) {
+  client::NewTopic made{.name = name,
+                        .partitions = 1,
+                        .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}};
+  made.configs["compression.type"] = "producer";
+  int64_t largest = 0;
+  for (const std::string& topic : topics)
+    if (const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline()))
+      for (const client::ConfigEntry& config : *configs)
+        if (config.name == "max.message.bytes")
+          largest = std::max(largest, config_number(config.value.value_or("0")));
+  constexpr int64_t kMarginBytes = 1 << 20;
+  if (largest > 0)
+    made.configs["max.message.bytes"] =
+        std::to_string(std::min(largest, INT32_MAX - kMarginBytes) + kMarginBytes);
+  return made;
+}
+
 Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
-                                   const std::string& name) {
+                                   const std::string& name,
+                                   const std::vector<std::string>& topics) {
+  if (name.empty()) return {};
   const std::string enable(kDeadLetterEnableConfig);
   client::Admin admin(cluster);
   const auto existing = admin.describe_topic(task, name, session.deadline());
@@ -129,28 +149,10 @@ Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster
         task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
   }
   if (existing.error().code != Errc::kNotFound) return std::unexpected(existing.error());
-  const client::CreatedTopic made =
-      TRY(admin.create_topic(task,
-                             {.name = name,
-                              .partitions = 1,
-                              .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}},
-                             session.deadline()));
+  const client::NewTopic topic = dead_letter_topic_for(task, session, cluster, name, topics);
+  const client::CreatedTopic made = TRY(admin.create_topic(task, topic, session.deadline()));
   TRY(note_two_replicas(task, session, name, made));
   return admin::await_topic(task, cluster, name, session.deadline());
-}
-
-// A broker that has answered about the queue knows the level at which share groups began.
-Result<bool> has_newest_queues(Task& task, Session& session, client::Cluster& cluster,
-                               const std::string& name) {
-  const auto ask = [&](client::KafkaConnection& connection, BrokerId) -> Result<bool> {
-    const protocol::ApiVersionsRequest request{.client_software_name = "taffrail",
-                                               .client_software_version = "1"};
-    const auto response = TRY(connection.call(task, request, session.deadline()));
-    return std::ranges::any_of(response.finalized_features, [](const auto& feature) {
-      return feature.name == kFormatVersion && feature.max_version_level >= kOperationsFormatLevel;
-    });
-  };
-  return client::calls::at_coordinator(task, cluster, name, session.deadline(), ask);
 }
 
 /// The config that can replace Kafka's config `name`, and has wider bounds; empty if there is none.
@@ -175,13 +177,14 @@ Result<> store_queue_configs(Task& task, Session& session, client::Cluster& clus
     if (value && !check_config(*find_setting(group_config_keys(), key), *value))
       std::swap(wide[key], wide[wider]);
   }
-  if (narrow == changes || !TRY(has_newest_queues(task, session, cluster, name)))
+  if (narrow == changes ||
+      !TRY(client::QueueAdmin(cluster).has_operations(task, name, session.deadline())))
     return alter(changes);
   const Result<> altered = alter(narrow);
   return !altered && altered.error().cause == Cause::kConfigOutOfBounds ? alter(wide) : altered;
 }
 
-// The configs come first, so that a value which the brokers refuse leaves no topic behind.
+// Call it first, so that a value which the brokers refuse leaves no topic behind.
 Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& cluster,
                              const std::string& name, const ConfigChanges& changes,
                              const std::vector<std::string>& topics) {
@@ -198,8 +201,7 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
   const Result<> altered = store_queue_configs(task, session, cluster, name, changes);
   if (!altered && altered.error().cause == Cause::kBadDeadLetterTopic)
     session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
-  TRY(altered);
-  return letters.empty() ? Result<>() : prepare_dead_letter_topic(task, session, cluster, letters);
+  return altered;
 }
 
 // Returns whether the topic of the queue's name has to be created.
@@ -219,128 +221,197 @@ Result<bool> check_queue_topics(Task& task, Session& session, client::Cluster& c
   return false;
 }
 
-// Configs outlive their group and a failed `create`. An old filter would finish records unnoticed.
-Result<> note_inherited_configs(Task& task, Session& session, client::Cluster& cluster,
-                                const std::string& name, const ConfigChanges& changes) {
-  const auto queue = admin::read_queue(task, cluster, name, session.deadline());
-  if (!queue || !queue->configs) return {};
-  for (const auto& [key, config] : *queue->configs)
-    if (config.is_set && !changes.contains(key) && !changes.contains(key.substr(key.find('.') + 1)))
-      TRY(session.out.note(
-          task,
-          printable(fmt::format("warning: {}={} was set for this name earlier; {} removes it", key,
-                                config.value, queue_command("alter", name, "--default " + key)))));
-  return {};
-}
-
 Texts texts_of_changes(const ConfigChanges& changes) {
   Texts texts;
   for (const auto& [name, value] : changes) texts[name] = value.value_or("(default)");
   return texts;
 }
 
-Result<> check_name_is_free(Task& task, Session& session, client::Cluster& cluster,
-                            const std::string& name) {
-  const auto existing = admin::describe_queue(task, cluster, name, session.deadline());
-  if (existing) {
-    session.out.suggest(
-        "`taffrail queue alter` changes its configs, and `taffrail queue seek` its position");
-    return fail(Errc::kExists, fmt::format("queue {} already exists", name));
-  }
-  if (existing.error().code != Errc::kNotFound) {
-    suggest_for_queue(session, existing.error());
-    return std::unexpected(existing.error());
-  }
-  return {};
+/// What `create` finds under the queue's name. Configs outlive their group and a failed `create`.
+struct EarlierQueue {
+  bool exists = false;
+  ConfigChanges configs =
+      {};  ///< Those that are set. A wider config has the name that it replaces.
+
+  /// `create` always sets this config, and a worker that creates its group sets none.
+  bool is_configured() const { return exists && configs.contains("share.isolation.level"); }
+};
+
+std::string narrow_config(const std::string& name) {
+  const std::string rest = name.substr(name.find('.') + 1);
+  return name.starts_with("taffrail.") && find_setting(group_config_keys(), rest) != nullptr ? rest
+                                                                                             : name;
 }
 
-Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
-                              const QueueCreate& options, ConfigChanges changes,
-                              const Place& from) {
-  const std::string& name = options.name;
-  TRY(check_name_is_free(task, session, cluster, name));
-  if (TRY(has_newest_queues(task, session, cluster, name))) {
-    changes.try_emplace("taffrail.share.acquire.mode", "record_limit");
-    changes.try_emplace("taffrail.share.free.closes", "3");
-    // Five attempts then span 75 seconds.
-    int64_t backoff_ms = 5000;
-    if (const auto most = changes.find("taffrail.share.backoff.max.ms"); most != changes.end())
+// Fails if the queue exists, and differs from the one that is asked for.
+Result<EarlierQueue> find_earlier_queue(Task& task, Session& session, client::Cluster& cluster,
+                                        const std::string& name,
+                                        const std::vector<std::string>& topics,
+                                        const ConfigChanges& given) {
+  const auto queue = admin::read_queue(task, cluster, name, session.deadline());
+  if (!queue && queue.error().code != Errc::kNotFound) {
+    suggest_for_queue(session, queue.error());
+    return std::unexpected(queue.error());
+  }
+  EarlierQueue earlier{queue.has_value()};
+  for (const auto& config : TRY(client::ConfigAdmin(cluster).describe(
+           task, {protocol::ConfigResourceType::kGroup, name}, session.deadline())))
+    if (config.config_source == protocol::ConfigSource::kGroupConfig &&
+        check_queue_config_name(config.name))
+      earlier.configs[narrow_config(config.name)] = config.value;
+  if (!queue) return earlier;
+  const auto differs = [&](std::string_view how) {
+    session.out.suggest(
+        "`taffrail queue alter` changes its configs, and `taffrail queue seek` its topics");
+    return fail(Errc::kExists, fmt::format("queue {} already exists, with {}", name, how));
+  };
+  const auto read = lasting_topics(session, *queue);
+  if (!read) return fail(Errc::kExists, read.error().message);
+  if (!read->empty() && std::ranges::find_first_of(topics, *read) == topics.end())
+    return differs("other topics");
+  for (const auto& [key, value] : given) {
+    const auto set = earlier.configs.find(narrow_config(key));
+    if (set == earlier.configs.end() ? value && earlier.is_configured() : set->second != value)
+      return differs("another value of " + key);
+  }
+  return earlier;
+}
+
+ConfigChanges with_queue_defaults(ConfigChanges changes, const std::string& name,
+                                  const EarlierQueue& earlier, bool has_operations) {
+  if (earlier.exists)
+    for (const auto& config : earlier.configs)
+      if (wider_config(config.first).empty()) changes.insert(config);
+  changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + name);
+  if (!dead_letters_of(changes).empty())
+    changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
+  // Otherwise workers would get the aborted copies of an interrupted redrive.
+  changes.try_emplace("share.isolation.level", "read_committed");
+  if (!has_operations) return changes;
+  changes.try_emplace("taffrail.share.acquire.mode", "record_limit");
+  changes.try_emplace("taffrail.share.free.closes", "3");
+  // Five attempts then span 75 seconds.
+  int64_t backoff_ms = 5000;
+  for (const ConfigChanges& set : {changes, earlier.configs})
+    if (const auto most = set.find("taffrail.share.backoff.max.ms"); most != set.end())
       backoff_ms = std::min(backoff_ms, config_number(most->second.value_or("")));
-    changes.try_emplace("taffrail.share.backoff.ms", std::to_string(backoff_ms));
-  }
-  const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
-  const std::set<std::string> named(options.topics.begin(), options.topics.end());
-  const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
-  TRY(apply_queue_changes(task, session, cluster, name, changes, topics));
-  if (makes_topic) {
-    const client::CreatedTopic made =
-        TRY(client::Admin(cluster).create_topic(task,
-                                                {.name = name,
-                                                 .partitions = options.partitions.value_or(-1),
-                                                 .configs = {{"cleanup.policy", "delete"},
-                                                             {"taffrail.share.headers", "true"},
-                                                             {"taffrail.share.retain", "true"}}},
-                                                session.deadline()));
-    TRY(note_two_replicas(task, session, name, made));
-    TRY(admin::await_topic(task, cluster, name, session.deadline()));
-  }
-  if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
-    TRY(session.out.note(task, "note: the topic is new, so the queue begins at its first record"));
-  admin::ResetRequest request{.group = name, .to = makes_topic ? Place() : from, .is_queue = true};
+  changes.try_emplace("taffrail.share.backoff.ms", std::to_string(backoff_ms));
+  return changes;
+}
+
+Result<> create_queue_topic(Task& task, Session& session, client::Cluster& cluster,
+                            const QueueCreate& options) {
+  const client::NewTopic topic{.name = options.name,
+                               .partitions = options.partitions.value_or(-1),
+                               .configs = {{"cleanup.policy", "delete"},
+                                           {"taffrail.share.headers", "true"},
+                                           {"taffrail.share.retain", "true"}}};
+  const client::CreatedTopic made =
+      TRY(client::Admin(cluster).create_topic(task, topic, session.deadline()));
+  TRY(note_two_replicas(task, session, options.name, made));
+  return admin::await_topic(task, cluster, options.name, session.deadline());
+}
+
+// Returns the number of partitions.
+Result<int64_t> open_queue(Task& task, Session& session, client::Cluster& cluster,
+                           const std::string& name, const std::vector<std::string>& topics,
+                           const Place& from) {
+  admin::ResetRequest request{.group = name, .to = from, .is_queue = true};
   for (const std::string& topic : topics) request.topics[topic];
+  const auto plan = TRY(admin::plan_reset(task, cluster, request, session.deadline()));
   std::map<client::TopicPartition, Offset> offsets;
-  int64_t skipped = 0;
-  for (const auto& change : TRY(admin::plan_reset(task, cluster, request, session.deadline()))) {
+  for (const auto& change : plan) {
     offsets[change.at] = change.to;
-    skipped += change.to - change.log.begin;
     if (change.asked)
       TRY(session.out.note(
           task, fmt::format("note: offset {} is out of range for {}; using {}", change.asked->value,
                             change.at.text(), change.to.value)));
   }
-  // If another `create` has opened the queue before this plan was made, the plan would skip the
-  // records in between. An opening after this check is later than the plan, which then skips none.
-  if (const Result<> is_free = check_name_is_free(task, session, cluster, name); !is_free)
-    return fail(is_free.error(), "the configs were set, but not the position");
+  // Older brokers would reset a queue that exists. An opening after this check is later than the
+  // plan, which then skips no records.
+  client::QueueAdmin queues(cluster);
+  const bool completes = TRY(queues.has_operations(task, name, session.deadline()));
+  const client::QueueStates before = TRY(queues.states(task, name, session.deadline()));
+  auto wanted = offsets;
+  if (!completes)
+    std::erase_if(wanted, [&](const auto& one) { return before.contains(one.first); });
   const Result<> opened =
-      client::QueueAdmin(cluster).set_offsets(task, name, offsets, session.deadline());
+      wanted.empty() ? Result<>() : queues.complete(task, name, wanted, session.deadline());
   // The coordinator goes on opening the queue after it has responded.
   if (!opened && admin::is_temporary(opened.error()))
     session.out.suggest(queue_command("show", name) + " shows whether the queue has opened since");
   TRY(opened);
+  const client::QueueStates after = TRY(queues.states(task, name, session.deadline()));
+  for (const auto& [at, state] : before)
+    if (request.topics.contains(at.topic)) offsets.try_emplace(at);
   offsets.merge(TRY(open_missed_partitions(task, session, cluster, name, topics, offsets)));
-  const std::string letters = dead_letters_of(changes);
-  Fields fields{{"queue", name},
-                {"topics", fmt::format("{}", fmt::join(topics, ","))},
-                {"partitions", int64_t{std::ssize(offsets)}},
-                {"dead letters", text_or_null(letters)}};
-  if (const ConfigChanges given = TRY(queue_changes(options)); !given.empty())
-    fields.emplace_back("configs", texts_of_changes(given));
-  TRY(session.out.fields(task, fields));
-  TRY(note_unsafe_topics(task, session, cluster, topics));
-  if (skipped > 0 && from.kind == Place::kEnd)
+  bool is_elsewhere = false;
+  bool skips = false;
+  for (const auto& change : plan) {
+    const auto now = after.find(change.at);
+    is_elsewhere |= now != after.end() && now->second && now->second->start != change.to;
+    skips |= !before.contains(change.at) && change.to > change.log.begin;
+  }
+  if (is_elsewhere)
+    TRY(session.out.note(task, "note: the queue keeps the position that it had; " +
+                                   queue_command("seek", name) + " changes it"));
+  else if (skips && from.kind == Place::kEnd)
     TRY(session.out.note(task, "note: the queue begins after the existing records; " +
                                    queue_command("seek", name, "--to start") + " includes them"));
-  TRY(note_inherited_configs(task, session, cluster, name, changes));
+  return std::ssize(offsets);
+}
+
+Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
+                              const QueueCreate& options, const ConfigChanges& given,
+                              const Place& from) {
+  const std::string& name = options.name;
+  const std::set<std::string> named(options.topics.begin(), options.topics.end());
+  const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
+  const EarlierQueue earlier = TRY(find_earlier_queue(task, session, cluster, name, topics, given));
+  const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
+  ConfigChanges configs = earlier.configs;
+  if (!earlier.is_configured()) {
+    const bool has_operations =
+        TRY(client::QueueAdmin(cluster).has_operations(task, name, session.deadline()));
+    configs = with_queue_defaults(given, name, earlier, has_operations);
+    TRY(apply_queue_changes(task, session, cluster, name, configs, topics));
+  }
+  if (makes_topic) TRY(create_queue_topic(task, session, cluster, options));
+  const std::string letters = dead_letters_of(configs);
+  TRY(prepare_dead_letter_topic(task, session, cluster, letters, topics));
+  if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
+    TRY(session.out.note(task, "note: the topic is new, so the queue begins at its first record"));
+  const int64_t partitions =
+      TRY(open_queue(task, session, cluster, name, topics, makes_topic ? Place() : from));
+  Fields fields{{"queue", name},
+                {"topics", fmt::format("{}", fmt::join(topics, ","))},
+                {"partitions", partitions},
+                {"dead letters", text_or_null(letters)}};
+  if (!given.empty()) fields.emplace_back("configs", texts_of_changes(given));
+  TRY(session.out.fields(task, fields));
+  TRY(note_unsafe_topics(task, session, cluster, topics));
+  // An old filter would finish records unnoticed.
+  for (const auto& [key, value] : earlier.configs)
+    if (!configs.contains(key))
+      TRY(session.out.note(
+          task, printable(fmt::format("warning: {}={} was set for this name earlier; {} removes it",
+                                      key, value.value_or(""),
+                                      queue_command("alter", name, "--default " + key)))));
   return ExitCode::kOk;
 }
 
 Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& options) {
   const Place from = TRY(parse_place(options.from, "--from", session));
-  ConfigChanges changes = TRY(queue_changes(options));
+  const ConfigChanges changes = TRY(queue_changes(options));
   if (const auto reset = changes.find("share.auto.offset.reset");
       reset != changes.end() && reset->second != "latest" && from.kind == Place::kEnd)
     return fail(Errc::kInvalid,
                 "share.auto.offset.reset applies only to topics that workers add later; say "
                 "where the queue begins with --from, as in --from start");
-  changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + options.name);
-  if (!dead_letters_of(changes).empty())
-    changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
-  // Otherwise workers would get the aborted copies of an interrupted redrive.
-  changes.try_emplace("share.isolation.level", "read_committed");
-  Needs needs = needs_for_configs(options.name, changes) +
-                needs_on_groups(security::Operation::kRead, {options.name}) +
-                needs_on_topics(security::Operation::kRead, options.topics);
+  Needs needs =
+      needs_for_configs(options.name, with_queue_defaults(changes, options.name, {}, false)) +
+      needs_on_groups(security::Operation::kRead, {options.name}) +
+      needs_on_topics(security::Operation::kRead, options.topics);
   if (options.topics.empty())
     needs = needs + needs_on_topics(security::Operation::kCreate, {options.name}) +
             needs_on_topics(security::Operation::kRead, {options.name});
@@ -363,6 +434,8 @@ Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& opt
           if (stored == queue.configs->end() || !stored->second.is_set) changes[copy] = "true";
         }
         TRY(apply_queue_changes(task, session, cluster, options.name, changes, queue.topics()));
+        TRY(prepare_dead_letter_topic(task, session, cluster, dead_letters_of(changes),
+                                      queue.topics()));
         TRY(session.out.fields(task,
                                {{"queue", options.name}, {"changed", texts_of_changes(changes)}}));
         const std::string old = queue.dead_letter_topic();

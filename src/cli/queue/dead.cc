@@ -1,16 +1,10 @@
 // taffrail queue dead | redrive.
 #include <fmt/core.h>
 
-#include "admin/dead_letters.h"
-#include "base/base64.h"
-#include "base/text/strings.h"
-#include "base/text/utf8.h"
+#include "admin/redrive_checks.h"
 #include "cli/access/refusals.h"
 #include "cli/node/until_stopped.h"
 #include "cli/queue/queue.h"
-#include "client/admin/admin.h"
-#include "controller/configs/group_configs.h"
-#include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli {
 namespace {
@@ -31,32 +25,17 @@ struct QueueRedrive {
 
 Result<admin::DeadLetters> letters_of_queue(Session& session, const admin::QueueReport& queue,
                                             Needs& needs) {
-  if (!queue.configs) return std::unexpected(queue.configs.error());
-  const admin::DeadLetters letters{queue.listing.group, queue.dead_letter_topic(),
-                                   session.timeout()};
-  if (letters.topic.empty()) {
-    session.out.suggest(
-        queue_command("alter", letters.group, "--dead-letters dlq." + letters.group) +
-        " turns them on");
-    return fail(Errc::kInvalid, fmt::format("queue {} keeps no dead letters", letters.group));
-  }
-  if (queue.lacks_dead_letter_topic) {
-    for (const admin::QueueStall& stall : admin::stalls_of(queue))
-      if (stall.cause == admin::QueueStall::kNoDeadLetterTopic)
-        session.out.suggest(printable(stall.advice));
-    return fail(Errc::kNotFound, Cause::kUnknownTopic,
-                fmt::format("the dead-letter topic {} does not exist", letters.topic));
-  }
+  const std::string& name = queue.listing.group;
+  if (queue.configs && queue.dead_letter_topic().empty())
+    session.out.suggest(queue_command("alter", name, "--dead-letters dlq." + name) +
+                        " turns them on");
+  for (const admin::QueueStall& stall : admin::stalls_of(queue))
+    if (stall.cause == admin::QueueStall::kNoDeadLetterTopic)
+      session.out.suggest(printable(stall.advice));
+  const admin::DeadLetters letters = TRY(admin::dead_letters_of(queue, session.timeout()));
   needs = needs +
           needs_on_topics(security::Operation::kRead, {letters.topic, letters.progress_topic()});
   return letters;
-}
-
-// A table shows only the beginning of long bytes.
-Value shown_bytes(const std::optional<std::string>& bytes, bool is_json) {
-  constexpr size_t kShownBytes = 60;
-  if (!bytes) return {};
-  return is_json || bytes->size() <= kShownBytes ? *bytes : bytes->substr(0, kShownBytes) + "...";
 }
 
 // In JSON each letter is a line, as the records of `consume` are.
@@ -71,12 +50,7 @@ Fields letter_fields(const admin::DeadLetter& letter) {
                 {"reason", letter.reason},
                 {"copied", letter.is_complete},
                 {"pending", letter.is_pending}};
-  for (const auto& [name, bytes] :
-       {std::pair("key", &letter.copy.key), std::pair("value", &letter.copy.value)}) {
-    fields.emplace_back(name, shown_bytes(*bytes, /*is_json=*/true));
-    if (*bytes && !is_utf8(**bytes))
-      fields.emplace_back(std::string(name) + " base64", to_base64(**bytes));
-  }
+  add_key_and_value(letter.copy, fields);
   return fields;
 }
 
@@ -96,11 +70,9 @@ Result<> print_dead_letters(Task& task, Session& session, client::Cluster& clust
     table.rows.push_back(
         {session.host.format_time(WallTime{letter.timestamp_ms}, Zone::kLocal).substr(0, 19),
          letter.source.topic.substr(0, kTopicNameBytesShown), int64_t{letter.source.partition},
-         letter.source_offset.value, value_or_null(letter.deliveries),
-         shown_bytes(letter.reason, /*is_json=*/false),
-         shown_bytes(letter.copy.key, /*is_json=*/false),
-         letter.is_complete ? shown_bytes(letter.copy.value, /*is_json=*/false)
-                            : Value(std::string("(not copied)"))});
+         letter.source_offset.value, value_or_null(letter.deliveries), shown_bytes(letter.reason),
+         shown_bytes(letter.copy.key),
+         letter.is_complete ? shown_bytes(letter.copy.value) : Value(std::string("(not copied)"))});
     if (options.all) table.rows.back().emplace_back(letter.is_pending);
     return true;
   };
@@ -123,32 +95,6 @@ Result<ExitCode> queue_dead(Task& task, Session& session, const QueueDead& optio
       });
 }
 
-Result<> note_ignored_group_header(Task& task, Session& session, client::Cluster& cluster,
-                                   const std::string& topic) {
-  const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline());
-  if (!configs) return {};
-  for (const client::ConfigEntry& config : *configs)
-    if (config.name == "taffrail.share.headers" && lower_case(config.value.value_or("")) == "true")
-      return {};
-  return session.out.note(task,
-                          fmt::format("note: any other queue of topic {} gets the copies too, "
-                                      "because its config taffrail.share.headers is off",
-                                      printable(topic)));
-}
-
-Result<> check_not_compacted(Task& task, Session& session, client::Cluster& cluster,
-                             const std::string& topic) {
-  for (const client::ConfigEntry& config :
-       TRY(client::Admin(cluster).describe_topic(task, topic, session.deadline()))) {
-    if (config.name != "cleanup.policy" || !config.value.value_or("").contains("compact")) continue;
-    session.out.suggest("--allow-compacted sends the letters back nevertheless");
-    return fail(Errc::kInvalid, fmt::format("topic {} is compacted, so a copy would replace the "
-                                            "newer records of its key",
-                                            topic));
-  }
-  return {};
-}
-
 Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                        const QueueRedrive& options, Needs& needs,
                        std::optional<admin::RedriveCounts>& counts) {
@@ -156,24 +102,22 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
   const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
   const std::vector<std::string> topics = TRY(lasting_topics(session, queue));
   const admin::DeadLetters letters = TRY(letters_of_queue(session, queue, needs));
-  if (!queue.config("share.isolation.level").contains("read_committed") &&
-      !options.allows_duplicates) {
+  if (const Result<> is_safe = admin::check_reads_committed(queue);
+      !is_safe && !options.allows_duplicates) {
     session.out.suggest(
         "run " + queue_command("alter", options.name, "-C share.isolation.level=read_committed") +
         ", or give --allow-duplicates");
-    return fail(Errc::kInvalid,
-                fmt::format("queue {} delivers the records of aborted transactions, so an "
-                            "interrupted redrive would deliver dead letters twice",
-                            options.name));
+    return is_safe;
   }
   if (!options.allows_compacted) {
     needs = needs + needs_on_topics(Operation::kDescribeConfigs, topics);
-    for (const std::string& topic : topics) TRY(check_not_compacted(task, session, cluster, topic));
+    for (const std::string& topic : topics) {
+      const Result<> is_safe = admin::check_not_compacted(task, cluster, topic, session.deadline());
+      if (!is_safe && is_safe.error().code == Errc::kInvalid)
+        session.out.suggest("--allow-compacted sends the letters back nevertheless");
+      TRY(is_safe);
+    }
   }
-  if (const std::string filter = queue.config(kShareFilterConfig); !filter.empty())
-    TRY(session.out.note(
-        task, printable(fmt::format(
-                  "note: the queue delivers only the copies that match its filter {}", filter))));
   needs = needs + needs_on_txn(Operation::kWrite, letters.transactional_id()) +
           needs_on_topics(Operation::kWrite, topics);
   for (const Operation operation :
@@ -183,8 +127,8 @@ Result<> redrive_queue(Task& task, Session& session, client::Cluster& cluster,
                                       options.skips_refused, &session.stop};
   TRY(admin::redrive(task, cluster, letters, redrive, counts.emplace()));
   if (counts->redriven == 0) return {};
-  for (const std::string& topic : topics)
-    TRY(note_ignored_group_header(task, session, cluster, topic));
+  for (const std::string& note : admin::notes_on_copies(task, cluster, queue, session.deadline()))
+    TRY(session.out.note(task, "note: " + printable(note)));
   return {};
 }
 

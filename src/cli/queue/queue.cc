@@ -7,9 +7,13 @@
 #include "admin/access/grants.h"
 #include "admin/dead_letters.h"
 #include "admin/offset_reset.h"
+#include "admin/redrive_checks.h"
+#include "admin/scheduled_records.h"
 #include "admin/stalls.h"
 #include "admin/words.h"
+#include "base/base64.h"
 #include "base/text/strings.h"
+#include "base/text/utf8.h"
 #include "cli/access/refusals.h"
 #include "cli/cluster/given_configs.h"
 #include "cli/commands.h"
@@ -113,7 +117,17 @@ Result<Table> queue_configs_table(const admin::QueueReport& queue) {
   return table;
 }
 
-Result<> print_queue_progress(Task& task, Session& session, const admin::QueueReport& queue) {
+// A queue without members has not looked at its records, so the leaders read them for this.
+bool is_only_scheduled(Task& task, client::Cluster& cluster, const admin::QueueReport& queue) {
+  constexpr int64_t kRecordsReadMax = 10'000;
+  const std::optional<int64_t> lag = admin::totals_of(queue.partitions).lag;
+  if (lag > kRecordsReadMax) return false;
+  const auto schedule = admin::read_schedule(task, cluster, queue, 0, 1_s);
+  return schedule && schedule->count == lag;
+}
+
+Result<> print_queue_progress(Task& task, Session& session, client::Cluster& cluster,
+                              const admin::QueueReport& queue) {
   const admin::QueueTotals totals = admin::totals_of(queue.partitions);
   std::string line = "lag: ";
   if (!totals.lag && !totals.is_complete)
@@ -142,6 +156,12 @@ Result<> print_queue_progress(Task& task, Session& session, const admin::QueueRe
             "no topics: They were deleted or removed, or you may not see them.\n  {} adds a topic.",
             queue_command("seek", queue.listing.group, "--topic TOPIC --to start"))));
   for (const admin::QueueStall& stall : admin::stalls_of(queue)) {
+    if (stall.cause == admin::QueueStall::kNoMembers && is_only_scheduled(task, cluster, queue)) {
+      TRY(session.out.say(task, "scheduled: no record is due yet; " +
+                                    queue_command("scheduled", queue.listing.group) +
+                                    " lists them"));
+      continue;
+    }
     const size_t count = stall.partitions.size();
     const std::string where = count == 0   ? ""
                               : count == 1 ? " in " + stall.partitions.front().text()
@@ -190,7 +210,7 @@ Result<ExitCode> queue_show(Task& task, Session& session, const QueueShow& optio
                                                           : printable(letters),
                                         queue.listing.coordinator.value)));
         TRY(session.out.rows(task, table));
-        TRY(print_queue_progress(task, session, queue));
+        TRY(print_queue_progress(task, session, cluster, queue));
         TRY(note_unsafe_topics(task, session, cluster, queue.topics()));
         return ExitCode::kOk;
       });
@@ -202,22 +222,9 @@ Result<ExitCode> with_hint_at_members(Session& session, const std::string& name,
   if (!outcome && outcome.error().code == Errc::kBusy && session.out.suggestion().empty())
     session.out.suggest(queue_command("show", name, "--members") +
                         " lists the members. A worker that has crashed is "
-                        "removed after its session timeout, by default 45 s");
+                        "removed after its session timeout, by default 45 s. " +
+                        queue_command("purge", name) + " discards all records while workers run");
   return outcome;
-}
-
-// The brokers would accept a reset or removal, and carry it out only after the letters.
-Result<> check_no_stuck_letters(const std::string& name, const admin::QueuePartition& partition) {
-  const std::string_view stall = admin::stall_name_in(partition.state);
-  const int64_t dying = admin::totals_of({&partition, 1}).dying.value_or(0);
-  const bool is_stuck = stall == "dead_letters" || stall == "unreadable" || stall == "deleting" ||
-                        stall == "resetting";
-  if (dying == 0 || !is_stuck) return {};
-  return fail(Errc::kInvalid, fmt::format("the queue cannot write {} of {}, so nothing was "
-                                          "changed; {} says why, and {} gives them up",
-                                          count_of(static_cast<uint64_t>(dying), "dead letter"),
-                                          partition.at.text(), queue_command("show", name),
-                                          queue_command("alter", name, "--no-dead-letters")));
 }
 
 // Brokers report how many records are unfinished, but not which, so the number is an upper bound.
@@ -386,6 +393,34 @@ void add_queue_name(Subcommand command, std::string& name) {
       .completes(kGroupNames);
 }
 
+Result<> check_no_stuck_letters(const std::string& name, const admin::QueuePartition& partition) {
+  const std::string_view stall = admin::stall_name_in(partition.state);
+  const int64_t dying = admin::totals_of({&partition, 1}).dying.value_or(0);
+  const bool is_stuck = stall == "dead_letters" || stall == "unreadable" || stall == "deleting" ||
+                        stall == "resetting";
+  if (dying == 0 || !is_stuck) return {};
+  return fail(Errc::kInvalid, fmt::format("the queue cannot write {} of {}, so nothing was "
+                                          "changed; {} says why, and {} gives them up",
+                                          count_of(static_cast<uint64_t>(dying), "dead letter"),
+                                          partition.at.text(), queue_command("show", name),
+                                          queue_command("alter", name, "--no-dead-letters")));
+}
+
+Value shown_bytes(const std::optional<std::string>& bytes) {
+  constexpr size_t kShownBytes = 60;
+  if (!bytes) return {};
+  return bytes->size() <= kShownBytes ? *bytes : bytes->substr(0, kShownBytes) + "...";
+}
+
+void add_key_and_value(const client::Record& record, Fields& fields) {
+  for (const auto& [name, bytes] :
+       {std::pair("key", &record.key), std::pair("value", &record.value)}) {
+    fields.emplace_back(name, *bytes ? Value(**bytes) : Value());
+    if (*bytes && !is_utf8(**bytes))
+      fields.emplace_back(std::string(name) + " base64", to_base64(**bytes));
+  }
+}
+
 std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
   return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, admin::shell_word(name),
                                rest.empty() ? "" : " ", rest));
@@ -467,12 +502,11 @@ Result<admin::QueueReport> find_queue(Task& task, Session& session, client::Clus
 }
 
 Result<std::vector<std::string>> lasting_topics(Session& session, const admin::QueueReport& queue) {
-  std::vector<std::string> topics = queue.topics();
-  for (const admin::QueuePartition& p : queue.partitions)
-    if (admin::stall_name_in(p.state) == "deleting") std::erase(topics, p.at.topic);
-  if (!topics.empty() || queue.partitions.empty()) return topics;
-  session.out.suggest(queue_command("show", queue.listing.group) + " says why the deletion waits");
-  return fail(Errc::kInvalid, fmt::format("queue {} is being deleted", queue.listing.group));
+  auto topics = admin::lasting_topics(queue);
+  if (!topics)
+    session.out.suggest(queue_command("show", queue.listing.group) +
+                        " says why the deletion waits");
+  return topics;
 }
 
 void add_queue(Subcommand root) {
@@ -491,6 +525,7 @@ void add_queue(Subcommand root) {
   add_queue_alter(queue);
   add_queue_take(queue);
   add_queue_seek(queue);
+  add_queue_scheduled(queue);
   add_queue_dead(queue);
   const Subcommand rm =
       queue.add("rm", "Delete a queue without members, and keep its topics", {"delete", "remove"});

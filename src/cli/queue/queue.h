@@ -15,6 +15,8 @@ void add_queue_alter(Subcommand queue);
 void add_queue_take(Subcommand queue);
 /// `queue dead` and `queue redrive`.
 void add_queue_dead(Subcommand queue);
+/// `queue scheduled`, `queue cancel` and `queue purge`.
+void add_queue_scheduled(Subcommand queue);
 
 void add_queue_name(Subcommand command, std::string& name);
 /// Suggests the next step for an error of admin::describe_queue().
@@ -32,6 +34,13 @@ Result<std::vector<std::string>> lasting_topics(Session& session, const admin::Q
 Result<std::map<client::TopicPartition, Offset>> open_missed_partitions(
     Task& task, Session& session, client::Cluster& cluster, const std::string& name,
     const std::vector<std::string>& topics, const std::map<client::TopicPartition, Offset>& opened);
+/// Fails if the partition cannot write its dead letters. The brokers would accept a reset or
+/// removal, and carry it out only after the letters.
+Result<> check_no_stuck_letters(const std::string& name, const admin::QueuePartition& partition);
+/// The beginning of long bytes, for a table.
+Value shown_bytes(const std::optional<std::string>& bytes);
+/// Adds the whole key and value, for JSON. Bytes that are not UTF-8 are also given in Base64.
+void add_key_and_value(const client::Record& record, Fields& fields);
 /// "`taffrail queue VERB NAME REST`", for advice.
 std::string queue_command(std::string_view verb, const std::string& name,
                           std::string_view rest = "");

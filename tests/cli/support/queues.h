@@ -18,6 +18,16 @@ inline std::string job_lines(int count) {
   return lines;
 }
 
+/// Letters and digits that no codec makes much smaller.
+inline std::string noisy_job(size_t size) {
+  std::string text;
+  for (uint64_t state = 1; text.size() < size;) {
+    state = state * 6'364'136'223'846'793'005 + 1;
+    text += "0123456789abcdefghijklmnopqrstuv"[state >> 59];
+  }
+  return text;
+}
+
 inline std::vector<std::string> in_any_order(std::string_view text) {
   std::vector<std::string> lines;
   for (size_t end = 0; (end = text.find('\n')) != std::string_view::npos;

@@ -231,19 +231,17 @@ TEST(Queues, TheIdlePollEndsWithTheLastQueueAndReturnsWithTheNext) {
   EXPECT_EQ(fibers(), with_queue);
 }
 
-TEST(Queues, AtTheShardsLimitNewRecordsWaitAndTheMemoryComesBack) {
+TEST(Queues, AtTheShardsLimitASmallQueueGoesOnAndTheMemoryComesBack) {
   QueueWorld w(309);
   QueueBudget& budget = w.hosts[*w.leader()].budget;
   w.produce("a");
   w.produce("b");
   EXPECT_EQ(w.take("x", 1), "0");
   budget.table_bytes_max = 1;
-  EXPECT_EQ(w.take("x"), "");
-  EXPECT_EQ(w.describe().stall, Stall::kMemory);
-  ASSERT_TRUE(w.acknowledge("x", 0, 0, kAccept));
+  EXPECT_EQ(w.take("x"), "1");
+  ASSERT_TRUE(w.acknowledge("x", 0, 1, kAccept));
   w.world.run_for(2_s);
   EXPECT_EQ(budget.table_bytes + budget.kept_bytes, 0u);
-  EXPECT_EQ(w.take("x"), "1");
 }
 
 TEST(Queues, ALeaderWhoseClockIsAheadDeliversNothingEarly) {

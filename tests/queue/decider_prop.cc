@@ -188,13 +188,15 @@ class ListModel {
     for (int64_t i = 0; i < std::ssize(records_); ++i) {
       if (holds(i) ? one_in(4) : !errs || !one_in(6)) continue;
       const auto type = static_cast<int8_t>(below(5));
-      is_valid = is_valid && (holds(i) || i < (type == 4 ? w_.at.log_start.value : start));
+      const bool may_return = type == 1 && !w_.config.dead_letter_topic.empty();
+      is_valid = is_valid &&
+                 (holds(i) || (!may_return && i < (type == 4 ? w_.at.log_start.value : start)));
       if (all.empty() || all.back().last != Offset(i - 1)) all.push_back({Offset(i), {}, {}});
       all.back().last = Offset(i);
       all.back().types.push_back(type);
     }
     RC_ASSERT((w_.acknowledge(member, all) == "ok") == is_valid);
-    for (const auto& [first, last, types] : all)
+    for (const auto& [first, last, types, delay_ms] : all)
       for (int64_t i = first.value; i <= last.value && is_valid; ++i) {
         if (!holds(i)) continue;
         const auto type = static_cast<AcknowledgeType>(types[static_cast<size_t>(i - first.value)]);

@@ -104,17 +104,20 @@ TEST(Fetching, RecordsThatCannotBeDecodedAreDeliveredForTheMembersToGiveUp) {
   EXPECT_EQ(w.take("a"), "0..1");
 }
 
-TEST(Fetching, WithoutMemoryNewRecordsWaitAndRetriesGoOn) {
-  QueueWorld w;
-  w.produce_many(1);
-  w.produce_many(1);
-  w.take("a", 1);
+TEST(Fetching, WithoutMemoryAQueueKeepsOnlyItsOwnRanges) {
+  QueueWorld w({.backoff = 1_min});
   w.at.has_memory = false;
-  w.acknowledge("a", 0, 0, kRelease);
-  EXPECT_EQ(w.take("a"), "0x2");
+  for (int64_t i = 0; i < kOwnRanges; ++i) {
+    w.produce_many(1);
+    ASSERT_EQ(w.take("a"), std::to_string(i));
+    w.acknowledge("a", i, i, kRelease);
+    w.pass(1_ms);
+  }
+  w.produce_many(1);
+  EXPECT_EQ(w.take("a"), "");
   EXPECT_EQ(w.stall(), Stall::kMemory);
   w.at.has_memory = true;
-  EXPECT_EQ(w.take("a"), "1");
+  EXPECT_EQ(w.take("a"), "64");
 }
 
 TEST(Acknowledging, BadRequestsGetKafkasErrorsAndChangeNothing) {
@@ -253,7 +256,7 @@ TEST(Failures, PortionsShrinkFromHalfTheLimitAndTheLastAttemptHasItsOwnResponse)
     ASSERT_EQ(std::ssize(w.fetch("a", 500).offsets()), expected);
     w.acknowledge("a", 0, expected - 1, kRelease);
   }
-  EXPECT_EQ(w.fetch("a", {.records = 500, .bytes = 1_MiB, .is_first = false}).text(), "");
+  EXPECT_EQ(w.fetch("b", {.records = 500, .bytes = 1_MiB, .is_first = false}).text(), "100..174x5");
   const Delivery last = w.fetch("a", 500);
   EXPECT_EQ(last.text(), "0x6");
   EXPECT_TRUE(last.is_last_attempt);

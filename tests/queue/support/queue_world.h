@@ -163,6 +163,7 @@ class QueueWorld {
     for (; entries > 0 && !uncommitted.empty(); --entries, uncommitted.pop_front()) {
       entry_bytes += uncommitted.front().size();
       table.apply(Change::decode(uncommitted.front()).value());
+      history.push_back(uncommitted.front());
       decider->on_committed(++committed, at.now);
     }
     if (uncommitted.empty() && !decider->has_update()) {
@@ -200,10 +201,52 @@ class QueueWorld {
     }
   }
 
+  // --- Parked records. A scan of the log stands in for the index. ---
+
+  BatchFacts facts_at(Offset offset, const std::shared_ptr<const Rules>& rules) {
+    const Stored& stored = *batch_at(offset);
+    return *inspect(*BatchView::parse(stored.bytes), rules,
+                    {offset, stored.aborted && rules->read_committed});
+  }
+  Run run_at(Offset offset) { return facts_at(offset, decider->rules()).run_at(offset); }
+  void end_search(const Search& search) {
+    std::map<Place, Run> index;
+    for (Offset offset = search.offsets.first; offset < search.offsets.end;)
+      for (const BatchFacts facts = facts_at(offset, search.rules);
+           offset < facts.span().within(search.offsets).end; ++offset) {
+        const Run run = facts.run_at(offset);
+        index[{search.by == ParkedBy::kKey ? run.key : static_cast<uint64_t>(run.deliver_at_ms),
+               offset}] = run;
+      }
+    for (const Places& range : search.ranges) {
+      FoundPlaces found;
+      std::vector<Run> runs;
+      auto it = index.lower_bound(range.first);
+      for (; it != index.end() && it->first < range.end && runs.size() < search.most; ++it) {
+        found.places.push_back(it->first);
+        runs.push_back(it->second);
+      }
+      if (it != index.end()) found.rest = it->first;
+      decider->admit_found(search, range, found, runs, at);
+    }
+    settle();
+  }
+  void admit_parked() {
+    while (decider->wants_search(at)) end_search(decider->begin_search(at));
+    while (const std::optional<Span> wanted = decider->wanted_for_oldest())
+      decider->offer_for_oldest(facts_at(wanted->first, decider->rules()));
+    settle();
+  }
+  bool cancel(int64_t offset) {
+    const bool cancelled = decider->cancel(run_at(Offset(offset)), at).has_value();
+    settle();
+    return cancelled;
+  }
+
   const Queue& queue() const { return *table.find("g"); }
   int64_t lag() const {
     return at.high_watermark - queue().next + queue().waiting.offsets() + queue().locked.offsets() +
-           queue().dying.offsets();
+           queue().dying.offsets() + queue().parking.rule.records;
   }
   uint64_t finished(Reason reason) const { return decider->counters().finished_as(reason); }
   Stall stall() const { return decider->stall(at); }
@@ -227,6 +270,7 @@ class QueueWorld {
   std::optional<Decider> decider;
   bool commits_at_once = true;
   std::deque<Slice> uncommitted;
+  std::vector<Slice> history;  ///< All committed updates.
   uint64_t appended = 0;
   uint64_t committed = 0;
   uint64_t reads = 0;

@@ -102,6 +102,8 @@ class Decider {
   /// Releases the member's records, with a failure each but for Config::free_closes. With order per
   /// key, the locks of a member that is only disconnected run out instead (I-Q6).
   void end_session(Member member, SessionEnd how, const Conditions& at);
+  /// Releases those records of `span` that the member holds, as its orderly stop would.
+  void give_back(Member member, Span span, const Conditions& at);
   /// Finishes dying records, either as kDeadLettered or for the reason that they die of.
   void finish_dying(Span span, bool has_letter);
 

@@ -179,6 +179,15 @@ void Decider::end_session(Member member, SessionEnd how, const Conditions& at) {
   follow_log_start(at);
 }
 
+void Decider::give_back(Member member, Span span, const Conditions& at) {
+  locks_.for_each(span, [&](Span held, const Lock& lock) {
+    if (!lock.is_known_to(member)) return;
+    counters_.releases += static_cast<uint64_t>(held.size());
+    take_back(held, at);
+  });
+  follow_log_start(at);
+}
+
 // --- Acknowledgements. ---
 
 bool Decider::holds(Member member, Span span) const {

@@ -49,7 +49,7 @@ struct QueueSetting {
 };
 
 struct QueueHistory {
-  /// A ShareFetch or a ShareAcknowledge.
+  /// A ShareFetch or a ShareAcknowledge. A cancellation counts as an acceptance by its operator.
   struct Call {
     std::string worker;
     uint32_t broker = 0;  ///< Numbered from 0.
@@ -86,6 +86,7 @@ struct QueueHistory {
     /// otherwise -1.
     int64_t term = -1;
     int64_t committed_term = -1;  ///< That of the partition's last entry when the call was sent.
+    int64_t release_delay_ms = -1;
   };
 
   struct DeadLetter {

@@ -49,9 +49,12 @@ client::Record draw_job(Stream& draws, const QueueOptions& options, uint64_t num
   if (draws.hits(1, 10, "no key") && options.cleanup != QueueCleanup::kCompact) record.key.reset();
   // These headers are also sent to a topic that does not obey them.
   const uint64_t header = draws.draw(16, "which header");
-  if (header < 4)
-    record.headers.push_back(
-        {kDeliverAtHeader, std::to_string(now_ms + draws.draw_between(-100, 1'500, "due in"))});
+  if (header == 15 && options.has_distant_jobs) {
+    record.headers.push_back({kDeliverAtHeader, std::to_string(kDistantMs + now_ms)});
+  } else if (header < 4 || (header > 8 && options.is_mostly_scheduled)) {
+    const int64_t due_ms = now_ms + draws.draw_between(-100, header < 4 ? 1'500 : 3'000, "due in");
+    record.headers.push_back({kDeliverAtHeader, std::to_string(due_ms)});
+  }
   if (header == 4) record.headers.push_back({kDeliverAtHeader, "soon"});
   if (header == 5) record.headers.push_back({kOnlyGroupHeader, kSteadyGroup});
   if (header == 6) record.headers.push_back({kOnlyGroupHeader, "another"});

@@ -52,6 +52,11 @@ std::map<std::string, std::optional<std::string>> share_group_configs(const queu
       std::to_string(config.waiting_max));
   set(config.orders_by_key, "taffrail.share.order", "key");
   set(!config.filter.empty(), "taffrail.share.filter", config.filter);
+  // Below format level 5 these are refused, and no run changes them.
+  if (config.limits_records) {
+    configs["taffrail.share.acquire.mode"] = "record_limit";
+    configs["taffrail.share.free.closes"] = std::to_string(config.free_closes);
+  }
   return configs;
 }
 

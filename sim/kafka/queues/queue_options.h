@@ -16,6 +16,8 @@ inline constexpr const char* kSteadyGroup = "queue-steady";
 inline constexpr const char* kShareHeadersConfig = "taffrail.share.headers";
 /// The id of each share group and streams group of a run begins with this.
 inline constexpr std::string_view kQueueGroupPrefix = "queue-";
+/// No clock of a run reaches this time.
+inline constexpr int64_t kDistantMs = int64_t{1} << 50;
 
 // The values of the settings queues.cleanup, queues.dead_letters and queues.filter.
 enum class QueueCleanup : uint8_t { kNone, kTime, kRetain, kBytes, kTrim, kCompact };
@@ -45,6 +47,11 @@ struct QueueOptions {
   /// The configs of the first group and the topic's taffrail.share.headers change about this often.
   uint32_t changes = 0;
   uint32_t redrivers = 0;  ///< So many operators redrive the letters of the first group.
+  bool is_mostly_scheduled = false;
+  /// Some jobs are due only after the run. They are cancelled once their queue has read past them.
+  bool has_distant_jobs = false;
+  bool cancels = false;         ///< An operator cancels jobs of the first group.
+  bool chooses_delays = false;  ///< Some workers release with a delay of their own.
   bool limits_sessions = false;
   bool clocks_jump = false;
 

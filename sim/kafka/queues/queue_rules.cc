@@ -70,7 +70,7 @@ class QueueJudge {
       return when.has(setting) && setting.value == obeyed;
     });
   }
-  Duration least_backoff(const During& when, int32_t failures) const;
+  Duration least_backoff(const During& when, const Ack& ack, int32_t failures) const;
   static bool is_refused(const QueueHistory::Reset& r) { return r.outcome == Outcome::kRefused; }
   std::vector<Period> periods() const;
   const Call& call(const auto& event) const { return h_.calls[event.call]; }
@@ -142,11 +142,12 @@ std::vector<QueueJudge::Period> QueueJudge::periods() const {
 }
 
 // A change of the configs, like a new leader, computes the end of a back-off from a wall time.
-Duration QueueJudge::least_backoff(const During& when, int32_t failures) const {
+Duration QueueJudge::least_backoff(const During& when, const Ack& ack, int32_t failures) const {
   const auto may_act = [&](const auto& setting) { return when.has(setting); };
   if (std::ranges::count_if(configs_, may_act) != 1 ||
       std::ranges::count_if(h_.obeys_headers, may_act) != 1)
     return {};
+  if (ack.release_delay_ms >= 0) return Duration::from_ms(ack.release_delay_ms);
   const queue::Config& config = std::ranges::find_if(configs_, may_act)->value;
   Duration backoff = config.backoff;
   for (; failures > 1; --failures) backoff = std::min(backoff * 2, config.backoff_max);
@@ -294,7 +295,9 @@ void QueueJudge::check_sizes() {
     for (const Delivery& delivery : story.deliveries) {
       const Call& c = call(delivery);
       const int32_t most =
-          c.max_records + (c.is_exact || c.max_records == 0 ? 0 : h_.batch_records_max - 1);
+          c.max_records + (c.is_exact || config_.limits_records || c.max_records == 0
+                               ? 0
+                               : h_.batch_records_max - 1);
       if (!delivery.value || ++acquired_[delivery.call] <= most) continue;
       const std::string what =
           fmt::format("is record {} of a response to a fetch with MaxRecords {}",
@@ -338,7 +341,7 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
       continue;
     const Duration waited = got.answered - call(ack).sent;
     const Duration backoff =
-        least_backoff({at.partition, call(ack).sent, got.answered}, ++failures);
+        least_backoff({at.partition, call(ack).sent, got.answered}, ack, ++failures);
     Violation* wrong = nullptr;
     if (ack.type != Type::kRelease)
       wrong = report(kAcceptanceIsFinal, at, "is acquired after its end was confirmed");

@@ -64,7 +64,8 @@ void QueueReplay::follow_locks(const EntryMeta& entry, const std::string& group,
     if (status.state == queue::State::kLocked) locks[offset] = {entry.term, status.failures};
     if (!ended || status.state != queue::State::kWaiting || miscounted_) continue;
     const Lock& lock = ended.mapped();
-    if (status.failures == lock.failures + (lock.term == entry.term ? 1 : 0)) continue;
+    const bool has_failed = lock.term == entry.term && status.reason != queue::Reason::kReturned;
+    if (status.failures == lock.failures + (has_failed ? 1 : 0)) continue;
     miscounted_ = violated("I-Q1 all finish",
                            "in group {}, offset {} was locked in term {} with {} failures, and is "
                            "released in term {} with {}",
@@ -152,6 +153,11 @@ bool QueueWatch::has_ever_opened(const std::string& group, const PartitionKey& k
   if (log == applied_.end()) return false;
   replays_[key].extend(log->second);
   return replays_[key].has_ever_opened(group);
+}
+
+const queue::Queue* QueueWatch::newest(const std::string& group, const PartitionKey& key) {
+  follow();
+  return replays_[key].newest().find(group);
 }
 
 void QueueWatch::count(std::map<std::string, uint64_t>& reached) const {

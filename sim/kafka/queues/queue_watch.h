@@ -64,6 +64,8 @@ class QueueWatch {
   std::optional<Violation> find_queue_of(const std::string& group);
   /// Whether the partition has committed an opening of the group's queue at any time.
   bool has_ever_opened(const std::string& group, const PartitionKey& key);
+  /// The queue by all entries that any replica has applied; null if there is none.
+  const queue::Queue* newest(const std::string& group, const PartitionKey& key);
   void count(std::map<std::string, uint64_t>& reached) const;
 
  private:

@@ -36,7 +36,10 @@ QueueWorker::QueueWorker(QueueCrew& crew, client::Cluster& view, Stream& draws, 
       draws_(draws),
       is_calm_(is_calm),
       name_(fmt::format("{}-worker-{}", crew.history.group, ++crew.workers_named)),
-      version_(draws.hits(1, 5, "the older version") ? 1 : 2) {}
+      version_(draws.hits(1, 5, "the older version") ? 1 : 2) {
+  if (crew.chooses_delays && one_in(2, "its own delay"))
+    release_delay_ms_ = 200 * draws.draw_between(0, 4, "how long");
+}
 
 void QueueWorker::run(Task& task, const std::function<bool()>& goes_on) {
   Scope heartbeats;
@@ -374,8 +377,11 @@ size_t QueueWorker::begin_call(uint32_t broker, int32_t epoch, const Acks& acks)
   for (const auto& [at, type] : acks) {
     const int64_t term = term_at(broker, at.partition);
     const int64_t committed = crew_.logs.term_of(at.partition).value;
-    history_.stories[at].acks.push_back(
-        {.call = call, .type = type, .term = term, .committed_term = committed});
+    history_.stories[at].acks.push_back({.call = call,
+                                         .type = type,
+                                         .term = term,
+                                         .committed_term = committed,
+                                         .release_delay_ms = release_delay_ms_});
     if (type == AcknowledgeType::kRenew && term >= 0 && term < committed)
       ++crew_.reached["renewals at deposed leaders"];
   }
@@ -425,6 +431,7 @@ std::vector<protocol::ShareTopic> QueueWorker::topics_with(const Acks& acks,
     auto& list = batches[at.partition];
     if (list.empty() || list.back().last_offset + 1 != at.offset) list.push_back({at.offset});
     list.back().last_offset = at.offset;
+    list.back().release_delay_ms = release_delay_ms_;
     list.back().acknowledge_types.push_back(type);
   }
   if (batches.empty()) return {};

@@ -24,6 +24,7 @@ struct QueueCrew {
   QueueWatch& watch;
   std::map<std::string, uint64_t>& reached;
   QueueHistory history;
+  bool chooses_delays = false;
   bool is_away = false;  ///< The workers are to leave, and to return when it is false again.
   Instant last_delivery = {};
   Instant last_refused_session = {};
@@ -87,6 +88,7 @@ class QueueWorker {
   const bool is_calm_;
   const std::string name_;
   const int16_t version_;
+  int64_t release_delay_ms_ = -1;
   bool has_ended_ = false;
   bool is_dead_ = false;  ///< It ends without a word to any broker.
   std::set<int32_t> assigned_;

@@ -13,6 +13,7 @@
 #include "protocol/messages/share_group_heartbeat.h"
 #include "record/builder.h"
 #include "sim/kafka/queues/group_coordinator.h"
+#include "sim/kafka/queues/queue_cancels.h"
 #include "sim/kafka/queues/queue_configs.h"
 #include "sim/kafka/queues/queue_redrives.h"
 #include "sim/kafka/queues/queue_rules.h"
@@ -79,6 +80,7 @@ class QueueWorkload final : public ClientActivity {
   void write_first_record(Client& c, int32_t partition);
   void grow(Client& c);
   void trim(Client& c);
+  void cancel_often(Client& c);
   void reset_often(Client& c, QueueCrew& crew);
   bool reset(Client& c, QueueCrew& crew);
   ErrorCode send_reset(Client& c, Connection to, const std::string& group,
@@ -128,7 +130,8 @@ void QueueWorkload::add_crew(std::string group) {
                     {.group = std::move(group),
                      .topic = kJobsTopic,
                      .config = options_.config,
-                     .keeps_unfinished = options_.cleanup == QueueCleanup::kRetain}});
+                     .keeps_unfinished = options_.cleanup == QueueCleanup::kRetain},
+                    options_.chooses_delays});
 }
 
 void QueueWorkload::start() {
@@ -147,6 +150,7 @@ void QueueWorkload::start() {
   if (options_.changes > 0) spawn("queues/configs", [this](Client& c) { change_configs(c); });
   for (uint32_t i = 0; i < options_.redrivers; ++i)
     spawn("queues/redriver", [this](Client& c) { redrive_often(c); });
+  if (options_.cancels) spawn("queues/cancel", [this](Client& c) { cancel_often(c); });
   if (options_.grows) spawn("queues/grow", [this](Client& c) { grow(c); });
   if (options_.cleanup == QueueCleanup::kTrim) spawn("queues/trim", [this](Client& c) { trim(c); });
   if (!options_.resets) return;
@@ -317,6 +321,15 @@ void QueueWorkload::grow(Client& c) {
     if (client::Admin(c.view).grow_topic(c.task, kJobsTopic, count, c.in(2_s)))
       ++reached_["queue topics grown"];
   } while (rest(c, 200_ms) && logs_.partitions() < count);
+}
+
+void QueueWorkload::cancel_often(Client& c) {
+  if (!await_delivery(c)) return;
+  while (rest(c, options_.length / 16)) {
+    const auto p = static_cast<int32_t>(c.draws.draw_between(0, logs_.partitions() - 1, "where"));
+    const Offset offset = logs_.end_of(p) - c.draws.draw_between(1, 8, "which job");
+    if (offset >= Offset(0)) cancel_job(c.task, c.view, crews_[0], {p, offset});
+  }
 }
 
 void QueueWorkload::trim(Client& c) {
@@ -503,6 +516,7 @@ void QueueWorkload::drain(Client& c) {
   const Instant began = world_.now();
   for (QueueCrew& crew : crews_)
     while (const std::optional<std::string> why = why_not_drained(c, crew)) {
+      if (options_.has_distant_jobs) cancel_distant_jobs(c.task, c.view, crew);
       const Instant now = world_.now();
       const Duration quiet = now - std::max(began, crew.last_delivery);
       if (quiet > 3_s && may_stay_undrained(crew, now - 3_s)) break;
@@ -573,6 +587,8 @@ void QueueWorkload::count(std::map<std::string, uint64_t>& reached) const {
   watch_.count(reached);
   reached["queue configs changed"] = configs_.changes();
   reached["dead letters refused"] = world_.noted(*NoteKind::find("queue.letters_failed"));
+  reached["searches for parked jobs"] = world_.noted(*NoteKind::find("queue.search_parked"));
+  reached["indexes of queues written"] = world_.noted(*NoteKind::find("queue.flush_index"));
   reached["censuses of queues"] = world_.noted(*NoteKind::find("queue.census"));
   for (const QueueCrew& crew : crews_) reached["queues drained"] += crew.history.drained.size();
 }

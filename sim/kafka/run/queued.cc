@@ -27,6 +27,8 @@ queue::Config draw_queue_config(const RunSettings& set) {
   config.delay = Duration::from_ms(set.get("queues.delay_ms"));
   config.orders_by_key = set.on("queues.key_order");
   config.filter = filter_text(set.get<QueueFilter>("queues.filter"));
+  config.limits_records = set.on("queues.run_once");
+  config.free_closes = config.limits_records ? 2 : 0;
   return config;
 }
 
@@ -52,6 +54,10 @@ QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set) {
           .resets = set.on("queues.resets"),
           .changes = set.get<uint32_t>("queues.changes"),
           .redrivers = set.get<uint32_t>("queues.redrivers"),
+          .is_mostly_scheduled = set.on("queues.scheduled"),
+          .has_distant_jobs = set.on("queues.distant_jobs"),
+          .cancels = set.on("queues.cancels"),
+          .chooses_delays = set.on("queues.chosen_delays"),
           .limits_sessions = set.on("queues.max_sessions"),
           .clocks_jump = scenario.has(FaultKind::kClockJump)};
 }

@@ -39,6 +39,22 @@ void combine_queue_settings(Scenario& s, Stream& draws) {
   }
 }
 
+// A queue parks records only when it is half full, so these runs give it few places.
+void add_parking(Scenario& s, Stream& draws) {
+  if (s.stated.contains("upgrade.from_level")) return;
+  for (const char* name : {"queues.cancels", "queues.chosen_delays", "queues.run_once"})
+    if (draws.hits(1, 3, "it is set")) s.stated[name] = 1;
+  if (draws.hits(1, 2, "no parking")) return;
+  const bool by_key = draws.hits(1, 3, "by key");
+  s.stated["queues.waiting"] = draws.draw_between(1, 10, "places");
+  s.stated["queues.key_order"] = by_key;
+  if (by_key) return;
+  s.stated["queues.headers"] = s.stated["queues.scheduled"] = 1;
+  // With order per key, which a change may bring, scheduled jobs do fill a queue.
+  if (!changes_queue_configs(s) && draws.hits(1, 2, "distant jobs"))
+    s.stated["queues.distant_jobs"] = 1;
+}
+
 }  // namespace
 
 bool has_queues(const Scenario& s) { return is_stated_on(s, "queues.workers"); }
@@ -80,6 +96,7 @@ void add_queues(Scenario& s) {
     s.stated["queues.dead_letters"] = std::to_underlying(
         draws.hits(1, 4, "without copies") ? QueueDeadLetters::kOn : QueueDeadLetters::kCopied);
   }
+  add_parking(s, draws);
   add_queue_faults(s);
   add_step_faults(s, StepsOf::kGroups);
   add_step_faults(s, StepsOf::kQueues);

@@ -186,19 +186,14 @@ void SharePiece::await_commits(Task& task) {
   }
 }
 
-// A queue refuses the release of a lock that is not committed. A lock may also have ended already,
-// so each range is released by itself.
+// A queue refuses the release of a lock that is not committed.
 void SharePiece::give_back(Task& task) {
   for (const ShareItem& item : items_) {
     if (!await(task, item, item.acquired)) continue;
-    for (const auto& range : item.out.acquired_records) {
-      const queue::Acknowledgement release{range.first_offset,
-                                           range.last_offset,
-                                           {std::to_underlying(queue::AcknowledgeType::kRelease)}};
-      (void)in_queues(broker_, item, [&](Queues& queues) {
-        return queues.acknowledge(member_.group, member_.owner, {&release, 1}, false);
-      });
-    }
+    if (Partition* replica = broker_.find_partition(item.key))
+      for (const auto& range : item.out.acquired_records)
+        replica->queues().give_back(member_.group, member_.owner,
+                                    {range.first_offset, range.last_offset + 1});
   }
 }
 

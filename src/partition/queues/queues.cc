@@ -297,6 +297,13 @@ Queued<QueueDelivery> Queues::acquire(Task& task, std::string_view group, std::s
   }
 }
 
+void Queues::give_back(std::string_view group, std::string_view member, queue::Span span) {
+  const QueueLeader::Led led = leader_ ? leader_->find(group) : nullptr;
+  if (!led) return;
+  led->decider.give_back(queue::member_of(member), span, leader_->conditions());
+  leader_->follow_up(led, leader_->conditions());
+}
+
 Queued<QueueTicket> Queues::cancel(Task& task, std::string_view group, Offset offset) {
   const PartitionState::Use use(p_);
   const std::shared_ptr<QueueLeader> leader = TRY(appending_leader());

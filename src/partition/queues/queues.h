@@ -170,8 +170,7 @@ class Queues {
   Queued<QueueOrdered> order(Task& task, const QueueOrder& order);
 
   /// Carries out all acknowledgements, or with a fault none. `may_renew` is false for a request
-  /// that must not have the type kRenew. As in Kafka, offsets below the queue's start succeed
-  /// without an effect. The cost follows the size of the request, not the offsets that it names.
+  /// that must not have the type kRenew. queue::Decider::acknowledge() has the rules.
   /// Faults: kNotOpen, kNotHeld, kInvalid.
   Queued<QueueTicket> acknowledge(std::string_view group, std::string_view member,
                                   std::span<const queue::Acknowledgement> all, bool may_renew);
@@ -188,6 +187,9 @@ class Queues {
   /// locks of a member that is only disconnected run out instead. Call it for every partition from
   /// which the session has acquired, but not for a session that a new one replaces.
   void end_session(std::string_view group, std::string_view member, queue::SessionEnd how);
+
+  /// Releases records that were acquired for the member, and never sent. Their locks are committed.
+  void give_back(std::string_view group, std::string_view member, queue::Span span);
 
   /// Finishes a record that no member holds, without a delivery. It waits for the disk. Faults:
   /// kNotOpen; kNotHeld if the record is locked, finished or missing; kInvalid at a limit.

@@ -1,0 +1,14 @@
+// An operator who cancels jobs. The history takes a cancellation for an acceptance.
+#pragma once
+
+#include "sim/kafka/queues/queue_worker.h"
+
+namespace taffrail::sim {
+
+void cancel_job(Task& task, client::Cluster& view, QueueCrew& crew, QueuePlace at);
+
+/// Cancels the jobs that are due after the run, in each partition whose queue has read all records.
+/// A queue that they stop is therefore never drained (I-Q1).
+void cancel_distant_jobs(Task& task, client::Cluster& view, QueueCrew& crew);
+
+}  // namespace taffrail::sim

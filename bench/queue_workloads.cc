@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <cstring>
 
+#include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
 #include "client/producer/producer.h"
 #include "generator.h"
 #include "own_client.h"
+#include "queue/headers.h"
 #include "queue_workers.h"
 #include "workloads.h"
 
@@ -101,19 +103,29 @@ Values drain_run(const Setup& setup, Cluster cluster, const QueueWorkers::Option
   return values;
 }
 
-/// Produces kSteadyRate records a second, without lingering. Each holds the time of its send.
+client::Record job_due_in(Runtime& runtime, std::string value, int64_t ms) {
+  return {std::nullopt,
+          std::move(value),
+          {{std::string(queue::kDeliverAtHeader), std::to_string(runtime.wall_now().ms + ms)}}};
+}
+
+/// Produces kSteadyRate records a second, without lingering. Each holds the time of its send, or
+/// with `due_in_ms` the time for which it is scheduled.
 class SteadyLoad {
  public:
-  SteadyLoad(client::Cluster& client, const std::string& topic)
+  SteadyLoad(client::Cluster& client, const std::string& topic,
+             std::optional<int64_t> due_in_ms = {})
       : producer_(client, {.linger = {}, .create_topics = false}) {
     Runtime& runtime = client.runtime();
-    runtime.spawn(scope_, "bench/producer", [this, &runtime, topic](Task& task) {
+    runtime.spawn(scope_, "bench/producer", [this, &runtime, topic, due_in_ms](Task& task) {
       std::string value(kRecordBytes, 'x');
       Instant due = runtime.now();
       for (int32_t partition = 0; is_running_; partition = (partition + 1) % kPartitions) {
-        const double time = now();
+        const double time = now() + static_cast<double>(due_in_ms.value_or(0)) / 1e3;
         std::memcpy(value.data(), &time, sizeof time);
-        or_die(producer_.send(task, topic, partition, {std::nullopt, value}));
+        or_die(producer_.send(task, topic, partition,
+                              due_in_ms ? job_due_in(runtime, value, *due_in_ms)
+                                        : client::Record{std::nullopt, value}));
         due = due + 1_s / static_cast<int64_t>(kSteadyRate);
         (void)runtime.sleep_until(task, due);
       }
@@ -284,6 +296,57 @@ Values memory_run(const Setup& setup, int64_t millions) {
   return values;
 }
 
+/// Schedules jobs for scattered times of the next week.
+void schedule_for_later(Queue& queue, const std::string& topic, int64_t jobs) {
+  constexpr int64_t kDayMs = 86'400'000;
+  client::Producer producer(queue.client, {.create_topics = false});
+  for (int64_t i = 0; i < jobs; ++i)
+    or_die(producer.send(queue.task, topic, static_cast<int32_t>(i / 100 % kPartitions),
+                         job_due_in(queue.client.runtime(), std::string(kRecordBytes, 'x'),
+                                    kDayMs + i * 2'654'435'761 % (7 * kDayMs))));
+  or_die(producer.flush(queue.task));
+  producer.close(queue.task);
+}
+
+Values scheduled_run(const Setup& setup, double&) {
+  const Cluster cluster = Cluster::taffrail(setup, 1, {"storage.memory_bytes=8388608"});
+  Latencies late;
+  const auto handle = [&](int32_t, const ConsumedRecord& record) {
+    late.all.push_back(static_cast<float>(now() - SteadyLoad::sent_at(record)));
+    return true;
+  };
+  Values values;
+  with_queue(cluster, {.handle = handle}, {}, [&](Queue& queue) {
+    Runtime& runtime = queue.client.runtime();
+    or_die(client::Admin(queue.client)
+               .alter_topic(queue.task, cluster.topic(), {{"taffrail.share.headers", "true"}},
+                            runtime.now() + 10_s));
+    int64_t sent = 0;
+    const auto lateness_ms = [&](int64_t due_in_ms) {
+      late = {};
+      SteadyLoad load(queue.client, cluster.topic(), due_in_ms);
+      (void)runtime.sleep_for(queue.task, 3_s);
+      queue.workers.await_records(queue.task, sent += load.stop(queue.task));
+      return late.quantile(0.5) * 1e3;
+    };
+    int64_t scheduled = 0;
+    for (const int64_t millions : {0, 1, 10}) {
+      const int64_t jobs = millions * 1'000'000;
+      schedule_for_later(queue, cluster.topic(), jobs - std::exchange(scheduled, jobs));
+      lateness_ms(0);  // The queues have then read all jobs.
+      const auto named = [&](const char* figure) {
+        return fmt::format("{} million: {}", millions, figure);
+      };
+      values.push_back({named("p50, due at once"), "ms", lateness_ms(0)});
+      values.push_back({named("p50, due in 2 s"), "ms", lateness_ms(2'000)});
+      values.push_back({named("memory"), "MiB", cluster.rss() / kMiB});
+    }
+    queue.workers.leave(queue.task);
+    queue.workers.await_lag(queue.task, scheduled);
+  });
+  return values;
+}
+
 using QueueRun = std::function<Values(const Setup&, Cluster, double& others)>;
 
 Workload on_three_brokers(std::string name, std::string what, const QueueRun& run) {
@@ -353,7 +416,13 @@ std::vector<Workload> queue_workloads() {
     for (Value& value : memory_run(s, 10)) values.push_back(std::move(value));
     return values;
   };
-  return {drain, one, latency, failover, memory};
+
+  Workload scheduled;
+  scheduled.name = "queue-scheduled";
+  scheduled.what = "one broker with 0, 1 and 10 million jobs for later; how late a due job comes";
+  scheduled.runs_max = 1;
+  scheduled.ours = scheduled_run;
+  return {drain, one, latency, failover, memory, scheduled};
 }
 
 }  // namespace taffrail::bench

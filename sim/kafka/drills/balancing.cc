@@ -6,6 +6,7 @@
 #include "client/admin/cluster_admin.h"
 #include "controller/controller.h"
 #include "record/builder.h"
+#include "sim/kafka/operator/strays.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/watches/balance_watch.h"
 #include "sim/kafka/workloads/client_activity.h"
@@ -162,6 +163,9 @@ Result<protocol::BalancingStatus> BalancingOperator::await_end(Client& c) {
     const protocol::BalancingStatus status = TRY(admin.describe(c.task, c.in(5_s)));
     if (status.state == "balanced" || may_stay_paused(status.reason) || c.runtime.now() >= limit)
       return status;
+    // Below level 5, a broker that misses the end of a move keeps a stray.
+    if (scenario_.stated.contains("upgrade.from_level") && status.state == "blocked")
+      purge_strays(c.task, c.view);
     TRY(c.runtime.sleep_for(c.task, 200_ms));
   }
 }

@@ -86,6 +86,8 @@ class OrderJudge {
       // A broker's configs leave with it, and the access clients delete rules by wide filters.
       std::erase_if(before, [&, &all = facts](const auto& fact) {
         const std::string owner = fact.first.substr(0, fact.first.find('/'));
+        // The access clients send AlterConfigs, which replaces all configs of their topics.
+        if (owner.starts_with("topic zone-")) return !own.contains(fact.first);
         // Other clients delete their own topics, and the operator's configs go with them.
         if (owner.starts_with("topic "))
           return !owner.contains(kDesk) && !all.contains(owner + "/size");

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "admin/health/health.h"
-#include "admin/trash.h"
 #include "controller/configs/setting_keys.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/operator/operator.h"
+#include "sim/kafka/operator/strays.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/watches/state_watch.h"
@@ -108,15 +108,7 @@ void Run::act_on(const admin::Finding& finding) {
         directory && finding.what == "directory failed")
       replace_disk(i, directory);
   }
-  if (finding.what != "stray logs") return;
-  operate([](Task& task, client::Cluster& view) {
-    const Instant deadline = view.runtime().now() + 5_s;
-    if (const auto listing = admin::ask_every_trash(task, view, {}, deadline))
-      for (const ClosedLog& log : listing->logs)
-        if (log.fate == Fate::kStray)
-          (void)admin::ask_trash(task, view, log.replica.node,
-                                 {TrashRequest::Action::kPurge, log.key}, deadline);
-  });
+  if (finding.what == "stray logs") operate(purge_strays);
 }
 
 // The last reader and the oracles come afterwards, and so show whether the advice has done harm.

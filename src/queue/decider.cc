@@ -4,8 +4,6 @@
 namespace taffrail::queue {
 namespace {
 
-constexpr Duration kSettlingMax = 3_s;
-
 // Neighbours with one due time are one range, and count once towards taffrail.share.max.waiting. So
 // they also share a timer, or else one queue could use up the memory of its shard.
 void add_timer(std::multimap<int64_t, Span>& timers, int64_t time, Span span) {
@@ -198,10 +196,7 @@ void Decider::advance(const Conditions& at) {
   follow_log_start(at);
   fire_timers(backoffs_, at.now.ns);
   fire_timers(delivery_times_, at.wall.ms);
-  settling_until_ =
-      last_attempts_.empty()
-          ? Instant::never()
-          : std::min(settling_until_, at.now + std::min(kSettlingMax, config_.lock_duration));
+  plan_settling(at.now);
   if (stale_timers_ * 2 <= std::ssize(backoffs_) + std::ssize(delivery_times_)) return;
   stale_timers_ = 0;
   for (auto* timers : {&backoffs_, &delivery_times_})

@@ -182,6 +182,7 @@ class Decider {
   struct Holder {
     int64_t records = 0;
     bool has_last_attempt = false;  ///< Then that is its only record.
+    Offset renewed = kNoOffset;  ///< A long job that it holds, whose end is not worth waiting for.
   };
   struct Uncommitted {
     uint64_t round = UINT64_MAX;  ///< Until its update is taken.
@@ -234,6 +235,7 @@ class Decider {
   bool admit(const Run& run, int64_t timestamp_ms, const Conditions& at);
   bool is_last_attempt(const Status& status) const;
   bool must_settle_first(Member member, const Conditions& at) const;
+  void plan_settling(Instant now);
   const RangeSet& ready_for(const Selection& selection, const Conditions& at) const;
   bool joins(Selection& selection, const Status& status) const;
   bool select(Selection& selection, const BatchFacts& facts, const Conditions& at) const;
@@ -273,7 +275,8 @@ class Decider {
   /// before their last attempt have their own set.
   RangeSet ready_;
   RangeSet last_attempts_;
-  Instant settling_until_ = Instant::never();    ///< See must_settle_first().
+  Instant settling_until_ = Instant::never();  ///< See must_settle_first().
+  Duration settling_;
   std::multimap<int64_t, Span> backoffs_;        ///< By Instant, which a wrong clock cannot move.
   std::multimap<int64_t, Span> delivery_times_;  ///< By WallTime.
   int64_t stale_timers_ = 0;                     ///< At most so many concern finished records.

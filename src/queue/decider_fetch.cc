@@ -223,7 +223,18 @@ bool Decider::is_last_attempt(const Status& status) const {
 bool Decider::must_settle_first(Member member, const Conditions& at) const {
   const auto holder = holders_.find(member);
   if (holder == holders_.end()) return false;
-  return holder->second.has_last_attempt || (!last_attempts_.empty() && at.now < settling_until_);
+  return holder->second.has_last_attempt || (holder->second.renewed == kNoOffset &&
+                                             !last_attempts_.empty() && at.now < settling_until_);
+}
+
+// The moment doubles until it outlasts a job, and takes a tenth of the time.
+void Decider::plan_settling(Instant now) {
+  constexpr Duration kFirstSettling = 3_s;
+  if (last_attempts_.empty()) return void(settling_until_ = Instant::never());
+  const bool is_first = settling_until_ == Instant::never();
+  if (!is_first && now < settling_until_ + settling_ * 9) return;
+  settling_ = std::min(is_first ? kFirstSettling : settling_ * 2, config_.lock_duration);
+  settling_until_ = now + settling_;
 }
 
 const RangeSet& Decider::ready_for(const Selection& selection, const Conditions& at) const {

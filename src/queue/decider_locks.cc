@@ -67,7 +67,7 @@ std::vector<Acquired> Decider::lock(const Selection& selection, const Conditions
     turns_owed_ -= span.size();
     set_lock(span, lock);
     Holder& holder = holders_[lock.owner];
-    holder = {holder.records + span.size(), selection.is_last_attempt};
+    holder = {holder.records + span.size(), selection.is_last_attempt, holder.renewed};
     counters_.deliveries += static_cast<uint64_t>(span.size());
     Acquired* last = acquired.empty() ? nullptr : &acquired.back();
     if (last != nullptr && last->span.end == span.first && last->deliveries == deliveries)
@@ -113,8 +113,10 @@ void Decider::inherit_locks(const Conditions& at) {
 void Decider::unlock(Span span) {
   locks_.for_each(span, [&](Span held, const Lock& lock) {
     const auto holder = holders_.find(lock.owner);
-    if (holder != holders_.end() && (holder->second.records -= held.size()) == 0)
-      holders_.erase(holder);
+    if (holder == holders_.end()) return;
+    if (held.first <= holder->second.renewed && holder->second.renewed < held.end)
+      holder->second.renewed = kNoOffset;
+    if ((holder->second.records -= held.size()) == 0) holders_.erase(holder);
   });
   locks_.erase(span);
 }
@@ -234,6 +236,7 @@ std::optional<Refusal> Decider::check_held(Member member, std::span<const Acknow
 // I-Q6: the next leader may have a shorter duration in its configs, and then goes by the stored
 // one.
 void Decider::renew(Span span, const Lock& lock, const Conditions& at) {
+  holders_.at(lock.owner).renewed = span.first;
   set_lock(span, {lock.owner, lock.acquisition, at.now + config_.lock_duration});
   queue_.locked.for_each(span, [&](Span locked, Status status) {
     if (status.time_ms >= config_.lock_duration.ms()) return;

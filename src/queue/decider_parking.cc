@@ -55,7 +55,9 @@ void Decider::raise_parked_from(Offset from) {
   if (!parking.is_on()) return;
   parking.rule.from = std::max(parking.rule.from, from);
   parking.rule.records = std::min(parking.rule.records, queue_.next - parking.rule.from);
-  if (parking.rule.from < queue_.next) return;
+  if (parking.rule.from < queue_.next &&
+      (parking.rule.by == ParkedBy::kTime || !parking.keys.empty()))
+    return;
   while (!parking.keys.empty()) set_row(parking.keys.begin()->first, kOffsetLimit);
   parking.rule = {};
 }
@@ -174,7 +176,9 @@ void Decider::admit_found(const Search& search, const Places& range, const Found
     return;
   }
   const uint64_t key = range.first.value;
-  if (!parking.keys.contains(key)) return;
+  // A trim may have ended the row, and a later record may have begun another.
+  const auto row = parking.keys.find(key);
+  if (row == parking.keys.end() || row->second != range.first.offset) return;
   for (const Run& run : runs) unpark(run.span.within(parked), run, at);
   const auto meanwhile = keys_meanwhile_.find(key);
   set_row(key, found.rest < range.end               ? found.rest.offset

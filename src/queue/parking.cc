@@ -30,6 +30,7 @@ void Parking::follow(const Parking& update) {
 
 void Parking::rewind(Offset end) {
   if (is_on()) rule.from = std::min(rule.from, end);
+  rule.horizon.offset = std::min(rule.horizon.offset, end);
   std::erase_if(keys, [&](const auto& row) { return row.second >= end; });
   cancelled.erase({end, kOffsetLimit});
 }

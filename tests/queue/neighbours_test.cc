@@ -24,6 +24,17 @@ class Neighbours : public testing::Test {
     w.produce(jobs);
   }
 
+  /// Accepts whatever comes within 100 seconds, and returns the number of jobs.
+  int drain() {
+    int jobs = 0;
+    for (int second = 0; second < 100; ++second, w.pass(1_s)) {
+      for (const int64_t offset : w.fetch("x", 500).offsets())
+        jobs += w.acknowledge("x", offset, offset, kAccept) == "ok";
+      w.admit_parked();
+    }
+    return jobs;
+  }
+
   QueueWorld w{{}, true};
 };
 
@@ -91,6 +102,66 @@ TEST_F(Neighbours, OtherJobsPassALastAttemptForWhichNoWorkerIsFree) {
   EXPECT_EQ(w.take("x"), "2");
   EXPECT_EQ(w.stall(), Stall::kLastAttempt);
   EXPECT_EQ(w.take("y"), "1x2");
+}
+
+TEST_F(Neighbours, AWorkerThatFetchesAheadGetsALastAttemptDespiteABacklog) {
+  set({.delivery_limit = 2});
+  w.produce_many(100);
+  w.take("x", 2);
+  w.acknowledge("x", 0, 0, kRelease);
+  for (int64_t held = 1; held != 0;) {
+    ASSERT_LT(held, 20);
+    w.pass(4_s);
+    const std::vector<int64_t> ahead = w.fetch("x", 1).offsets();
+    w.acknowledge("x", held, held, kAccept);
+    held = ahead.empty() ? w.fetch("x", 1).offsets().at(0) : ahead[0];
+  }
+}
+
+TEST_F(Neighbours, AHorizonBeyondALostEndCoversTheNewRecordsThere) {
+  schedule(40, 60_min);
+  const Sent soon{
+      .headers = {{std::string(kDeliverAtHeader), std::to_string(w.at.wall.ms + 5'000)}}};
+  w.produce(std::vector(10, soon));
+  EXPECT_EQ(drain(), 10);
+  w.table.rewind(Offset(40));
+  w.log.pop_back();
+  w.at.last_stable = w.at.high_watermark = Offset(40);
+  w.fail_over();
+  w.produce(std::vector(20, soon));
+  EXPECT_EQ(drain(), 20);
+}
+
+TEST_F(Neighbours, ParkingEndsIfAReplayRestoresNoneOfItsKeys) {
+  set({.waiting_max = 8, .orders_by_key = true});
+  w.produce_keys("aaaaaaaa");
+  w.take("x");
+  w.produce_keys("b");
+  w.take("x");
+  const Slice replayed = w.history.back();
+  drain();
+  w.table.rewind(Offset(8));
+  w.table.apply(Change::decode(replayed).value());
+  w.fail_over();
+  drain();
+  EXPECT_EQ(w.queue().first_unfinished(), Offset(9));
+}
+
+TEST_F(Neighbours, ASearchThatATrimHasOvertakenMovesNoRowBack) {
+  set({.waiting_max = 8, .orders_by_key = true});
+  w.produce_keys(std::string(16, 'a'));
+  for (int i = 0; i < 4; ++i) {
+    w.take("x");
+    w.acknowledge("x", i, i, kAccept);
+  }
+  const Search search = w.decider->begin_search(w.at);
+  w.delete_below(16);
+  w.produce_keys("bbbbbaa");
+  EXPECT_EQ(w.take("x"), "16 21");
+  w.end_search(search);
+  w.acknowledge("x", 21, 21, kAccept);
+  w.admit_parked();
+  EXPECT_EQ(w.take("x"), "22");
 }
 
 TEST_F(Neighbours, TheRecordLimitHoldsForAClientThatAsksForWholeBatches) {

@@ -27,8 +27,8 @@ QueueIndex::QueueIndex(PartitionState& partition, QueueHost& host, queue::Parked
       rules_(std::make_shared<const queue::Rules>(queue::Rules{.parked_by = by})),
       reader_(partition) {}
 
-void QueueIndex::need(Offset from) {
-  needed_ = from;
+void QueueIndex::need(queue::Span offsets) {
+  needed_ = offsets;
   if (first_needed() < covered_.first || awaited_ > covered_.end) wake_.notify_all();
 }
 
@@ -38,7 +38,7 @@ void QueueIndex::close() {
   wake_.notify_all();
 }
 
-Offset QueueIndex::first_needed() const { return std::max(needed_, p_.log_start.visible()); }
+Offset QueueIndex::first_needed() const { return std::max(needed_.first, p_.log_start.visible()); }
 
 void QueueIndex::count_buffer() {
   host_.budget.index_bytes -= std::exchange(counted_bytes_, files_ ? files_->buffered_bytes() : 0);
@@ -90,7 +90,8 @@ void QueueIndex::run(Task& task) {
           host_.index_naming);
       covered_ = {from, from};
     }
-    const Offset end = std::min(p_.owner.view().high_watermark, p_.applier.next_offset());
+    const Offset end = std::min({p_.owner.view().high_watermark, p_.applier.next_offset(),
+                                 std::max(needed_.end, awaited_)});
     if (covered_.end >= end) {
       pause = kIndexPoll;
       error_.clear();

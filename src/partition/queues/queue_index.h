@@ -18,9 +18,9 @@ class QueueIndex {
 
   /// Follows the log until close().
   void run(Task& task);
-  /// The applied queues have no parked record below `from`. Call it before run(), and whenever
+  /// The applied queues have no parked record outside `offsets`. Call it before run(), and whenever
   /// entries were applied.
-  void need(Offset from);
+  void need(queue::Span offsets);
   void close();
 
   /// Waits a moment until the index covers all offsets of the search. Errors: kUnavailable with the
@@ -39,7 +39,7 @@ class QueueIndex {
   QueueReader reader_;
   std::shared_ptr<PlaceFiles> files_;  ///< Null after an error.
   queue::Span covered_;  ///< `files_` has every record of these offsets that can be parked.
-  Offset needed_;
+  queue::Span needed_;
   Offset awaited_;  ///< A search has asked for the offsets up to this one.
   ByteCount counted_bytes_ = 0;
   std::string error_;  ///< Empty unless the last step has failed.

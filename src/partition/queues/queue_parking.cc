@@ -72,23 +72,26 @@ void QueueLeader::begin_admitting(const Led& led, const queue::Conditions& at) {
   if (!led->decider.wants_search(at) && !led->decider.wanted_for_oldest())
     return led->parked_error.clear();
   led->admits = true;
-  p_.runtime.spawn(p_.scope, "partition/parked",
-                   [this, self = shared_from_this(), led](Task& task) {
-                     QueueReader reader(p_);
-                     for (Duration pause = kParkedRetry; !led->is_closed;) {
-                       const Result<> admitted = admit_parked(task, led, reader);
-                       const Result<> followed = follow_oldest(task, led, reader);
-                       if (admitted && followed) break;
-                       led->parked_error = (admitted ? followed : admitted).error().message;
-                       if (!p_.runtime.sleep_for(task, pause)) return;
-                       // An index that is being built is asked often, and a damaged log seldom.
-                       if (!followed || admitted.error().code != Errc::kUnavailable)
-                         pause = std::min(pause * 2, kParkedRetryMax);
-                     }
-                     led->parked_error.clear();
-                     led->admits = false;
-                     if (!led->is_closed) follow_up(led, conditions());
-                   });
+  p_.runtime.spawn(
+      p_.scope, "partition/parked", [this, self = shared_from_this(), led](Task& task) {
+        QueueReader reader(p_);
+        Result<> followed;
+        // A damaged log is read again seldom, but the oldest record must not hold up the searches.
+        for (Instant follow_at; !led->is_closed;) {
+          const Result<> admitted = admit_parked(task, led, reader);
+          if (followed || p_.runtime.now() >= follow_at) {
+            followed = follow_oldest(task, led, reader);
+            follow_at = p_.runtime.now() + kParkedRetryMax;
+          }
+          if (admitted && followed) break;
+          led->parked_error = (admitted ? followed : admitted).error().message;
+          const bool is_damaged = !admitted && admitted.error().code != Errc::kUnavailable;
+          if (!p_.runtime.sleep_for(task, is_damaged ? kParkedRetryMax : kParkedRetry)) return;
+        }
+        led->parked_error.clear();
+        led->admits = false;
+        if (!led->is_closed) follow_up(led, conditions());
+      });
 }
 
 Result<> QueueLeader::admit_parked(Task& task, const Led& led, QueueReader& reader) {

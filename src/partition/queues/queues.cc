@@ -150,12 +150,13 @@ void Queues::count_memory() {
 void Queues::follow_parking() {
   if (host_ == nullptr || p_.stopping || p_.group == nullptr) return;
   for (const queue::ParkedBy by : {queue::ParkedBy::kTime, queue::ParkedBy::kKey}) {
-    Offset from = queue::kOffsetLimit;
+    queue::Span parked{queue::kOffsetLimit, Offset(0)};
     for (const auto& [group, queue] : table_.queues())
       if (!queue.lost && queue.parking.rule.by == by)
-        from = std::min(from, queue.parking.rule.from);
+        parked = {std::min(parked.first, queue.parking.rule.from),
+                  std::max(parked.end, queue.next)};
     std::shared_ptr<QueueIndex>& index = indexes_[by == queue::ParkedBy::kKey];
-    if (from == queue::kOffsetLimit) {
+    if (parked.first == queue::kOffsetLimit) {
       if (index) std::exchange(index, nullptr)->close();
       continue;
     }
@@ -164,7 +165,7 @@ void Queues::follow_parking() {
       p_.runtime.spawn(p_.scope, "partition/queue-index",
                        [index](Task& task) { index->run(task); });
     }
-    index->need(from);
+    index->need(parked);
   }
 }
 

@@ -161,6 +161,7 @@ class Decider {
   const Counters& counters() const { return counters_; }
   /// Whether a member of this leader holds a lock.
   bool has_holders() const { return !holders_.empty(); }
+  bool is_holder(Member member) const { return holders_.contains(member); }
   ByteCount memory_bytes() const;
 
  private:

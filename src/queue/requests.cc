@@ -13,9 +13,10 @@ Member member_of(std::string_view id) {
 }
 
 std::string_view stall_name(Stall stall) {
-  constexpr std::array<std::string_view, 14> kNames{
-      "none",       "locks",     "waiting",      "memory",  "transaction",  "unknown_key", "filter",
-      "unreadable", "disk_full", "dead_letters", "configs", "last_attempt", "parked",      "lost"};
+  constexpr std::array<std::string_view, 15> kNames{
+      "none",        "locks",        "waiting",    "memory",    "transaction",
+      "unknown_key", "filter",       "unreadable", "disk_full", "dead_letters",
+      "configs",     "last_attempt", "parked",     "hand_over", "lost"};
   static_assert(kNames.size() == static_cast<size_t>(Stall::kLost) + 1);
   return kNames[static_cast<size_t>(stall)];
 }

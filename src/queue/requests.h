@@ -78,6 +78,7 @@ enum class Stall : uint8_t {
   kConfigs,      ///< The leader waits for a clearance, because its predecessor had other configs.
   kLastAttempt,  ///< A record's last attempt waits for a member without locks.
   kParked,       ///< The last search for parked records has failed.
+  kHandOver,     ///< The leadership is about to move, once the locks have ended.
   kLost,         ///< The queue's state is lost, and the queue has to be reset.
 };
 /// "locks", "dead_letters": for metrics.

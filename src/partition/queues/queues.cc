@@ -78,6 +78,9 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
     case Stall::kParked:
       return fmt::format("records that were waiting for their time or their key are late: {}",
                          led->parked_error);
+    case Stall::kHandOver:
+      return "the leadership is about to move, so no record is delivered until the running jobs "
+             "have ended";
     case Stall::kLost:
       return "its state is lost, because a snapshot or an entry was unreadable; choose where it "
              "goes on with `taffrail queue seek`";
@@ -326,6 +329,11 @@ void Queues::end_session(std::string_view group, std::string_view member, queue:
   leader_->pass_turn(led, queue::member_of(member));
 }
 
+bool Queues::holds_locks(std::string_view group, std::string_view member) const {
+  const QueueLeader::Led led = leader_ ? leader_->find(group) : nullptr;
+  return led && led->decider.is_holder(queue::member_of(member));
+}
+
 Queued<> Queues::wait(Task& task, const QueueTicket& ticket, Instant deadline) {
   if (ticket.term == Term{}) return {};
   const PartitionState::Use use(p_);
@@ -386,6 +394,7 @@ QueueDescription Queues::describe(const std::string& group, const queue::Queue& 
   } else if (led) {
     out.counters = led->decider.counters();
     out.stall = p_.log.disk_full()                  ? Stall::kDiskFull
+                : leader_->conditions().is_draining ? Stall::kHandOver
                 : led->is_unreadable && out.lag > 0 ? Stall::kUnreadable
                 : !led->letters_error.empty()       ? Stall::kDeadLetters
                 : !led->parked_error.empty()        ? Stall::kParked

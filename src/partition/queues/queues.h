@@ -187,6 +187,7 @@ class Queues {
   /// locks of a member that is only disconnected run out instead. Call it for every partition from
   /// which the session has acquired, but not for a session that a new one replaces.
   void end_session(std::string_view group, std::string_view member, queue::SessionEnd how);
+  bool holds_locks(std::string_view group, std::string_view member) const;
 
   /// Releases records that were acquired for the member, and never sent. Their locks are committed.
   void give_back(std::string_view group, std::string_view member, queue::Span span);

@@ -160,6 +160,8 @@ class RequestHandler {
   /// Called when a connection has ended and none of its requests runs any more. It is not called
   /// for a move to another shard, nor when the server stops.
   virtual void end(const ConnectionInfo& connection) { (void)connection; }
+  /// Called before an idle connection is closed. True gives it another ServerOptions::idle_max.
+  virtual bool is_needed(Task&, const ConnectionInfo&) { return false; }
 };
 
 struct ServerOptions {

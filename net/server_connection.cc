@@ -298,7 +298,11 @@ Result<size_t> ServerConnection::read_more(Task& task) {
     const Instant now = runtime_.now();
     // A connection with a pending request is not idle: a long poll may last longer than idle_max.
     const Instant idle_at = (in_flight_ > 0 ? now : active_) + options_.idle_max;
-    if (now >= idle_at) return fail(Errc::kTimedOut);
+    if (now >= idle_at) {
+      if (in_.pending() > 0 || !handler_.is_needed(task, info_)) return fail(Errc::kTimedOut);
+      active_ = runtime_.now();
+      continue;
+    }
     const bool holds_memory = in_.capacity() > 0 && in_.pending() == 0;
     const Instant nap_at = now + options_.nap_after;
     const Instant deadline = holds_memory && nap_at < idle_at ? nap_at : idle_at;

@@ -81,6 +81,9 @@ class Dispatcher final : public RequestHandler {
   void end(const ConnectionInfo& connection) override {
     handlers::end_share_sessions(broker_, connection);
   }
+  bool is_needed(Task& task, const ConnectionInfo& connection) override {
+    return handlers::holds_share_locks(task, broker_, connection);
+  }
 
  private:
   Begun run(Task& task, const Call& call, const Slice& body);

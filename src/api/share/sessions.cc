@@ -113,9 +113,22 @@ ShareSessions::Ended ShareSessions::erase(Table::iterator place) {
   Session& session = node.mapped();
   by_opener_.erase({session.opener, session.owner});
   shared_partitions_ -= beyond_own(session.partitions->size());
-  sort_unique(session.former);
-  return {std::move(node.key()), session.owner,
-          std::make_shared<const PartitionList>(united(*session.partitions, session.former))};
+  return ending_of(node.key(), session);
+}
+
+ShareSessions::Ended ShareSessions::ending_of(const Key& key, const Session& session) {
+  PartitionList former = session.former;
+  sort_unique(former);
+  return {key, session.owner,
+          std::make_shared<const PartitionList>(united(*session.partitions, former))};
+}
+
+std::vector<ShareSessions::Ended> ShareSessions::opened_by(const Opener& connection) const {
+  std::vector<Ended> opened;
+  for (auto it = by_opener_.lower_bound({connection, 0});
+       it != by_opener_.end() && it->first.first == connection; ++it)
+    opened.push_back(ending_of(it->second->first, it->second->second));
+  return opened;
 }
 
 std::vector<ShareSessions::Ended> ShareSessions::end_opened_by(const Opener& connection) {

@@ -86,6 +86,8 @@ class ShareSessions {
   Turn begin(Step step);
   /// Ends the sessions that were last opened on this connection. It visits no other session.
   std::vector<Ended> end_opened_by(const Opener& connection);
+  /// What end_opened_by() would return.
+  std::vector<Ended> opened_by(const Opener& connection) const;
   /// Ends the session of `key`, unless another owner has it by now.
   std::optional<Ended> end(const Key& key, uint64_t owner);
   size_t size() const { return sessions_.size(); }
@@ -111,6 +113,7 @@ class ShareSessions {
   static Turn turn_in(Session& session, const Step& step);
   /// Returns false, and changes nothing, if the list is too long.
   bool set_partitions(Session& session, std::vector<PartitionKey> partitions);
+  static Ended ending_of(const Key& key, const Session& session);
   Ended erase(Table::iterator session);
 
   Table sessions_;

@@ -1,5 +1,6 @@
 #include "api/share/turns.h"
 
+#include "api/routing/coordinators.h"
 #include "api/share/work.h"
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -76,6 +77,18 @@ void begin_share_turn(BrokerContext& home, ShareSessions::Step step,
   answer.give(home.runtime(), std::move(turn));
 }
 
+using OpenedSessions = std::vector<ShareSessions::Ended>;
+
+bool hold_locks_on(BrokerContext& shard, const OpenedSessions& sessions) {
+  for (const ShareSessions::Ended& session : sessions)
+    for (const PartitionKey& key : *session.partitions)
+      if (const Partition* replica = shard.find_partition(key);
+          replica != nullptr &&
+          replica->queues().holds_locks(session.key.group, std::to_string(session.owner)))
+        return true;
+  return false;
+}
+
 }  // namespace
 
 Result<ShareTurn> take_share_turn(Task& task, BrokerContext& broker, ConnectionInfo& connection,
@@ -94,6 +107,25 @@ Result<ShareTurn> take_share_turn(Task& task, BrokerContext& broker, ConnectionI
                 begin_share_turn(there, std::move(step), std::move(answer));
               });
   return question.wait(task);
+}
+
+// Only the queues know, because a member may acquire and renew on other connections.
+bool holds_share_locks(Task& task, BrokerContext& broker, const ConnectionInfo& connection) {
+  if (!connection.lasting_id) return false;
+  const uint32_t shards = broker.runtime().shard_count();
+  const auto list = [id = *connection.lasting_id](BrokerContext& home, const auto& answer) {
+    answer(home.share_sessions().opened_by(id));
+  };
+  OpenedSessions sessions;
+  for (uint32_t shard = 0; shard < shards; ++shard)
+    if (const auto found = ask_shard<OpenedSessions>(broker, ShardId(shard), list)->take(task))
+      sessions.insert(sessions.end(), found->begin(), found->end());
+  const auto look = [sessions](BrokerContext& there, const auto& answer) {
+    answer(hold_locks_on(there, sessions));
+  };
+  for (uint32_t shard = 0; shard < shards; ++shard)
+    if (ask_shard<bool>(broker, ShardId(shard), look)->take(task).value_or(false)) return true;
+  return false;
 }
 
 void end_share_sessions(BrokerContext& broker, const ConnectionInfo& connection) {

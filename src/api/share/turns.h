@@ -14,6 +14,9 @@ namespace taffrail::handlers {
 Result<ShareSessions::Turn> take_share_turn(Task& task, BrokerContext& broker,
                                             ConnectionInfo& connection, ShareSessions::Step step);
 
+/// Whether a session that `connection` has opened holds a lock. The locks of a dead peer run out.
+bool holds_share_locks(Task& task, BrokerContext& broker, const ConnectionInfo& connection);
+
 /// Ends the sessions that `connection` has opened, and releases their locks. It does not wait.
 void end_share_sessions(BrokerContext& broker, const ConnectionInfo& connection);
 

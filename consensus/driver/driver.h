@@ -69,6 +69,13 @@ struct CompactedCopy {
   Offset start;
 };
 
+/// Why a leader steps down, which decides how long its owner may put that off.
+enum class Urgency : uint8_t {
+  kOptional,  ///< For balance. The owner may refuse.
+  kOrdered,   ///< At an operator's order. The owner may delay it for a bounded time.
+  kForced,    ///< The leader is unfit, or its time is up. The owner is not asked.
+};
+
 /// The callbacks of a group's owner. They are called from within the driver, so they must not
 /// propose; wake a fiber for that. Only those that take a Task may wait.
 class GroupEvents {
@@ -112,6 +119,10 @@ class GroupEvents {
   virtual Result<std::string> give_up(Task&, Salvage&) {
     return fail(Errc::kUnsupported, "this log cannot give up entries");
   }
+  /// Leader only: winds down the work that a change of leader would interrupt, and succeeds once
+  /// the leader may step down. The work resumes unless the call is repeated every second.
+  /// Errors: kBusy (ask again); kRefused, only with kOptional.
+  virtual Result<> prepare_step_down(Urgency) { return {}; }
 };
 
 /// One replica's membership of one group.
@@ -171,20 +182,26 @@ class RaftGroup {
   /// write.caching: entries count as held by this replica as soon as they arrive, unless its oldest
   /// unsynced entry has reached `age_max`. Zero switches that off. Raft::held() has the result.
   void set_caching(Duration age_max);
+  /// GroupEvents::prepare_step_down(). Every planned change of leader passes here: hand_over(),
+  /// step_to_members() and the "transfer" service call it just before they act.
+  Result<> prepare_step_down(Urgency urgency);
+  /// It acts at once, as with Urgency::kForced.
   void transfer_leadership(const ReplicaId& to);
   /// Leader only: transfers leadership to the most up-to-date voter whose node is `fit` and that
   /// was heard within an election timeout. Avoids the last failed target if there is another.
   /// Returns the target; nothing if there is none or the last attempt was recent: a transfer blocks
   /// appends, so they need time between attempts.
   /// Among the voters that hold all committed entries, it prefers the one with the lowest `load`.
+  /// While the owner is not ready, it only returns the target; call it again.
   std::optional<ReplicaId> hand_over(const std::function<bool(BrokerId)>& fit,
+                                     Urgency urgency = Urgency::kOrdered,
                                      const std::function<int64_t(BrokerId)>& load = nullptr);
   /// Leader only: takes the next step to these members, if it is time for one
   /// (consensus/raft/membership.h). True once they are the members by that revision or a later one,
   /// and that is committed: ask again until then. Does not wait. Errors:
-  /// Raft::propose_configuration.
+  /// Raft::propose_configuration; prepare_step_down() if the step takes the leader's vote.
   Result<bool> step_to_members(std::vector<ReplicaId> voters, std::vector<ReplicaId> learners,
-                               int64_t revision);
+                               int64_t revision, Urgency urgency = Urgency::kOrdered);
   /// For checkers and `cluster health`: what Raft itself knows.
   const Raft& raft() const;
   const Log& log() const;
@@ -241,8 +258,9 @@ class RaftDriver {
   static Result<ShardId> shard_for_call(ByteView body, NodeShape shape);
   /// Builds a request to the "transfer" service of the leader's node, to transfer leadership to the
   /// replica on `to`. The response comes once it has stepped down. The service's errors:
-  /// kNotLeader; kInvalid (no voter there); kTimedOut.
-  static Slice transfer_question(const PartitionKey& key, BrokerId to);
+  /// kNotLeader; kInvalid (no voter there); kTimedOut; those of RaftGroup::prepare_step_down().
+  /// Its urgency is kOptional unless `is_ordered`, which needs format level 5.
+  static Slice transfer_question(const PartitionKey& key, BrokerId to, bool is_ordered);
   /// Builds a request to the "give-up" service, the operator's unclean election: it calls
   /// Raft::make_survivors_the_voters if a majority of the disks is lost, and otherwise
   /// Raft::leave_out_voters. A damaged leader calls GroupEvents::give_up, and responds with the

@@ -214,7 +214,8 @@ void RaftGroup::stand_by(bool standby) { state_->raft.set_standby(standby); }
 void RaftGroup::set_caching(Duration age_max) { state_->caching.set(state_->log, age_max); }
 
 Result<bool> RaftGroup::step_to_members(std::vector<ReplicaId> voters,
-                                        std::vector<ReplicaId> learners, int64_t revision) {
+                                        std::vector<ReplicaId> learners, int64_t revision,
+                                        Urgency urgency) {
   RaftGroupState& g = *state_;
   if (!g.quarantine.empty() || g.raft.role() != Role::kLeader) return fail(Errc::kNotLeader);
   const Instant now = g.driver.runtime.now();
@@ -225,12 +226,21 @@ Result<bool> RaftGroup::step_to_members(std::vector<ReplicaId> voters,
   MembershipStep step = next_membership_step(
       g.raft.configuration(), g.raft.log().configuration_index(), g.raft.members_settled(),
       g.raft.commit(), progress, std::move(voters), std::move(learners), revision);
-  if (step.kind != MembershipStep::Kind::kChange) return step.kind == MembershipStep::Kind::kDone;
+  // A leader steps down once its removal is committed, so its owner must stay ready until then.
+  const bool changes = step.kind == MembershipStep::Kind::kChange;
+  if (!holds(changes ? step.voters : g.raft.configuration().voters, g.raft.self()))
+    TRY(prepare_step_down(urgency));
+  if (!changes) return step.kind == MembershipStep::Kind::kDone;
   Effects effects;
   TRY(g.raft.propose_configuration(std::move(step.voters), std::move(step.learners), now, effects,
                                    revision));
   g.driver.carry_out(g, effects);
   return false;
+}
+
+Result<> RaftGroup::prepare_step_down(Urgency urgency) {
+  if (urgency == Urgency::kForced || role() != Role::kLeader) return {};
+  return state_->events.prepare_step_down(urgency);
 }
 
 void RaftGroup::transfer_leadership(const ReplicaId& to) {
@@ -241,6 +251,7 @@ void RaftGroup::transfer_leadership(const ReplicaId& to) {
 }
 
 std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)>& fit,
+                                              Urgency urgency,
                                               const std::function<int64_t(BrokerId)>& load) {
   RaftGroupState& g = *state_;
   const Instant now = g.driver.runtime.now();
@@ -258,6 +269,7 @@ std::optional<ReplicaId> RaftGroup::hand_over(const std::function<bool(BrokerId)
     if (fit(member.replica.node) && (!best || rank(*best) < rank(member))) best = member;
   }
   if (!best) return std::nullopt;
+  if (!prepare_step_down(urgency)) return best->replica;
   g.asked_to_lead = best->replica;
   g.ask_next = now + timeout * 4;
   transfer_leadership(best->replica);

@@ -37,10 +37,11 @@ Result<> await_keeping_up(Task& task, DriverState& driver, const RaftGroupState&
 
 }  // namespace
 
-Slice RaftDriver::transfer_question(const PartitionKey& key, BrokerId to) {
+Slice RaftDriver::transfer_question(const PartitionKey& key, BrokerId to, bool is_ordered) {
   ByteWriter question;
   write_key(question, key);
   question.i32(to.value);
+  if (is_ordered) question.u8(1);
   return Slice(question.view());
 }
 
@@ -48,6 +49,7 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
   const BrokerId to(in.i32());
+  const Urgency urgency = !in.done() && in.u8() != 0 ? Urgency::kOrdered : Urgency::kOptional;
   if (!in.done()) return fail(Errc::kCorrupt, "the request for a leadership transfer is malformed");
   RaftGroupState* g = driver.find(key);
   if (g == nullptr || !g->quarantine.empty() || g->raft.role() != Role::kLeader)
@@ -63,6 +65,7 @@ Result<Chain> serve_transfer(Task& task, DriverState& driver, Slice body) {
   const ReplicaId target = *heir;
   TRY(await_keeping_up(task, driver, *g, target));
   g = driver.find(key, incarnation);
+  TRY(driver.owner.find(key)->prepare_step_down(urgency));
   Effects effects;
   TRY(g->raft.transfer_leadership(target, driver.runtime.now(), effects));
   driver.carry_out(*g, effects);

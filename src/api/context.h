@@ -95,9 +95,9 @@ class BrokerContext {
   virtual std::vector<BrokerId> recent_brokers() = 0;
   virtual ProducerIds& producer_ids() = 0;
   /// Asks the broker that leads a partition to hand it to its replica on `to`, and waits until it
-  /// has. Errors: as RaftDriver::transfer_question and PeerChannel::call.
+  /// has. `urgency` is not kForced. Errors: as RaftDriver::transfer_question and PeerChannel::call.
   virtual Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
-                             Instant deadline) = 0;
+                             Urgency urgency, Instant deadline) = 0;
   /// Operator override: tells the replica on a broker to accept the loss of entries that are in
   /// doubt or unreadable. Returns what was lost, if that is known. Errors: as
   /// RaftDriver::give_up_question and PeerChannel::call.

@@ -153,14 +153,14 @@ void Node::State::leave(Task& task) {
 void Node::State::hand_over(Task& task) {
   std::vector<BrokerId> others = alive_brokers();
   std::erase(others, config_.id);
-  hand_over_before_stop(
-      task, runtime_, peers_, std::move(others), [&](const std::vector<BrokerId>& staying) {
-        const bool here = pass_on_leaderships(shard_, staying);
-        const Result<> done = on_secondaries(task, [staying](Task&, SecondaryShard& secondary) {
-          return pass_on_leaderships(secondary.shard(), staying) ? fail(Errc::kBusy) : Result<>();
-        });
-        return here || !done;
-      });
+  const auto on_any_shard = [&](const std::function<bool(BrokerShard&)>& what) {
+    const bool here = what(shard_);
+    const Result<> nowhere = on_secondaries(task, [what](Task&, SecondaryShard& secondary) {
+      return what(secondary.shard()) ? fail(Errc::kBusy) : Result<>();
+    });
+    return here || (!nowhere && nowhere.error().code == Errc::kBusy);
+  };
+  hand_over_before_stop(task, runtime_, peers_, others, config_.queues.stop_max, on_any_shard);
 }
 
 void Node::State::stop(Task& task) {

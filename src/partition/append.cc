@@ -483,9 +483,10 @@ void Appender::begin_leadership() {
 void Appender::hand_over(std::string_view why) {
   CHECK(p_.role == Role::kLeader, "only a leader hands over");
   if (handed_over_ && *handed_over_ != p_.term) return;
-  const auto to = p_.group->hand_over([this](BrokerId node) {
+  const auto is_in_sync = [this](BrokerId node) {
     return std::find(p_.in_sync.begin(), p_.in_sync.end(), node) != p_.in_sync.end();
-  });
+  };
+  const auto to = p_.group->hand_over(is_in_sync, Urgency::kForced);
   if (!to) return;
   handed_over_ = p_.term;
   p_.runtime.log().warn("partition", "{}: the disk {}; transferring the leadership to broker {}",

@@ -284,6 +284,7 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
       producers.drop_speculation();
       transactions.end_leadership(not_leader());
       queues.end_leadership();
+      lock_drain.end_leadership();
       retention.end_leadership();
       paces.clear();
       appender.end_leadership();

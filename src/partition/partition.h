@@ -118,6 +118,7 @@ struct PartitionOptions {
   Duration producer_expiration = 86'400_s;  ///< producer.id.expiration.ms.
   Duration housekeeping_interval = 30_s;    ///< How often the leader looks at retention.
   Duration scrub_round = 604'800_s;         ///< The period of a full scrub.
+  Duration lock_drain_max = 300_s;          ///< share.drain_ms (partition/lock_drain.h).
   /// The table of producers is saved after this many entries, or bytes of them: a restart replays
   /// no more, however long the log is. A large table waits for as many bytes as it has itself.
   uint64_t snapshot_entries = 10'000;

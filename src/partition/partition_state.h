@@ -14,6 +14,7 @@
 #include "partition/cleanup/retention.h"
 #include "partition/cleanup/scrubber.h"
 #include "partition/command.h"
+#include "partition/lock_drain.h"
 #include "partition/partition.h"
 #include "partition/producers/idle_producers.h"
 #include "partition/producers/transaction_participant.h"
@@ -64,6 +65,7 @@ struct PartitionState : GroupEvents {
   int64_t own_entry_time_ms() override;
   bool lacks_state() const override { return snapshots.is_state_missing(); }
   Result<std::string> give_up(Task& task, Salvage& salvage) override;
+  Result<> prepare_step_down(Urgency urgency) override { return lock_drain.prepare(urgency); }
 
   // read.cc
   Offset last_stable(Offset high_watermark) const;
@@ -124,6 +126,7 @@ struct PartitionState : GroupEvents {
   Scrubber scrubber{*this};
   TransactionParticipant transactions{*this};
   Queues queues{*this};
+  LockDrain lock_drain{*this};
   Appender appender{*this};
   Acknowledger acknowledger{*this};
 

@@ -70,6 +70,8 @@ struct QueuesConfig {
   int32_t sessions_max = 2000;      ///< group.share.max.share.sessions, for all shards together.
   ByteCount memory = 64_MiB;        ///< For the tables of all queues of one shard.
   int32_t per_partition_max = 100;  ///< The share groups that may read one partition.
+  Duration drain_max = 300_s;       ///< How long a planned change of leader waits for locks.
+  Duration stop_max = 30_s;         ///< How long a stop does.
   bool operator==(const QueuesConfig&) const = default;
 };
 

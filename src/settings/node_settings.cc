@@ -250,6 +250,11 @@ std::vector<NodeSetting> share_and_streams_settings() {
       size_bytes({"share.memory_bytes"}, 1 << 20, kSizeMax, FIELD(queues.memory),
                  "Memory in which each shard tracks the unfinished records of share groups. At the "
                  "limit no new records are delivered."),
+      time_ms({"share.drain_ms"}, FIELD(queues.drain_max),
+              "How long a planned change of leader waits for running jobs.", INT32_MAX, 0),
+      time_ms({"share.stop_ms"}, FIELD(queues.stop_max),
+              "How long a stopping node waits for running jobs, within share.drain_ms.", INT32_MAX,
+              0),
       flag({"streams.protocol"}, FIELD(streams_protocol),
            "Whether groups may use the streams protocol (KIP-1071). In Kafka's configuration this "
            "is true if group.coordinator.rebalance.protocols lists streams."),

@@ -41,7 +41,8 @@ struct SlowCluster {
     world.run_fiber(cluster.broker(0), [&](Task& task, Runtime& runtime) {
       for (int32_t p = 0; p < partitions; ++p)
         (void)cluster.node(0)->context().hand_over(task, {id, p}, replica(0, p)->group()->leader(),
-                                                   BrokerId(1), runtime.now() + 5_s);
+                                                   BrokerId(1), Urgency::kOrdered,
+                                                   runtime.now() + 5_s);
     });
     EXPECT_EQ(cluster.await_settled(60_s), std::nullopt);
     for (int32_t p = 0; p < partitions; ++p) EXPECT_TRUE(replica(0, p)->is_leader()) << p;

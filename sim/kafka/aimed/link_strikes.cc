@@ -71,7 +71,8 @@ void ask_to_hand_over(SimCluster& cluster, const PartitionKey& key,
         RaftGroup* group = shard->driver() != nullptr ? shard->driver()->find(key) : nullptr;
         if (group != nullptr && group->role() == Role::kLeader)
           (void)group->hand_over(
-              [&](BrokerId id) { return fit(static_cast<uint32_t>(id.value) - 1); });
+              [&](BrokerId id) { return fit(static_cast<uint32_t>(id.value) - 1); },
+              Urgency::kForced);
       });
 }
 

@@ -123,7 +123,7 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
     return refused(
         partition, ErrorCode::kPreferredLeaderNotAvailable,
         fmt::format("Broker {}, the preferred leader, cannot take over now.", preferred.value));
-  const Result<> done = broker.hand_over(task, key, leader, preferred, deadline);
+  const Result<> done = broker.hand_over(task, key, leader, preferred, Urgency::kOrdered, deadline);
   if (done) {
     // The leader has stepped down, but any replica may have won the election.
     for (const Instant end = std::min(deadline, broker.runtime().now() + kTakeOverLimit);
@@ -135,9 +135,37 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
     }
     return {partition, ErrorCode::kNone, std::nullopt, {}};
   }
+  // This result stands unless await_drains() gets another before the deadline.
+  if (done.error().code == Errc::kBusy)
+    return refused(partition, ErrorCode::kRequestTimedOut, done.error().message);
   if (done.error().code == Errc::kTimedOut && broker.runtime().now() >= deadline)
     return refused(partition, ErrorCode::kRequestTimedOut, done.error().text());
   return refused(partition, ErrorCode::kPreferredLeaderNotAvailable, done.error().text());
+}
+
+// Repeats the elections whose leaders wait for running jobs. These leaders all wait at the same
+// time, and hold up no other election.
+void await_drains(Task& task, BrokerContext& broker, protocol::ElectLeadersResponse& response,
+                  Instant deadline) {
+  std::vector<std::pair<const std::string*, PartitionResult*>> waiting;
+  for (auto& topic : response.replica_election_results)
+    for (PartitionResult& result : topic.partition_result)
+      if (result.error_code == ErrorCode::kRequestTimedOut)
+        waiting.emplace_back(&topic.topic, &result);
+  Runtime& runtime = broker.runtime();
+  Pace pace(task);
+  while (!waiting.empty() && runtime.now() + kLook * 2 < deadline &&
+         runtime.sleep_for(task, kLook)) {
+    for (const auto& [name, result] : waiting) {
+      pace.step();
+      *result = elect(task, broker, *name, result->partition_id, kPreferred, deadline);
+      if (result->error_code == ErrorCode::kElectionNotNeeded)
+        *result = elected(result->partition_id, {});
+    }
+    std::erase_if(waiting, [](const auto& one) {
+      return one.second->error_code != ErrorCode::kRequestTimedOut;
+    });
+  }
 }
 
 protocol::ElectLeadersResponse unknown_type(const protocol::ElectLeadersRequest& message) {
@@ -189,6 +217,7 @@ Outcome<protocol::ElectLeadersResponse> elect_leaders(const Request& request,
           if (!all || !out.partition_result.empty())
             response.replica_election_results.push_back(std::move(out));
         }
+        if (message.election_type == kPreferred) await_drains(task, broker, response, deadline);
         return response;
       });
 }

@@ -230,6 +230,7 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
     config.id = BrokerId(i + 1);
     config.data_dirs = {"data"};
     config.shards = options_.shards;
+    if (options_.ephemeral) config.queues.stop_max = {};  // Its jobs are deleted at the stop.
     const auto port = static_cast<uint16_t>(first == 0 ? 0 : first + i);
     config.listeners[options_.secure ? kSecureListener : kListener].bind = TRY(choose(port));
     config.internal.bind =
@@ -428,10 +429,11 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
 void LocalCluster::stop_all(Task& task) {
   for (const Child& child : children_)
     if (child.process && !child.ended) (void)child.process->send(Signal::kTerminate);
-  const Instant deadline = session_.runtime.now() + 10_s;
+  // A node's gateway waits for running jobs, and then the node does.
+  const Instant deadline = session_.runtime.now() + 30_s;
   for (Child& child : children_) {
     if (!child.process || child.ended) continue;
-    auto ended = child.process->wait(task, deadline);
+    auto ended = child.process->wait(task, deadline + child.config.queues.stop_max);
     if (!ended) {
       (void)child.process->send(Signal::kKill);
       ended = child.process->wait(task);

@@ -12,12 +12,13 @@ const NoteKind kNoteHandOver("node.hand_over");
 
 constexpr Duration kHandOverMax = 5_s;
 constexpr Duration kHandOverPoll = 20_ms;
+constexpr Duration kLockDrainPoll = 100_ms;
 constexpr Duration kStayingAnswer = 500_ms;
 // In this time the successors win and say so, and clients that ask here are sent to them.
 constexpr Duration kSuccessorsKnown = 100_ms;
 
 bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>& staying,
-                 Successors& successors) {
+                 Urgency urgency, Successors& successors) {
   const Instant now = runtime.now();
   group.stand_by(true);
   if (group.role() != Role::kLeader || !group.quarantine().empty()) return false;
@@ -28,7 +29,8 @@ bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>
            member.last_contact + timeout >= now;
   });
   if (static_cast<size_t>(heirs) * 2 <= group.configuration().voters.size()) return false;
-  if (const std::optional<ReplicaId> heir = successors.hand_over(group, stays))
+  const std::optional<ReplicaId> heir = successors.hand_over(group, urgency, stays);
+  if (heir && group.raft().transferring_to())
     runtime.note(kNoteHandOver, [&](Note& note) {
       const std::string log = group.log().key().text();
       note.says("hands the leadership of {} to n{} before it stops", log, heir->node.value)
@@ -36,6 +38,33 @@ bool pass_on_one(Runtime& runtime, RaftGroup& group, const std::vector<BrokerId>
           .value("to", heir->node.value);
     });
   return true;
+}
+
+// Starts the transfer of each group that `shard` leads to one of the brokers in `staying`, and
+// keeps its replicas from campaigning. A group is skipped if those brokers are no majority of it,
+// because no successor could commit anything. Returns whether a transfer is still to be waited for.
+bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& staying,
+                         Urgency urgency) {
+  shard.end_leader_return();
+  if (shard.driver() == nullptr) return false;
+  std::vector<RaftGroup*> groups{shard.driver()->find(kMetadataPartition)};
+  for (Partition* partition : shard.partitions()) groups.push_back(partition->group());
+  Successors successors(shard);
+  bool waits = false;
+  for (RaftGroup* group : groups)
+    if (group != nullptr && pass_on_one(shard.runtime(), *group, staying, urgency, successors))
+      waits = true;
+  return waits;
+}
+
+// Pauses the shard's queues, and returns whether jobs are still running.
+bool drain_locks(BrokerShard& shard) {
+  bool waits = false;
+  for (Partition* partition : shard.partitions())
+    if (RaftGroup* group = partition->group();
+        group != nullptr && !group->prepare_step_down(Urgency::kOrdered))
+      waits = true;
+  return waits;
 }
 
 // A broker that is stopping refuses the service "brokers", in every release.
@@ -53,7 +82,7 @@ std::vector<BrokerId> find_staying(Task& task, Runtime& runtime, PeerChannel& pe
 
 }  // namespace
 
-std::optional<ReplicaId> Successors::hand_over(RaftGroup& group,
+std::optional<ReplicaId> Successors::hand_over(RaftGroup& group, Urgency urgency,
                                                const std::function<bool(BrokerId)>& fit) {
   if (led_.empty())
     for (const Partition* partition : shard_.partitions())
@@ -64,7 +93,7 @@ std::optional<ReplicaId> Successors::hand_over(RaftGroup& group,
   // The partition breaks ties, or every shard would choose the same broker first.
   constexpr int64_t kTies = 1024;
   const PartitionKey key = group.log().key();
-  const std::optional<ReplicaId> heir = group.hand_over(fit, [&](BrokerId id) {
+  const std::optional<ReplicaId> heir = group.hand_over(fit, urgency, [&](BrokerId id) {
     const uint64_t tie = mix64(key.topic.low + static_cast<uint64_t>(key.partition),
                                static_cast<uint64_t>(id.value));
     return led_[id] * kTies + static_cast<int64_t>(tie % kTies);
@@ -73,30 +102,35 @@ std::optional<ReplicaId> Successors::hand_over(RaftGroup& group,
   return heir;
 }
 
-bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& staying) {
-  shard.end_leader_return();
-  if (shard.driver() == nullptr) return false;
-  std::vector<RaftGroup*> groups{shard.driver()->find(kMetadataPartition)};
-  for (Partition* partition : shard.partitions()) groups.push_back(partition->group());
-  Successors successors(shard);
-  bool waits = false;
-  for (RaftGroup* group : groups)
-    if (group != nullptr && pass_on_one(shard.runtime(), *group, staying, successors)) waits = true;
-  return waits;
-}
-
 void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
-                           std::vector<BrokerId> others,
-                           const std::function<bool(const std::vector<BrokerId>&)>& pass_on) {
-  const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
+                           const std::vector<BrokerId>& others, Duration drain_max,
+                           const OnAnyShard& on_any_shard) {
+  std::vector<BrokerId> staying;
+  const auto pass_on = [&](const std::vector<BrokerId>& asked, Urgency urgency, Instant end) {
+    staying =
+        find_staying(task, runtime, peers, asked, std::min(end, runtime.now() + kStayingAnswer));
+    return !staying.empty() && on_any_shard([staying, urgency](BrokerShard& shard) {
+      return pass_on_leaderships(shard, staying, urgency);
+    });
+  };
   bool any = false;
-  while (runtime.now() < end) {
-    others =
-        find_staying(task, runtime, peers, others, std::min(end, runtime.now() + kStayingAnswer));
-    if (others.empty()) return;
-    if (!pass_on(others)) break;
+  for (const Instant limit = runtime.now() + drain_max; on_any_shard(drain_locks);) {
+    if (runtime.now() >= limit) {
+      runtime.log().warn("node",
+                         "jobs are still running after share.stop_ms, and will be delivered again");
+      break;
+    }
+    if (!std::exchange(any, true))
+      runtime.log().info("node", "waiting up to {} ms (share.stop_ms) for running jobs of queues",
+                         drain_max.ms());
+    (void)pass_on(others, Urgency::kOrdered, limit);
+    if (!runtime.sleep_until(task, std::min(limit, runtime.now() + kLockDrainPoll))) return;
+  }
+  const Instant end = runtime.now() + (kHandOverMax - kSuccessorsKnown);
+  for (staying = others; runtime.now() < end && pass_on(staying, Urgency::kForced, end);) {
     any = true;
     if (!runtime.sleep_until(task, std::min(end, runtime.now() + kHandOverPoll))) return;
+    (void)on_any_shard(drain_locks);  // Deliveries must not resume.
   }
   if (any) (void)runtime.sleep_for(task, kSuccessorsKnown);
 }

@@ -17,23 +17,22 @@ class Successors {
  public:
   explicit Successors(BrokerContext& shard) : shard_(shard) {}
   /// As RaftGroup::hand_over.
-  std::optional<ReplicaId> hand_over(RaftGroup& group, const std::function<bool(BrokerId)>& fit);
+  std::optional<ReplicaId> hand_over(RaftGroup& group, Urgency urgency,
+                                     const std::function<bool(BrokerId)>& fit);
 
  private:
   BrokerContext& shard_;
   std::map<BrokerId, int64_t> led_;  ///< Counted at the first transfer.
 };
 
-/// Starts the transfer of each group that `shard` leads to one of the brokers in `staying`, and
-/// keeps its replicas from campaigning. A group is skipped if those brokers are no majority of it,
-/// because no successor could commit anything. Returns whether a transfer is still to be waited
-/// for.
-bool pass_on_leaderships(BrokerShard& shard, const std::vector<BrokerId>& staying);
+/// Runs a function on each shard of the node, and returns whether it gave true on any.
+using OnAnyShard = std::function<bool(std::function<bool(BrokerShard&)>)>;
 
-/// Calls `pass_on(staying)` until it returns false, for five seconds at most. `staying` are those
-/// of `others` that answer and are not stopping themselves.
+/// Hands the node's leaderships to those of `others` that answer and are not stopping themselves.
+/// A partition whose queues have running jobs follows when these end, or after `drain_max`. The
+/// node waits for them even if the partition has no successor. The rest takes five seconds at most.
 void hand_over_before_stop(Task& task, Runtime& runtime, PeerChannel& peers,
-                           std::vector<BrokerId> others,
-                           const std::function<bool(const std::vector<BrokerId>&)>& pass_on);
+                           const std::vector<BrokerId>& others, Duration drain_max,
+                           const OnAnyShard& on_any_shard);
 
 }  // namespace taffrail

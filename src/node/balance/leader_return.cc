@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "consensus/driver/driver.h"
@@ -16,6 +17,7 @@ const NoteKind kNoteReturn("node.leader_return");
 
 constexpr Duration kDiskPoll = 1_s;
 constexpr Duration kBetweenReturns = 10_ms;
+constexpr Duration kDrainingPoll = 100_ms;
 constexpr int kPromptTriesMax = 10;
 
 class LeaderReturn {
@@ -37,7 +39,9 @@ class LeaderReturn {
   bool is_in_sync_and_linked(const Partition& partition) const;
   bool is_newly_preferred(const Partition& partition);
   void take_all_back(Task& task, bool only_new);
-  bool take_back(Task& task, const PartitionKey& key, BrokerId leader);
+  bool may_take_back(const Partition* partition) const;
+  bool take_back(Task& task, const PartitionKey& key);
+  Result<> follow_drains(Task& task, Instant until);
 
   BrokerContext& shard_;
   Runtime& runtime_;
@@ -47,6 +51,7 @@ class LeaderReturn {
   /// For the partitions whose preferred replica is here: the revision, and how often the
   /// leadership was asked for since.
   std::map<PartitionKey, std::pair<int64_t, int>> preferred_;
+  std::set<PartitionKey> draining_;  ///< Their leaders wait for running jobs, and are asked again.
 };
 
 void LeaderReturn::run(Task& task) {
@@ -55,7 +60,7 @@ void LeaderReturn::run(Task& task) {
   // A replica that was preferred before this start waits for the interval.
   for (const Partition* partition : shard_.partitions())
     if (is_newly_preferred(*partition)) preferred_[partition->key()].second = kPromptTriesMax;
-  while (runtime_.sleep_until(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
+  while (follow_drains(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
     const bool sound = has_sound_disk();
     const bool is_due = runtime_.now() >= due;
     if (sound) take_all_back(task, /*only_new=*/!is_due);
@@ -115,6 +120,22 @@ bool LeaderReturn::is_in_sync_and_linked(const Partition& partition) const {
   });
 }
 
+bool LeaderReturn::may_take_back(const Partition* partition) const {
+  return partition != nullptr && is_preferred_here(*partition) && could_lead(*partition) &&
+         is_in_sync_and_linked(*partition);
+}
+
+// Returns at `until`. All partitions drain at the same time, so none waits for another's jobs.
+Result<> LeaderReturn::follow_drains(Task& task, Instant until) {
+  while (!draining_.empty() && runtime_.now() < until) {
+    TRY(runtime_.sleep_for(task, kDrainingPoll));
+    for (const PartitionKey& key : std::exchange(draining_, {}))
+      if (serving_() && has_sound_disk() && may_take_back(shard_.find_partition(key)))
+        (void)take_back(task, key);
+  }
+  return runtime_.sleep_until(task, until);
+}
+
 void LeaderReturn::take_all_back(Task& task, bool only_new) {
   std::erase_if(preferred_, [&](const auto& one) { return !shard_.find_partition(one.first); });
   std::vector<std::pair<PartitionKey, LogIndex>> wanted;
@@ -127,9 +148,7 @@ void LeaderReturn::take_all_back(Task& task, bool only_new) {
     if (!runtime_.sleep_for(task, kBetweenReturns) || !serving_() || !has_sound_disk()) break;
     const Partition* partition = shard_.find_partition(key);
     // A replica that is still replaying its log would keep clients waiting.
-    if (partition != nullptr && is_preferred_here(*partition) && could_lead(*partition) &&
-        is_in_sync_and_linked(*partition) && partition->applied().index >= committed &&
-        take_back(task, key, shard_.leaders().find(key)->leader))
+    if (may_take_back(partition) && partition->applied().index >= committed && take_back(task, key))
       ++returned;
   }
   if (only_new ? returned > 0 : !wanted.empty())
@@ -140,7 +159,8 @@ void LeaderReturn::take_all_back(Task& task, bool only_new) {
 }
 
 // Waits until the new leader serves, so that the next transfer does not overlap this one.
-bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leader) {
+bool LeaderReturn::take_back(Task& task, const PartitionKey& key) {
+  const BrokerId leader = shard_.leaders().find(key)->leader;
   if (int& tries = preferred_[key].second; tries < kPromptTriesMax) ++tries;
   const Instant deadline = runtime_.now() + shard_.config().raft.election_max * 2;
   runtime_.note(kNoteReturn, [&](Note& note) {
@@ -149,7 +169,10 @@ bool LeaderReturn::take_back(Task& task, const PartitionKey& key, BrokerId leade
         .about(subject::log(key.text()))
         .value("to", leader.value);
   });
-  if (!shard_.hand_over(task, key, leader, shard_.id(), deadline)) return false;
+  const Result<> handed =
+      shard_.hand_over(task, key, leader, shard_.id(), Urgency::kOptional, deadline);
+  if (!handed && handed.error().code == Errc::kBusy) draining_.insert(key);
+  if (!handed) return false;
   do {
     const Partition* partition = shard_.find_partition(key);
     if (partition != nullptr && partition->leads_with_all_applied()) return true;

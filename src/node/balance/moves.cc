@@ -107,11 +107,12 @@ MoveState advance_balancer_move(BrokerContext& shard, const Partition& partition
       return std::ranges::count(record.replicas, id, &ReplicaId::node) > 0 &&
              takes_replicas(image, id);
     };
-    if (is_filled && !stays(group.raft().self()) && group.hand_over(may_lead))
+    if (is_filled && !stays(group.raft().self()) && group.hand_over(may_lead, Urgency::kOptional))
       return MoveState::kUnfinished;
     if (is_filled && needs_reports) return MoveState::kNeedsReports;
   }
-  const Result<bool> arrived = group.step_to_members(record.replicas, {}, record.revision);
+  const Result<bool> arrived =
+      group.step_to_members(record.replicas, {}, record.revision, Urgency::kOptional);
   if (!arrived || !*arrived) return MoveState::kUnfinished;
   // The deletion of a replica on a broker that is being decommissioned waits for no other broker.
   const auto is_unwanted = [&](const ReplicaId& replica) {

@@ -98,7 +98,7 @@ void BrokerShard::run_movers(Task& task) {
       const PartitionRecord* record = cluster_->image().find_partition(key);
       if (retires && partition->is_leader() && partition->group() != nullptr) {
         under_way = under_way || record == nullptr || record->replicas.size() > 1;
-        (void)successors.hand_over(*partition->group(), [&](BrokerId node) {
+        (void)successors.hand_over(*partition->group(), Urgency::kOrdered, [&](BrokerId node) {
           return takes_replicas(cluster_->image(), node) && std::ranges::binary_search(alive, node);
         });
       }

@@ -294,6 +294,7 @@ PartitionOptions Reconciler::partition_options() {
   options.producer_expiration = config_.producer_expiration;
   options.housekeeping_interval = config_.housekeeping_interval;
   options.scrub_round = config_.scrub_round;
+  options.lock_drain_max = config_.queues.drain_max;
   options.snapshot_entries = config_.snapshot_entries;
   options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
   options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();

@@ -6,6 +6,7 @@
 #include "api/access/logins.h"
 #include "api/producer_ids.h"
 #include "controller/configs/deletion_settings.h"
+#include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
 #include "coordinator/kinds.h"
 #include "net/admission.h"
@@ -336,8 +337,11 @@ Partition* BrokerShard::find_partition(const PartitionKey& key) {
 }
 
 Result<> BrokerShard::hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
-                                Instant deadline) {
-  TRY(ask_replica(task, "transfer", key, leader, RaftDriver::transfer_question(key, to), deadline));
+                                Urgency urgency, Instant deadline) {
+  const bool is_ordered =
+      urgency == Urgency::kOrdered && feature_level(cluster_->image(), kFormatVersion) >= 5;
+  TRY(ask_replica(task, "transfer", key, leader, RaftDriver::transfer_question(key, to, is_ordered),
+                  deadline));
   return {};
 }
 

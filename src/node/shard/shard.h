@@ -76,7 +76,7 @@ class BrokerShard final : public BrokerContext {
   std::vector<BrokerId> recent_brokers() override;
   ProducerIds& producer_ids() override { return *producer_ids_; }
   Result<> hand_over(Task& task, const PartitionKey& key, BrokerId leader, BrokerId to,
-                     Instant deadline) override;
+                     Urgency urgency, Instant deadline) override;
   Result<std::string> give_up_doubts(Task& task, const PartitionKey& key, BrokerId on,
                                      Instant deadline) override;
   Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) override;

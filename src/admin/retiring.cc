@@ -129,17 +129,23 @@ Result<StuckPartitions> find_stuck_partitions(Task& task, client::Cluster& clust
   return stuck;
 }
 
-Result<int64_t> drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline) {
-  TRY(set_retirement(task, cluster, id, "leaders", deadline));
+Result<> begin_drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline) {
+  return set_retirement(task, cluster, id, "leaders", deadline);
+}
+
+Result<int64_t> await_drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline) {
   return wait_for_partitions(task, cluster, deadline, [&](const Placed& p) {
     return p.leader == id && p.replicas.size() > 1;
   });
 }
 
-Result<Decommission> decommission(Task& task, client::Cluster& cluster, BrokerId id,
-                                  Instant deadline,
-                                  const std::function<void(int64_t)>& on_progress) {
-  TRY(set_retirement(task, cluster, id, "replicas", deadline));
+Result<> begin_decommission(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline) {
+  return set_retirement(task, cluster, id, "replicas", deadline);
+}
+
+Result<Decommission> await_decommission(Task& task, client::Cluster& cluster, BrokerId id,
+                                        Instant deadline,
+                                        const std::function<void(int64_t)>& on_progress) {
   Decommission state;
   state.moving = TRY(await_empty_broker(task, cluster, id, deadline, on_progress));
   if (state.moving == 0) {

@@ -32,21 +32,25 @@ Result<StuckPartitions> find_stuck_partitions(Task& task, client::Cluster& clust
                                               const std::vector<client::TopicView>& topics,
                                               BrokerId leaving, Instant deadline);
 
-/// Moves the broker's leaderships away, and returns how many it still has at the deadline. A
-/// partition with a single replica does not count. Errors of all three: those of client::Admin.
-Result<int64_t> drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
+/// Begins to move the broker's leaderships away. Errors here and below: those of client::Admin.
+Result<> begin_drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
+/// Returns how many leaderships the broker still has at the deadline. A partition with a single
+/// replica does not count.
+Result<int64_t> await_drain(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
 
 struct Decommission {
   int64_t moving = 0;  ///< Partitions that are still being moved off the broker, and are not stuck.
   StuckPartitions stuck;
   bool has_left = false;  ///< The broker is empty and no longer registered.
 };
-/// Moves the broker's replicas away, and waits until it has left or the deadline has passed.
+/// Begins to move the broker's replicas away.
+Result<> begin_decommission(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);
+/// Waits until the broker has left or the deadline has passed.
 /// `on_progress` gets the number of its remaining replicas: after a second, and then at most every
 /// five seconds if the number has changed.
-Result<Decommission> decommission(Task& task, client::Cluster& cluster, BrokerId id,
-                                  Instant deadline,
-                                  const std::function<void(int64_t)>& on_progress);
+Result<Decommission> await_decommission(Task& task, client::Cluster& cluster, BrokerId id,
+                                        Instant deadline,
+                                        const std::function<void(int64_t)>& on_progress);
 
 /// Cancels a drain or a decommission.
 Result<> cancel_retirement(Task& task, client::Cluster& cluster, BrokerId id, Instant deadline);

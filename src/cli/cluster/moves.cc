@@ -7,6 +7,7 @@
 #include "admin/unclean_report.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
+#include "cli/cluster/running_jobs.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/input.h"
@@ -51,6 +52,17 @@ Result<ExitCode> settled(Task& task, Session& session, int64_t left, const std::
   return ExitCode::kUnhealthy;
 }
 
+Result<> elect_after_jobs(Task& task, Session& session, client::Cluster& cluster,
+                          const client::TopicPartition& at) {
+  Result<> done;
+  const auto is_elected = [&](const Placed& p) { return p.at == at; };
+  outlast_running_jobs(task, session, cluster, is_elected, [&](Instant deadline) {
+    done = client::Admin(cluster).elect_preferred(task, at, deadline);
+    return done.has_value();
+  });
+  return done;
+}
+
 Result<> elect_and_report_loss(Task& task, Session& session, client::Admin& elections,
                                const client::TopicPartition& at, Instant deadline) {
   std::string lost;
@@ -78,7 +90,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
       continue;
     const Instant until = session.deadline();
     const Result<> done = unclean ? elect_and_report_loss(task, session, elections, p.at, until)
-                                  : elections.elect_preferred(task, p.at, until);
+                                  : elect_after_jobs(task, session, cluster, p.at);
     if (task.cancelled()) return fail(Errc::kCancelled);
     if (done) {
       ++elected;
@@ -133,11 +145,13 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
                                 at.text())));
           return ExitCode::kOk;
         }
-        const int64_t left =
-            TRY(admin::wait_for_partitions(task, cluster, deadline, [&](const Placed& p) {
-              return p.at.topic == at.topic && p.at.partition == at.partition && p.replicas != *to;
-            }));
-        return settled(task, session, left, fmt::format("{} has moved", at.text()));
+        const auto is_moving = [&](const Placed& p) { return p.at == at && p.replicas != *to; };
+        Result<int64_t> left;
+        outlast_running_jobs(task, session, cluster, is_moving, [&](Instant until) {
+          left = admin::wait_for_partitions(task, cluster, until, is_moving);
+          return left.value_or(-1) == 0;
+        });
+        return settled(task, session, TRY(std::move(left)), fmt::format("{} has moved", at.text()));
       });
 }
 
@@ -157,11 +171,11 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
         client::Admin elections(cluster);
         const bool may_lose_end = options.unclean && lacks_leader(task, cluster, at);
         TRY(options.unclean ? elect_and_report_loss(task, session, elections, at, deadline)
-                            : elections.elect_preferred(task, at, deadline));
+                            : elect_after_jobs(task, session, cluster, at));
         // The broker that is asked may hear of the new leader a moment later.
         const Instant soon = session.runtime.now() + 2_s;
         std::optional<BrokerId> leader;
-        TRY(admin::wait_for_partitions(task, cluster, deadline, [&](const Placed& p) {
+        TRY(admin::wait_for_partitions(task, cluster, session.deadline(), [&](const Placed& p) {
           if (p.at != at) return false;
           leader = p.leader;
           return p.leader == kNoBroker ||
@@ -179,6 +193,10 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
         TRY(print_unclean_report(task, session, report));
         return ExitCode::kOk;
       });
+}
+
+auto led_by(BrokerId id) {
+  return [id](const Placed& p) { return p.leader == id; };
 }
 
 Needs needs_to_retire() {
@@ -203,9 +221,14 @@ Result<ExitCode> cluster_drain(Task& task, Session& session, const Retire& optio
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (options.undo) return undo_retirement(task, session, cluster, id, deadline);
         TRY(refuse_partial_view(task, cluster));
-        const int64_t left = TRY(admin::drain(task, cluster, id, deadline));
+        TRY(admin::begin_drain(task, cluster, id, deadline));
+        Result<int64_t> left;
+        outlast_running_jobs(task, session, cluster, led_by(id), [&](Instant until) {
+          left = admin::await_drain(task, cluster, id, until);
+          return left.value_or(-1) == 0;
+        });
         return settled(
-            task, session, left,
+            task, session, TRY(std::move(left)),
             fmt::format("broker {} is drained: it leads no partition that has another replica",
                         id.value));
       });
@@ -223,8 +246,13 @@ Result<ExitCode> cluster_decommission(Task& task, Session& session, const Retire
                                  fmt::format("broker {} still has {}", id.value,
                                              count_of(static_cast<uint64_t>(left), "replica")));
         };
-        const admin::Decommission state =
-            TRY(admin::decommission(task, cluster, id, deadline, on_progress));
+        TRY(admin::begin_decommission(task, cluster, id, deadline));
+        Result<admin::Decommission> outcome;
+        outlast_running_jobs(task, session, cluster, led_by(id), [&](Instant until) {
+          outcome = admin::await_decommission(task, cluster, id, until, on_progress);
+          return outcome && outcome->has_left;
+        });
+        const admin::Decommission state = TRY(std::move(outcome));
         for (const std::string& reason : state.stuck.reasons) TRY(session.out.note(task, reason));
         if (state.moving > 0) return settled(task, session, state.moving, {});
         if (state.stuck.count > 0) return ExitCode::kUnhealthy;

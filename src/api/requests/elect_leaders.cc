@@ -143,29 +143,40 @@ PartitionResult elect(Task& task, BrokerContext& broker, const std::string& name
   return refused(partition, ErrorCode::kPreferredLeaderNotAvailable, done.error().text());
 }
 
+struct DrainingElection {
+  const std::string* topic;
+  PartitionResult* result;
+  Instant drained_at;  ///< When its leader was last known to wait.
+};
+
+// Returns whether the result is final. The preferred replica may itself have asked for the
+// leadership, so a failure just after the drain may only mean that it is taking over.
+bool repeat_election(Task& task, BrokerContext& broker, DrainingElection& election,
+                     Instant deadline) {
+  PartitionResult& result = *election.result;
+  result = elect(task, broker, *election.topic, result.partition_id, kPreferred, deadline);
+  if (result.error_code == ErrorCode::kElectionNotNeeded) result = elected(result.partition_id, {});
+  const Instant now = broker.runtime().now();
+  if (result.error_code == ErrorCode::kRequestTimedOut) election.drained_at = now;
+  return result.error_code == ErrorCode::kNone || now > election.drained_at + kTakeOverLimit;
+}
+
 // Repeats the elections whose leaders wait for running jobs. These leaders all wait at the same
 // time, and hold up no other election.
 void await_drains(Task& task, BrokerContext& broker, protocol::ElectLeadersResponse& response,
                   Instant deadline) {
-  std::vector<std::pair<const std::string*, PartitionResult*>> waiting;
+  Runtime& runtime = broker.runtime();
+  std::vector<DrainingElection> waiting;
   for (auto& topic : response.replica_election_results)
     for (PartitionResult& result : topic.partition_result)
       if (result.error_code == ErrorCode::kRequestTimedOut)
-        waiting.emplace_back(&topic.topic, &result);
-  Runtime& runtime = broker.runtime();
+        waiting.push_back({&topic.topic, &result, runtime.now()});
   Pace pace(task);
-  while (!waiting.empty() && runtime.now() + kLook * 2 < deadline &&
-         runtime.sleep_for(task, kLook)) {
-    for (const auto& [name, result] : waiting) {
+  while (!waiting.empty() && runtime.now() + kLook * 2 < deadline && runtime.sleep_for(task, kLook))
+    for (DrainingElection& election : std::exchange(waiting, {})) {
       pace.step();
-      *result = elect(task, broker, *name, result->partition_id, kPreferred, deadline);
-      if (result->error_code == ErrorCode::kElectionNotNeeded)
-        *result = elected(result->partition_id, {});
+      if (!repeat_election(task, broker, election, deadline)) waiting.push_back(election);
     }
-    std::erase_if(waiting, [](const auto& one) {
-      return one.second->error_code != ErrorCode::kRequestTimedOut;
-    });
-  }
 }
 
 protocol::ElectLeadersResponse unknown_type(const protocol::ElectLeadersRequest& message) {

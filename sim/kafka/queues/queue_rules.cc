@@ -339,6 +339,10 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
     if (ack.outcome != Outcome::kConfirmed || ack.type == Type::kRenew || !is_within(call(ack)) ||
         (call(ack).answered > got.sent && ack.call != delivery.call))
       continue;
+    // Such a release is a part of an orderly stop.
+    if (config_.free_closes > 0 && ack.type == Type::kRelease && ack.release_delay_ms < 0 &&
+        call(ack).epoch == protocol::kCloseShareSession)
+      continue;
     const Duration waited = got.answered - call(ack).sent;
     const Duration backoff =
         least_backoff({at.partition, call(ack).sent, got.answered}, ack, ++failures);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/routing/pace.h"
+#include "controller/configs/group_configs.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -54,10 +55,24 @@ std::invoke_result_t<Call, Queues&> in_queues(BrokerContext& broker, const Share
   return std::unexpected(QueueError{QueueFault::kNotLeader, {}});
 }
 
+// franz-go releases its unfinished records in the request that closes its session. Where a close
+// costs no attempt, such records are therefore left to the end of the session.
+void leave_releases_to_close(BrokerContext& broker, const std::string& group, ShareItem& item) {
+  if (item.acknowledgements.empty()) return;
+  const queue::Config config =
+      queue_config(broker.controller().image(), group, broker.config().groups.share.queue);
+  if (config.free_closes == 0) return;
+  std::erase_if(item.acknowledgements, [](const queue::Acknowledgement& one) {
+    return one.release_delay_ms == -1 && one.types.size() == 1 &&
+           one.types[0] == std::to_underlying(queue::AcknowledgeType::kRelease);
+  });
+}
+
 }  // namespace
 
 void SharePiece::acknowledge() {
   for (ShareItem& item : items_) {
+    if (item.ends_session) leave_releases_to_close(broker_, member_.group, item);
     if (!item.acknowledgements.empty()) {
       Queued<QueueTicket> ticket = in_queues(broker_, item, [&](Queues& queues) {
         return queues.acknowledge(member_.group, member_.owner, item.acknowledgements,

@@ -21,7 +21,7 @@ struct DeadLetters {
   std::string group;
   std::string topic;    ///< The dead-letter topic.
   PartitionKey source;  ///< As in Kafka, its number modulo the topic's partitions is the target.
-  /// One uncompressed batch without a producer. Nothing else refers to its bytes, so they may go to
+  /// One batch without a producer. Nothing else refers to its bytes, so they may go to
   /// Partition::begin_append().
   Slice batch;
 };

@@ -111,13 +111,13 @@ std::string declared_name(std::string_view name) {
   return std::string(name.substr(0, name.rfind(kSuffixMark)));
 }
 
-std::string with_declared_names(std::string_view message) {
+std::string with_declared_names(std::string_view text) {
   std::string out;
-  for (size_t at = 0; (at = message.find(kSuffixMark)) != message.npos;) {
-    out += message.substr(0, at);
-    message.remove_prefix(std::min(at + kSuffixBytes, message.size()));
+  for (size_t at = 0; (at = text.find(kSuffixMark)) != text.npos;) {
+    out += text.substr(0, at);
+    text.remove_prefix(std::min(at + kSuffixBytes, text.size()));
   }
-  return out.append(message);
+  return out.append(text);
 }
 
 }  // namespace taffrail::schema::protobuf

@@ -23,6 +23,6 @@ void undisguise(const pb::FileDescriptorProto& declared, pb::FileDescriptorProto
 /// The name that the source gives to a field, a oneof or an enum's value.
 std::string declared_name(std::string_view name);
 /// A message of the library, with the declared names.
-std::string with_declared_names(std::string_view message);
+std::string with_declared_names(std::string_view text);
 
 }  // namespace taffrail::schema::protobuf

@@ -11,12 +11,12 @@ namespace taffrail::gateway {
 
 namespace {
 
-Outcome<> check_rules_of(Task& task, registry::Registry& registry, const registry::Access& access,
-                         int32_t id) {
+Outcome<bool> check_rules_of(Task& task, registry::Registry& registry,
+                             const registry::Access& access, int32_t id) {
   const registry::DefinitionPtr definition = TRY(registry.definition(task, access, id));
   const Result<bool> checked = schema::check_write_rules(id, definition->rule_set);
   if (!checked) return refuse(rest::kUnusableSchema, checked.error().message);
-  return {};
+  return *checked;
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ Outcome<Encoder> Encoder::with_schema_id(Task& task, registry::Registry& registr
   Encoder made;
   made.version.id = static_cast<int32_t>(id);
   made.schema = TRY(registry.parsed(task, access, made.version.id));
-  TRY(check_rules_of(task, registry, access, made.version.id));
+  made.skips_rules = TRY(check_rules_of(task, registry, access, made.version.id));
   made.format = format_of(made.schema->type());
   return made;
 }
@@ -82,9 +82,14 @@ Outcome<> Encoder::register_schema(Task& task, registry::Registry& registry,
     version = *std::move(known);
   }
   // A new version inherits the rules of its subject.
-  TRY(check_rules_of(task, registry, access, version.id));
+  skips_rules = TRY(check_rules_of(task, registry, access, version.id));
   unregistered_text.reset();
   return {};
+}
+
+std::string Encoder::warning_member() const {
+  if (!skips_rules) return {};
+  return fmt::format(R"(,"warning":"schema {} has rules, which are not run here")", version.id);
 }
 
 void Encoder::stamp(std::optional<std::string>& bytes) const {

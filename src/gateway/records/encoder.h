@@ -19,6 +19,7 @@ struct Encoder {
   registry::Version version = {};
   std::optional<std::string> unregistered_text = {};
   size_t encoded_count = 0;
+  bool skips_rules = false;
 
   /// Other fibers run first. Errors: 42205 if `text` is not a schema of this format.
   static Outcome<Encoder> with_inline_schema(Task& task, Format format, const std::string& text);
@@ -35,6 +36,8 @@ struct Encoder {
                             Instant deadline);
   /// Writes the schema's id into bytes that encode() has returned.
   void stamp(std::optional<std::string>& bytes) const;
+  /// The JSON member "warning" with a comma before it; empty unless rules are skipped.
+  std::string warning_member() const;
 };
 
 }  // namespace taffrail::gateway

@@ -114,7 +114,8 @@ http::Response v2_report(const Call& call, std::span<const Written> all, const E
   }
   out.pop_back();
   const auto id = [](const Encoder& e) { return e.schema ? std::to_string(e.version.id) : "null"; };
-  out += fmt::format(R"(],"key_schema_id":{},"value_schema_id":{}}})", id(keys), id(values));
+  out += fmt::format(R"(],"key_schema_id":{},"value_schema_id":{}{}}})", id(keys), id(values),
+                     (values.skips_rules ? values : keys).warning_member());
   http::Response response = call.reply_text(std::move(out));
   response.status = status;
   return response;

@@ -207,7 +207,8 @@ std::string v3_description(std::string_view side, const Encoder& encoder,
     out += fmt::format(R"(,"schema_id":{},"schema_version":{},)", encoder.version.id,
                        encoder.version.version);
   }
-  return out + fmt::format(R"("size":{}}})", bytes ? std::ssize(*bytes) : -1);
+  return out +
+         fmt::format(R"("size":{}{}}})", bytes ? std::ssize(*bytes) : -1, encoder.warning_member());
 }
 
 // Returns the entry's description.

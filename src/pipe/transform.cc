@@ -89,7 +89,7 @@ struct SqlTransform {
                                               const Encode& encode) {
     if (cell.kind == query::Cell::kNull) return std::nullopt;
     schema::Provenance from = expressions->provenance_of(index);
-    from.has_labels = query::has_labels(cell.bytes) &&
+    from.has_labels = from.has_labels && query::has_labels(cell.bytes) &&
                       (cell.kind == query::Cell::kJson ||
                        (cell.kind == query::Cell::kText && !query::json_mistake(cell.bytes)));
     std::string bytes;
@@ -98,7 +98,8 @@ struct SqlTransform {
       return bytes;
     }
     if (!from.has_labels && !from.has_converted_times) return std::string(cell.bytes);
-    if (cell.kind == query::Cell::kText && cell.bytes.starts_with(schema::kLabelOpening))
+    if (from.has_labels && cell.kind == query::Cell::kText &&
+        cell.bytes.starts_with(schema::kLabelOpening))
       return bare_text_of(cell.bytes);
     std::string envelope;
     const bool is_envelope =

@@ -72,6 +72,9 @@ class Carrier {
 
   void carry_arguments(Token name, const std::vector<TokenRange>& given, bool is_whole,
                        bool has_path) {
+    if (name.is("json_extract") && given.size() == 2)
+      edits_.push_back(
+          {name.at, name.end(), quoted_name(is_whole ? "^extract_whole" : "^extract_part")});
     const bool sets = name.is_any({"json_set", "json_insert", "json_replace"});
     for (size_t i = 0; i < given.size(); ++i) {
       if (name.is_any({"(", "coalesce", "ifnull"}) || (name.is("iif") && i > 0))

@@ -159,6 +159,8 @@ class Query {
 
     std::vector<Edit> edits = catalog_.edits;
     for (Edit& edit : guard_json_tables(tokens_)) edits.push_back(std::move(edit));
+    decoding_.has_text_keys = topics_.size() > 1 && has_unchecked_matches(tokens_);
+    decoding_.sorts_keys = may_sort_keys(tokens_);
     add_type_checks(engine_, tokens_, edits);
     const Edited plain(tokens_.sql(), edits);
     std::vector<Engine::Read> reads;

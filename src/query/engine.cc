@@ -262,6 +262,7 @@ Datum Engine::call_stock(std::string_view name, Arguments arguments, const Datum
     data.push_back(data.empty() ? first : datum_of(argument));
     if (name.starts_with("json")) data.back() = without_infinity(data.back());
     if (name.starts_with("json") && data.back().type == Datum::kBlob) {
+      has_bytes_in_json = true;
       append_bytes_as_json(blobs.emplace_back(), data.back().bytes);
       data.back() = Datum::text(blobs.back(), kJsonSubtype);
     }

@@ -80,6 +80,10 @@ class Engine {
   MissingFields* missing_fields = nullptr;
   /// As in schema::Provenance. The engine never clears it.
   bool has_converted_times = false;
+  /// Whether the JSON at hand has labels. Otherwise, whatever resembles one is data.
+  bool reads_labels = false;
+  /// Whether bytes have been written as {"base64": ...}. Until then, such an object is data.
+  bool has_bytes_in_json = false;
   /// For the result of a function.
   std::string scratch;
 

@@ -117,7 +117,7 @@ class CompiledExpressions final : public Expressions {
     const Guard::Inside inside(engine_.guard(), &task);
     record_.chunk = {partition, {&record, 1}};
     decoding_.undecoded.clear();
-    engine_.has_converted_times = false;
+    engine_.has_converted_times = engine_.has_bytes_in_json = false;
     Evaluated evaluated{TRY(engine_.step(statement_))};
     if (evaluated.matches) {
       const std::span<const Cell> cells = TRY(cells_->read(statement_));
@@ -131,6 +131,7 @@ class CompiledExpressions final : public Expressions {
     const Lineage& lineage = lineages_[index];
     schema::Provenance from{.kind = schema::Provenance::kWritten,
                             .has_converted_times = engine_.has_converted_times && !lineage.is_copy};
+    from.has_labels = engine_.reads_labels;
     const Side side = lineage.carries_key && !lineage.carries_value ? Side::kKey : Side::kValue;
     const Row* row = decoding_.current_row;
     if (const auto type = row == nullptr ? std::nullopt : row->binary_type(side)) {
@@ -145,6 +146,7 @@ class CompiledExpressions final : public Expressions {
  private:
   // Starting a statement costs more than most conditions, so scan_ stays open between records.
   Answer<Evaluated> continue_scan(Task& task, Chunk chunk) {
+    engine_.has_bytes_in_json = false;
     Guard& guard = engine_.guard();
     guard.restart_limit();
     const Guard::Inside inside(guard, &task);

@@ -25,6 +25,8 @@ Datum number_datum(Engine& engine, std::string_view digits);
 Datum time_in_text(Engine& engine, std::string_view text);
 
 /// `json ->> path` for valid JSON. The result may point into `json` or into Engine::scratch.
-Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path);
+Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path, bool is_labelled);
+/// Replaces the labels of `json` by the forms for SQL, and tells the engine what was converted.
+void append_for_sql(Engine& engine, std::string& out, std::string_view json);
 
 }  // namespace taffrail::query

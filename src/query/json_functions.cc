@@ -22,6 +22,8 @@ constexpr uint64_t kPatchPairsMax = 4'000'000;
 /// SQLite searches the document once for each path of a call, and cannot be interrupted meanwhile.
 constexpr size_t kSearchedBytesMax = 16_MiB;
 
+constexpr std::string_view kBlobOpening = R"({"base64":")";
+
 // The text of an argument if it is JSON; empty otherwise.
 std::string_view document_in(Engine& engine, sqlite3_value* value) {
   const int type = sqlite3_value_type(value);
@@ -41,7 +43,7 @@ std::string_view follow_path(Engine& engine, std::string_view json, const JsonPa
   for (size_t i = 0; i < path.size(); ++i) {
     const PathStep& step = path[i];
     if (json.empty() || !engine.guard().work(json.size())) return {};
-    if (json[0] == '[') json = take_labels(json).value;
+    if (json[0] == '[' && engine.reads_labels) json = take_labels(json).value;
     const std::string_view child = json_child(json, step);
     if (step.kind == PathStep::kWholeName) {
       if (child.empty()) continue;
@@ -112,18 +114,21 @@ Datum labelled_as_sql(Engine& engine, const LabelledText& found) {
   return number;
 }
 
+std::optional<std::string> bytes_in_object(std::string_view json) {
+  if (!json.starts_with(kBlobOpening) || !json.ends_with("\"}")) return std::nullopt;
+  return from_base64(json.substr(kBlobOpening.size(), json.size() - kBlobOpening.size() - 2));
+}
+
 // Labels stay only in what is marked as JSON.
 Datum container_as_sql(Engine& engine, std::string_view json, uint8_t subtype) {
-  if (const LabelledText found = take_labels(json); found.value.size() < json.size())
+  if (const LabelledText found = take_labels(json);
+      engine.reads_labels && found.value.size() < json.size())
     return labelled_as_sql(engine, found);
-  constexpr std::string_view kBlobOpening = R"({"base64":")";
-  if (json.starts_with(kBlobOpening) && json.ends_with("\"}"))
-    if (auto bytes =
-            from_base64(json.substr(kBlobOpening.size(), json.size() - kBlobOpening.size() - 2)))
-      return Datum::blob(engine.scratch = *std::move(bytes));
+  if (engine.has_bytes_in_json)
+    if (auto bytes = bytes_in_object(json)) return Datum::blob(engine.scratch = *std::move(bytes));
   std::string plain;
-  if (subtype == 0 && has_labels(json)) {
-    if (append_without_labels(plain, json, Form::kSql)) engine.has_converted_times = true;
+  if (subtype == 0 && engine.reads_labels && has_labels(json)) {
+    append_for_sql(engine, plain, json);
     json = plain;
   }
   return Datum::text(as_json(engine, json).bytes, subtype);
@@ -149,14 +154,24 @@ void copy_field(Engine& engine, sqlite3_context* context, Engine::Arguments give
   if (sqlite3_value_subtype(given[0]) != kJsonSubtype)
     return sqlite3_result_value(context, given[0]);
   const std::string_view json = text_of(given[0]);
-  if (json.starts_with(schema::kLabelOpening))
+  if (engine.reads_labels && json.starts_with(schema::kLabelOpening))
     return give(context, Datum::text(json, kIsWhole ? 0 : kJsonSubtype));
   if (is_json_container(json) ? kIsWhole : json.size() > kRealDigits && is_json_number(json))
     return sqlite3_result_value(context, given[0]);
   if (!is_json_container(json)) return give(context, as_sql(engine, json, 0));
+  if (!engine.reads_labels) return give(context, Datum::text(json));
   engine.scratch.clear();
   append_without_labels(engine.scratch, json, Form::kWritten);
   give(context, Datum::text(engine.scratch));
+}
+
+// The same for json_extract() with one path.
+template <bool kIsWhole>
+void copy_extracted(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const std::string_view json = find_argument(engine, context, given, false);
+  if (engine.reads_labels && json.starts_with(schema::kLabelOpening))
+    return give(context, Datum::text(json, kIsWhole ? 0 : kJsonSubtype));
+  give(context, as_sql(engine, json, kJsonSubtype));
 }
 
 std::string_view json_type_name(std::string_view json) {
@@ -214,6 +229,7 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
     const Datum datum = without_infinity(datum_of(given[i]));
     if (datum.type == Datum::kText && datum.subtype != kJsonSubtype && !is_utf8(datum.bytes))
       return refuse_call(engine, context, "JSON cannot hold text that is not UTF-8");
+    engine.has_bytes_in_json |= datum.type == Datum::kBlob;
     if (datum.type == Datum::kNull)
       out += "null";
     else if (datum.type == Datum::kBlob)
@@ -233,13 +249,24 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
 void find_header(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   if (sqlite3_value_type(given[1]) == SQLITE_NULL) return;
   const std::string_view found = last_json_member(document_in(engine, given[0]), text_of(given[1]));
-  give(context, as_sql(engine, found, 0));
+  const std::optional<std::string> bytes = bytes_in_object(found);
+  give(context, bytes ? Datum::blob(*bytes) : as_sql(engine, found, 0));
 }
 
 }  // namespace
 
-Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path) {
-  return as_sql(engine, follow_path(engine, json, path), 0);
+Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path, bool is_labelled) {
+  const bool read_labels = std::exchange(engine.reads_labels, is_labelled);
+  const bool had_bytes = std::exchange(engine.has_bytes_in_json, false);
+  const Datum found = as_sql(engine, follow_path(engine, json, path), 0);
+  engine.reads_labels = read_labels;
+  engine.has_bytes_in_json |= had_bytes;
+  return found;
+}
+
+void append_for_sql(Engine& engine, std::string& out, std::string_view json) {
+  engine.has_converted_times |= append_without_labels(out, json, Form::kSql);
+  if (!engine.has_bytes_in_json) engine.has_bytes_in_json = out.contains(kBlobOpening);
 }
 
 void define_json_functions(Engine& engine) {
@@ -291,6 +318,8 @@ void define_json_functions(Engine& engine) {
   engine.define("json_patch", 2, patch_json);
   engine.define("^whole", 1, copy_field<true>);
   engine.define("^part", 1, copy_field<false>);
+  engine.define("^extract_whole", 2, copy_extracted<true>);
+  engine.define("^extract_part", 2, copy_extracted<false>);
   engine.define("header", 2, find_header);
 }
 

@@ -88,6 +88,17 @@ void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments give
   give(context, datum);
 }
 
+void check_factor(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  give(context, datum);
+  if (datum.type < Datum::kText) return;
+  engine.guard().work(datum.bytes.size());
+  std::string_view text = trimmed(datum.bytes);
+  if (text.starts_with('+')) text.remove_prefix(1);
+  if (text.empty() || !is_digit(text.back()) || !parse_number<Real>(text))
+    engine.warn("arithmetic has taken what is not a number as 0, or as its first digits", datum);
+}
+
 // Only the same bytes are equal, so grouping and joins are not affected.
 int collate_values(void*, int a_size, const void* a_bytes, int b_size, const void* b_bytes) {
   using schema::json_schema::Decimal;
@@ -102,6 +113,16 @@ int collate_values(void*, int a_size, const void* a_bytes, int b_size, const voi
   return order != 0 ? order : a.compare(b);
 }
 
+// Two texts have the order in which the column `value` is sorted.
+void order_values(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  std::optional<int> order = order_of(engine, given[0], given[1]);
+  const Datum a = datum_of(given[0]), b = datum_of(given[1]);
+  if (a.type == Datum::kText && b.type == Datum::kText)
+    order = collate_values(nullptr, static_cast<int>(a.bytes.size()), a.bytes.data(),
+                           static_cast<int>(b.bytes.size()), b.bytes.data());
+  if (order) give(context, Datum::of(*order));
+}
+
 }  // namespace
 
 Datum number_datum(Engine& engine, std::string_view digits) {
@@ -114,6 +135,8 @@ void define_number_functions(Engine& engine) {
     if (const std::optional<int> order = order_of(e, given[0], given[1]))
       give(c, Datum::of(*order));
   });
+  engine.define("^order_values", 2, order_values);
+  engine.define("^factor", 1, check_factor);
   engine.define("^between", 3, is_between);
   engine.define("^among", -1, is_among);
   engine.define("^cast", 1, check_cast);

@@ -27,6 +27,18 @@ std::string_view format_name(schema::Type type) {
   return type == schema::Type::kAvro ? "avro" : "protobuf";
 }
 
+constexpr const char* kLabelClash =
+    "it has both declared types and a string that begins with the noncharacter U+FDD0";
+
+bool may_hold_label_mark(std::string_view bytes) {
+  return has_labels(bytes) || bytes.contains("\\uf") || bytes.contains("\\uF");
+}
+
+bool resembles_labels(std::string_view json) {
+  return json.contains(schema::kLabelOpening) ||
+         json.contains(fmt::format("\"{}\":", schema::kLabelMark));
+}
+
 }  // namespace
 
 Decoding::Decoding(Engine& its_engine, SchemaLookup lookup)
@@ -79,6 +91,7 @@ void Row::reset(int32_t partition, const client::ConsumedRecord& record) {
   record_ = &record;
   parts_[0].is_known = parts_[1].is_known = false;
   decoding_.current_row = this;
+  decoding_.engine.reads_labels = false;
   is_counted_ = false;
   forget_text();
 }
@@ -98,6 +111,9 @@ bool Row::decode_connect(Part& part, std::string_view bytes) {
   const Result<bool> labelled = decoding_.connect_.label(bytes, part.decoded);
   if (!labelled) {
     part.error = "it cannot be read by its Connect schema: " + labelled.error().message;
+  } else if (*labelled && may_hold_label_mark(bytes) &&
+             resembles_labels(json::parse(bytes).value_or(json::Value()).text())) {
+    part.error = kLabelClash;
   } else if (*labelled) {
     count_decoding(part);
     part.has_labels = true;
@@ -124,11 +140,20 @@ void Row::decode(Part& part, const Framed& framed) {
         fmt::format("it does not match schema {}: {}", name.text(), decoded.error().message);
     return;
   }
+  part.has_labels = !part.decoded.starts_with('"') && has_labels(part.decoded);
+  if (std::string plain; part.has_labels && may_hold_label_mark(payload) &&
+                         (*schema)->decode(payload, schema::Spelling::kForQueries, plain) &&
+                         resembles_labels(plain)) {
+    part.has_labels = false;
+    if (plain != part.decoded) {
+      part.error = kLabelClash;
+      return;
+    }
+  }
   part.format = format_name((*schema)->type());
   part.schema_id = name.id;
   part.type = (*schema)->type_of(payload);
   part.has_schema = true;
-  part.has_labels = !part.decoded.starts_with('"') && has_labels(part.decoded);
   part.datum = json_datum(part.decoded);
   // A string with a schema equals the same string without a schema, so that keys can be joined.
   if (!part.decoded.starts_with('"')) return;
@@ -199,8 +224,7 @@ Datum Row::labelled_content(bool is_value) {
 std::string_view Row::json_for_sql(Part& part) {
   if (!part.has_labels) return part.decoded;
   if (part.for_sql.empty()) {
-    if (append_without_labels(part.for_sql, part.decoded, Form::kSql))
-      decoding_.engine.has_converted_times = true;
+    append_for_sql(decoding_.engine, part.for_sql, part.decoded);
     count_decoding(part);
   }
   return part.for_sql;
@@ -208,9 +232,14 @@ std::string_view Row::json_for_sql(Part& part) {
 
 Datum Row::content(bool is_value) {
   Part& found = part(is_value);
-  if (found.has_schema &&
-      (found.decoded.starts_with(schema::kLabelOpening) || is_json_number(found.decoded)))
-    return extract_value(decoding_.engine, found.decoded, {});
+  if (found.has_schema && (found.has_labels ? found.decoded.starts_with(schema::kLabelOpening)
+                                            : is_json_number(found.decoded))) {
+    const Datum single = extract_value(decoding_.engine, found.decoded, {}, found.has_labels);
+    if (is_value || !decoding_.has_text_keys || !single.is_number()) return single;
+    if (decoding_.sorts_keys)
+      decoding_.engine.warn(
+          "this query matches keys as text; to sort them as numbers, write key + 0");
+  }
   return found.has_labels ? json_datum(json_for_sql(found)) : labelled_content(is_value);
 }
 
@@ -254,6 +283,7 @@ Datum Row::column(int index) {
     return found.has_schema ? Datum::text(json_for_sql(found), kJsonSubtype) : content(is_value);
   if (index < kKeyTypeColumn) return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
   if (index < kLabelledKeyColumn) return found.has_schema ? Datum::text(found.type) : Datum();
+  decoding_.engine.reads_labels |= found.has_labels;
   if (found.has_schema && (index >= kLabelledKeyJsonColumn || is_json_number(found.decoded)))
     return Datum::text(found.decoded, kJsonSubtype);
   return labelled_content(is_value);
@@ -264,7 +294,9 @@ Datum Row::field(const Field& field) {
       field.source == kHeadersColumn ? headers() : labelled_content(field.source == kValueColumn);
   if (source.subtype == kNotJsonSubtype) count_undecoded(field.source == kValueColumn);
   if (source.type != Datum::kText || source.subtype == kNotJsonSubtype) return {};
-  return extract_value(decoding_.engine, source.bytes, field.path);
+  return extract_value(
+      decoding_.engine, source.bytes, field.path,
+      field.source != kHeadersColumn && part(field.source == kValueColumn).has_labels);
 }
 
 }  // namespace taffrail::query

@@ -61,6 +61,9 @@ class Decoding {
   std::string undecoded;
   /// The row that was last given a record; null once it is destroyed.
   Row* current_row = nullptr;
+  /// Whether a key whose schema is a number is given as text (type_checks.h), and may be sorted.
+  bool has_text_keys = false;
+  bool sorts_keys = false;
 
  private:
   friend class Row;

@@ -11,6 +11,8 @@
 namespace taffrail::query {
 namespace {
 
+constexpr Real kYear10000Ms = 253'402'300'800'000;
+
 // Reads "15m". Nothing for NULL, and after an error.
 std::optional<int64_t> duration_ms_in(Engine& engine, sqlite3_context* context,
                                       sqlite3_value* value) {
@@ -42,6 +44,24 @@ void read_time(Engine& engine, sqlite3_context* context, Engine::Arguments given
                           text_of(given[0]).substr(0, 100)));
 }
 
+// A time of this century falls into these weeks if it is divided by 1,000 once too often.
+void check_time_unit(Engine& engine, Real ms, const Datum& given) {
+  if (ms >= 1'000'000'000 && ms < 4'000'000'000)
+    engine.warn("a time falls in early 1970; check its unit, since declared times are milliseconds",
+                given);
+}
+
+// For the argument that precedes the modifier 'unixepoch'.
+void check_seconds(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum datum = datum_of(given[0]);
+  give(context, datum);
+  if (!datum.is_number()) return;
+  const Real ms = sqlite3_value_double(given[0]) * 1000;
+  check_time_unit(engine, ms, datum);
+  if (ms >= kYear10000Ms)
+    engine.warn("'unixepoch' takes seconds, and has given NULL; omit it for milliseconds", datum);
+}
+
 // The microseconds of a time in the years 0 to 9999. Nothing for NULL, and after a warning.
 std::optional<int64_t> micros_in(Engine& engine, sqlite3_value* value) {
   const Datum given = datum_of(value);
@@ -50,7 +70,8 @@ std::optional<int64_t> micros_in(Engine& engine, sqlite3_value* value) {
                    : is_json_number(given.bytes) ? number_datum(engine, given.bytes)
                                                  : time_in_text(engine, given.bytes);
   const Real real = ms.type == Datum::kReal ? ms.real : static_cast<Real>(ms.integer);
-  if (ms.is_number() && real >= -62'167'219'200'000 && real < 253'402'300'800'000) {
+  if (ms.is_number() && real >= -62'167'219'200'000 && real < kYear10000Ms) {
+    if (given.is_number()) check_time_unit(engine, real, given);
     const Real whole = std::floor(real);
     return static_cast<int64_t>(whole) * 1000 +
            std::min<int64_t>(std::llround((real - whole) * 1000), 999);
@@ -111,6 +132,7 @@ void define_time_functions(Engine& engine) {
       give(c, Datum::of(e.guard().started_at().ms - *ms));
   });
   engine.define("^time", 2, adapt_time);
+  engine.define("^seconds", 1, check_seconds);
   engine.define("millis", 1, read_time);
   engine.define("iso_time", 1, write_time);
   engine.define("time_bucket", 2, round_time_down);

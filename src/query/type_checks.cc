@@ -21,13 +21,18 @@ class TypeChecker {
       : tokens_(tokens), renamed_(renamed) {
     for (size_t i = 0; i < tokens.size(); ++i) {
       if (tokens[i].is("collate")) has_collation_ = true;
-      if (tokens[i].is("julianday")) has_julian_days_ = true;
+      // The year 1970 began on the Julian day 2440587.5.
+      if (tokens[i].is("julianday") || tokens[i].text == "2440587.5" || tokens[i].text == "2440588")
+        has_julian_days_ = true;
     }
   }
 
   std::vector<Edit> run() {
     for (size_t i = 0; i < tokens_.size(); ++i) {
       if (begins_comparison(i)) check_comparison(operand_at(i));
+      if (begins_comparison(i) || bounds_.contains(i) || is_ordering(i - 1) ||
+          tokens_[i - 1].is_any({"=", "==", "!=", "<>", "between"}))
+        check_arithmetic(operand_at(i));
       if (tokens_[i + 1].is("(")) check_call(i);
     }
     // A parenthesis closes before the text that an outer edit appends at the same place.
@@ -101,7 +106,7 @@ class TypeChecker {
            (!has_collation_ || is_number(a) || is_number(b));
   }
   bool needs_equality(TokenRange a, TokenRange literal) const {
-    return (literal.size() == 1 && is_time(literal)) ||
+    return ((literal.size() == 1 || tokens_[a.end - 2].is("->>")) && is_time(literal)) ||
            (is_column(a, {"value"}) && is_number(literal));
   }
 
@@ -131,8 +136,16 @@ class TypeChecker {
     const TokenRange right = operand_at(at + 1);
     const TokenRange both{left.begin, right.end};
     if (is_ordering(at) && needs_order(left, right)) {
-      enclose(both, "\"^order\"(", fmt::format("){}0", sign.text));
+      const auto is_value = [&](TokenRange a, TokenRange b) {
+        return is_column(a, {"value"}) && tokens_[b.begin].kind != Token::kString;
+      };
+      enclose(both,
+              is_value(left, right) || is_value(right, left) ? "\"^order_values\"(" : "\"^order\"(",
+              fmt::format("){}0", sign.text));
       replace(at, at, ",");
+    } else if (sign.is_any({"like", "glob"}) && tokens_[left.end - 2].is("->>") &&
+               parse_date_time(tokens_[at + 1].unquoted().substr(0, 5) + "01-01")) {
+      enclose(left, "\"^time\"(", ",0)");
     } else if (sign.is("between") && tokens_[right.end].is("and")) {
       const TokenRange high = operand_at(right.end + 1);
       bounds_.insert(high.begin);
@@ -159,6 +172,22 @@ class TypeChecker {
     }
   }
   bool is_ordering(size_t i) const { return tokens_[i].is_any({"<", "<=", ">", ">="}); }
+
+  void check_arithmetic(TokenRange operand) {
+    for (size_t i = operand.begin; i < operand.end; ++i) {
+      const size_t begin = i;
+      for (;; ++i) {
+        while (tokens_[i].is_any({"-", "+", "~"})) ++i;
+        i = term_end(i);
+        if (!tokens_[i].is_any({"->", "->>", "||"})) break;
+      }
+      TokenRange factor{begin, i};
+      if (tokens_[begin].is("-") && term_end(begin + 1) == i) ++factor.begin;
+      if (factor.size() < operand.size() && !is_number(factor) &&
+          !is_column(factor, {"partition", "offset", "timestamp"}))
+        enclose(factor, "\"^factor\"(", ")");
+    }
+  }
 
   void check_list(TokenRange left, size_t open, const std::string& closing) {
     // As in a join, only one side may be a column.
@@ -192,7 +221,9 @@ class TypeChecker {
           is_number(given[time]))
         return;
       const std::string unit = lower_case(tokens_[given[time].end + 1].text);
-      if (unit != "'unixepoch'" && unit != "'auto'" && unit != "'julianday'")
+      if (unit == "'unixepoch'")
+        enclose(given[time], "\"^seconds\"(", ")");
+      else if (unit != "'auto'" && unit != "'julianday'")
         enclose(given[time], "\"^time\"(", has_julian_days_ ? ",1)" : ",0)");
     }
   }
@@ -207,6 +238,28 @@ class TypeChecker {
 };
 
 }  // namespace
+
+bool has_unchecked_matches(const Tokens& tokens) {
+  for (size_t i = 1; i < tokens.size(); ++i)
+    if (tokens[i].is_any({"using", "natural", "select"}) ||
+        (tokens[i].is("is") && !tokens[i + 1].is("null") && !tokens[i + 2].is("null")))
+      return true;
+  return false;
+}
+
+bool may_sort_keys(const Tokens& tokens) {
+  bool is_in_order = false;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].is_any({"order", "select", "from"})) is_in_order = tokens[i].is("order");
+    const size_t first = tokens[i - 1].is(".") ? i - 2 : i;
+    const bool is_term = is_in_order && tokens[first - 1].is_any({"by", ","});
+    if (is_term && tokens[i].kind == Token::kNumber) return true;
+    if (tokens[i].is("key") && !tokens[i + 1].is("+") &&
+        (is_term || tokens[first - 2].is_any({"min", "max"})))
+      return true;
+  }
+  return false;
+}
 
 void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
                      const std::string& prefix) {

@@ -12,4 +12,9 @@ namespace taffrail::query {
 void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
                      const std::string& prefix = {});
 
+/// Whether keys may be matched where no edit reaches: by USING, in a compound, or under another
+/// name. A number would not equal its text there, so all keys have to be text.
+bool has_unchecked_matches(const Tokens& tokens);
+bool may_sort_keys(const Tokens& tokens);
+
 }  // namespace taffrail::query

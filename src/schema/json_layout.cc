@@ -72,7 +72,7 @@ class LayoutWalk {
       }
     }
     if (json::Object* members = value.object()) {
-      if (from_ != nullptr && !members->empty() && members->front().first == kLabelMark)
+      if (from_ != nullptr && !members->empty() && is_map_label(members->front().first, *from_))
         members->erase(members->begin());
       for (auto& [name, member] : *members) TRY(descend(member, first, {.name = name}));
     }

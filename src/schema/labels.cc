@@ -98,15 +98,15 @@ Notation notation_of_label(std::string_view label) {
           leading_number<int16_t>(label.substr(1)).value_or(0)};
 }
 
-bool is_labelled(const json::Value& value) {
+bool is_labelled(const json::Value& value, const Provenance& from) {
   const json::Array* both = value.array();
-  return both != nullptr && both->size() == 2 && both->front().string() != nullptr &&
-         both->front().string()->starts_with(kLabelMark);
+  return from.has_labels && both != nullptr && both->size() == 2 &&
+         both->front().string() != nullptr && both->front().string()->starts_with(kLabelMark);
 }
 
-Unlabelled unlabelled(const json::Value& value) {
+Unlabelled unlabelled(const json::Value& value, const Provenance& from) {
   Unlabelled found{&value};
-  for (; is_labelled(*found.value); found.value = &found.value->array()->back()) {
+  for (; is_labelled(*found.value, from); found.value = &found.value->array()->back()) {
     const std::string_view label =
         std::string_view(*found.value->array()->front().string()).substr(kLabelMark.size());
     if (label.starts_with('=')) found.branch = label.substr(1);
@@ -116,7 +116,7 @@ Unlabelled unlabelled(const json::Value& value) {
 }
 
 Fitted fitted(const json::Value& value, Notation target, const Provenance& from) {
-  const Unlabelled given = unlabelled(value);
+  const Unlabelled given = unlabelled(value, from);
   if (given.value == &value) return fitted_plain(value, target, from);
   const Notation source = given.notation;
   if (source.has_meaning() && target.has_meaning()) return converted(source, *given.value, target);

@@ -26,18 +26,22 @@ json::Value with_label(Notation notation, json::Value value);
 /// `label` follows the mark. A branch has no notation.
 Notation notation_of_label(std::string_view label);
 
-bool is_labelled(const json::Value& value);
+/// Unless `from` has labels, whatever resembles one is data.
+bool is_labelled(const json::Value& value, const Provenance& from);
+inline bool is_map_label(std::string_view name, const Provenance& from) {
+  return from.has_labels && name == kLabelMark;
+}
 /// It points into the value that it was made from.
 struct Unlabelled {
   const json::Value* value = nullptr;
   Notation notation = {};
   std::string_view branch = {};
 };
-Unlabelled unlabelled(const json::Value& value);
+Unlabelled unlabelled(const json::Value& value, const Provenance& from);
 
 /// Whether fitted() may have anything to do.
 inline bool needs_fitting(const json::Value& value, Notation target, const Provenance& from) {
-  return target.has_meaning() || (value.array() != nullptr && is_labelled(value)) ||
+  return target.has_meaning() || (from.has_labels && is_labelled(value, from)) ||
          (target.kind >= Notation::kReal32 && from.kind == Provenance::kCopied);
 }
 /// The value with the same meaning in the notation of its target, without a label. Nothing if it

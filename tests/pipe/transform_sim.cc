@@ -87,5 +87,24 @@ TEST(Transform, LooksUpSchemasAfterManyUnknownIds) {
   EXPECT_EQ(lookups, 200);
 }
 
+TEST(Transform, CopiesDataThatResemblesALabel) {
+  const std::string data = "{\"a\":[\"\ufdd0E\",1]}";
+  for (const char* value : {"value", "json_object('a', value->'a')", "json_remove(value, '$.b')"})
+    EXPECT_EQ(transformed({.value = value}, {Offset(0), 0, {}, data, {}}).value().record.value,
+              data);
+}
+
+TEST(Transform, KeepsTheUnitOfATimeThatJsonExtractCopies) {
+  const std::string data =
+      R"({"schema":{"type":"int32","name":"io.debezium.time.Date"},"payload":7})";
+  const client::Record made = transformed({.key = "json_extract(value, '$.payload')",
+                                           .value = "json_array(json_extract(value, '$.payload'))"},
+                                          {Offset(0), 0, {}, data, {}})
+                                  .value()
+                                  .record;
+  EXPECT_EQ(made.key, "7");
+  EXPECT_EQ(made.value, "[7]");
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -43,6 +43,17 @@ TEST(Types, HaveOneFormInEveryFormat) {
                       google.type.Date day = 3; bytes b = 4; })",
                     R"({"price":{"scale":2,"value":"BOI="},"at":"2020-01-01T01:00:00.000001Z",
                         "day":{"year":2024,"month":10,"day":4},"b":"3q0A7w=="})"),
+      by_new_schema(w, schema::Type::kProtobuf, R"(syntax = "proto3"; package p;
+          import "google/protobuf/wrappers.proto";
+          message M { message VariableScaleDecimal { int32 scale = 1; bytes value = 2; }
+            VariableScaleDecimal price = 1;
+            int64 at = 2 [(confluent.field_meta) = {
+              params: [{key: "connect.name", value: "io.debezium.time.MicroTimestamp"}]}];
+            google.protobuf.Int32Value day = 3 [(confluent.field_meta) = {
+              params: [{key: "connect.name", value: "io.debezium.time.Date"}]}];
+            bytes b = 4; })",
+                    R"({"price":{"scale":2,"value":"BOI="},"at":"1577840400000001",
+                        "day":"2024-10-04","b":"3q0A7w=="})"),
       by_new_schema(w, schema::Type::kJson, R"({"properties":{"at":{"format":"date-time"},
           "day":{"format":"date"},"b":{"contentEncoding":"base64"}}})",
                     R"({"price":12.50,"at":"2020-01-01T02:00:00.000001+01:00",
@@ -60,7 +71,7 @@ TEST(Types, HaveOneFormInEveryFormat) {
     EXPECT_EQ(w.ask(task, "select distinct json(value)" + all),
               R"({"price":12.50,"at":1577840400000.001,"day":1728000000000,)"
               R"("b":{"base64":"3q0A7w=="}})");
-    for (const std::string& from : {all, std::string(" from t where offset < 3")})
+    for (const std::string& from : {all, std::string(" from t where offset < 4")})
       EXPECT_EQ(
           with_warnings(w, task,
                         "select distinct value->>'price' > 100, value->>'at' > ago('1h'), "
@@ -68,6 +79,12 @@ TEST(Types, HaveOneFormInEveryFormat) {
                         "date(value->>'day'), value->>'day' = '2024-10-04', hex(value->>'b')" +
                             from),
           R"(0,0,"2020-01-01T01:00:00.000001Z",1577836800000,"2024-10-04",1,"DEAD00EF")");
+    for (const std::string where :
+         {"value->>'day' = date('2024-10-05', '-1 day')", "value->>'at' like '2020-01-01T%'",
+          "datetime(value->>'day' / 1000, 'unixepoch') = '2024-10-04 00:00:00'",
+          "strftime('%Y', value->>'day'/1000.0, 'unixepoch', '+1 year') = '2025'",
+          "date(value->>'day' / 86400000.0 + 2440587.5) = '2024-10-04'"})
+      EXPECT_EQ(with_warnings(w, task, "select count(*) from t where " + where), "4") << where;
     EXPECT_EQ(w.ask(task, "select sum(value->>'payload.price') from t"), "12.5");
   });
 }
@@ -92,6 +109,8 @@ TEST(Types, AValueThatIsOneNumberIsComparedAsANumber) {
         {"not value between 9 and 5 * 2 and key < 10", "2"},
         {"value not between 10 and null", "0"},
         {"case when value < 10 then value end < 10", "0"},
+        {"value > (select '9.75')", "1;2"},
+        {"-value * 2+1 < 0 - value - 9", "2"},
         {"1 order by value desc", "2;1;0"}};
     for (const std::string topic : {"plain", "avro"})
       for (const auto& [where, rows] : cases)
@@ -100,6 +119,13 @@ TEST(Types, AValueThatIsOneNumberIsComparedAsANumber) {
     EXPECT_EQ(w.ask(task, "select max(value), typeof(key) from avro"), R"(100.25,"integer")");
     EXPECT_EQ(w.ask(task, "select count(*) from avro join plain on avro.key = plain.key"), "9");
     EXPECT_EQ(w.ask(task, "select count(*) from avro where key in (select key from plain)"), "3");
+    for (const std::string from :
+         {"avro join plain using (key)", "plain p join avro a on p.key is a.key",
+          "(select key as k from avro) join plain on k = key"})
+      EXPECT_EQ(with_warnings(w, task, "select count(*) from " + from), "9") << from;
+    EXPECT_EQ(w.ask(task, "select key from avro except select key from plain"), "");
+    EXPECT_THAT(with_warnings(w, task, "select max(key) from avro join plain using (key)"),
+                testing::HasSubstr("key + 0"));
   });
 }
 
@@ -129,6 +155,11 @@ TEST(Types, WhatCannotBeUsedIsReported) {
     const std::pair<std::string, const char*> cases[] = {
         {"cast('' as real)", "null | a cast"},
         {"cast('12,5' as decimal(4, 1))", "12 | a cast"},
+        {"2 * 'n/a'", "0 | arithmetic"},
+        {"1 = '[\"1,5\"]'->>0 + 0", "1 | arithmetic"},
+        {"date(1790000000000 / 1000)", "\"1970-01-21\" | a time falls"},
+        {"date(1790000000000 / 1000000, 'unixepoch')", "\"1970-01-21\" | a time falls"},
+        {"date(1790000000 * 1000, 'unixepoch')", "null | 'unixepoch' takes"},
         {"'BOI=' > 100", "1 | a number was ordered"},
         {"iso_time(1790000000000000)", "null | a function of times"},
         {"time_bucket('1h', 'noon')", "null | a function of times"}};
@@ -150,6 +181,27 @@ TEST(Types, ANameWithDotsComesBeforeAPath) {
     EXPECT_EQ(w.ask(task, "select value->>'a.b', value->'$.a.b', headers->>'pipe.error' from t"),
               R"(1,1,null;2,1,"x")");
     EXPECT_EQ(w.progress.missing_fields, "");
+  });
+}
+
+TEST(Types, DataThatResemblesALabelOrBytesStaysData) {
+  QueryWorld w;
+  const std::string data = "{\"a\":[\"\ufdd0E\",\"x\"],\"m\":{\"base64\":\"QQ==\"}}";
+  const std::string fields = R"({"type":"record","name":"R","fields":[
+      {"name":"a","type":{"type":"array","items":"string"}},
+      {"name":"m","type":{"type":"map","values":"string"}})";
+  const std::string avro = by_new_schema(w, schema::Type::kAvro, fields + "]}", data);
+  const std::string clash = by_new_schema(
+      w, schema::Type::kAvro, fields + R"(,{"name":"b","type":"bytes","default":""}]})", data);
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{{}, data}, {{}, avro}, {{}, clash}});
+    EXPECT_EQ(w.ask(task,
+                    "select distinct json(value), value->>'a[1]', value->>'m'->>'base64', "
+                    "json_extract(value, '$.m') ->> 'base64' from t where offset < 2"),
+              data + R"(,"x","QQ==","QQ==")");
+    EXPECT_THAT(w.ask(task, "select value_error from t where offset = 2"),
+                testing::HasSubstr("U+FDD0"));
   });
 }
 

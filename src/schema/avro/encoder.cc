@@ -68,10 +68,10 @@ bool is_decimal_number(const Node& type, const json::Value& value, Source source
 
 constexpr int kRanks = 5;
 /// The branches that keep a value most exactly have the lowest rank. kRanks rules a branch out.
-int rank_of(const Node& type, const json::Value& value, Source source) {
+int rank_of(const Node& type, const json::Value& value, Source source, const Provenance& from) {
   const Kind kind = type.kind;
   if (source != Source::kUser) return has_shape(kind, value) ? 0 : kRanks;
-  if (is_labelled(value)) {
+  if (is_labelled(value, from)) {
     if (kind == Kind::kNull) return kRanks;
   } else if (!has_shape(kind, value) && !is_decimal_number(type, value, source)) {
     return type.notation.has_meaning() && !value.is_null() ? 4 : kRanks;
@@ -157,7 +157,8 @@ class Encoder {
   [[gnu::cold]] bool refuse_shape(const Node& type, const json::Value& value) {
     if (const json::Value* own = value.find(kTypeMember); own && type.kind == Kind::kUnion)
       return refuse("the union has no branch {}", own->text());
-    return refuse(std::string(unlabelled(value).value->kind_name()) + " does not fit the type {}",
+    return refuse(std::string(unlabelled(value, {.has_labels = true}).value->kind_name()) +
+                      " does not fit the type {}",
                   describe(type));
   }
   [[gnu::cold]] bool failed_in_field(std::string_view name) {
@@ -357,7 +358,7 @@ class Encoder {
 
   bool write_map(const Node& type, std::span<const json::Member> members, Source source,
                  size_t depth) {
-    if (!members.empty() && members[0].first == kLabelMark) members = members.subspan(1);
+    if (!members.empty() && is_map_label(members[0].first, from_)) members = members.subspan(1);
     if (!members.empty()) write_count(members.size());
     for (const auto& [key, value] : members) {
       steps_ += key.size() / kBytesInStep;
@@ -385,7 +386,7 @@ class Encoder {
     for (size_t i = 0; i < members.size(); ++i) {
       const std::string& name = members[i].first;
       steps_ += 1 + name.size() / kBytesInStep;
-      if (name == kLabelMark) continue;
+      if (is_map_label(name, from_)) continue;
       if (const std::string* own = members[i].second.string(); own && name == kTypeMember) {
         if (!answers_to(type, *own))
           return refuse("a record of the type {} does not fit here", *own);
@@ -446,14 +447,15 @@ class Encoder {
   /// The branch that follows from the type which `value` had before.
   std::optional<uint32_t> declared_branch(const Node& type, const json::Value& value,
                                           bool is_root) {
-    const Unlabelled given = unlabelled(value);
+    const Unlabelled given = unlabelled(value, from_);
     std::string_view name = given.branch;
     if (const json::Object* members = value.object()) {
       steps_ += members->size() / 4;
       const json::Value* own = type.record_count > 0 ? value.find(kTypeMember) : nullptr;
       if (is_root && from_.kind == Provenance::kCopied) name = from_.type;
       if (own != nullptr && own->string() != nullptr) name = *own->string();
-      if (!members->empty() && members->front().first == kLabelMark) name = word_of(Kind::kMap);
+      if (!members->empty() && is_map_label(members->front().first, from_))
+        name = word_of(Kind::kMap);
     }
     const auto means_the_same = [&](const Node* branch) {
       return branch->notation.meaning() == given.notation.meaning();
@@ -508,7 +510,7 @@ class Encoder {
     for (int rank = 0; !over && rank < (source == Source::kUser ? kRanks : 1); ++rank) {
       steps_ += type.branches.size() / 4;
       for (uint32_t i = 0; !over && i < type.branches.size(); ++i)
-        if (rank_of(*type.branches[i], value, source) == rank) over = attempt({i, false});
+        if (rank_of(*type.branches[i], value, source, from_) == rank) over = attempt({i, false});
     }
     const bool has_rivals = source == Source::kUser && type.record_count > 1 && !chosen.wrapped &&
                             chosen.position != kNoBranch &&

@@ -228,7 +228,10 @@ class Decoder {
           return fail(Errc::kCorrupt,
                       fmt::format("the packed list at byte {} is incomplete", slots_[i].begin));
         separate();
+        const bool has_label = writes_labels_ && field.declared.has_meaning();
+        if (has_label) open_label(out_, field.declared);
         append_scalar(out_, field, *bits, !is_for_queries_);
+        if (has_label) out_ += ']';
         TRY(check_size());
       }
     }
@@ -240,6 +243,7 @@ class Decoder {
   Result<> single(const Field& field, Run run) {
     const std::string_view text = reader_.text(last(run));
     TRY(check_size(field.is_text() ? text.size() : 0));
+    if (writes_labels_ && field.declared.has_meaning()) return labelled(field.declared, field, run);
     if (writes_labels_ && (field.message != nullptr || field.kind == Kind::kBytes)) {
       const Notation notation =
           field.message != nullptr ? notation_of(*field.message) : Notation{Notation::kBase64};
@@ -368,6 +372,10 @@ const Message* type_of_record(const Types& types, std::string_view payload) {
 }
 
 Notation notation_of(const Message& type) {
+  // Connect's converter keeps only the last part of the name of Debezium's type.
+  if (type.full_name.ends_with(".VariableScaleDecimal") && type.fields.size() == 2 &&
+      type.fields[0].name == "scale" && type.fields[1].name == "value")
+    return {Notation::kScaledBase64};
   const bool is_standard = type.is_imported && (type.full_name.starts_with("google.") ||
                                                 type.full_name.starts_with("confluent."));
   return is_standard ? notation_named(type.full_name) : Notation();

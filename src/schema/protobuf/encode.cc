@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/nearest_name.h"
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "base/varint.h"
@@ -18,7 +19,8 @@ namespace {
 
 std::unexpected<Error> wrong_kind(std::string_view expected, const json::Value& value) {
   return fail(Errc::kInvalid,
-              fmt::format("expected {}, found {}", expected, unlabelled(value).value->kind_name()));
+              fmt::format("expected {}, found {}", expected,
+                          unlabelled(value, {.has_labels = true}).value->kind_name()));
 }
 
 // The mapping allows both alphabets, with or without padding.
@@ -48,7 +50,11 @@ bool holds_null(const Field& field) {
                                   : field.enumeration != nullptr && field.enumeration->is_null;
 }
 
-Notation notation_of_field(const Field& field) {
+Notation notation_of_field(const Field& field, const json::Value& value) {
+  // The mapping writes a number of 64 bits as a string, and an unset string is empty.
+  const std::string* text = value.string();
+  if (field.declared.has_meaning() && (text == nullptr || !(text->empty() || parse_number(*text))))
+    return field.declared;
   if (field.message != nullptr) return notation_of(*field.message);
   if (field.is_text()) return {field.kind == Kind::kBytes ? Notation::kBase64 : Notation::kText};
   if (field.kind == Kind::kFloat) return {Notation::kReal32};
@@ -89,7 +95,8 @@ class Encoder {
     if (value.object() == nullptr) return wrong_kind("an object", value);
     std::map<uint32_t, const json::Value*> given;
     for (const auto& [name, member] : *value.object()) {
-      if (name == kLabelMark || (name == kTypeMember && (in_any || is_named_by(type, member))))
+      if (is_map_label(name, from_) ||
+          (name == kTypeMember && (in_any || is_named_by(type, member))))
         continue;
       const Field* field = type.named(name);
       if (field == nullptr) return unknown_field(type, name);
@@ -127,14 +134,15 @@ class Encoder {
   Result<> any_field(const Field& field, const json::Value& value) {
     if (field.is_map) return map(field, value);
     if (!field.is_repeated()) return single(field, value, field.has_presence);
-    if (value.array() == nullptr || is_labelled(value)) return wrong_kind("an array", value);
+    if (value.array() == nullptr || is_labelled(value, from_)) return wrong_kind("an array", value);
     if (!field.is_packed || value.array()->empty()) {
       for (const json::Value& item : *value.array()) TRY(single(field, item, true));
       return {};
     }
     const size_t begin = begin_nested(out_, field);
     for (const json::Value& item : *value.array()) {
-      const std::optional<json::Value> made = TRY(fitted(item, notation_of_field(field), from_));
+      const std::optional<json::Value> made =
+          TRY(fitted(item, notation_of_field(field, item), from_));
       append_number(out_, wire_of(field.kind), TRY(scalar_bits(field, made ? *made : item)));
     }
     end_nested(out_, field, begin);
@@ -142,9 +150,9 @@ class Encoder {
   }
 
   Result<> single(const Field& field, const json::Value& value, bool write_zero) {
-    const Notation notation = notation_of_field(field);
+    const Notation notation = notation_of_field(field, value);
     const bool is_wrapper = field.message != nullptr && field.message->form == Form::kOnlyField;
-    if (is_wrapper || !needs_fitting(value, notation, from_))
+    if ((is_wrapper && !notation.has_meaning()) || !needs_fitting(value, notation, from_))
       return single_fitted(field, value, write_zero);
     const std::optional<json::Value> made = TRY(fitted(value, notation, from_));
     if (!made) return single_fitted(field, value, write_zero);
@@ -180,7 +188,7 @@ class Encoder {
     const Field& key = field.message->fields[0];
     std::set<std::string> keys;
     for (const auto& [name, member] : *value.object()) {
-      if (name == kLabelMark) continue;
+      if (is_map_label(name, from_)) continue;
       const size_t begin = begin_nested(out_, field);
       const bool is_bool = key.kind == Kind::kBool && (name == "true" || name == "false");
       TRY(single(key, is_bool ? json::Value(name == "true") : json::Value(name), true));

@@ -315,6 +315,39 @@ class Draft final : SyntaxErrors, BuildErrors {
   bool hides_map_entries_ = false;
 };
 
+std::vector<std::string> nested_fields(const std::string& message, int number) {
+  std::vector<std::string> found;
+  pb::UnknownFieldSet fields;
+  if (!fields.ParseFromString(message)) return found;
+  for (int i = 0; i < fields.field_count(); ++i)
+    if (const pb::UnknownField& field = fields.field(i);
+        field.number() == number && field.type() == pb::UnknownField::TYPE_LENGTH_DELIMITED)
+      found.emplace_back(field.length_delimited());
+  return found;
+}
+
+Notation time_in_options(const pb::FieldOptions& options) {
+  constexpr int kParams = 2, kKey = 1, kValue = 2;
+  for (const std::string& meta : nested_fields(options.SerializeAsString(), kConfluentMetaOption))
+    for (const std::string& entry : nested_fields(meta, kParams))
+      if (nested_fields(entry, kKey) == std::vector<std::string>{"connect.name"})
+        for (const std::string& name : nested_fields(entry, kValue))
+          if (notation_named(name).is_time()) return notation_named(name);
+  return {};
+}
+
+void declare_times(Types& types, const std::string& scope, const pb::DescriptorProto& proto) {
+  const std::string name = qualified(scope, proto.name());
+  for (const pb::DescriptorProto& nested : proto.nested_type()) declare_times(types, name, nested);
+  const Message* type = types.find(name);
+  if (type == nullptr || type->is_map_entry) return;
+  for (const pb::FieldDescriptorProto& each : proto.field()) {
+    const Field* field = type->numbered(static_cast<uint32_t>(each.number()));
+    if (field != nullptr && (field->message == nullptr || field->message->form == Form::kOnlyField))
+      const_cast<Field*>(field)->declared = time_in_options(each.options());
+  }
+}
+
 class Loader {
  public:
   Result<Loaded> run(std::string_view text, std::span<const Dependency> dependencies) {
@@ -334,6 +367,9 @@ class Loader {
     root.CopyTo(file.get());
     undisguise(declared, *file);
     TRY(draft.restore_options(*types, *file));
+    if (draft.uses_confluent_meta)
+      for (const pb::DescriptorProto& message : file->message_type())
+        declare_times(*types, types->package, message);
     return Loaded{std::move(file), std::move(types), std::move(draft.spelled_entries)};
   }
 

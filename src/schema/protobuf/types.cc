@@ -179,8 +179,8 @@ const Message* Types::find(std::string_view full_name) const {
   return found == by_name.end() ? nullptr : found->second;
 }
 
-std::unique_ptr<const Types> types_of(std::span<const pb::FileDescriptor* const> files,
-                                      const pb::FileDescriptor& root) {
+std::unique_ptr<Types> types_of(std::span<const pb::FileDescriptor* const> files,
+                                const pb::FileDescriptor& root) {
   auto types = std::make_unique<Types>();
   types->package = root.package();
   TypeCopier copier(*types, root);

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "schema/notation.h"
+
 namespace google::protobuf {
 class FileDescriptor;
 class FileDescriptorProto;
@@ -82,6 +84,7 @@ struct Field {
   int oneof = -1;       ///< An index into Message::oneofs.
   const Message* message = nullptr;
   const Enum* enumeration = nullptr;
+  Notation declared = {};  ///< A time that the parameter `connect.name` of its options names.
 
   bool is_repeated() const { return label == Label::kRepeated; }
   bool is_extension() const { return name.starts_with('['); }
@@ -122,8 +125,8 @@ struct Types {
 };
 
 /// `files` are all files of one pool, and `root` is the schema's own.
-std::unique_ptr<const Types> types_of(std::span<const pb::FileDescriptor* const> files,
-                                      const pb::FileDescriptor& root);
+std::unique_ptr<Types> types_of(std::span<const pb::FileDescriptor* const> files,
+                                const pb::FileDescriptor& root);
 
 /// Returns `scope.name`, or `name` if the scope is empty.
 std::string qualified(std::string_view scope, std::string_view name);

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "client/admin/cluster_admin.h"
+#include "client/consumer/fetched.h"
 #include "client/producer/transactional_producer.h"
 #include "pipe/errors.h"
 #include "pipe/offsets.h"
@@ -102,6 +103,27 @@ TEST_F(Pipes, AdvanceWhileNothingMatches) {
   const uint64_t commits = w.noted("pipe.commit");
   w.world.run_for(10_s);
   EXPECT_EQ(w.noted("pipe.commit"), commits) << "an idle pipe commits";
+}
+
+TEST_F(Pipes, FailOnlyTheRecordThatIsTooLargeToRead) {
+  w.write_values(0, {"a"});
+  w.with_kafka([&](Task& task, client::Cluster& kafka) {
+    client::Producer producer(kafka, {.codec = Codec::kZstd});
+    EXPECT_TRUE(producer.send(task, "in", 0, {{}, std::string(client::kReadRecordBytesMax, 'x')}));
+    EXPECT_TRUE(producer.flush(task));
+    EXPECT_EQ(producer.counts().acked, 1u);
+    producer.close(task);
+  });
+  w.write_values(0, {"b"});
+  EXPECT_THAT(why(w.drain(options)), HasSubstr("offset 1 of in-0 failed: it is too large"));
+  EXPECT_EQ(w.committed(0), 1);
+  options.errors = "errors";
+  ASSERT_EQ(why(w.drain(options)), "no error");
+  EXPECT_THAT(w.values("out"), testing::UnorderedElementsAre("a", "b"));
+  const std::vector<client::ConsumedRecord> errors = w.read("errors").at(0);
+  ASSERT_EQ(errors.size(), 1u);
+  EXPECT_FALSE(errors[0].value);
+  EXPECT_EQ(w.committed(0), 3);
 }
 
 TEST_F(Pipes, StopAtAFailedRecordAfterCommittingThoseBeforeIt) {

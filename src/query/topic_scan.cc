@@ -4,6 +4,7 @@
 #include "client/consumer/fetched.h"
 #include "protocol/messages/fetch.h"
 #include "query/topic_source.h"
+#include "record/record_stream.h"
 
 namespace taffrail::query {
 namespace {
@@ -122,6 +123,7 @@ class TopicScan final : public Feed {
     if (response.responses.size() != 1 || response.responses[0].partitions.size() != 1 ||
         response.responses[0].partitions[0].partition_index != reading.left.partition)
       return client::mismatched_response("Fetch");
+    const UnfinishedStreams::Pausing pausing(scratch_.unfinished(), [&task] { give_way(task); });
     return take(response.responses[0].partitions[0], reading.left);
   }
 

@@ -9,8 +9,14 @@
 
 namespace taffrail {
 
-RecordStream::RecordStream(const BatchView& batch)
+RecordStream::RecordStream(const BatchView& batch, std::function<void()> pause)
     : bytes_(batch.bytes()), batch_(*BatchView::parse(bytes_)) {
+  constexpr size_t kPiecesPerTurn = 16;
+  if (pause)
+    limits_.keep_going = [call = std::move(pause), count = size_t{0}]() mutable {
+      if (++count % kPiecesPerTurn == 0) call();
+      return true;
+    };
   pieces_.begin(batch_.codec().value_or(Codec::kNone), batch_.payload(), limits_);
 }
 
@@ -86,6 +92,12 @@ Result<RecordView> RecordStream::read() {
   const int32_t previous_delta = passed_delta_;
   TRY(finish_record(&record_));
   return parse_record(batch_, as_bytes(record_), previous_delta);
+}
+
+std::unique_ptr<RecordStream> UnfinishedStreams::begin(const BatchView& batch) {
+  return std::make_unique<RecordStream>(batch, [this] {
+    if (pause_) pause_();
+  });
 }
 
 std::unique_ptr<RecordStream> UnfinishedStreams::take(const BatchView& batch, Offset from) {

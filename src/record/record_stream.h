@@ -20,7 +20,8 @@ class RecordStream {
   };
 
   /// Copies `batch`, whose payload is compressed and has passed check_stream_start().
-  explicit RecordStream(const BatchView& batch);
+  /// `pause` is called after about each MiB of work.
+  explicit RecordStream(const BatchView& batch, std::function<void()> pause = nullptr);
 
   /// Moves to the first record at or after `from`, without holding it or the records before it.
   /// Returns nothing if there is none. Errors: kCorrupt; kUnsupported past a limit of CodecPieces.
@@ -41,7 +42,7 @@ class RecordStream {
 
   const Slice bytes_;
   const BatchView batch_;
-  const CodecLimits limits_;
+  CodecLimits limits_;
   CodecPieces pieces_;
   ByteView piece_;  ///< The unread part of the latest piece.
   std::optional<Head> head_;
@@ -54,12 +55,29 @@ class RecordStream {
 /// part of a batch would need time that grows with the square of its size.
 class UnfinishedStreams {
  public:
+  /// While it lives, the streams call `pause` now and then, so that their reader can yield.
+  class Pausing {
+   public:
+    Pausing(UnfinishedStreams& streams, std::function<void()> pause) : streams_(streams) {
+      streams_.pause_ = std::move(pause);
+    }
+    Pausing(const Pausing&) = delete;
+    Pausing& operator=(const Pausing&) = delete;
+    ~Pausing() { streams_.pause_ = nullptr; }
+
+   private:
+    UnfinishedStreams& streams_;
+  };
+
+  /// The stream must not outlive this object.
+  std::unique_ptr<RecordStream> begin(const BatchView& batch);
   /// Null unless a stream can continue with `batch` at `from`.
   std::unique_ptr<RecordStream> take(const BatchView& batch, Offset from);
   /// Drops the oldest streams while there are more than 8, or while they hold more than 32 MiB.
   void keep(std::unique_ptr<RecordStream> stream);
 
  private:
+  std::function<void()> pause_;
   std::vector<std::unique_ptr<RecordStream>> streams_;
 };
 

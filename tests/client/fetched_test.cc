@@ -182,5 +182,14 @@ TEST(Partitioner, AgreesWithJavas) {
   EXPECT_EQ(partition_of_key("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", 7), 3);
 }
 
+TEST(Fetched, PausesWhileItPassesALargeRecord) {
+  const Slice batch = batch_of_sizes(Codec::kZstd, {20 << 20, 2});
+  CodecScratch scratch;
+  int pauses = 0;
+  const UnfinishedStreams::Pausing pausing(scratch.unfinished(), [&] { ++pauses; });
+  EXPECT_EQ(read_fetched(batch.view(), Offset(1), {}, &scratch).value().records.size(), 1u);
+  EXPECT_GE(pauses, 10);
+}
+
 }  // namespace
 }  // namespace taffrail::client

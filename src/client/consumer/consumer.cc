@@ -8,6 +8,7 @@
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
+#include "record/record_stream.h"
 
 namespace taffrail::client {
 
@@ -144,6 +145,7 @@ Result<std::vector<Polled>> Consumer::poll(Task& task, Instant deadline) {
     while (!arrived_.empty() && !postponed_) {
       const auto fetch = std::move(arrived_.front());
       arrived_.erase(arrived_.begin());
+      const UnfinishedStreams::Pausing pausing(scratch_.unfinished(), [&task] { give_way(task); });
       const Result<> taken = take(*fetch, out);
       if (!taken) postponed_ = taken.error();
     }

@@ -83,7 +83,8 @@ class Reader {
         return read_in_pieces(batch, std::move(begun));
     Result<RecordWalk> walk = RecordWalk::open(batch, {.max_bytes = kWholeBatchBytesMax}, scratch_);
     if (!walk && walk.error().code == Errc::kTooLarge)
-      return read_in_pieces(batch, std::make_unique<RecordStream>(batch));
+      return read_in_pieces(batch, scratch_ != nullptr ? scratch_->unfinished().begin(batch)
+                                                       : std::make_unique<RecordStream>(batch));
     if (!walk) return std::unexpected(walk.error());
     for (;;) {
       // TRY would copy the record.

@@ -8,6 +8,7 @@
 #include "client/consumer/fetched.h"
 #include "gateway/records/brokers.h"
 #include "protocol/messages/fetch.h"
+#include "record/record_stream.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -372,6 +373,7 @@ Outcome<> TopicReader::fetch(Task& task, Instant deadline) {
     if (task.cancelled()) return refuse(rest::kRetriable, "the gateway is stopping");
   }
   std::vector<size_t> out_of_range;
+  const UnfinishedStreams::Pausing pausing(scratch_.unfinished(), [&task] { give_way(task); });
   for (const auto& exchange : std::exchange(answered_, {})) TRY(absorb(*exchange, out_of_range));
   if (!follows_) silent_.insert(asked_.begin(), asked_.end());
   for (size_t i = 0; !follows_ && i < places_.size(); ++i)

@@ -39,16 +39,36 @@ func main() {
 			log.Print(err)
 		}
 		for _, job := range fetches.Records() {
-			outcome := work(string(job.Value), job.DeliveryCount())
+			outcome := runAndRenew(client, job)
 			fmt.Println(outcome, string(job.Value))
 			job.Ack(outcome)
 		}
-		client.FlushAcks(ctx)
+		client.FlushAcks(context.Background())
+	}
+}
+
+// It keeps the job's lock until the work is done. A poll meanwhile would accept the job.
+func runAndRenew(client *kgo.Client, job *kgo.Record) kgo.AckStatus {
+	done := make(chan kgo.AckStatus)
+	go func() { done <- work(string(job.Value), job.DeliveryCount()) }()
+	renewals := time.Tick(time.Until(job.AcquisitionDeadline()) / 3)
+	for {
+		select {
+		case outcome := <-done:
+			return outcome
+		case <-renewals:
+			job.Ack(kgo.AckRenew)
+			client.FlushAcks(context.Background())
+		}
 	}
 }
 
 // Replace this with your work. AckRelease asks for another attempt, and AckReject gives the job up.
 func work(job string, attempt int32) kgo.AckStatus {
+	var seconds float64
+	if _, err := fmt.Sscanf(job, "sleep %g", &seconds); err == nil {
+		time.Sleep(time.Duration(seconds * float64(time.Second)))
+	}
 	switch {
 	case job == "broken":
 		return kgo.AckReject

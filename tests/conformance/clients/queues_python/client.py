@@ -12,8 +12,10 @@ class Member:
         self.thread = ThreadPoolExecutor(1)
         self.held = []
 
-    def open(self, group, topic, mode, _limit):
+    def open(self, group, topic, mode, limit):
         config = {"bootstrap.servers": sys.argv[1], "group.id": group}
+        if int(limit) > 0:
+            config["max.poll.records"] = int(limit)
         self.consumer = ShareConsumer(config | {"share.acknowledgement.mode": mode})
         self.consumer.subscribe([topic])
 

@@ -184,6 +184,22 @@ def filter_by_header(q: Queue) -> None:
     q.expect_finished(member)
 
 
+def record_limit_of_queue(q: Queue) -> None:
+    q.cluster.command("queue", "create", q.name)
+    q.write(numbered(50))
+    expect("the records of one poll", len(q.member(limit=1).take()), 1)
+
+
+def free_close(q: Queue) -> None:
+    """With a single attempt, a close that counted would make the job a dead letter."""
+    q.cluster.command("queue", "create", q.name, "--attempts", "1", "--lock", "60s")
+    q.write(["fetched"])
+    stopping = q.member(limit=1)
+    stopping.take()
+    stopping.close()
+    expect_deliveries(q.member().work(1), ["fetched x2"])
+
+
 SCENARIOS: dict[str, Callable[[Queue], None]] = {
     "dead letters": dead_letters,
     "dead letters without copies": lambda q: dead_letters(q, copies=False),
@@ -195,6 +211,8 @@ SCENARIOS: dict[str, Callable[[Queue], None]] = {
     "order per key": order_per_key,
     "a filter on the key": filter_by_key,
     "a filter on a header": filter_by_header,
+    "a queue obeys the record limit": record_limit_of_queue,
+    "closing costs no attempt": free_close,
 }
 
 

@@ -7,12 +7,12 @@ from harness import install
 from harness.cluster import Cluster
 from harness.results import Results
 
-from cases import queue_extras, queues
+from cases import queue_extras, queue_once, queues
 from cases.queue_drivers import run_together
 from cases.queue_tools import QueueTools
 
 TESTS = {"clients": queues.of_clients, "examples": queues.of_examples, "extras": queue_extras.tests}
-PARTS = (*TESTS, "tools")
+PARTS = (*TESTS, "once", "tools")
 
 
 def run(cluster: Cluster, results: Results, parts: Collection[str], only: str = "") -> None:
@@ -21,5 +21,7 @@ def run(cluster: Cluster, results: Results, parts: Collection[str], only: str = 
         if part in parts:
             chosen = [test for test in tests() if re.search(only, f"{test.row}: {test.column}")]
             run_together(cluster, chosen, results)
+    if "once" in parts:
+        queue_once.run(cluster, results, only)
     if "tools" in parts and not only:
         QueueTools(install.tools(), cluster, cluster.directory, results).run()

@@ -20,7 +20,7 @@ from wire.probe import Probe
 
 from cases.apps import Running
 from cases.queue_drivers import lag_of
-from cases.queues import EXAMPLES, example_workers
+from cases.queues import EXAMPLES
 from cases.transactions import expect
 
 JOBS = 300
@@ -43,7 +43,7 @@ class Crew:
             url = f"http://{gateway}/api/v1/queues/{self.queue}"
             command = [script, url, "sh", "-c", SHELL_JOB]
         else:
-            program = example_workers()[self.language]
+            program = install.queue_workers()[self.language]
             command = [*program, self.cluster.bootstrap, self.queue, self.topic]
         log = os.path.join(self.cluster.directory, f"{self.queue}-{len(self.workers)}.log")
         self.workers.append(Running(command, log))

@@ -283,12 +283,6 @@ def administration(q: Queue) -> None:
     refused("GroupIdNotFoundException", "describe")
 
 
-def example_workers() -> dict[str, list[str]]:
-    folder = os.path.join(install.EXAMPLES_FOLDER, "queue", "python")
-    python = [*install.python(folder)()[:-1], os.path.join(folder, "worker.py")]
-    return install.queue_workers() | {"Python": python}
-
-
 def example(command: list[str], q: Queue) -> None:
     """The jobs and the output are those of the example's README."""
     q.create()
@@ -337,5 +331,5 @@ def of_clients() -> Iterator[Test]:
 
 
 def of_examples() -> Iterator[Test]:
-    for language, command in example_workers().items():
+    for language, command in install.queue_workers().items():
         yield Test(EXAMPLES, language, partial(example, command), [])

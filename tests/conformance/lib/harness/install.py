@@ -320,6 +320,7 @@ def queue_workers() -> dict[str, list[str]]:
     return {
         "Java": [*java(os.path.join(folder, "java"))()[:-1], "Worker"],
         "Go": go(os.path.join(folder, "go"))(),
+        "Python": [*python(f"{folder}/python")()[:-1], f"{folder}/python/worker.py"],
     }
 
 

@@ -50,8 +50,9 @@ class Crew:
         return self.workers[-1]
 
     def runs(self) -> Counter[str]:
-        lines = (line for w in self.workers for line in Path(w.log).read_text().splitlines())
-        return Counter(x.removeprefix("accept ") for x in lines if x.startswith("accept sleep "))
+        # An error that curl has printed does not end its line.
+        text = "".join(Path(worker.log).read_text() for worker in self.workers)
+        return Counter(re.findall(r"accept (sleep .*)\n", text))
 
     def await_jobs(self, count: int) -> None:
         self.workers[0].until(lambda: len(self.runs()) >= count, f"{self.queue} runs {count} jobs")

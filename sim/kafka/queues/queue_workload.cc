@@ -13,8 +13,8 @@
 #include "protocol/messages/share_group_heartbeat.h"
 #include "record/builder.h"
 #include "sim/kafka/queues/group_coordinator.h"
-#include "sim/kafka/queues/queue_cancels.h"
 #include "sim/kafka/queues/queue_configs.h"
+#include "sim/kafka/queues/queue_operator.h"
 #include "sim/kafka/queues/queue_redrives.h"
 #include "sim/kafka/queues/queue_rules.h"
 #include "sim/kafka/queues/queue_watch.h"
@@ -81,6 +81,7 @@ class QueueWorkload final : public ClientActivity {
   void grow(Client& c);
   void trim(Client& c);
   void cancel_often(Client& c);
+  void elect(Client& c);
   void reset_often(Client& c, QueueCrew& crew);
   bool reset(Client& c, QueueCrew& crew);
   ErrorCode send_reset(Client& c, Connection to, const std::string& group,
@@ -151,6 +152,8 @@ void QueueWorkload::start() {
   for (uint32_t i = 0; i < options_.redrivers; ++i)
     spawn("queues/redriver", [this](Client& c) { redrive_often(c); });
   if (options_.cancels) spawn("queues/cancel", [this](Client& c) { cancel_often(c); });
+  if (options_.config.limits_records && !options_.config.orders_by_key && options_.changes == 0)
+    spawn("queues/elect", [this](Client& c) { elect(c); });
   if (options_.grows) spawn("queues/grow", [this](Client& c) { grow(c); });
   if (options_.cleanup == QueueCleanup::kTrim) spawn("queues/trim", [this](Client& c) { trim(c); });
   if (!options_.resets) return;
@@ -330,6 +333,13 @@ void QueueWorkload::cancel_often(Client& c) {
     const Offset offset = logs_.end_of(p) - c.draws.draw_between(1, 8, "which job");
     if (offset >= Offset(0)) cancel_job(c.task, c.view, crews_[0], {p, offset});
   }
+}
+
+void QueueWorkload::elect(Client& c) {
+  if (!await_delivery(c) || !rest(c, options_.length / 4)) return;
+  const Term term = logs_.term_of(0);
+  for (int asked = 0; asked < 40 && rest(c, 30_ms) && logs_.term_of(0) == term; ++asked)
+    move_leader_gently(crews_[0], {logs_.topic(), 0});
 }
 
 void QueueWorkload::trim(Client& c) {

@@ -1,6 +1,8 @@
-#include "sim/kafka/queues/queue_cancels.h"
+#include "sim/kafka/queues/queue_operator.h"
 
 #include "client/admin/queue_admin.h"
+#include "node/shard/shard.h"
+#include "partition/queues/queues.h"
 
 namespace taffrail::sim {
 
@@ -33,6 +35,26 @@ void cancel_distant_jobs(Task& task, client::Cluster& view, QueueCrew& crew) {
         !queue->parking.cancelled.contains(at.offset))
       cancel_job(task, view, crew, at);
   }
+}
+
+void move_leader_gently(QueueCrew& crew, const PartitionKey& key) {
+  const std::optional<uint32_t> leader = crew.cluster.leader_of(key);
+  if (!leader || !crew.cluster.serving(*leader)) return;
+  for (BrokerShard* shard : crew.cluster.node(*leader)->shards())
+    shard->run("operator/elect", [&crew, shard, key](Task&) {
+      Partition* replica = shard->find_partition(key);
+      if (replica == nullptr || replica->log().disk_full()) return;
+      const Queued<QueueDescription> queue = replica->queues().describe(crew.history.group);
+      if (!queue || queue->stall == queue::Stall::kLost || queue->stall == queue::Stall::kConfigs ||
+          !replica->group()->prepare_step_down(Urgency::kOrdered))
+        return;
+      if (queue->locked > 0 && !crew.wrong)
+        crew.wrong =
+            violated("I-Q3 one holder", "the leader of {} is ready to step down while {} jobs run",
+                     key.text(), queue->locked)
+                .about(subject::group(crew.history.group));
+      (void)replica->group()->hand_over([](BrokerId) { return true; });
+    });
 }
 
 }  // namespace taffrail::sim

@@ -238,6 +238,12 @@ std::expected<void, Refusal> Decider::cancel(const Run& run, const Conditions& a
   };
   advance(at);
   if (!at.may_park) return refuse(Refusal::Kind::kInvalid, "that needs taffrail.version 5");
+  // The queue would learn only at its time that compaction has removed the record.
+  if (run.skip != Reason::kNone) {
+    finish_waiting(run.span, run.skip);
+    if (oldest_parked_.offset == offset) oldest_parked_ = kLastPlace;
+    follow_log_start(at);
+  }
   if (pending_in(run).empty())
     return refuse(Refusal::Kind::kNotHeld, queue_.locked.contains(offset)
                                                ? "a worker holds it"

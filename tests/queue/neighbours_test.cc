@@ -83,6 +83,17 @@ TEST_F(Neighbours, NewJobsGetHalfOfTheTurnsWhileManyParkedOnesAreDue) {
   EXPECT_NEAR(fresh, 100, 15);
 }
 
+TEST_F(Neighbours, CancellingACompactedJobEndsItsWait) {
+  schedule(33, 60_min);
+  w.take("x");
+  for (int64_t offset = 0; offset < 33; ++offset) {
+    w.compact(offset);
+    EXPECT_FALSE(w.cancel(offset));
+  }
+  w.admit_parked();
+  EXPECT_EQ(w.queue().first_unfinished(), Offset(33));
+}
+
 TEST_F(Neighbours, AFailingKeyHoldsUpOnlyItself) {
   set({.backoff = 5_min, .orders_by_key = true});
   w.produce_keys(std::string(10'001, 'a') + "b");

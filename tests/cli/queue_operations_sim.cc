@@ -107,6 +107,14 @@ TEST(QueueOperations, LongLocksAndOneAttemptNeedNoChangeOfTheCluster) {
   EXPECT_THAT(t.type({"queue", "alter", "jobs", "--lock", "2h"}).error, HasSubstr("90000"));
 }
 
+TEST(QueueOperations, AReleaseByTakeWaitsForTheBackOff) {
+  Terminal t(7);
+  t.ok({"queue", "create", "jobs", "-p", "1", "-C", "taffrail.share.backoff.ms=60000"});
+  t.ok({"produce", "jobs", "-v", "a"});
+  for (const char* taken : {"a\n", ""})
+    EXPECT_EQ(t.ok({"queue", "take", "jobs", "--release", "-n", "1"}), taken);
+}
+
 TEST(QueueOperations, AShortOutageMakesNoDeadLetter) {
   Terminal t(7);
   t.ok({"queue", "create", "jobs", "-p", "1"});

@@ -85,8 +85,11 @@ class Taker {
         noted = consumer_.release(task, part, record->offset, *options_.delay, session_.deadline());
       if (!noted) (void)warn(task, part.from, noted.error());
     }
+    // A release in the request that closes a session may cost no attempt, and skip the back-off.
+    const Result<> released = held_.empty() ? Result<>() : confirm(task);
     const Result<> left = consumer_.leave(task, session_.runtime.now() + 3_s);
     consumer_.close(task);
+    TRY(released);
     return left;
   }
 

@@ -122,7 +122,16 @@ void Decider::follow_log_start(const Conditions& at) {
         static_cast<uint64_t>(at.log_start - queue_.next);
     queue_.next = at.log_start;
   }
+  // No range lists the parked records that a trim deletes. This counts the oldest, or as many as
+  // the remaining offsets cannot hold.
+  ParkingRule& rule = queue_.parking.rule;
+  const int64_t parked = rule.from < at.log_start ? rule.records : 0;
+  if (parked > 0 && rule.by == ParkedBy::kTime && !is_unparking() && !wanted_for_oldest())
+    --rule.records;
   raise_parked_from(at.log_start);
+  if (parked > 0)
+    counters_.finished[static_cast<size_t>(Reason::kDeleted)] +=
+        static_cast<uint64_t>(parked - rule.records);
   finish_waiting({Offset(0), at.log_start}, Reason::kDeleted);
   if (examined_ < at.log_start) {
     const Offset locked = queue_.locked.first_from(examined_);

@@ -175,6 +175,16 @@ TEST_F(Neighbours, ASearchThatATrimHasOvertakenMovesNoRowBack) {
   EXPECT_EQ(w.take("x"), "22");
 }
 
+TEST_F(Neighbours, ParkedJobsThatATrimDeletesAreCounted) {
+  schedule(100, 60_min);
+  w.produce_many(10);
+  EXPECT_EQ(drain(), 10);
+  w.delete_below(33);
+  EXPECT_EQ(w.finished(Reason::kDeleted), 33u);
+  w.delete_below(110);
+  EXPECT_EQ(w.finished(Reason::kDeleted), 100u);
+}
+
 TEST_F(Neighbours, TheRecordLimitHoldsForAClientThatAsksForWholeBatches) {
   set({.limits_records = true});
   w.produce_many(300);

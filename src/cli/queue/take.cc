@@ -122,8 +122,8 @@ class Taker {
       const Result<> written = session_.out.raw(task, TRY(text_of_record(task, part, i)));
       if (!written)
         session_.out.suggest(
-            "repair the output first, because each record that was fetched and not written has "
-            "used up an attempt");
+            "repair the output first, because each record that was fetched and not written may "
+            "have used up an attempt");
       TRY(written);
       if (options_.releases) continue;
       const Result<> noted = consumer_.acknowledge(

@@ -4,6 +4,7 @@
 #include "client/share/consumer.h"
 #include "gateway/jobs/desk.h"
 #include "gateway/records/read_request.h"
+#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::gateway {
 namespace job_api {
@@ -44,7 +45,8 @@ std::string jobs_as_json(Task& task, Call& call, std::vector<Job> jobs, const Sh
   for (const Job& job : jobs) {
     if (text.size() >= JobDesk::kTakeBytesMax) {
       (void)call.services.jobs.acknowledge(
-          task, {call.caller, call.part("queue"), job.receipt, AcknowledgeType::kRelease});
+          task, {call.caller, call.part("queue"), job.receipt, AcknowledgeType::kRelease,
+                 1_ms * protocol::kUnseenRelease});
       continue;
     }
     if (&job != jobs.data()) text += ',';

@@ -21,10 +21,10 @@ Result<> LockDrain::prepare(Urgency urgency) {
   // A full disk takes no acknowledgements.
   if (p_.log.disk_full()) return {};
   const Instant now = p_.runtime.now();
-  const Duration patience = std::min(kOptionalDrainMax, p_.options.lock_drain_max);
+  const Duration timeout = std::min(kOptionalDrainMax, p_.options.lock_drain_max);
   std::optional<Instant>& since = wait_.optional_since;
-  if (since && now >= *since + patience + kOptionalDrainRest) since.reset();
-  const bool rests = urgency == Urgency::kOptional && now >= since.value_or(now) + patience;
+  if (since && now >= *since + timeout + kOptionalDrainRest) since.reset();
+  const bool rests = urgency == Urgency::kOptional && now >= since.value_or(now) + timeout;
   if (rests && !p_.queues.drain(paused_until_))
     return fail(Errc::kRefused, "the leader stays, because a queue has long jobs running");
 

@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 #include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "base/text/times.h"
 #include "queue/headers.h"
 #include "record/recompress.h"
 
@@ -26,8 +28,15 @@ void add_run(std::vector<Run>& runs, const Run& run) {
 int64_t delivery_time(const RecordView& record) {
   const std::optional<RecordHeader> header = last_header(record, kDeliverAtHeader);
   if (!header) return 0;
-  const std::string_view text = as_text(header->value.value_or(ByteView()));
-  const int64_t time_ms = parse_number(text).value_or(-1);
+  const std::string_view text = trimmed(as_text(header->value.value_or(ByteView())));
+  // Python and JavaScript easily give a number a fraction.
+  const size_t point = std::min(text.find('.'), text.size());
+  const std::string_view fraction = text.substr(std::min(point + 1, text.size()));
+  int64_t time_ms = std::ranges::all_of(fraction, is_digit)
+                        ? parse_number(text.substr(0, point)).value_or(-1)
+                        : -1;
+  if (time_ms < 0)
+    if (const std::optional<DateTime> date = parse_date_time(text)) time_ms = date->wall().ms;
   return time_ms >= 0 ? time_ms : Run::kMalformedTime;
 }
 

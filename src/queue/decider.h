@@ -102,7 +102,7 @@ class Decider {
   /// Releases the member's records, with a failure each but for Config::free_closes. With order per
   /// key, the locks of a member that is only disconnected run out instead (I-Q6).
   void end_session(Member member, SessionEnd how, const Conditions& at);
-  /// Releases those records of `span` that the member holds, as its orderly stop would.
+  /// Releases those records of `span` that the member holds and has not seen, without a failure.
   void give_back(Member member, Span span, const Conditions& at);
   /// Finishes dying records, either as kDeadLettered or for the reason that they die of.
   void finish_dying(Span span, bool has_letter);
@@ -217,7 +217,7 @@ class Decider {
   void settle(Span span, const Lock& lock, AcknowledgeType type, int64_t delay_ms,
               const Conditions& at);
   void release(Span span, bool is_failure, const Conditions& at, int64_t delay_ms = -1);
-  void take_back(Span span, const Conditions& at);
+  void take_back(Span span, int32_t free_deliveries, const Conditions& at);
   void give_up(Span span, Status status, Reason reason);
 
   // decider_fetch.cc

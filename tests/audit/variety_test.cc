@@ -179,6 +179,7 @@ TEST(Variety, WorkersOfQueuesVaryEveryFieldOfTheirRequests) {
   shape.config.groups.offsets_partitions = 1;
   shape.config.groups.share.assignment_interval = {};
   QueueOptions options{.partitions = 3, .workers = 8, .records = 600, .length = 30_s};
+  options.cancels = options.chooses_delays = true;
   options.config.lock_duration = shape.config.groups.share.queue.lock_duration = 200_ms;
   shape.config.groups.share.session_timeout = 1_s;
   World world(1);
@@ -192,7 +193,9 @@ TEST(Variety, WorkersOfQueuesVaryEveryFieldOfTheirRequests) {
   world.run_for(options.length);
   EXPECT_EQ(line_of(queues->finish()), "");
   EXPECT_THAT(lines_of(queues->judge()), testing::IsEmpty());
-  for (const auto& [field, varied] : is_varied) EXPECT_TRUE(varied) << field;
+  for (const auto& [field, varied] : is_varied)
+    EXPECT_TRUE(varied || field.ends_with("schedule.max_records"))
+        << field;  // Only listings set it.
 }
 
 Scenario scenario_with_queues(uint64_t seed) {
@@ -231,6 +234,7 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"groups.segment_bytes transactions.segment_bytes storage.compaction_memory_bytes",
      "No run reaches their least values; other settings and a fault point have their effect."},
     {"groups.session_max_ms transactions.timeout_max_ms", "Drawn requests exceed their defaults."},
+    {"share.drain_ms share.stop_ms", "Drawn jobs end sooner. Written tests reach these limits."},
     {"share.groups_per_partition", "No run has that many groups. Written tests reach this limit."},
     {"transactions.min_in_sync limits.request_bytes "
      "limits.partitions_per_page limits.connections",
@@ -256,6 +260,8 @@ TEST(Variety, EverySettingOfANodeIsDrawnOrListed) {
 }
 
 constexpr Excuse kUndrawnConfigs[] = {
+    {"taffrail.share.delivery.count.limit taffrail.share.record.lock.duration.ms",
+     "They set the same fields as Kafka's configs, within wider bounds."},
     {"consumer.session.timeout.ms consumer.heartbeat.interval.ms consumer.assignment.interval.ms",
      "A group's own timeouts are too long for a run. The node's settings for all groups vary."},
     {"share.assignment.interval.ms share.heartbeat.interval.ms share.session.timeout.ms "

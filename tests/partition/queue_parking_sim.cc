@@ -1,5 +1,5 @@
-// Parked records on three replicas: their index answers as a sorted set does, and they outlast
-// retention, a failover and a power cut.
+// Goal: the index of parked records answers as a sorted set does, and the records outlast retention
+// and a power cut. Method: a queue on three simulated replicas.
 #include <gtest/gtest.h>
 
 #include "partition/queues/place_files.h"

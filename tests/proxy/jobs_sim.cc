@@ -115,6 +115,15 @@ TEST(HttpJobs, WaitForTheirDelayOrElseForTheBackOff) {
   EXPECT_EQ(deliveries_in(w.take()), "a/4");
 }
 
+TEST(HttpJobs, ThatDoNotFitIntoAResponseLoseNoAttempt) {
+  JobWorld w;
+  w.set("taffrail.share.delivery.count.limit", "1");
+  w.write_records("t", 0, std::vector<client::Record>(24, {"k", std::string(900'000, 'x')}), true);
+  const size_t first = each(w.take("limit=100&format=base64"), "jobs", "receipt").size();
+  EXPECT_LT(first, 24u);
+  EXPECT_EQ(each(w.take("limit=100&wait_ms=2000"), "jobs", "receipt").size(), 24 - first);
+}
+
 TEST(HttpJobs, StayLockedIfTheClusterCannotDelay) {
   JobWorld w({.adjust_cluster = [](sim::ClusterOptions& options, security::Credentials&) {
     options.config.format_limit = 4;

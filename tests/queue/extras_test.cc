@@ -107,6 +107,16 @@ TEST(Delay, CountsFromTheArrivalIfTheTimestampIsMissingOrLater) {
   EXPECT_EQ(w.take("a"), "0..1");
 }
 
+TEST(DeliverAt, ATimeMayHaveAFractionOrBeADate) {
+  QueueWorld w({}, /*headers=*/true);
+  w.produce(
+      {due_at("1700000005000.25"), due_at(" 1700000005000"), due_at("2023-11-14T23:13:25+01:00")});
+  w.pass(4999_ms);
+  EXPECT_EQ(w.take("a"), "");
+  w.pass(1_ms);
+  EXPECT_EQ(w.take("a"), "0..2");
+}
+
 TEST(DeliverAt, ARecordWaitsForItsTimeAndAMalformedTimeDeliversAtOnce) {
   QueueWorld w({}, /*headers=*/true);
   const std::string later = std::to_string(w.at.wall.ms + 5000);

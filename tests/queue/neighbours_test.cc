@@ -1,5 +1,6 @@
-// A job that cannot run holds back no other, and a job is not run again without a cause. Each test
-// keeps one record or key stuck, or has a worker believe something else than the broker.
+// Goal: a job that cannot run holds back no other, and a job is not run again without a cause.
+// Method: each test keeps one record or key stuck, or has a worker believe something else than the
+// broker.
 #include <gtest/gtest.h>
 
 #include "queue/headers.h"

@@ -1,4 +1,4 @@
-// I-Q10: whatever happens during a search, and whichever configs are switched, a parked job is not
+// For every history of searches and switched configs (I-Q10), a parked job is not
 // lost, early, doubled or out of order. A table that is rewound to any entry loses no job either,
 // however far it is replayed. Tiny limits make a queue park after a few records.
 #include <gtest/gtest.h>

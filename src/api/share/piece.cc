@@ -4,6 +4,7 @@
 
 #include "api/routing/pace.h"
 #include "controller/configs/group_configs.h"
+#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -55,6 +56,11 @@ std::invoke_result_t<Call, Queues&> in_queues(BrokerContext& broker, const Share
   return std::unexpected(QueueError{QueueFault::kNotLeader, {}});
 }
 
+bool is_only_release(const queue::Acknowledgement& one) {
+  return one.types.size() == 1 &&
+         one.types[0] == std::to_underlying(queue::AcknowledgeType::kRelease);
+}
+
 // franz-go releases its unfinished records in the request that closes its session. Where a close
 // costs no attempt, such records are therefore left to the end of the session.
 void leave_releases_to_close(BrokerContext& broker, const std::string& group, ShareItem& item) {
@@ -63,8 +69,20 @@ void leave_releases_to_close(BrokerContext& broker, const std::string& group, Sh
       queue_config(broker.controller().image(), group, broker.config().groups.share.queue);
   if (config.free_closes == 0) return;
   std::erase_if(item.acknowledgements, [](const queue::Acknowledgement& one) {
-    return one.release_delay_ms == -1 && one.types.size() == 1 &&
-           one.types[0] == std::to_underlying(queue::AcknowledgeType::kRelease);
+    return one.release_delay_ms == -1 && is_only_release(one);
+  });
+}
+
+// Takes these releases out of the item. A malformed one stays, and is refused.
+void give_back_unseen(Queues& queues, const ShareMember& member, ShareItem& item) {
+  Offset reached(0);
+  std::erase_if(item.acknowledgements, [&](const queue::Acknowledgement& one) {
+    if (one.release_delay_ms != protocol::kUnseenRelease || !is_only_release(one) ||
+        one.first < reached || one.last < one.first || one.last >= queue::kOffsetLimit)
+      return false;
+    reached = one.last + 1;
+    queues.give_back(member.group, member.owner, {one.first, reached});
+    return true;
   });
 }
 
@@ -75,6 +93,7 @@ void SharePiece::acknowledge() {
     if (item.ends_session) leave_releases_to_close(broker_, member_.group, item);
     if (!item.acknowledgements.empty()) {
       Queued<QueueTicket> ticket = in_queues(broker_, item, [&](Queues& queues) {
+        give_back_unseen(queues, member_, item);
         return queues.acknowledge(member_.group, member_.owner, item.acknowledgements,
                                   member_.may_renew);
       });

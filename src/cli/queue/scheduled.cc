@@ -69,7 +69,10 @@ Result<ExitCode> queue_scheduled(Task& task, Session& session, const QueueSchedu
       }
     }
     if (!table.rows.empty()) TRY(session.out.table(task, table));
-    if (schedule.count == 0) return session.out.note(task, "no scheduled records");
+    if (schedule.count == 0)
+      return session.out.note(task,
+                              "no record waits for a time in the header taffrail-deliver-at; "
+                              "`queue show` also counts retries");
     if (schedule.count <= options.count) return {};
     return session.out.note(
         task, fmt::format("{} records are scheduled; --count shows more", schedule.count));

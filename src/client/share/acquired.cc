@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/consumer/fetched.h"
+#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::client {
 namespace {
@@ -34,10 +35,10 @@ struct AcquiredCursor {
     if (!ranges.empty()) next = ranges.front().first_offset;
   }
 
-  void acknowledge_before(Offset end, AcknowledgeType type) {
+  void acknowledge_before(Offset end, AcknowledgeType type, int64_t delay_ms = -1) {
     while (!ranges.empty() && next < end) {
       const Offset to = std::min(end, ranges.front().last_offset + 1);
-      session.acknowledge(key, next, to, type);
+      session.acknowledge(key, next, to, type, delay_ms);
       step_to(to);
     }
   }
@@ -76,7 +77,9 @@ Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, Shar
     }
     at.acknowledge_before(read->next, AcknowledgeType::kGap);
   }
-  at.acknowledge_before(end, AcknowledgeType::kRelease);
+  // Records that are unreadable must use up their attempts, unlike those that only did not fit.
+  at.acknowledge_before(end, AcknowledgeType::kRelease,
+                        bytes_left == 0 ? protocol::kUnseenRelease : -1);
   return result;
 }
 

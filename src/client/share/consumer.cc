@@ -7,6 +7,7 @@
 
 #include "client/share/acquired.h"
 #include "client/share/member.h"
+#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::client {
 
@@ -226,6 +227,7 @@ Result<> ShareConsumer::State::finish_requests(Task& task) {
 
 // A broker skips a tagged field that it does not know. The level never falls.
 Result<> ShareConsumer::State::check_delay(Task& task, Duration delay, Instant deadline) {
+  if (delay == 1_ms * protocol::kUnseenRelease) return {};
   if (delay < Duration() || delay > kReleaseDelayMax)
     return fail(Errc::kInvalid, "the delay of a release must be from 0 to 7 days");
   if (may_delay_) return {};

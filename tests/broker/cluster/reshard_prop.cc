@@ -162,7 +162,7 @@ class ReshardStory {
       EXPECT_TRUE(world.run_until([&] { return *ended || says_moving(after); }, 600_s));
     }
     const uint64_t until = events == UINT64_MAX ? events : world.events() + events;
-    EXPECT_TRUE(world.run_until([&] { return *ended || world.events() >= until; }, 600_s));
+    const bool in_time = world.run_until([&] { return *ended || world.events() >= until; }, 600_s);
     if (!*ended) {
       crash();
       ++seen.interrupted;
@@ -172,7 +172,7 @@ class ReshardStory {
           *names, [](const std::string& name) { return name.starts_with("reshard-"); });
       seen.uncommitted_moves += prepared && !says_moving(kIdentityFile);
       seen.committed_moves += says_moving(kIdentityFile);
-      return until == UINT64_MAX ? "the start does not end" : "";
+      return in_time ? "" : "the start does not end";
     }
     if (!problem.empty()) return problem;
     const bool moved = count != shards_;
@@ -500,7 +500,8 @@ TEST(Reshard, ADiskThatIsFullLeavesEverythingAsItWas) {
       ++done;
       continue;
     }
-    // What opens the shards afterwards may find no space either: then the move is through.
+    // What opens the shards afterwards may find no space either, or wait for some: then the move is
+    // through.
     if (problem.find("node.shards") != std::string::npos) ++refused;
     story.world.disk(story.node).unlimit_space();
     EXPECT_EQ(story.start(1), "") << "space for " << space;

@@ -371,7 +371,8 @@ void Run::watch_directories(bool replaces_early) {
 bool Run::is_calm(const PartitionKey& key, Instant now) const {
   if (now <= Instant{} + 3_s || now >= Instant{} + scenario_.length) return false;
   const bool moves = scenario_.has(KafkaFault::kMove) || scenario_.has(KafkaFault::kElect) ||
-                     settings_.on("balance") || settings_.on("placement.factors");
+                     settings_.on("balance") || settings_.on("placement.factors") ||
+                     settings_.on("queues.run_once");
   if (moves && key != kMetadataPartition) return false;
   if (scenario_.leader_return > 0 && is_led_by_preferred(cluster_, key)) return false;
   const Duration recovers = drawn_.options.config.raft.election_max * 5 + 2_s;

@@ -110,7 +110,9 @@ Result<> LogStart::try_move(Task& task) {
     if (p_.log.first_index() > old_first)
       note.about(subject::entries(id, old_first.value, p_.log.prefix().index.value));
   });
-  if (p_.group != nullptr) p_.driver.dropped_prefix(p_.key, p_.log.prefix().index);
+  // A snapshot may have replaced the log during the waits above, and Raft hears of that by itself.
+  if (p_.group != nullptr && p_.log.first_index() > old_first)
+    p_.driver.dropped_prefix(p_.key, p_.log.prefix().index);
   p_.compaction.erase_dropped();
   p_.wake_watches();
   return {};

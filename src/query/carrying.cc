@@ -41,6 +41,12 @@ class Carrier {
     return i;
   }
 
+  void enclose(TokenRange range, std::string_view function) {
+    const size_t begin = tokens_[range.begin].at, end = tokens_[range.end - 1].end();
+    edits_.push_back({begin, begin, " " + quoted_name(function) + "("});
+    edits_.push_back({end, end, ")"});
+  }
+
   // The result of `range` is the whole result if `is_whole`, and otherwise a part of its JSON.
   void carry(TokenRange range, bool is_whole) {
     const size_t first = range.begin + (tokens_[range.begin + 1].is(".") ? 2 : 0);
@@ -55,11 +61,11 @@ class Carrier {
     const std::optional<std::string> column = column_at(first);
     const bool extracts = has_path && tokens_[range.end - 2].is("->>");
     if (extracts) edits_.push_back({tokens_[range.end - 2].at, tokens_[range.end - 2].end(), "->"});
-    if (extracts || (is_whole && !has_path && column && !column->ends_with("_json"))) {
-      const size_t begin = tokens_[range.begin].at, end = tokens_[range.end - 1].end();
-      edits_.push_back({begin, begin, is_whole ? " \"^whole\"(" : " \"^part\"("});
-      edits_.push_back({end, end, ")"});
-    }
+    if (extracts || (is_whole && !has_path && column && !column->ends_with("_json")))
+      enclose(range, is_whole ? "^whole" : "^part");
+    if (last != first && (tokens_[first].is_any({"nullif", "min", "max"}) ||
+                          tokens_[open + 1].is_any({"select", "with"})))
+      enclose({first, last + 1}, "^uncarried");
     if (column) {
       columns_.insert(first);
       (column->starts_with("key") ? lineage_.carries_key : lineage_.carries_value) = true;

@@ -42,18 +42,19 @@ void give(sqlite3_context* context, const Datum& datum) {
     case Datum::kNull:
       return sqlite3_result_null(context);
     case Datum::kInteger:
-      return sqlite3_result_int64(context, datum.integer);
+      sqlite3_result_int64(context, datum.integer);
+      break;
     case Datum::kReal:
-      return sqlite3_result_double(context, datum.real);
+      sqlite3_result_double(context, datum.real);
+      break;
     case Datum::kText:
       sqlite3_result_text64(context, bytes, datum.bytes.size(), SQLITE_TRANSIENT, SQLITE_UTF8);
-      if (datum.subtype != 0) sqlite3_result_subtype(context, datum.subtype);
-      return;
+      break;
     case Datum::kBlob:
       sqlite3_result_blob64(context, bytes, datum.bytes.size(), SQLITE_TRANSIENT);
-      if (datum.subtype != 0) sqlite3_result_subtype(context, datum.subtype);
-      return;
+      break;
   }
+  if (datum.subtype != 0) sqlite3_result_subtype(context, datum.subtype);
 }
 
 }  // namespace taffrail::query

@@ -17,6 +17,8 @@ inline constexpr size_t kRealDigits = 15;
 inline constexpr uint8_t kJsonSubtype = 'J';
 /// A record's key or value that is text, but not JSON. Also a binary key without a schema.
 inline constexpr uint8_t kNotJsonSubtype = 'T';
+/// The milliseconds of a time that its record writes in another way. Only warnings depend on it.
+inline constexpr uint8_t kConvertedTimeSubtype = 'M';
 
 struct Datum {
   enum Type : uint8_t { kNull, kInteger, kReal, kText, kBlob };

@@ -101,8 +101,11 @@ Datum labelled_as_sql(Engine& engine, const LabelledText& found) {
     return found.value.starts_with('[') ? Datum::text(found.value) : as_sql(engine, found.value, 0);
   const std::string& text = engine.scratch = *std::move(common);
   if (found.notation.meaning() == schema::Meaning::kBytes) return Datum::blob(text);
-  if (found.is_converted_time()) engine.has_converted_times = true;
-  const Datum number = number_datum(engine, text);
+  Datum number = number_datum(engine, text);
+  if (found.is_converted_time()) {
+    engine.has_converted_times = true;
+    number.subtype = kConvertedTimeSubtype;
+  }
   if (found.notation.is_time() || number.type != Datum::kReal || text.size() <= kRealDigits)
     return number;
   if (is_whole_number(text)) return Datum::text(text, kJsonSubtype);
@@ -117,6 +120,12 @@ Datum labelled_as_sql(Engine& engine, const LabelledText& found) {
 std::optional<std::string> bytes_in_object(std::string_view json) {
   if (!json.starts_with(kBlobOpening) || !json.ends_with("\"}")) return std::nullopt;
   return from_base64(json.substr(kBlobOpening.size(), json.size() - kBlobOpening.size() - 2));
+}
+
+size_t count_blob_openings(std::string_view json) {
+  size_t count = 0;
+  for (size_t at = 0; (at = json.find(kBlobOpening, at)) != std::string_view::npos; ++at) ++count;
+  return count;
 }
 
 // Labels stay only in what is marked as JSON.
@@ -266,7 +275,10 @@ Datum extract_value(Engine& engine, std::string_view json, const JsonPath& path,
 
 void append_for_sql(Engine& engine, std::string& out, std::string_view json) {
   engine.has_converted_times |= append_without_labels(out, json, Form::kSql);
-  if (!engine.has_bytes_in_json) engine.has_bytes_in_json = out.contains(kBlobOpening);
+  const size_t lookalikes = count_blob_openings(json);
+  if (!engine.has_bytes_in_json) engine.has_bytes_in_json = count_blob_openings(out) > lookalikes;
+  if (engine.has_bytes_in_json && lookalikes > 0)
+    engine.warn(R"(a record has its own object {"base64": ...}, which may be taken for bytes)");
 }
 
 void define_json_functions(Engine& engine) {

@@ -235,7 +235,13 @@ Datum Row::content(bool is_value) {
   if (found.has_schema && (found.has_labels ? found.decoded.starts_with(schema::kLabelOpening)
                                             : is_json_number(found.decoded))) {
     const Datum single = extract_value(decoding_.engine, found.decoded, {}, found.has_labels);
-    if (is_value || !decoding_.has_text_keys || !single.is_number()) return single;
+    if (!decoding_.has_text_keys || !single.is_number()) return single;
+    if (is_value) {
+      decoding_.engine.warn(
+          "a value that is a number by its schema may not match the same number without a "
+          "schema, except in a join with ON a.value = b.value");
+      return single;
+    }
     if (decoding_.sorts_keys)
       decoding_.engine.warn(
           "this query matches keys as text; to sort them as numbers, write key + 0");

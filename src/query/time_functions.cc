@@ -113,6 +113,34 @@ void adapt_time(Engine& engine, sqlite3_context* context, Engine::Arguments give
   give(context, datum);
 }
 
+// The subtype is missing after sorting, and in JSON that was converted as a whole. The size of the
+// number then decides.
+bool may_be_converted_time(const Engine& engine, sqlite3_value* value) {
+  constexpr Real kOneDayMs = 86'400'000;
+  if (!engine.has_converted_times || !datum_of(value).is_number()) return false;
+  const Real size = std::abs(sqlite3_value_double(value));
+  return sqlite3_value_subtype(value) == kConvertedTimeSubtype ||
+         (size >= kOneDayMs && size < kYear10000Ms);
+}
+
+// For an operand that is taken as text.
+void check_text_operand(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  sqlite3_result_value(context, given[0]);
+  if (may_be_converted_time(engine, given[0]))
+    engine.warn("a number was used as text; if it is a declared time, write iso_time(...)",
+                datum_of(given[0]));
+}
+
+// For a part of a result that labels cannot reach (carrying.h).
+void check_uncarried(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  sqlite3_result_value(context, given[0]);
+  if (may_be_converted_time(engine, given[0]) ||
+      (sqlite3_value_subtype(given[0]) == kJsonSubtype && engine.has_converted_times))
+    engine.warn(
+        "a time that passes through nullif(), min(), max() or a subquery becomes milliseconds; "
+        "copy it with CASE, or write iso_time(...)");
+}
+
 }  // namespace
 
 Datum time_in_text(Engine& engine, std::string_view text) {
@@ -133,6 +161,8 @@ void define_time_functions(Engine& engine) {
   });
   engine.define("^time", 2, adapt_time);
   engine.define("^seconds", 1, check_seconds);
+  engine.define("^text", 1, check_text_operand);
+  engine.define("^uncarried", 1, check_uncarried);
   engine.define("millis", 1, read_time);
   engine.define("iso_time", 1, write_time);
   engine.define("time_bucket", 2, round_time_down);

@@ -33,6 +33,7 @@ class TypeChecker {
       if (begins_comparison(i) || bounds_.contains(i) || is_ordering(i - 1) ||
           tokens_[i - 1].is_any({"=", "==", "!=", "<>", "between"}))
         check_arithmetic(operand_at(i));
+      if (begins_comparison(i) || tokens_[i - 1].is("||")) check_concatenation(i);
       if (tokens_[i + 1].is("(")) check_call(i);
     }
     // A parenthesis closes before the text that an outer edit appends at the same place.
@@ -146,6 +147,8 @@ class TypeChecker {
     } else if (sign.is_any({"like", "glob"}) && tokens_[left.end - 2].is("->>") &&
                parse_date_time(tokens_[at + 1].unquoted().substr(0, 5) + "01-01")) {
       enclose(left, "\"^time\"(", ",0)");
+    } else if (sign.is_any({"like", "glob"})) {
+      check_text(left);
     } else if (sign.is("between") && tokens_[right.end].is("and")) {
       const TokenRange high = operand_at(right.end + 1);
       bounds_.insert(high.begin);
@@ -189,6 +192,24 @@ class TypeChecker {
     }
   }
 
+  // A field, or a name that may stand for one, could be a declared time.
+  void check_text(TokenRange operand) {
+    const Token first = tokens_[operand.begin];
+    if (first.is("(") && tokens_.partner(operand.begin) + 1 == operand.end
+            ? tokens_[operand.end - 3].is("->>")
+            : tokens_[operand.end - 2].is("->>") || first.is_any({"json_extract", "coalesce"}) ||
+                  (operand.size() == 1 && first.is_name() &&
+                   !is_column(operand, {"key", "value", "raw_key", "raw_value", "headers"})))
+      enclose(operand, "\"^text\"(", ")");
+  }
+
+  void check_concatenation(size_t first) {
+    size_t end = term_end(first);
+    const bool is_right = tokens_[first - 1].is("||");
+    while (!is_right && end > 0 && tokens_[end].is_any({"->", "->>"})) end = term_end(end + 1);
+    if (end > 0 && (is_right || tokens_[end].is("||"))) check_text({first, end});
+  }
+
   void check_list(TokenRange left, size_t open, const std::string& closing) {
     // As in a join, only one side may be a column.
     const size_t selected = open + (tokens_[open + 2].is("distinct") ? 3 : 2);
@@ -205,6 +226,9 @@ class TypeChecker {
 
   void check_call(size_t name) {
     const size_t close = tokens_.partner(name + 1);
+    // A table of a WITH clause may have the name of a function.
+    if (tokens_[close + 1].is("as") && tokens_[close + 2].is_any({"(", "not", "materialized"}))
+      return;
     if (tokens_[name].is("cast")) {
       // A type may have two words, or a precision.
       size_t as = tokens_[close - 1].is(")") ? tokens_.partner(close - 1) - 2 : close - 2;
@@ -213,13 +237,17 @@ class TypeChecker {
       if (tokens_[as].is("as") && !type.contains("char") && !type.contains("text") &&
           !type.contains("lob"))
         enclose({name + 2, as}, "\"^cast\"(", ")");
+      else if (tokens_[as].is("as"))
+        check_text({name + 2, as});
+    } else if (tokens_[name].is_any({"substr", "substring", "instr", "replace", "length", "trim",
+                                     "ltrim", "rtrim", "lower", "upper"})) {
+      const std::vector<TokenRange> given = tokens_.items_in(name + 1);
+      if (!given.empty()) check_text(given[0]);
     } else if (tokens_[name].is_any(
                    {"date", "time", "datetime", "julianday", "unixepoch", "strftime"})) {
       const std::vector<TokenRange> given = tokens_.items_in(name + 1);
       const size_t time = tokens_[name].is("strftime") ? 1 : 0;
-      if (time >= given.size() || (tokens_[close + 1].is("as") && tokens_[close + 2].is("(")) ||
-          is_number(given[time]))
-        return;
+      if (time >= given.size() || is_number(given[time])) return;
       const std::string unit = lower_case(tokens_[given[time].end + 1].text);
       if (unit == "'unixepoch'")
         enclose(given[time], "\"^seconds\"(", ")");

@@ -106,5 +106,23 @@ TEST(Transform, KeepsTheUnitOfATimeThatJsonExtractCopies) {
   EXPECT_EQ(made.value, "[7]");
 }
 
+TEST(Transform, WarnsOfATimeThatLosesItsUnit) {
+  const std::string data =
+      R"({"schema":{"type":"int32","name":"io.debezium.time.Date"},"payload":7})";
+  const std::pair<const char*, const char*> cases[] = {
+      {"nullif(value->>'payload', 0)", "604800000 with a warning"},
+      {"(select value->>'payload')", "604800000 with a warning"},
+      {"json_array((select value->'payload'))", "[604800000] with a warning"},
+      {"case when value->>'payload' > 0 then value->>'payload' end", "7"},
+      {"max(value->>'payload' > 0, 2)", "2"}};
+  for (const auto& [value, expected] : cases) {
+    std::string note;
+    pipe::Shape shape{.value = value};
+    shape.warn = [&](Task&, std::string_view) { note = " with a warning"; };
+    const client::Record made = transformed(shape, {Offset(0), 0, {}, data, {}}).value().record;
+    EXPECT_EQ(made.value.value() + note, expected) << value;
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -85,6 +85,16 @@ TEST(Types, HaveOneFormInEveryFormat) {
           "strftime('%Y', value->>'day'/1000.0, 'unixepoch', '+1 year') = '2025'",
           "date(value->>'day' / 86400000.0 + 2440587.5) = '2024-10-04'"})
       EXPECT_EQ(with_warnings(w, task, "select count(*) from t where " + where), "4") << where;
+    for (const std::string use :
+         {"substr(value->>'at', 1, 10)", "value->>'at' || 'x'", "'x' || (value->>'at')",
+          "value->>'at' like '%T01%'", "cast(json_extract(value, '$.at') as text)"})
+      EXPECT_THAT(with_warnings(w, task, "select " + use + " from t group by 1"),
+                  testing::HasSubstr("| a number was used as text"))
+          << use;
+    EXPECT_EQ(with_warnings(w, task,
+                            "select substr(iso_time(value->>'at'), 1, 4), value->>'price' || '' "
+                            "from t limit 1"),
+              R"("2020","12.5")");
     EXPECT_EQ(w.ask(task, "select sum(value->>'payload.price') from t"), "12.5");
   });
 }
@@ -126,6 +136,8 @@ TEST(Types, AValueThatIsOneNumberIsComparedAsANumber) {
     EXPECT_EQ(w.ask(task, "select key from avro except select key from plain"), "");
     EXPECT_THAT(with_warnings(w, task, "select max(key) from avro join plain using (key)"),
                 testing::HasSubstr("key + 0"));
+    EXPECT_THAT(with_warnings(w, task, "select count(*) from avro join plain using (value)"),
+                testing::HasSubstr("ON a.value = b.value"));
   });
 }
 
@@ -169,6 +181,8 @@ TEST(Types, WhatCannotBeUsedIsReported) {
                             "select cast(' -1.5' as real) < 0, cast('' as text), (1, 2) < (1, 3), "
                             "'B' < 'a' collate nocase, 2 is not 1 < 3"),
               R"(1,"",1,0,1)");
+    EXPECT_EQ(with_warnings(w, task, "with date(x) as materialized (select 1) select x from date"),
+              "1");
   });
 }
 
@@ -202,6 +216,22 @@ TEST(Types, DataThatResemblesALabelOrBytesStaysData) {
               data + R"(,"x","QQ==","QQ==")");
     EXPECT_THAT(w.ask(task, "select value_error from t where offset = 2"),
                 testing::HasSubstr("U+FDD0"));
+  });
+}
+
+TEST(Types, AnObjectThatResemblesBytesIsInDoubtOnlyBesideBytes) {
+  QueryWorld w;
+  const auto beside = [&](const std::string& field) {
+    return by_new_schema(w, schema::Type::kJson, R"({"properties":{"day":{"format":"date"},
+                             "b":{"contentEncoding":"base64"}}})",
+                         R"({"m":{"base64":"QQ=="},)" + field + "}");
+  };
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{{}, beside(R"("day":"2024-10-04")")}, {{}, beside(R"("b":"Qg==")")}});
+    const std::string sql = "select typeof(json_extract(value, '$.m')) from t where offset = ";
+    EXPECT_EQ(with_warnings(w, task, sql + "0"), R"("text")");
+    EXPECT_THAT(with_warnings(w, task, sql + "1"), testing::HasSubstr("may be taken for bytes"));
   });
 }
 

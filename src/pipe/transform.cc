@@ -85,7 +85,7 @@ struct SqlTransform {
     if (shape.warn && !warned.contains(text)) shape.warn(task, *warned.emplace(text).first);
   }
 
-  Result<std::optional<std::string>> bytes_of(const query::Cell& cell, size_t index,
+  Result<std::optional<std::string>> bytes_of(Task& task, const query::Cell& cell, size_t index,
                                               const Encode& encode) {
     if (cell.kind == query::Cell::kNull) return std::nullopt;
     schema::Provenance from = expressions->provenance_of(index);
@@ -106,7 +106,11 @@ struct SqlTransform {
         cell.kind != query::Cell::kBlob && TRY(connect.fit(cell.bytes, from, envelope));
     const std::string_view text = is_envelope ? envelope : cell.bytes;
     if (!from.has_labels) return std::string(text);
-    query::append_without_labels(bytes, text, query::Form::kWritten);
+    if (query::append_without_labels(bytes, text, query::Form::kWritten) && !is_envelope &&
+        from.kind >= schema::Provenance::kComputed)
+      warn(task,
+           "a copied time has lost its type, and is a bare number of days, microseconds or "
+           "nanoseconds; add --schema, or write iso_time(...)");
     return bytes;
   }
 
@@ -126,9 +130,9 @@ struct SqlTransform {
     Outcome outcome{.kind = Outcome::kOutput};
     client::Record& made = outcome.record;
     const auto make_parts = [&]() -> Result<> {
-      if (!shape.key.empty()) made.key = TRY(bytes_of(cells.front(), 0, shape.encode_key));
+      if (!shape.key.empty()) made.key = TRY(bytes_of(task, cells.front(), 0, shape.encode_key));
       if (!shape.value.empty() && !is_deletion(task, cells.back(), record))
-        made.value = TRY(bytes_of(cells.back(), cells.size() - 1, shape.encode_value));
+        made.value = TRY(bytes_of(task, cells.back(), cells.size() - 1, shape.encode_value));
       return {};
     };
     if (const Result<> done = make_parts(); !done) return failed_because(done.error().message);

@@ -47,6 +47,33 @@ class Carrier {
     edits_.push_back({end, end, ")"});
   }
 
+  // The index after the time of SQL's own that begins at token `i`; 0 if there is none.
+  size_t instant_end(size_t i) const {
+    if (tokens_[i].is_any({"now", "ago", "millis", "time_bucket"}) && tokens_[i + 1].is("("))
+      return tokens_.partner(i + 1) + 1;
+    if (tokens_[i + 1].is(".")) i += 2;
+    return tokens_[i].is_name() && lower_case(tokens_[i].unquoted()) == "timestamp" ? i + 1 : 0;
+  }
+
+  // Whether such a time reaches the result of `range` in its own unit.
+  bool has_bare_millis(TokenRange range) const {
+    for (size_t i = range.begin; i < range.end; ++i) {
+      const size_t open = tokens_[i].is_name() ? i + 1 : i;
+      const size_t end = tokens_[open].is("(") ? tokens_.partner(open) + 1 : instant_end(i);
+      if (end == 0) continue;
+      const auto changes_unit = [&](size_t sign) {
+        return tokens_[sign].is_any({"*", "/", "||", "<", "<=", ">", ">=", "=", "is", "between"});
+      };
+      const bool is_kept = !changes_unit(i - 1) && !changes_unit(end);
+      if (is_kept && instant_end(i) > 0) return true;
+      const bool passes_on = tokens_[i].text == "\"^factor\"" || tokens_[i].text == "\"^cast\"" ||
+                             tokens_[i].is_any({"(", "cast", "min", "max", "nullif", "round", "abs",
+                                                "coalesce", "ifnull", "iif"});
+      i = is_kept && passes_on ? open : end - 1;
+    }
+    return false;
+  }
+
   // The result of `range` is the whole result if `is_whole`, and otherwise a part of its JSON.
   void carry(TokenRange range, bool is_whole) {
     const size_t first = range.begin + (tokens_[range.begin + 1].is(".") ? 2 : 0);
@@ -56,6 +83,14 @@ class Carrier {
     }
     const size_t open = tokens_[first].is("(") ? first : first + 1;
     const size_t last = tokens_[open].is("(") ? tokens_.partner(open) : first;
+    if (!is_whole && instant_end(first) == range.end) {
+      lineage_.adds_labels = true;
+      return enclose(range, "^instant");
+    }
+    const bool is_subquery = tokens_[open + 1].is_any({"select", "with"});
+    if (last + 1 < range.end || is_subquery ||
+        !tokens_[first].is_any({"(", "coalesce", "ifnull", "iif"}))
+      lineage_.has_bare_millis |= has_bare_millis(range);
     if (path_end(last) != range.end) return;
     const bool has_path = last + 1 < range.end;
     const std::optional<std::string> column = column_at(first);
@@ -63,8 +98,7 @@ class Carrier {
     if (extracts) edits_.push_back({tokens_[range.end - 2].at, tokens_[range.end - 2].end(), "->"});
     if (extracts || (is_whole && !has_path && column && !column->ends_with("_json")))
       enclose(range, is_whole ? "^whole" : "^part");
-    if (last != first && (tokens_[first].is_any({"nullif", "min", "max"}) ||
-                          tokens_[open + 1].is_any({"select", "with"})))
+    if (last != first && (tokens_[first].is_any({"nullif", "min", "max"}) || is_subquery))
       enclose({first, last + 1}, "^uncarried");
     if (column) {
       columns_.insert(first);

@@ -14,6 +14,8 @@ struct Lineage {
   bool carries_whole = false;  ///< It is made from a whole key or value.
   bool carries_key = false;
   bool carries_value = false;
+  bool adds_labels = false;  ///< A part is a time of SQL's own, such as now(), and gets a label.
+  bool has_bare_millis = false;  ///< A part is computed from such a time, without scaling it.
 };
 
 /// Appends the edits for one expression. For a condition, `has_result` is false.

@@ -256,15 +256,17 @@ Datum Engine::stock(const std::string& expression, std::span<const Datum> argume
 Datum Engine::call_stock(std::string_view name, Arguments arguments, const Datum& first) {
   std::string expression = std::string(name) + "(";
   std::vector<Datum> data;
-  std::list<std::string> blobs;
+  std::list<std::string> texts;
   for (sqlite3_value* argument : arguments) {
     if (!data.empty()) expression += ',';
     data.push_back(data.empty() ? first : datum_of(argument));
     if (name.starts_with("json")) data.back() = without_infinity(data.back());
     if (name.starts_with("json") && data.back().type == Datum::kBlob) {
       has_bytes_in_json = true;
-      append_bytes_as_json(blobs.emplace_back(), data.back().bytes);
-      data.back() = Datum::text(blobs.back(), kJsonSubtype);
+      append_bytes_as_json(texts.emplace_back(), data.back().bytes);
+      data.back() = Datum::text(texts.back(), kJsonSubtype);
+    } else if (const auto time = digits_of_time(data.back()); time && name.starts_with("json")) {
+      data.back() = Datum::text(texts.emplace_back(*time), kJsonSubtype);
     }
     expression += data.size() > 1 && data.back().subtype == kJsonSubtype ? "json(?)" : "?";
   }
@@ -293,6 +295,12 @@ std::string Engine::digits_of(Real number) {
   if (nearest != number && (std::nextafter(nearest, number) != number || real_of(text) != number))
     text.assign(digits, std::to_chars(digits, end, number).ptr);
   return text.find_first_of(".e") == std::string::npos ? text + ".0" : text;
+}
+
+std::optional<std::string> Engine::digits_of_time(const Datum& datum) {
+  const Real size = std::abs(datum.real);
+  if (!has_converted_times || size < 1e12 || size >= kYear10000Ms) return std::nullopt;
+  return digits_of(std::round(datum.real * 1000) / 1000);
 }
 
 void Engine::warn(std::string_view text, const Datum& example) {

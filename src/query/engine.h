@@ -69,6 +69,8 @@ class Engine {
   Real real_of(std::string_view digits);
   /// A JSON number that stands for this real, with 15 digits if that is possible.
   std::string digits_of(Real number);
+  /// The digits down to the microsecond, for a real that may be a time and need more than 15.
+  std::optional<std::string> digits_of_time(const Datum& datum);
 
   /// Reports a result that is probably not what was meant. Each `text` is reported once.
   void warn(std::string_view text, const Datum& example = {});
@@ -84,6 +86,10 @@ class Engine {
   bool reads_labels = false;
   /// Whether bytes have been written as {"base64": ...}. Until then, such an object is data.
   bool has_bytes_in_json = false;
+  /// Whether an expression makes labels of its own, whatever the record has.
+  bool adds_labels = false;
+  /// Whether arithmetic on a converted time is reported, because nobody may look at its result.
+  bool reports_time_arithmetic = false;
   /// For the result of a function.
   std::string scratch;
 

@@ -84,6 +84,7 @@ class CompiledExpressions final : public Expressions {
                       MissingFields* missing_fields)
       : engine_(runtime, limits), decoding_(engine_, std::move(schemas)) {
     engine_.missing_fields = missing_fields;
+    engine_.reports_time_arithmetic = true;
   }
   ~CompiledExpressions() override { engine_.close(); }
 
@@ -131,6 +132,7 @@ class CompiledExpressions final : public Expressions {
     const Lineage& lineage = lineages_[index];
     schema::Provenance from{.kind = schema::Provenance::kWritten,
                             .has_converted_times = engine_.has_converted_times && !lineage.is_copy};
+    from.has_converted_times |= lineage.has_bare_millis;
     from.has_labels = engine_.reads_labels;
     const Side side = lineage.carries_key && !lineage.carries_value ? Side::kKey : Side::kValue;
     const Row* row = decoding_.current_row;
@@ -188,6 +190,7 @@ class CompiledExpressions final : public Expressions {
       add_type_checks(engine_, tokens, edits, "select 1 from record where ");
       const Edited typed(text, std::exchange(edits, {}));
       const Lineage lineage = carry_labels(Tokens(typed.text()), index > 0, edits);
+      engine_.adds_labels |= lineage.adds_labels;
       if (index > 0) lineages_.push_back(lineage);
       return "(" + Edited(typed.text(), edits).text() + "\n)";
     }

@@ -19,6 +19,11 @@ void define_number_functions(Engine& engine);
 /// Orders texts that are numbers by their values, and before other texts.
 inline constexpr const char* kValueCollation = "^numbers";
 
+inline constexpr Real kOneDayMs = 86'400'000;
+inline constexpr Real kYear10000Ms = 253'402'300'800'000;
+
+/// Whether it seems to be the milliseconds of a time that its record writes in another way.
+bool may_be_converted_time(const Engine& engine, sqlite3_value* value);
 /// A JSON number as an integer if it is written as one and fits, and otherwise as a real.
 Datum number_datum(Engine& engine, std::string_view digits);
 /// The milliseconds of a date or a time of day in ISO 8601; NULL for any other text.

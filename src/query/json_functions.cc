@@ -243,6 +243,8 @@ void build_json(Engine& engine, sqlite3_context* context, Engine::Arguments give
       out += "null";
     else if (datum.type == Datum::kBlob)
       append_bytes_as_json(out, datum.bytes);
+    else if (const std::optional<std::string> time = engine.digits_of_time(datum))
+      out += *time;
     else if (datum.type != Datum::kText)
       out += text_of(given[i]);
     else if (datum.subtype == kJsonSubtype && !is_name)

@@ -54,7 +54,7 @@ bool append_without_labels(std::string& out, std::string_view json, Form form) {
         append_bytes_as_json(out, *common);
       else
         out += common ? *common : found.value;
-      has_converted = has_converted || (common && found.is_converted_time());
+      has_converted |= found.is_converted_time() && (common || found.notation.unit_nanos() > 0);
     }
   }
   out += json.substr(done);

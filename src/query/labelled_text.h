@@ -26,7 +26,7 @@ enum class Form : uint8_t {
   kSql,      ///< A time is a number of milliseconds, and bytes are {"base64": "..."}.
   kWritten,  ///< Times and bytes stay as their format writes them.
 };
-/// Returns whether a time was converted.
+/// Returns whether a time was converted, or was left as a number of another unit than SQL's.
 bool append_without_labels(std::string& out, std::string_view json, Form form);
 
 }  // namespace taffrail::query

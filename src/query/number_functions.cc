@@ -2,9 +2,11 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
+#include "base/text/times.h"
 #include "query/functions.h"
 #include "schema/json_schema/decimal.h"
 
@@ -38,14 +40,59 @@ Datum by_value(Engine& engine, const Datum& datum) {
   return time.is_number() ? time : datum;
 }
 
+// Two times in ISO 8601 may differ in their zones, separators and precision.
+int order_of_texts(std::string_view a, std::string_view b) {
+  const auto may_be_time = [](std::string_view text) {
+    return text.size() >= 10 && text[4] == '-';
+  };
+  // Times of the same form need no parsing.
+  if (!may_be_time(a) || !may_be_time(b) ||
+      (a.size() == b.size() &&
+       (a.size() == 10 || (a[10] == b[10] && a.back() == 'Z' && b.back() == 'Z'))))
+    return a.compare(b);
+  const std::optional<DateTime> x = parse_date_time(a), y = parse_date_time(b);
+  if (!x || !y) return a.compare(b);
+  return three_way(std::pair(x->seconds, x->nanos), std::pair(y->seconds, y->nanos));
+}
+
+// Reports a bound whose size suggests the unit in which the time is stored.
+void check_bound(Engine& engine, sqlite3_value* time, sqlite3_value* bound) {
+  if (sqlite3_value_subtype(time) != kConvertedTimeSubtype ||
+      sqlite3_value_subtype(bound) == kConvertedTimeSubtype)
+    return;
+  const Real ms = std::abs(sqlite3_value_double(time)),
+             size = std::abs(sqlite3_value_double(bound));
+  if (size >= kYear10000Ms || (ms >= 1000 * kOneDayMs && size > 0 && size < kOneDayMs) ||
+      (ms < kOneDayMs && size > kOneDayMs && size < 1000 * kOneDayMs))
+    engine.warn("a declared time is milliseconds, but is compared with what seems another unit",
+                datum_of(bound));
+}
+
+void check_text_beside_number(Engine& engine, const Datum& text, const Datum& number) {
+  if (text.bytes == "true" || text.bytes == "false")
+    engine.warn("->> gives 1 and 0 for true and false, which equal no text; omit the quotes");
+  else if (text.bytes.size() == 4 && std::ranges::all_of(text.bytes, is_digit) &&
+           std::abs(number.real + static_cast<Real>(number.integer)) >= 1000 * kOneDayMs)
+    engine.warn("four digits were compared as a number; for a year, write a whole date", text);
+}
+
 // Nothing if either is NULL. What cannot be compared by value has SQLite's order of types.
 std::optional<int> order_of(Engine& engine, sqlite3_value* left, sqlite3_value* right,
                             bool warns = true) {
   Datum a = datum_of(left), b = datum_of(right);
   if (a.type == Datum::kNull || b.type == Datum::kNull) return std::nullopt;
+  if (a.is_number() && b.is_number()) {
+    if (engine.has_converted_times) {
+      check_bound(engine, left, right);
+      check_bound(engine, right, left);
+    }
+    return order_of_numbers(a, b);
+  }
   engine.guard().work(a.bytes.size() + b.bytes.size());
+  if (a.type == Datum::kText && b.type == Datum::kText) return order_of_texts(a.bytes, b.bytes);
   if (a.is_number() != b.is_number()) {
     Datum& other = a.is_number() ? b : a;
+    check_text_beside_number(engine, other, a.is_number() ? a : b);
     other = by_value(engine, other);
     if (warns && !other.is_number())
       engine.warn(
@@ -74,7 +121,21 @@ void is_among(Engine& engine, sqlite3_context* context, Engine::Arguments given)
   give(context, Datum::of(std::ranges::any_of(given.subspan(1), is_equal) ? 1 : 0));
 }
 
+void check_sorted(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  sqlite3_result_value(context, given[0]);
+  const Datum datum = datum_of(given[0]);
+  if (datum.type == Datum::kText && is_json_number(datum.bytes))
+    engine.warn("numbers in text were sorted as text; to sort them by value, add + 0", datum);
+}
+
+void check_computed_time(Engine& engine, sqlite3_value* value) {
+  if (engine.reports_time_arithmetic && may_be_converted_time(engine, value))
+    engine.warn("a declared time counts as milliseconds in arithmetic, and not in its stored unit",
+                datum_of(value));
+}
+
 void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  check_computed_time(engine, given[0]);
   const Datum datum = datum_of(given[0]);
   if (datum.type < Datum::kText) return give(context, datum);
   engine.guard().work(datum.bytes.size());
@@ -91,7 +152,7 @@ void check_cast(Engine& engine, sqlite3_context* context, Engine::Arguments give
 void check_factor(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const Datum datum = datum_of(given[0]);
   give(context, datum);
-  if (datum.type < Datum::kText) return;
+  if (datum.type < Datum::kText) return check_computed_time(engine, given[0]);
   engine.guard().work(datum.bytes.size());
   std::string_view text = trimmed(datum.bytes);
   if (text.starts_with('+')) text.remove_prefix(1);
@@ -139,6 +200,7 @@ void define_number_functions(Engine& engine) {
   engine.define("^factor", 1, check_factor);
   engine.define("^between", 3, is_between);
   engine.define("^among", -1, is_among);
+  engine.define("^sorted", 1, check_sorted);
   engine.define("^cast", 1, check_cast);
   sqlite3_create_collation(engine.db(), kValueCollation, SQLITE_UTF8, nullptr, collate_values);
 }

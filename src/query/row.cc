@@ -290,6 +290,12 @@ Datum Row::column(int index) {
   if (index < kKeyTypeColumn) return found.schema_id == 0 ? Datum() : Datum::of(found.schema_id);
   if (index < kLabelledKeyColumn) return found.has_schema ? Datum::text(found.type) : Datum();
   decoding_.engine.reads_labels |= found.has_labels;
+  if (const std::string_view text = found.datum.bytes;
+      decoding_.engine.adds_labels && !found.has_labels && may_hold_label_mark(text) &&
+      resembles_labels(json::parse(text).value_or(json::Value()).text())) {
+    found.error = kLabelClash;
+    count_undecoded(is_value);
+  }
   if (found.has_schema && (index >= kLabelledKeyJsonColumn || is_json_number(found.decoded)))
     return Datum::text(found.decoded, kJsonSubtype);
   return labelled_content(is_value);

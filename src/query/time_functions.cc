@@ -4,14 +4,13 @@
 #include <cmath>
 
 #include "base/text/quantity.h"
+#include "base/text/strings.h"
 #include "base/text/times.h"
 #include "query/functions.h"
-#include "schema/notation.h"
+#include "schema/labels.h"
 
 namespace taffrail::query {
 namespace {
-
-constexpr Real kYear10000Ms = 253'402'300'800'000;
 
 // Reads "15m". Nothing for NULL, and after an error.
 std::optional<int64_t> duration_ms_in(Engine& engine, sqlite3_context* context,
@@ -113,14 +112,25 @@ void adapt_time(Engine& engine, sqlite3_context* context, Engine::Arguments give
   give(context, datum);
 }
 
-// The subtype is missing after sorting, and in JSON that was converted as a whole. The size of the
-// number then decides.
-bool may_be_converted_time(const Engine& engine, sqlite3_value* value) {
-  constexpr Real kOneDayMs = 86'400'000;
-  if (!engine.has_converted_times || !datum_of(value).is_number()) return false;
-  const Real size = std::abs(sqlite3_value_double(value));
-  return sqlite3_value_subtype(value) == kConvertedTimeSubtype ||
-         (size >= kOneDayMs && size < kYear10000Ms);
+// For a modifier that is computed, so that adapt_time() has run regardless of it.
+void check_modifier(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  sqlite3_result_value(context, given[0]);
+  const std::string word = lower_case(text_of(given[0]).substr(0, 10));
+  if (word == "unixepoch" || word == "julianday" || word == "auto")
+    engine.warn("a modifier that names a unit works only as a literal", Datum::text(word));
+}
+
+// For a time of SQL's own that becomes a part of a result (carrying.h).
+void label_instant(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  const Datum ms = datum_of(given[0]);
+  if (ms.type != Datum::kInteger) {
+    engine.has_converted_times |= ms.is_number();
+    return give(context, ms);
+  }
+  engine.reads_labels = true;
+  engine.scratch.clear();
+  schema::open_label(engine.scratch, {schema::Notation::kMillis});
+  give(context, Datum::text(engine.scratch.append(text_of(given[0])) += ']', kJsonSubtype));
 }
 
 // For an operand that is taken as text.
@@ -143,6 +153,15 @@ void check_uncarried(Engine& engine, sqlite3_context* context, Engine::Arguments
 
 }  // namespace
 
+// The subtype is missing after sorting, and in JSON that was converted as a whole. The size of the
+// number then decides.
+bool may_be_converted_time(const Engine& engine, sqlite3_value* value) {
+  if (!engine.has_converted_times || !datum_of(value).is_number()) return false;
+  const Real size = std::abs(sqlite3_value_double(value));
+  return sqlite3_value_subtype(value) == kConvertedTimeSubtype ||
+         (size >= kOneDayMs && size < kYear10000Ms);
+}
+
 Datum time_in_text(Engine& engine, std::string_view text) {
   using schema::Notation;
   if (text.size() < 5 || text.size() > 40) return {};
@@ -161,6 +180,8 @@ void define_time_functions(Engine& engine) {
   });
   engine.define("^time", 2, adapt_time);
   engine.define("^seconds", 1, check_seconds);
+  engine.define("^modifier", 1, check_modifier);
+  engine.define("^instant", 1, label_instant, /*is_deterministic=*/false);
   engine.define("^text", 1, check_text_operand);
   engine.define("^uncarried", 1, check_uncarried);
   engine.define("millis", 1, read_time);

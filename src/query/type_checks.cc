@@ -4,6 +4,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "base/text/strings.h"
@@ -17,10 +18,11 @@ constexpr size_t kListedItemsMax = 100;
 
 class TypeChecker {
  public:
-  TypeChecker(const Tokens& tokens, std::span<const Edit> renamed)
-      : tokens_(tokens), renamed_(renamed) {
+  TypeChecker(Engine& engine, const Tokens& tokens, std::span<const Edit> renamed)
+      : engine_(engine), tokens_(tokens), renamed_(renamed) {
     for (size_t i = 0; i < tokens.size(); ++i) {
       if (tokens[i].is("collate")) has_collation_ = true;
+      if (tokens[i].is_any({"union", "except", "intersect"})) is_compound_ = true;
       // The year 1970 began on the Julian day 2440587.5.
       if (tokens[i].is("julianday") || tokens[i].text == "2440587.5" || tokens[i].text == "2440588")
         has_julian_days_ = true;
@@ -35,6 +37,9 @@ class TypeChecker {
         check_arithmetic(operand_at(i));
       if (begins_comparison(i) || tokens_[i - 1].is("||")) check_concatenation(i);
       if (tokens_[i + 1].is("(")) check_call(i);
+      if (tokens_[i].is("select")) selects_[tokens_[i].depth] = i;
+      // The terms of a compound's order must be spelt like its columns.
+      if (tokens_[i].is("order") && !is_compound_) check_order(i);
     }
     // A parenthesis closes before the text that an outer edit appends at the same place.
     edits_.insert(edits_.begin(), closings_.rbegin(), closings_.rend());
@@ -97,6 +102,23 @@ class TypeChecker {
     return range.size() == 1 && token.kind == Token::kString && parse_date_time(token.unquoted());
   }
 
+  bool is_string(TokenRange range) const {
+    return range.size() == 1 && tokens_[range.begin].kind == Token::kString;
+  }
+  bool is_field(TokenRange range) const {
+    size_t i = range.begin + (tokens_[range.begin + 1].is(".") ? 3 : 1);
+    if (tokens_[range.begin].is("json_extract")) return tokens_.partner(i) + 1 == range.end;
+    if (i >= range.end) return false;
+    while (tokens_[i].is_any({"->", "->>"})) i += 2;
+    return i == range.end;
+  }
+  // A field may hold the value of such a literal in another type.
+  bool has_two_spellings(TokenRange literal) const {
+    if (!is_string(literal) || has_collation_) return is_number(literal);
+    const std::string text = tokens_[literal.begin].unquoted();
+    return is_json_number(text) || text == "true" || text == "false";
+  }
+
   bool narrows(TokenRange column, TokenRange bound) const {
     return is_column(column, {"partition", "offset", "timestamp"}) && !is_time(bound) &&
            !tokens_[bound.end - 2].is("->>");
@@ -108,7 +130,8 @@ class TypeChecker {
   }
   bool needs_equality(TokenRange a, TokenRange literal) const {
     return ((literal.size() == 1 || tokens_[a.end - 2].is("->>")) && is_time(literal)) ||
-           (is_column(a, {"value"}) && is_number(literal));
+           (is_column(a, {"value"}) && is_number(literal)) ||
+           (is_field(a) && has_two_spellings(literal));
   }
 
   void enclose(TokenRange range, std::string before, std::string after) {
@@ -217,11 +240,50 @@ class TypeChecker {
         is_column(operand_at(selected), {"key"}))
       return enclose(left, "+", "");
     const std::vector<TokenRange> items = tokens_.items_in(open);
-    if (items.empty() || items.size() > kListedItemsMax ||
-        !std::ranges::all_of(items, [&](TokenRange item) { return needs_equality(left, item); }))
+    const auto needs = [&](TokenRange item) { return needs_equality(left, item); };
+    const auto allows = [&](TokenRange item) {
+      return needs(item) || (is_string(item) && !has_collation_);
+    };
+    if (items.size() > kListedItemsMax || std::ranges::none_of(items, needs) ||
+        !std::ranges::all_of(items, allows))
       return;
     enclose({left.begin, tokens_.partner(open) + 1}, "\"^among\"(", closing.substr(1));
     replace(left.end, open, ",");
+  }
+
+  // The first operand of each item in the list of columns or of sorting terms at `first`.
+  std::vector<TokenRange> listed_operands(size_t first) const {
+    std::vector<TokenRange> found = {operand_at(first)};
+    for (size_t i = first;
+         i < tokens_.size() && !tokens_[i].is_any({")", "from", "limit", "order"}); ++i) {
+      if (tokens_[i].is("(")) i = tokens_.partner(i);
+      if (tokens_[i].is(",")) found.push_back(operand_at(i + 1));
+    }
+    return found;
+  }
+
+  void check_sorted_field(TokenRange operand) {
+    const Token next = tokens_[operand.end];
+    if (is_field(operand) && (next.kind != Token::kSymbol || next.is_any({",", ")", ";"})) &&
+        !next.is_any({"is", "in", "not", "like", "glob", "between"}))
+      enclose(operand, "\"^sorted\"(", ")");
+  }
+
+  void check_order(size_t order) {
+    std::set<std::string> names;
+    for (const TokenRange term : listed_operands(order + 2)) {
+      check_sorted_field(term);
+      if (term.size() == 1) names.insert(lower_case(tokens_[term.begin].unquoted()));
+    }
+    const auto select = selects_.extract(tokens_[order].depth);
+    if (!select) return;
+    const size_t first = select.mapped() + (tokens_[select.mapped() + 1].is("distinct") ? 2 : 1);
+    for (size_t position = 0; const TokenRange column : listed_operands(first)) {
+      const Token alias = tokens_[column.end + (tokens_[column.end].is("as") ? 1 : 0)];
+      if (names.contains(std::to_string(++position)) ||
+          names.contains(lower_case(alias.unquoted())))
+        check_sorted_field(column);
+    }
   }
 
   void check_call(size_t name) {
@@ -234,11 +296,16 @@ class TypeChecker {
       size_t as = tokens_[close - 1].is(")") ? tokens_.partner(close - 1) - 2 : close - 2;
       if (!tokens_[as].is("as")) --as;
       const std::string type = lower_case(tokens_[as + 1].text);
+      if (type.starts_with("date") || type.starts_with("time"))
+        engine_.warn(
+            "a cast to a date or a time only gives a number; write date(...) or millis(...)");
       if (tokens_[as].is("as") && !type.contains("char") && !type.contains("text") &&
           !type.contains("lob"))
         enclose({name + 2, as}, "\"^cast\"(", ")");
       else if (tokens_[as].is("as"))
         check_text({name + 2, as});
+    } else if (tokens_[name].is_any({"min", "max"})) {
+      for (const TokenRange given : tokens_.items_in(name + 1)) check_sorted_field(given);
     } else if (tokens_[name].is_any({"substr", "substring", "instr", "replace", "length", "trim",
                                      "ltrim", "rtrim", "lower", "upper"})) {
       const std::vector<TokenRange> given = tokens_.items_in(name + 1);
@@ -253,14 +320,19 @@ class TypeChecker {
         enclose(given[time], "\"^seconds\"(", ")");
       else if (unit != "'auto'" && unit != "'julianday'")
         enclose(given[time], "\"^time\"(", has_julian_days_ ? ",1)" : ",0)");
+      if (time + 1 < given.size() && !is_string(given[time + 1]))
+        enclose(given[time + 1], "\"^modifier\"(", ")");
     }
   }
 
+  Engine& engine_;
   const Tokens& tokens_;
   const std::span<const Edit> renamed_;
   bool has_collation_ = false;
+  bool is_compound_ = false;
   bool has_julian_days_ = false;
-  std::set<size_t> bounds_;  ///< The operands after the AND of a BETWEEN.
+  std::set<size_t> bounds_;        ///< The operands after the AND of a BETWEEN.
+  std::map<int, size_t> selects_;  ///< The latest SELECT at each depth that has no order yet.
   std::vector<Edit> edits_;
   std::vector<Edit> closings_;
 };
@@ -292,7 +364,7 @@ bool may_sort_keys(const Tokens& tokens) {
 void add_type_checks(Engine& engine, const Tokens& tokens, std::vector<Edit>& edits,
                      const std::string& prefix) {
   std::vector<Edit> all = edits;
-  for (Edit& edit : TypeChecker(tokens, edits).run()) all.push_back(std::move(edit));
+  for (Edit& edit : TypeChecker(engine, tokens, edits).run()) all.push_back(std::move(edit));
   if (all.size() == edits.size()) return;
   const Answer<sqlite3_stmt*> statement = engine.prepare(prefix + Edited(tokens.sql(), all).text());
   if (!statement)

@@ -10,7 +10,7 @@ namespace taffrail::test {
 namespace {
 
 Result<pipe::Outcome> transformed(pipe::Shape shape, client::ConsumedRecord record,
-                                  Errc lookup_error = Errc::kNotFound) {
+                                  Result<schema::SchemaPtr> found = fail(Errc::kNotFound)) {
   sim::World world(1, {}, std::make_shared<StackPool>(schema::kStackBytes));
   const sim::NodeId node = world.add_node();
   world.start(node);
@@ -18,10 +18,7 @@ Result<pipe::Outcome> transformed(pipe::Shape shape, client::ConsumedRecord reco
   world.run_fiber(node, [&](Task& task, Runtime& runtime) {
     const auto transform = pipe::compile_transform(
         runtime,
-        [&](Task&, const query::SchemaName&) -> Result<schema::SchemaPtr> {
-          return fail(lookup_error);
-        },
-        shape);
+        [&](Task&, const query::SchemaName&) -> Result<schema::SchemaPtr> { return found; }, shape);
     if (transform) outcome = (*transform)(task, 3, record);
   });
   return outcome;
@@ -58,13 +55,13 @@ TEST(Transform, BlamesARecordOnlyForAnUnknownSchema) {
   append_schema_id(*input.value, 5);
   input.value->append("\x02");
   const pipe::Shape shape{.where = "value->>'id' = 1"};
-  EXPECT_EQ(transformed(shape, input, Errc::kNotFound).value().kind, pipe::Outcome::kFailed);
+  EXPECT_EQ(transformed(shape, input).value().kind, pipe::Outcome::kFailed);
   for (const Errc code : {Errc::kUnavailable, Errc::kTimedOut, Errc::kRefused}) {
-    const Result<pipe::Outcome> outcome = transformed(shape, input, code);
+    const Result<pipe::Outcome> outcome = transformed(shape, input, fail(code));
     ASSERT_FALSE(outcome);
     EXPECT_EQ(outcome.error().code, code);
   }
-  EXPECT_EQ(transformed({}, input, Errc::kUnavailable).value().record.value, input.value);
+  EXPECT_EQ(transformed({}, input, fail(Errc::kUnavailable)).value().record.value, input.value);
 }
 
 TEST(Transform, LooksUpSchemasAfterManyUnknownIds) {
@@ -106,11 +103,58 @@ TEST(Transform, KeepsTheUnitOfATimeThatJsonExtractCopies) {
   EXPECT_EQ(made.value, "[7]");
 }
 
+schema::SchemaPtr list_of_micros() {
+  return schema::
+      parse(schema::Type::kAvro,
+            R"({"type":"array","items":["null",{"type":"long","logicalType":"timestamp-micros"}]})")
+          .value();
+}
+
+TEST(Transform, ConvertsOrRefusesTheTimesOfSql) {
+  const schema::SchemaPtr target = list_of_micros();
+  const auto encode = [&](std::string& text, const schema::Provenance& from) -> Result<> {
+    std::string bytes;
+    TRY(target->encode_from(from, json::parse(std::exchange(text, {})).value(), "", bytes));
+    return target->decode(bytes, schema::Spelling::kPlain, text);
+  };
+  const client::ConsumedRecord input{Offset(0), 1500, {}, R"({"us":7})", {}};
+  const std::pair<std::string, const char*> cases[] = {
+      {"timestamp, value->'us'", "[1500000,7]"},
+      {"millis('1970-01-01 00:01')", "[60000000]"},
+      {"coalesce(null, time_bucket('1s', record.timestamp))", "[1000000]"},
+      {"timestamp * 1000, 1000 * (timestamp + 1)", "[1500000,1501000]"},
+      {"iso_time(timestamp + 1), 7", "[1501000,7]"},
+      {"now() + 60 * 1000", "refused"},
+      {"max(timestamp, 0)", "refused"}};
+  for (const auto& [items, expected] : cases) {
+    const pipe::Shape shape{.value = "json_array(" + items + ")", .encode_value = encode};
+    EXPECT_EQ(transformed(shape, input).value().record.value.value_or("refused"), expected)
+        << items;
+  }
+  const pipe::Shape plain{.value = "json_set(value, '$.t', timestamp)"};
+  EXPECT_EQ(transformed(plain, input).value().record.value, R"({"us":7,"t":1500})");
+  EXPECT_THAT(transformed(plain, {Offset(0), 0, {}, "{\"a\":[\"\ufdd0E\",1]}", {}}).value().reason,
+              testing::HasSubstr("U+FDD0"));
+}
+
+TEST(Transform, WarnsOfATimeThatLosesItsType) {
+  client::ConsumedRecord input{Offset(0), 0, {}, "", {}};
+  append_schema_id(*input.value, 1);
+  ASSERT_TRUE(list_of_micros()->encode(json::parse("[7]").value(), "", *input.value));
+  std::string warning;
+  const pipe::Shape shape{.value = "value",
+                          .warn = [&](Task&, std::string_view text) { warning = text; }};
+  EXPECT_EQ(transformed(shape, input, list_of_micros()).value().record.value, "[7]");
+  EXPECT_THAT(warning, testing::HasSubstr("lost its type"));
+}
+
 TEST(Transform, WarnsOfATimeThatLosesItsUnit) {
   const std::string data =
       R"({"schema":{"type":"int32","name":"io.debezium.time.Date"},"payload":7})";
   const std::pair<const char*, const char*> cases[] = {
       {"nullif(value->>'payload', 0)", "604800000 with a warning"},
+      {"json_array(value->>'payload' / 1000)", "[604800] with a warning"},
+      {"value->>'payload' > 1700000000000000", "0 with a warning"},
       {"(select value->>'payload')", "604800000 with a warning"},
       {"json_array((select value->'payload'))", "[604800000] with a warning"},
       {"case when value->>'payload' > 0 then value->>'payload' end", "7"},

@@ -141,6 +141,42 @@ TEST(Types, AValueThatIsOneNumberIsComparedAsANumber) {
   });
 }
 
+TEST(Types, AFieldIsComparedByValueOrWithAWarning) {
+  QueryWorld w;
+  const std::string value =
+      by_new_schema(w, schema::Type::kJson,
+                    R"({"properties":{"day":{"format":"date"},"at":{"format":"date-time"}}})",
+                    R"({"p":"80","n":39.81,"ok":true,"t":"2024-03-01T10:30:00+02:00",
+          "day":"2004-03-01","at":"2024-03-01T10:30:00.123457Z"})");
+  w.run([&](Task& task) {
+    w.create(task, "t");
+    w.write(task, "t", {{{}, value}});
+    for (const std::string holds :
+         {"value->>'p' = 80", "'39.81' = t.value->>'n'", "value->'n' = 39.81",
+          "value->>'p' != '80.0'", "value->>'p' in ('x', 80)", "value->>'p' not in (8)",
+          "value->>'t' < '2024-03-01 10:00'", "value->>'t' = '2024-03-01 08:30'",
+          "max(value->>'n') > 0", "date(value->>'day', '+' || 1 || ' day') = '2004-03-02'"})
+      EXPECT_EQ(with_warnings(w, task, "select " + holds + " from t"), "1") << holds;
+    EXPECT_EQ(
+        w.ask(task,
+              "select json_set(json_array(value->>'at' + 0), '$[1]', value->>'at' + 1) from t"),
+        "[1709289000123.457,1709289000124.457]");
+    const std::pair<std::string, const char*> cases[] = {
+        {"value->>'ok' = 'true' from t", "omit the quotes"},
+        {"max(value->>'p') from t", "sorted as text"},
+        {"1 from t order by key, value->>'p' desc", "sorted as text"},
+        {"key, value->>'p' from t order by 2", "sorted as text"},
+        {"value->>'p' as p from t order by p", "sorted as text"},
+        {"cast(value->>'at' as date) from t", "write date("},
+        {"value->>'day' >= '2005' from t", "a whole date"},
+        {"value->>'day' > 19000 from t", "another unit"},
+        {"value->>'at' > 1700000000000000 from t", "another unit"},
+        {"datetime(offset, 'unix' || 'epoch') from t", "only as a literal"}};
+    for (const auto& [sql, warning] : cases)
+      EXPECT_THAT(with_warnings(w, task, "select " + sql), testing::HasSubstr(warning)) << sql;
+  });
+}
+
 TEST(Types, SumsAreRoundedOnce) {
   QueryWorld w;
   w.run([&](Task& task) {

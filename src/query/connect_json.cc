@@ -8,13 +8,6 @@ namespace {
 constexpr size_t kConnectSchemasMax = 8;
 constexpr json::Limits kConnectSchemaLimits = {.values_max = 50'000};
 
-bool may_be_envelope(std::string_view bytes) {
-  while (!bytes.empty() && (bytes[0] == '{' || static_cast<uint8_t>(bytes[0]) <= ' '))
-    bytes.remove_prefix(1);
-  return bytes.starts_with("\"schema\"") ||
-         (bytes.starts_with("\"payload\"") && bytes.contains("\"schema\""));
-}
-
 }  // namespace
 
 Result<const ConnectJson::Known*> ConnectJson::read(std::string_view bytes, json::Value& payload) {

@@ -7,6 +7,15 @@
 
 namespace taffrail::query {
 
+/// Every record without a schema passes through this, and one letter rules most of them out.
+inline bool may_be_envelope(std::string_view bytes) {
+  while (!bytes.empty() && (bytes[0] == '{' || static_cast<uint8_t>(bytes[0]) <= ' '))
+    bytes.remove_prefix(1);
+  if (bytes.size() < 2) return false;
+  if (bytes[1] == 's') return bytes.starts_with("\"schema\"");
+  return bytes[1] == 'p' && bytes.starts_with("\"payload\"") && bytes.contains("\"schema\"");
+}
+
 /// It remembers the last schemas, because each record repeats its own.
 class ConnectJson {
  public:

@@ -56,7 +56,7 @@ std::string_view follow_path(Engine& engine, std::string_view json, const JsonPa
       engine.missing_fields->add(json, step.name, !child.empty());
     json = child;
   }
-  return trimmed(json);
+  return path.empty() ? trimmed(json) : json;
 }
 
 // The text at the path of the second argument, or the whole first argument; empty if there is none.

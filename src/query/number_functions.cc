@@ -103,6 +103,21 @@ std::optional<int> order_of(Engine& engine, sqlite3_value* left, sqlite3_value* 
   return a.type == b.type ? three_way(a.bytes, b.bytes) : three_way(a.type, b.type);
 }
 
+// This is the most frequent case, and needs no checks.
+bool are_two_plain_integers(const Engine& engine, Engine::Arguments given) {
+  return given.size() == 2 && !engine.has_converted_times &&
+         sqlite3_value_type(given[0]) == SQLITE_INTEGER &&
+         sqlite3_value_type(given[1]) == SQLITE_INTEGER;
+}
+
+void order_operands(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (are_two_plain_integers(engine, given))
+    return sqlite3_result_int(
+        context, three_way(sqlite3_value_int64(given[0]), sqlite3_value_int64(given[1])));
+  if (const std::optional<int> order = order_of(engine, given[0], given[1]))
+    sqlite3_result_int(context, *order);
+}
+
 void is_between(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
   const std::optional<int> low = order_of(engine, given[0], given[1]);
   const std::optional<int> high = order_of(engine, given[0], given[2]);
@@ -112,6 +127,9 @@ void is_between(Engine& engine, sqlite3_context* context, Engine::Arguments give
 
 // All arguments but the first or the last are literals.
 void is_among(Engine& engine, sqlite3_context* context, Engine::Arguments given) {
+  if (are_two_plain_integers(engine, given))
+    return sqlite3_result_int(
+        context, sqlite3_value_int64(given[0]) == sqlite3_value_int64(given[1]) ? 1 : 0);
   if (given.empty() || sqlite3_value_type(given[0]) == SQLITE_NULL ||
       sqlite3_value_type(given.back()) == SQLITE_NULL)
     return;
@@ -192,10 +210,7 @@ Datum number_datum(Engine& engine, std::string_view digits) {
 }
 
 void define_number_functions(Engine& engine) {
-  engine.define("^order", 2, [](Engine& e, sqlite3_context* c, Engine::Arguments given) {
-    if (const std::optional<int> order = order_of(e, given[0], given[1]))
-      give(c, Datum::of(*order));
-  });
+  engine.define("^order", 2, order_operands);
   engine.define("^order_values", 2, order_values);
   engine.define("^factor", 1, check_factor);
   engine.define("^between", 3, is_between);

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/schema_id.h"
 #include "base/text/utf8.h"
 #include "query/functions.h"
 #include "query/labelled_text.h"
@@ -177,11 +178,13 @@ Row::Part& Row::part(bool is_value) {
   decoding_.engine.guard().work(bytes.size());
   part.datum = Datum::blob(bytes);
   part.format = "bytes";
-  if (const auto framed = find_schema(*record_, is_value ? Side::kValue : Side::kKey)) {
-    decode(part, *framed);
-    return part;
+  if (!record_->headers.empty() || schema_id_of(bytes)) {
+    if (const auto framed = find_schema(*record_, is_value ? Side::kValue : Side::kKey)) {
+      decode(part, *framed);
+      return part;
+    }
   }
-  if (decode_connect(part, bytes)) return part;
+  if (may_be_envelope(bytes) && decode_connect(part, bytes)) return part;
   const std::optional<size_t> wrong_at = json_mistake(bytes);
   if (!wrong_at) {
     part.datum = json_datum(bytes);

@@ -10,7 +10,7 @@ set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src
   src/api/routing/jobs src/api/access/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
-list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|row|table)" src/client/consumer/fetched
+list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
   "src/gateway/records/(filter|scan_forward|topic_reader)")
 set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
   src/protocol/messages_cluster)

@@ -477,11 +477,13 @@ std::optional<std::string> QueueWorkload::why_not_drained(Client& c, QueueCrew& 
   return std::nullopt;
 }
 
-// A delivery time goes by the leader's clock. A session whose connection was lost in silence keeps
-// its place until that connection is idle for too long.
+// A delivery time goes by the leader's clock, and after a failover so does a chosen delay. A
+// session whose connection was lost in silence keeps its place until that connection is idle for
+// too long.
 bool QueueWorkload::may_stay_undrained(const QueueCrew& crew, Instant since) const {
-  const bool may_obey_headers = options_.obeys_headers || options_.changes > 0;
-  return (may_obey_headers && (options_.clocks_jump || logs_.clock_spread() > 5_s)) ||
+  const bool has_wall_times =
+      options_.obeys_headers || options_.chooses_delays || options_.changes > 0;
+  return (has_wall_times && (options_.clocks_jump || logs_.clock_spread() > 5_s)) ||
          (options_.limits_sessions && crew.last_refused_session > since);
 }
 

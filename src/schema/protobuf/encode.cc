@@ -101,7 +101,7 @@ class Encoder {
       const Field* field = type.named(name);
       if (field == nullptr) return unknown_field(type, name);
       if (member.is_null() && !holds_null(*field)) {
-        if (from_.kind != Provenance::kCopied || field->has_presence || field->is_repeated())
+        if (from_.kind < Provenance::kComputed || field->has_presence || field->is_repeated())
           continue;
         return fail(
             Errc::kInvalid,

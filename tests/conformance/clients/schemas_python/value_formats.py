@@ -117,6 +117,14 @@ class Avro(Format):
             "clock": {"type": "int" if unit == "millis" else "long", "logicalType": f"time-{unit}"},
         }.get(t.kind, t.kind)
 
+    def native(self, t: Type, value: Any) -> Any:
+        made = super().native(t, value)
+        if t.kind != "optional" or made is None:
+            return made
+        # fastavro cannot find the branch of a value that names branches inside itself.
+        name = {"record": t.parts[0].name, "array": "array", "map": "map"}.get(t.parts[0].kind)
+        return (name, made) if name else made
+
     def leaf(self, t: Type, value: Any) -> Any:
         if t.kind == "union":
             branch, held = value

@@ -169,11 +169,11 @@ void split_objects(std::string_view bytes) {
 }
 
 void rewrite_time(std::string_view text) {
-  const std::optional<WallTime> time = gateway::parse_rfc3339(text);
+  const std::optional<WallTime> time = parse_rfc3339(text);
   if (!time) return;
-  const std::string written = gateway::to_rfc3339(*time);
+  const std::string written = to_rfc3339(*time);
   // A zone can move the last day of 9999 into a year that RFC 3339 cannot write.
-  CHECK(gateway::parse_rfc3339(written) == time || written.starts_with("10000-"));
+  CHECK(parse_rfc3339(written) == time || written.starts_with("10000-"));
 }
 
 void exercise(uint8_t choice, std::string_view text) {

@@ -50,13 +50,34 @@ struct TlsConfig {
 struct OauthConfig {
   std::string issuer;
   std::vector<std::string> audiences;  ///< The token must name one of them.
-  std::string keys_url;                ///< An https address of a JWK set; or see Credentials.
+  std::string keys_url;                ///< The address of a JWK set; or see Credentials.
   Duration keys_refresh = 3600_s;
   std::string subject_claim = "sub";
   Duration clock_skew = 30_s;
   std::string keys_file = {};  ///< The source of Credentials::oauth_keys.
   std::string trusted = {};    ///< A file with the authorities of `keys_url`; empty: the system's.
+  std::string keys_token_file = {};  ///< The source of Credentials::oauth_keys_token.
+  std::string proxy = {};            ///< For `keys_url`: "http://HOST:PORT".
+  bool plaintext = false;            ///< `keys_url` may use plain HTTP beyond loopback.
+  bool any_issuer = false;
+  bool any_audience = false;
+  std::string groups_claim = {};  ///< If it is empty, nobody belongs to a group.
   bool operator==(const OauthConfig&) const = default;
+};
+
+/// The provider of OpenID Connect at which the console's users log in.
+struct SsoConfig {
+  std::string issuer = {};  ///< Empty: there is no single sign-on.
+  std::string client_id = {};
+  std::string client_secret_file = {};       ///< Empty for a public client.
+  std::vector<std::string> scopes = {};      ///< Besides "openid".
+  std::vector<std::string> parameters = {};  ///< NAME=VALUE, for the authorization request.
+  bool use_id_token = false;  ///< The brokers get the ID token in place of the access token.
+  // These three are as in OauthConfig.
+  std::string trusted = {};
+  std::string proxy = {};
+  bool plaintext = false;
+  bool operator==(const SsoConfig&) const = default;
 };
 
 /// How a listener identifies its clients.

@@ -21,6 +21,7 @@ struct Credentials {
   crypto::TlsContextPtr internal;  ///< From make_secret_context(); null: this node has no secret.
   crypto::TlsContextPtr oauth;     ///< The client's context for OauthConfig::keys_url.
   std::string oauth_keys;          ///< A JWK set from a file.
+  std::string oauth_keys_token;    ///< The bearer token for OauthConfig::keys_url, if any.
   /// Users from files. They need no record in the metadata, and hide a stored user of their name.
   Users users;
   /// The passwords of those `users` whose files state a password. SCRAM derives such a user's keys

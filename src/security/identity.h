@@ -4,14 +4,17 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/units.h"
 
 namespace taffrail::security {
 
 inline constexpr std::string_view kUserPrefix = "User:";
+/// Only rules name such principals. They apply to the users whose tokens name the group.
+inline constexpr std::string_view kGroupPrefix = "Group:";
 inline constexpr std::string_view kAnonymous = "User:ANONYMOUS";
-/// The principal of security/gateway_login.h. All other principals begin with kUserPrefix.
+/// The principal of security/gateway_login.h. Those of all other logins begin with kUserPrefix.
 inline constexpr std::string_view kGatewayPrincipal = "Gateway:_schemas";
 /// The only resource on which that principal has rights.
 inline constexpr std::string_view kSchemasTopic = "_schemas";
@@ -26,6 +29,9 @@ struct Identity {
   std::string token_id = {};    ///< Set if a delegation token was used.
   /// When its token or certificate expires.
   std::optional<WallTime> expires = {};
+  /// The groups that an issuer's token names, sorted and with their type: "Group:sales".
+  std::vector<std::string> groups = {};
+  std::optional<WallTime> issued = {};  ///< When an issuer's token was made, if the token says so.
 
   bool is_anonymous() const { return method == "none"; }
   bool is_gateway() const { return principal == kGatewayPrincipal; }

@@ -85,6 +85,7 @@ struct GatewayConfig {
   std::string trusted;             ///< A file with the authorities of the brokers' certificates.
   bool console = true;             ///< The gateway serves the console.
   bool console_read_only = false;  ///< The console changes nothing.
+  security::SsoConfig sso = {};
   bool operator==(const GatewayConfig&) const = default;
 };
 

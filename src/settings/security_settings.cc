@@ -169,13 +169,13 @@ NodeSetting oauth_keys() {
           "text",
           "",
           "",
-          "The keys that sign tokens, as a JWK set: a file, or an https address.",
+          "The keys that sign tokens, as a JWK set: a file, or an https or http address.",
           {},
           [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
             const std::string text = TRY(text_of_given(g));
-            const bool is_address = text.starts_with("https://");
+            const bool is_address = text.starts_with("https://") || text.starts_with("http://");
             if (!is_address && text.contains("://"))
-              return refuse_setting(g, "a file or an https address");
+              return refuse_setting(g, "a file, or an https or http address");
             c.security.oauth.keys_url = is_address ? text : "";
             c.security.oauth.keys_file = is_address ? "" : text;
             return {};
@@ -253,11 +253,27 @@ std::vector<NodeSetting> user_settings() {
       one_text({"security.users_file", "security.users.file"}, FIELD_OF(security.users_file),
                "A file with a line NAME=PASSWORD for each user that can log in without being "
                "stored in the cluster."),
+  };
+}
+
+std::vector<NodeSetting> token_settings() {
+  return {
       one_text({"oauth.issuer", "sasl.oauthbearer.expected.issuer"},
                FIELD_OF(security.oauth.issuer), "The issuer that an OAUTHBEARER token must name."),
       many_texts({"oauth.audiences", "sasl.oauthbearer.expected.audience"},
                  FIELD_OF(security.oauth.audiences), "A token must name one of these audiences."),
+      flag({"oauth.any_issuer"}, FIELD(security.oauth.any_issuer),
+           "Replaces oauth.issuer. Unsafe if the keys also sign the tokens of other tenants."),
+      flag({"oauth.any_audience"}, FIELD(security.oauth.any_audience),
+           "Replaces oauth.audiences. Tokens for any other service can then log in."),
       oauth_keys(),
+      one_text({"oauth.keys_token_file"}, FIELD_OF(security.oauth.keys_token_file),
+               "A file with a bearer token for fetching oauth.keys."),
+      one_text({"oauth.proxy"}, FIELD_OF(security.oauth.proxy),
+               "The proxy for fetching oauth.keys, as http://HOST:PORT."),
+      flag({"oauth.plaintext"}, FIELD(security.oauth.plaintext),
+           "Whether oauth.keys may use plain HTTP beyond loopback. Whoever can alter the response "
+           "can log in as any user."),
       one_text({"oauth.trusted"}, FIELD_OF(security.oauth.trusted),
                "The file with the certificate authorities that verify the HTTPS server in "
                "oauth.keys. The "
@@ -268,6 +284,8 @@ std::vector<NodeSetting> user_settings() {
       one_text({"oauth.subject_claim", "sasl.oauthbearer.sub.claim.name"},
                FIELD_OF(security.oauth.subject_claim),
                "The claim that holds the name of the user."),
+      one_text({"oauth.groups_claim"}, FIELD_OF(security.oauth.groups_claim),
+               "The claim that lists the user's groups, such as groups or realm_access.roles."),
       time_or_zero({"oauth.clock_skew_ms", "sasl.oauthbearer.clock.skew.seconds"}, 3'600'000,
                    FIELD_OF(security.oauth.clock_skew),
                    "How far the clocks of the issuer and this node may differ."),
@@ -328,11 +346,35 @@ std::vector<NodeSetting> gateway_settings() {
   };
 }
 
+std::vector<NodeSetting> sso_settings() {
+  return {
+      one_text({"gateway.sso.issuer"}, FIELD_OF(gateway.sso.issuer),
+               "The provider of OpenID Connect at which the console's users log in."),
+      one_text({"gateway.sso.client_id"}, FIELD_OF(gateway.sso.client_id),
+               "The console's client id at the provider."),
+      one_text({"gateway.sso.client_secret_file"}, FIELD_OF(gateway.sso.client_secret_file),
+               "A file with the client's secret, unless the client is public."),
+      many_texts({"gateway.sso.scopes"}, FIELD_OF(gateway.sso.scopes),
+                 "The scopes to request besides openid."),
+      many_texts({"gateway.sso.parameters"}, FIELD_OF(gateway.sso.parameters),
+                 "Further parameters of the authorization request, as NAME=VALUE."),
+      flag({"gateway.sso.use_id_token"}, FIELD(gateway.sso.use_id_token),
+           "Whether the brokers get the ID token instead of the access token."),
+      one_text({"gateway.sso.trusted"}, FIELD_OF(gateway.sso.trusted),
+               "As oauth.trusted, for the provider."),
+      one_text({"gateway.sso.proxy"}, FIELD_OF(gateway.sso.proxy),
+               "As oauth.proxy, for the provider."),
+      flag({"gateway.sso.plaintext"}, FIELD(gateway.sso.plaintext),
+           "As oauth.plaintext, for the provider."),
+  };
+}
+
 }  // namespace
 
 std::vector<NodeSetting> security_settings() {
   std::vector<NodeSetting> rows = connection_settings();
   for (NodeSetting& row : user_settings()) rows.push_back(std::move(row));
+  for (NodeSetting& row : token_settings()) rows.push_back(std::move(row));
   for (NodeSetting& row : tls_settings(FIELD_OF(security.tls))) rows.push_back(std::move(row));
   for (NodeSetting& row : tls_settings(FIELD_OF(listeners[name].security.tls))) {
     row.help = fmt::format("Replaces {} for this listener.", row.key);
@@ -341,6 +383,7 @@ std::vector<NodeSetting> security_settings() {
     rows.push_back(std::move(row));
   }
   for (NodeSetting& row : gateway_settings()) rows.push_back(std::move(row));
+  for (NodeSetting& row : sso_settings()) rows.push_back(std::move(row));
   return rows;
 }
 

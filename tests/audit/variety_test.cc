@@ -222,6 +222,11 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "listen.<NAME>.tls.password_file listen.<NAME>.tls.client_auth listen.<NAME>.tls.trusted "
      "listen.<NAME>.tls.trusted_password_file listen.<NAME>.tls.versions listen.<NAME>.tls.suites",
      "Only the command line reads these; a simulated node is handed its credentials."},
+    {"gateway.sso.issuer gateway.sso.client_id gateway.sso.client_secret_file gateway.sso.scopes "
+     "gateway.sso.parameters gateway.sso.use_id_token gateway.sso.trusted gateway.sso.proxy "
+     "gateway.sso.plaintext oauth.keys_token_file oauth.proxy oauth.plaintext oauth.any_issuer "
+     "oauth.any_audience",
+     "Runs have no identity provider. Written tests cover these."},
     {"http.tls oauth.keys oauth.keys_refresh_ms oauth.subject_claim tokens.lifetime_ms "
      "tokens.renew_ms",
      "The written tests of tests/access cover these."},

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
@@ -36,6 +38,7 @@ struct GatewayFlags {
   bool console_read_only = false;
   std::string log = "info";
   std::optional<int32_t> node;
+  std::string handover;
 };
 
 constexpr Duration kGatewayBindInterval = 500_ms;
@@ -203,8 +206,20 @@ class GatewayProcess {
   Scope watchers_;
 };
 
+Result<> run_handed_over(Task& task, Session& session, const std::string& file) {
+  const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
+  if (std::ranges::count_if(session.host.arguments(), is_option) > 1)
+    return fail(Errc::kInvalid, "--handover takes no other option: the node's settings apply");
+  GatewayChild child(session, file);
+  child.start();
+  (void)session.stop.wait(task);
+  child.stop(task);
+  return {};
+}
+
 Result<ExitCode> run_gateway(Task& task, Session& session, const GatewayFlags& flags) {
-  const Result<> done = GatewayProcess(session, flags).run(task);
+  const Result<> done = flags.handover.empty() ? GatewayProcess(session, flags).run(task)
+                                               : run_handed_over(task, session, flags.handover);
   if (done) return ExitCode::kOk;
   if (done.error().code != Errc::kInvalid) return std::unexpected(done.error());
   TRY(session.host.write(task, Stream::kError, error_text(done.error())));
@@ -244,6 +259,10 @@ void add_gateway(Subcommand root) {
   c.option("--log", o.log, "The lowest level that is logged")
       .one_of({"debug", "info", "warn", "error"})
       .shows_default();
+  c.option("--handover", o.handover,
+           "Run the gateway of the node whose TAFFRAIL_GATEWAY_HANDOVER names this file")
+      .not_empty("--handover needs a file")
+      .completes(kFileNames);
   c.option("--of-node", o.node,
            "Used by `taffrail serve`: run as the child of this node, which sends the keys")
       .excludes("--mechanism")

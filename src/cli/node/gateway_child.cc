@@ -18,6 +18,7 @@ constexpr Duration kGatewaySettles = 1_s;
 constexpr Duration kGatewayPauseMin = 50_ms;
 constexpr Duration kGatewayPauseMax = 5_s;
 constexpr Duration kGatewayKeysInterval = 1_s;
+constexpr Duration kHandoverInterval = 100_ms;
 constexpr Duration kGatewayStopMax = gateway::JobDesk::kDrainTime + 2_s;
 
 void write_texts(ByteWriter& out, const std::vector<std::string>& texts) {
@@ -69,24 +70,69 @@ Result<GatewayKeys> GatewayKeys::decode(std::string_view line) {
   return keys;
 }
 
-ProcessOptions GatewayChild::process_options() const {
-  const NodeConfig& config = broker_.config();
+GatewayChild::Orders GatewayChild::orders_of_node() const {
+  const NodeConfig& config = broker_->config();
   const Logger& log = session_.runtime.log();
   const char* level = log.enabled(LogLevel::kDebug)  ? "debug"
                       : log.enabled(LogLevel::kInfo) ? "info"
                       : log.enabled(LogLevel::kWarn) ? "warn"
                                                      : "error";
-  ProcessOptions options{
-      .arguments = {"taffrail", "gateway", "--of-node", std::to_string(config.id.value), "--bind",
-                    config.gateway.bind.text(), "--log", level},
-      .input_ends_with_us = true,
-      .ends_with_us = true,
-      .is_this_program = true,
-      .inherits_environment = false};
-  for (const std::string& host : config.gateway.hosts)
-    options.arguments.push_back("--host=" + host);
-  if (!config.gateway.console) options.arguments.emplace_back("--no-console");
-  if (config.gateway.console_read_only) options.arguments.emplace_back("--console-read-only");
+  std::vector<std::string> arguments{"--of-node", std::to_string(config.id.value),
+                                     "--bind",    config.gateway.bind.text(),
+                                     "--log",     level};
+  for (const std::string& host : config.gateway.hosts) arguments.push_back("--host=" + host);
+  if (!config.gateway.console) arguments.emplace_back("--no-console");
+  if (config.gateway.console_read_only) arguments.emplace_back("--console-read-only");
+  const GatewayKeys keys{gateway_access(*broker_), broker_->credentials()->gateway_tls};
+  return {std::move(arguments), keys.encode()};
+}
+
+void GatewayChild::hand_over(Task& task) const {
+  Runtime& runtime = session_.runtime;
+  runtime.log().info("gateway", "the gateway is left to `taffrail gateway --handover {}`", file_);
+  std::string written;
+  std::string reported;
+  do {
+    const Orders orders = orders_of_node();
+    ByteWriter out;
+    write_texts(out, orders.arguments);
+    out.sized(std::string_view(orders.keys));
+    std::string bytes = out.take();
+    if (bytes == written) continue;
+    const Result<> done = session_.host.write_private_file(task, file_, bytes, IfExists::kReplace);
+    if (done) written = std::move(bytes);
+    const std::string why = done || task.cancelled() ? "" : done.error().text();
+    if (std::exchange(reported, why) != why && !why.empty())
+      runtime.log().error("gateway", "{}: {}", kHandoverVariable, why);
+  } while (runtime.sleep_for(task, kGatewayKeysInterval));
+}
+
+Result<GatewayChild::Orders> GatewayChild::await_orders(Task& task) const {
+  if (broker_ != nullptr) return orders_of_node();
+  for (std::string reported;;) {
+    const Result<std::string> bytes = session_.host.read_whole_file(task, file_, 64_MiB);
+    if (bytes) {
+      ByteReader in(as_bytes(*bytes));
+      Orders orders{read_texts(in), in.sized_text()};
+      if (in.done()) return orders;
+    }
+    TRY(session_.runtime.sleep_for(task, kHandoverInterval));
+    const std::string why = bytes ? file_ + " was not written by a node" : bytes.error().text();
+    if (std::exchange(reported, why) != why)
+      session_.runtime.log().info("gateway", "waiting for the node: {}", why);
+  }
+}
+
+ProcessOptions GatewayChild::process_options(const Orders& orders) const {
+  ProcessOptions options{.arguments = {"taffrail", "gateway"},
+                         .input_ends_with_us = true,
+                         .ends_with_us = true,
+                         .is_this_program = true,
+                         .inherits_environment = false};
+  options.arguments.insert(options.arguments.end(), orders.arguments.begin(),
+                           orders.arguments.end());
+  // This tells the child that it does not share the memory of its container with the node.
+  if (broker_ == nullptr) options.environment.emplace_back(kHandoverVariable, file_);
   // The node's variables may hold its secrets. The child gets those of its libraries and its log.
   for (const char* prefix : {"LD_", "OPENSSL_", "TZ", "TERM", "COLORTERM", "JOURNAL_STREAM",
                              "ASAN_", "LSAN_", "TSAN_", "UBSAN_"})
@@ -96,11 +142,14 @@ ProcessOptions GatewayChild::process_options() const {
 }
 
 Result<ProcessExit> GatewayChild::run_once(Task& task) {
-  process_ = TRY(session_.host.start(task, process_options()));
+  const Orders first = TRY(await_orders(task));
+  process_ = TRY(session_.host.start(task, process_options(first)));
   session_.runtime.log().info("gateway", "started the gateway as process {}", process_->pid());
   for (std::string sent;;) {
-    std::string line =
-        GatewayKeys{gateway_access(broker_), broker_.credentials()->gateway_tls}.encode();
+    auto [arguments, line] = TRY(await_orders(task));
+    // The node in the other container was restarted with other settings.
+    if (arguments != first.arguments && process_->send(Signal::kTerminate))
+      return process_->wait(task);
     // If the write fails, the child has ended or this task is cancelled. The wait reports either.
     if (line != sent && process_->write_input(task, line)) sent = std::move(line);
     const Result<ProcessExit> ended =
@@ -126,8 +175,13 @@ void GatewayChild::supervise(Task& task) {
 }
 
 void GatewayChild::start() {
-  if (broker_.config().gateway.bind.host.empty()) return;
-  session_.runtime.spawn(scope_, "serve/gateway", [this](Task& t) { supervise(t); });
+  if (broker_ != nullptr && broker_->config().gateway.bind.host.empty()) return;
+  session_.runtime.spawn(scope_, "serve/gateway", [this](Task& t) {
+    if (broker_ != nullptr && !file_.empty())
+      hand_over(t);
+    else
+      supervise(t);
+  });
 }
 
 void GatewayChild::stop(Task& task) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/app.h"
+#include "cli/node/serve.h"
 
 namespace taffrail::cli {
 
@@ -16,6 +17,10 @@ using ParsedScript = std::variant<Invocation, Answer>;
 
 /// `arguments` begin with a script's name, with or without ".sh". Nothing for another name.
 std::optional<ParsedScript> parse_kafka_script(const std::vector<std::string>& arguments);
+
+/// The node that a script means by `file`. Kafka's images generate a file from their variables, and
+/// ours does not. There the name of that file stands for the node of a plain `taffrail serve`.
+Serve serve_of_script(Task& task, Host& host, const std::string& file);
 
 /// `words` are those after the name (kafka_storage.cc).
 ParsedScript parse_kafka_storage(std::span<const std::string> words);

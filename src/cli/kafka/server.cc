@@ -3,6 +3,7 @@
 
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
+#include "cli/kafka/volumes.h"
 #include "cli/node/safeguards.h"
 #include "cli/node/serve.h"
 
@@ -44,11 +45,20 @@ Result<ServerStart> read_start_arguments(std::span<const std::string> words) {
   return start;
 }
 
+Result<NodePlan> plan_server_start(Task& task, Session& session, const Serve& typed) {
+  if (!serve_of_script(task, session.host, typed.config_file).config_file.empty())
+    return serve_config(task, session, typed);
+  if (typed.script_overrides->empty()) return serve_config(task, session, {});
+  return fail(Errc::kInvalid, fmt::format("--override needs a file, and {} does not exist: mount "
+                                          "it, or give the properties as KAFKA_ variables",
+                                          typed.config_file));
+}
+
 /// Starts the broker as a process that outlives this one. Its output goes where Kafka's would if
 /// the script is run from the top of the installed tree.
 Result<ExitCode> start_daemon(Task& task, Session& session, const Serve& serve) {
   // Nobody would see these errors in the daemon's file.
-  const NodePlan plan = TRY(serve_config(task, session, serve));
+  const NodePlan plan = TRY(plan_server_start(task, session, serve));
   TRY(check_safeguards(task, session.host, plan));
   const std::string logs = session.host.environment("LOG_DIR").value_or("logs");
   TRY(session.host.make_directories(task, logs));
@@ -75,7 +85,7 @@ ParsedScript parse_server_start(std::span<const std::string> words) {
     return chosen;
   }
   chosen.configure_node = [serve = start->serve](Task& task, Session& session) {
-    return serve_config(task, session, serve);
+    return plan_server_start(task, session, serve);
   };
   chosen.winds_down = true;
   return chosen;
@@ -136,6 +146,15 @@ ParsedScript parse_server_stop(std::span<const std::string> words) {
 }
 
 }  // namespace
+
+Serve serve_of_script(Task& task, Host& host, const std::string& file) {
+  const bool is_generated = file == "/etc/kafka/kafka.properties" ||
+                            file == "/opt/bitnami/kafka/config/server.properties";
+  if (is_generated && Volumes(task, host).is_image() &&
+      !host.path_exists(task, file).value_or(true))
+    return {};
+  return {.config_file = file, .script_overrides = Texts()};
+}
 
 std::optional<ParsedScript> parse_kafka_script(const std::vector<std::string>& arguments) {
   if (arguments.empty()) return std::nullopt;

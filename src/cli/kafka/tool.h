@@ -59,6 +59,7 @@ const KafkaTool& kafka_configs_tool();
 const KafkaTool& kafka_get_offsets_tool();
 const KafkaTool& kafka_cluster_tool();
 const KafkaTool& kafka_broker_api_versions_tool();
+const KafkaTool& kafka_metadata_quorum_tool();
 const KafkaTool& kafka_acls_tool();
 const KafkaTool& kafka_delegation_tokens_tool();
 std::span<const KafkaTool* const> kafka_tools();

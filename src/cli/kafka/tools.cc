@@ -7,6 +7,7 @@
 
 #include "base/text/strings.h"
 #include "cli/client_options.h"
+#include "cli/kafka/counterparts.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/kafka/tool.h"
@@ -35,19 +36,6 @@ std::string options_text(const KafkaTool& tool) {
                         option.help);
   }
   return text;
-}
-
-/// Our equivalent of another Kafka script; empty if there is none.
-std::string_view instead_of(std::string_view script) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kOthers{{
-      {"kafka-reassign-partitions", "`taffrail topic move` moves a partition to other brokers"},
-      {"kafka-transactions", "`taffrail txn` lists, shows and aborts transactions"},
-      {"kafka-leader-election", "`taffrail topic elect` elects a partition's preferred leader"},
-      {"kafka-delete-records", "`taffrail topic trim` removes the oldest records"},
-  }};
-  for (const auto& [name, instead] : kOthers)
-    if (name == script) return instead;
-  return "";
 }
 
 Answer refused(const KafkaTool& tool, const std::string& why) {
@@ -101,20 +89,18 @@ Result<ExitCode> run_kafka_tool(Task& task, Session& session, const KafkaTool& t
 }  // namespace
 
 std::span<const KafkaTool* const> kafka_tools() {
-  static const std::array all{&kafka_topics_tool(),
-                              &kafka_console_producer_tool(),
-                              &kafka_console_consumer_tool(),
-                              &kafka_consumer_groups_tool(),
-                              &kafka_configs_tool(),
-                              &kafka_get_offsets_tool(),
-                              &kafka_cluster_tool(),
-                              &kafka_broker_api_versions_tool(),
-                              &kafka_acls_tool(),
+  static const std::array all{&kafka_topics_tool(),           &kafka_console_producer_tool(),
+                              &kafka_console_consumer_tool(), &kafka_consumer_groups_tool(),
+                              &kafka_configs_tool(),          &kafka_get_offsets_tool(),
+                              &kafka_cluster_tool(),          &kafka_broker_api_versions_tool(),
+                              &kafka_metadata_quorum_tool(),  &kafka_acls_tool(),
                               &kafka_delegation_tokens_tool()};
   return all;
 }
 
-bool is_kafka_tool(std::string_view word) { return word.starts_with("kafka-"); }
+bool is_kafka_tool(std::string_view word) {
+  return word.starts_with("kafka-") || !counterpart_of(without_sh(word)).empty();
+}
 
 std::variant<Invocation, Answer> parse_kafka_tool(const std::vector<std::string>& arguments) {
   const std::string name(without_sh(arguments.front()));
@@ -124,7 +110,7 @@ std::variant<Invocation, Answer> parse_kafka_tool(const std::vector<std::string>
     known.emplace_back(each->name);
     if (each->name == name) tool = each;
   }
-  if (const std::string_view instead = instead_of(name); !instead.empty())
+  if (const std::string_view instead = counterpart_of(name); !instead.empty())
     return Answer{"", fmt::format("taffrail: {} is not included: {}\n", name, instead),
                   ExitCode::kUsage};
   if (tool == nullptr)

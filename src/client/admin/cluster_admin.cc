@@ -79,27 +79,33 @@ Result<> ClusterAdmin::add_details(Task& task, std::vector<BrokerHealth>& broker
   return {};
 }
 
-Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
-  return until_settled(task, cluster_, deadline, [&]() -> Result<MetadataQuorum> {
+Result<protocol::DescribeQuorumResponse> ClusterAdmin::describe_quorum(Task& task,
+                                                                       Instant deadline) {
+  return until_settled(task, cluster_, deadline, [&]() -> Result<protocol::DescribeQuorumResponse> {
     protocol::DescribeQuorumRequest request;
     request.topics.push_back({kMetadataTopic, {{0, {}}}, {}});
-    const auto answer = TRY(cluster_.call_any(task, request, deadline));
+    auto answer = TRY(cluster_.call_any(task, request, deadline));
     TRY(verdict(answer, "the cluster's metadata"));
     if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)
       return mismatched_response("DescribeQuorum");
-    const auto& partition = answer.topics[0].partitions[0];
-    TRY(verdict(partition, "the cluster's metadata"));
-    MetadataQuorum quorum{partition.leader_id, partition.leader_epoch, {}};
-    const auto add = [&](const auto& replicas, bool voter) {
-      for (const auto& r : replicas)
-        quorum.members.push_back({r.replica_id, r.replica_directory_id, voter, r.log_end_offset,
-                                  std::max<int64_t>(0, partition.high_watermark - r.log_end_offset),
-                                  r.last_caught_up_timestamp >= 0});
-    };
-    add(partition.current_voters, true);
-    add(partition.observers, false);
-    return quorum;
+    TRY(verdict(answer.topics[0].partitions[0], "the cluster's metadata"));
+    return answer;
   });
+}
+
+Result<MetadataQuorum> ClusterAdmin::quorum(Task& task, Instant deadline) {
+  const auto answer = TRY(describe_quorum(task, deadline));
+  const auto& partition = answer.topics[0].partitions[0];
+  MetadataQuorum quorum{partition.leader_id, partition.leader_epoch, {}};
+  const auto add = [&](const auto& replicas, bool voter) {
+    for (const auto& r : replicas)
+      quorum.members.push_back({r.replica_id, r.replica_directory_id, voter, r.log_end_offset,
+                                std::max<int64_t>(0, partition.high_watermark - r.log_end_offset),
+                                r.last_caught_up_timestamp >= 0});
+  };
+  add(partition.current_voters, true);
+  add(partition.observers, false);
+  return quorum;
 }
 
 Result<std::vector<ConfigEntry>> ClusterAdmin::configs(Task& task, std::optional<BrokerId> broker,

@@ -13,7 +13,8 @@
 
 namespace taffrail::protocol {
 struct DescribeClusterResponse;
-}
+struct DescribeQuorumResponse;
+}  // namespace taffrail::protocol
 
 namespace taffrail::client {
 
@@ -80,6 +81,8 @@ class ClusterAdmin {
   Result<protocol::DescribeClusterResponse> contacts(Task& task, std::optional<BrokerId> broker,
                                                      Instant deadline);
   Result<MetadataQuorum> quorum(Task& task, Instant deadline);
+  /// The response behind quorum(). It has one topic with one partition, and no error.
+  Result<protocol::DescribeQuorumResponse> describe_quorum(Task& task, Instant deadline);
   /// Configs of one broker, which has to answer itself, or of all.
   Result<std::vector<ConfigEntry>> configs(Task& task, std::optional<BrokerId> broker,
                                            Instant deadline);

@@ -13,10 +13,15 @@
 
 namespace taffrail::security {
 
+/// How often the owner looks for changed files.
+inline constexpr Duration kReloadInterval = 5_s;
+
 /// Immutable once a node has it. New connections use the newest set.
 struct Credentials {
   /// By listener; each listener with TLS has one.
   std::map<std::string, crypto::TlsContextPtr> listeners;
+  /// The paths and passwords of their stores, by Kafka's names for one listener.
+  std::map<std::string, std::string, std::less<>> store_properties;
   crypto::TlsContextPtr http;      ///< Null: plain HTTP.
   crypto::TlsContextPtr internal;  ///< From make_secret_context(); null: this node has no secret.
   crypto::TlsContextPtr oauth;     ///< The client's context for OauthConfig::keys_url.

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "cli/kafka/broker_properties.h"
+#include "api/broker_properties.h"
 #include "cli/kafka/settings.h"
 #include "cli/node/node_file.h"
 #include "support/tree_paths.h"

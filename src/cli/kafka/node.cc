@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "api/broker_properties.h"
 #include "base/text/strings.h"
-#include "cli/kafka/broker_properties.h"
 #include "cli/kafka/directories.h"
 #include "controller/configs/config_layers.h"
 

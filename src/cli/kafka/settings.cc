@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
+#include "api/broker_properties.h"
 #include "base/check.h"
 #include "base/nearest_name.h"
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
-#include "cli/kafka/broker_properties.h"
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
 #include "controller/configs/config_layers.h"

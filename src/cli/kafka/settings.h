@@ -1,6 +1,6 @@
 // Translates the properties of a Kafka broker into the settings of a node.
 //
-// A property acts, is named in a note, or draws an objection (kafka_broker_properties.h). Earlier
+// A property acts, is named in a note, or draws an objection (api/broker_properties.h). Earlier
 // versions started in spite of objections, so the caller refuses only a new node for them. The
 // settings are therefore usable in any case: a doubtful value is replaced by the default, or, if
 // it decides what is deleted, by a value that deletes nothing.

@@ -18,7 +18,6 @@
 namespace taffrail::cli {
 namespace {
 
-constexpr Duration kLookEvery = 5_s;
 /// Changed files must be the same after this time, so that a half-written file is not used.
 constexpr Duration kSettleTime = 200_ms;
 constexpr size_t kSecretSizeMin = 32;
@@ -135,12 +134,25 @@ struct KeyLoader {
     return {};
   }
 
+  Result<> add_store_properties(const std::string& listener, const TlsSources& tls) {
+    const std::string prefix = fmt::format("listener.name.{}.ssl.", lower_case(listener));
+    auto& properties = out.store_properties;
+    properties[prefix + "keystore.location"] = tls.certificate.path;
+    properties[prefix + "keystore.password"] = TRY(read_one_line(read, tls.store_password));
+    properties[prefix + "key.password"] =
+        TRY(read_one_line(read, tls.key_password.is_set() ? tls.key_password : tls.store_password));
+    properties[prefix + "truststore.location"] = tls.trusted.store.path;
+    properties[prefix + "truststore.password"] = TRY(read_one_line(read, tls.trusted.password));
+    return {};
+  }
+
   Result<> run(const CredentialSources& sources) {
     std::map<std::string, std::string> old_chains = std::exchange(chains, {});
     crypto::TlsOptions options;
     for (const auto& [name, tls] : sources.listeners) {
       out.listeners[name] = TRY(server_context(tls, "listener " + name, options));
       out.broker_authorities[name] = chains[name] = options.own->chain_pem;
+      TRY(add_store_properties(name, tls));
     }
     std::string announced;
     for (const auto& [name, trusted] : sources.broker_authorities) {
@@ -278,7 +290,7 @@ Result<security::CredentialsPtr> CredentialLoader::load(Task& task) {
 
 void CredentialLoader::watch(Task& task, const std::function<void(security::CredentialsPtr)>& use) {
   std::string trouble;
-  while (runtime_.sleep_for(task, kLookEvery)) {
+  while (runtime_.sleep_for(task, security::kReloadInterval)) {
     const Result<Contents> contents = read_files(task);
     const bool is_unchanged = contents && *contents == contents_;
     if (is_unchanged && trouble.empty()) continue;

@@ -1,17 +1,16 @@
-#include "cli/kafka/broker_properties.h"
+#include "api/broker_properties.h"
 
 #include <algorithm>
 #include <array>
 
 #include "base/text/strings.h"
-#include "cli/kafka/properties.h"
 #include "controller/configs/setting_keys.h"
 #include "settings/node_settings.h"
 
-namespace taffrail::cli {
+namespace taffrail {
 namespace {
 
-/// kafka_placement.cc reads these by name.
+/// cli/kafka/placement.cc reads these by name.
 constexpr auto kPlacingProperties = std::to_array<std::string_view>({
     "advertised.host.name",
     "advertised.listeners",
@@ -33,7 +32,7 @@ constexpr auto kPlacingProperties = std::to_array<std::string_view>({
     "zookeeper.connect",
 });
 
-/// kafka_settings.cc reads these by name.
+/// cli/kafka/settings.cc reads these by name.
 constexpr auto kTranslatedProperties = std::to_array<std::string_view>({
     "create.topics",
     "create.topics.separator",
@@ -45,7 +44,8 @@ constexpr auto kTranslatedProperties = std::to_array<std::string_view>({
     "log.roll.minutes",
 });
 
-/// security.cc reads these. A name that ends with a dot stands for all that begin with it.
+/// cli/kafka/security.cc reads these. A name that ends with a dot stands for all that begin with
+/// it.
 constexpr auto kSecuringProperties = std::to_array<std::string_view>({
     "allow.everyone.if.no.acl.found",
     "authorizer.class.name",
@@ -72,17 +72,14 @@ struct RefusedProperty {
   std::string_view why;
 };
 constexpr std::string_view kNoPlugins = "Java plugins are not loaded, so its rules would not apply";
-constexpr std::string_view kNoConnectionLimit =
-    "this limit would not apply; use max.connections, or a quota for an address";
+constexpr std::string_view kNoPolicies =
+    "Java plugins are not loaded; state its rules in the cluster config taffrail.topic.limits";
 constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
-    {"alter.config.policy.class.name", "", kNoPlugins},
+    {"alter.config.policy.class.name", "", kNoPolicies},
     {"client.quota.callback.class", "", kNoPlugins},
     {"cordoned.log.dirs", "", "every data directory takes new partitions"},
-    {"create.topic.policy.class.name", "", kNoPlugins},
+    {"create.topic.policy.class.name", "", kNoPolicies},
     {"group.consumer.assignors", "uniform,range", "the assignors are always uniform and range"},
-    {"max.connection.creation.rate", "2147483647", kNoConnectionLimit},
-    {"max.connections.per.ip", "2147483647", kNoConnectionLimit},
-    {"max.connections.per.ip.overrides", "", kNoConnectionLimit},
     {"remote.log.storage.system.enable", "false", "there is no tiered storage"},
     {"transaction.two.phase.commit.enable", "false", "two-phase commit is not supported"},
     // Kafka 3 has it. Its successors log.message.timestamp.{before,after}.max.ms act.
@@ -207,10 +204,13 @@ const RefusedProperty* find_refused_property(std::string_view name) {
   constexpr std::string_view kOfListener = "listener.name.";
   static constexpr RefusedProperty kListenerLimit{
       "", "2147483647",
-      "a listener cannot have its own limit; max.connections applies to each listener"};
+      "a listener cannot have its own limit, so set it without the listener's name"};
+  static constexpr RefusedProperty kOfCluster{
+      "", "", "it is set for the whole cluster, with `taffrail cluster config`"};
+  if (name.starts_with("taffrail.topic.limits") || name == "taffrail.strict") return &kOfCluster;
   if (name.starts_with(kOfListener)) {
     name.remove_prefix(name.find('.', kOfListener.size()) + 1);
-    if (name == "max.connections") return &kListenerLimit;
+    if (name.starts_with("max.connection")) return &kListenerLimit;
   }
   const auto it = std::ranges::find(kRefusedProperties, name, &RefusedProperty::name);
   return it == kRefusedProperties.end() ? nullptr : &*it;
@@ -226,8 +226,8 @@ PropertyClass classify_broker_property(std::string_view name) {
   if (name == "leader.replication.throttled.rate" || name == "follower.replication.throttled.rate")
     return kTuning;
   if (std::ranges::count(kPlacingProperties, name) > 0) return kPlaces;
-  if (find_refused_property(name) == nullptr &&
-      std::ranges::any_of(kSecuringProperties, [&](std::string_view each) {
+  if (find_refused_property(name) != nullptr) return kRefused;
+  if (std::ranges::any_of(kSecuringProperties, [&](std::string_view each) {
         return each.ends_with('.') ? name.starts_with(each) : name == each;
       }))
     return kSecures;
@@ -236,7 +236,6 @@ PropertyClass classify_broker_property(std::string_view name) {
   if ((config != nullptr && config->acts) || std::ranges::count(kTranslatedProperties, name) > 0 ||
       std::ranges::count(node_settings(), name, &NodeSetting::kafka) > 0)
     return kActs;
-  if (find_refused_property(name) != nullptr) return kRefused;
   if (config != nullptr || std::ranges::count(kTuningProperties, name) > 0 ||
       std::ranges::any_of(kTuningFamilies, [&](auto family) { return name.starts_with(family); }))
     return kTuning;
@@ -245,8 +244,10 @@ PropertyClass classify_broker_property(std::string_view name) {
 
 std::string_view why_refused(std::string_view name, std::string_view value) {
   const RefusedProperty* refused = find_refused_property(name);
-  const std::vector<std::string> given = kafka_list(lower_case(value));
-  if (refused == nullptr || given.empty() || given == kafka_list(refused->accepted)) return {};
+  const std::string lowered = lower_case(value);
+  std::vector<std::string_view> given = config_list(lowered);
+  std::erase(given, "");
+  if (refused == nullptr || given.empty() || given == config_list(refused->accepted)) return {};
   return refused->why;
 }
 
@@ -264,4 +265,4 @@ std::vector<std::string> broker_property_names() {
   return names;
 }
 
-}  // namespace taffrail::cli
+}  // namespace taffrail

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-namespace taffrail::cli {
+namespace taffrail {
 
 enum class PropertyClass : uint8_t {
   kPlaces,   ///< It acts: it says who a broker is, where it listens, or where its data lies.
@@ -28,4 +28,4 @@ std::string_view why_refused(std::string_view name, std::string_view value);
 /// The names that a mistyped one may have meant.
 std::vector<std::string> broker_property_names();
 
-}  // namespace taffrail::cli
+}  // namespace taffrail

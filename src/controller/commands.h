@@ -146,6 +146,9 @@ struct AlterCredentialsCommand {
   std::vector<SetCredential> changes;  ///< Deletions come first, for Kafka's errors.
   /// At least 16 bytes from Runtime::entropy(). They become Accounts::salt_key if that is empty.
   std::string salt_key;
+  /// The changes are a cluster's first users, each with any number of passwords. Nothing is stored
+  /// if a user was ever stored before, and the reply has an item only for a refusal.
+  bool is_first = false;
 };
 /// The asking broker chooses the id and the times. Tokens that expired before `token.issued` are
 /// removed. The replies to this command and the next two have one item.

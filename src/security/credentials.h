@@ -32,6 +32,12 @@ struct Credentials {
   /// The passwords of those `users` whose files state a password. SCRAM derives such a user's keys
   /// with the salt that it would show for an unknown name, so the salt does not reveal the user.
   std::map<std::string, std::string, std::less<>> passwords;
+  std::string users_setting = "security.users_file";  ///< The setting that names their file.
+  /// Those `users` whose stored password replaces the given one, as in Bitnami's image, each with
+  /// the variable that defines it.
+  std::map<std::string, std::string, std::less<>> changeable_users;
+  /// The node stores these at its start if the cluster has never stored a user.
+  Users first_users;
   /// By listener: the users of its JAAS configuration, which may log in only there, with PLAIN.
   std::map<std::string, Users> plain_users;
   std::string token_key;  ///< delegation.token.secret.key; empty: tokens are disabled.

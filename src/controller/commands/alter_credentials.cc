@@ -89,6 +89,20 @@ Decision decide_alter_credentials(const ClusterImage& image, const AlterCredenti
   return out;
 }
 
+// The key for salts outlasts all users, so a restart cannot bring back a deleted user.
+Decision decide_first_users(const ClusterImage& image, const AlterCredentialsCommand& command,
+                            const DecisionContext& context) {
+  Decision out;
+  if (!image.accounts().salt_key.empty()) return out;
+  for (const SetCredential& change : command.changes) {
+    Decision one = decide_alter_credentials(image, {{change}, command.salt_key}, context);
+    if (one.records.empty()) return one;
+    if (out.records.empty()) out.records.push_back(SetSaltKey{command.salt_key});
+    out.records.push_back(change);
+  }
+  return out;
+}
+
 }  // namespace
 
 bool ClusterImage::apply_one(const SetCredential& record, LogIndex) {
@@ -116,11 +130,19 @@ void add_alter_credentials(CommandTable& table) {
     walk.number("hash", self.hash);
     walk("keys", self.keys);
   };
-  table.command<AlterCredentialsCommand>(19, decide_alter_credentials,
-                                         [credential](auto& self, auto& walk) {
-                                           walk("salt_key", self.salt_key);
-                                           walk.each("changes", self.changes, credential);
-                                         });
+  const auto fields = [credential](auto& self, auto& walk) {
+    walk("salt_key", self.salt_key);
+    walk.each("changes", self.changes, credential);
+  };
+  table.command<AlterCredentialsCommand>(19, decide_alter_credentials, fields,
+                                         [](const auto& command) { return !command.is_first; });
+  table.command<AlterCredentialsCommand>(
+      47, decide_first_users,
+      [fields](auto& self, auto& walk) {
+        fields(self, walk);
+        walk("is_first", self.is_first);
+      },
+      [](const auto& command) { return command.is_first; });
   table.record<SetCredential>(18, 5, credential);
   table.record<SetSaltKey>(19, 5, [](auto& self, auto& walk) { walk("key", self.key); });
 }

@@ -10,6 +10,7 @@
 #include "controller/roles.h"
 #include "node/node_state.h"
 #include "node/shard/announcer.h"
+#include "node/startup/first_users.h"
 #include "node/startup/founding.h"
 #include "node/startup/lone_founder.h"
 #include "node/startup/node_checks.h"
@@ -29,6 +30,8 @@ const NoteKind kNoteServe("node.serve");
 constexpr Duration kGoneWithin = 15_s;
 // A new broker waits so long for the format level, so that its first clients find all features.
 constexpr Duration kFirstFormatWait = 500_ms;
+// Clients do not repeat a failed login, so a broker waits so long for the cluster's first users.
+constexpr Duration kFirstUsersWait = 5_s;
 
 }  // namespace
 
@@ -77,6 +80,9 @@ Result<> Node::State::start(Task& task) {
   TRY(register_self(task));
   TRY(report_rewinds(task));
   if (!known_cluster_) (void)formats_->wait(task, runtime_.now() + kFirstFormatWait);
+  if (!store_first_users(task, shard_, runtime_.now() + kFirstUsersWait))
+    runtime_.spawn(scope_, "node/users",
+                   [this](Task& t) { store_first_users(t, shard_, Instant::never()); });
   if (task.cancelled()) return fail(Errc::kCancelled);
   accept_clients();
   return {};

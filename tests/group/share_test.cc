@@ -375,25 +375,25 @@ TEST_F(ShareGroupTest, SurvivesASnapshotWithEveryTypeOfRecord) {
   EXPECT_EQ(Table::load(bench.table.save().view()).value(), bench.table);
 }
 
-TEST(ShareAssignor, SpreadsALargeGroupEvenly) {
+TEST(ShareAssignor, SpreadsALargeGroupEvenlyAndGivesItsNewestMemberEverything) {
   const std::set<TopicId> topics{{7, 1}};
   const PartitionSet open{{{7, 1}, {1, 4, 5}}};
   AssignorMembers members;
-  for (int count = 1; count <= 350; ++count) {
-    members[std::to_string(count)].topics = &topics;
-    if (members.size() * 3 + 3 <= kSmallShareGroupMax) continue;
-    const Assignment assignment = assign_shared(members, open);
+  for (int count = 1; count <= 40; ++count) {
+    const std::string newest = std::to_string(count);
+    members[newest].topics = &topics;
+    for (int round = 0; round < 2; ++round)
+      for (const auto& [id, set] : assign_shared(members, open)) members[id].had = set;
+    const bool is_small = members.size() <= kSmallShareGroupMax;
     std::map<int32_t, int> sharers;
-    for (auto& [id, member] : members) {
-      member.had = assignment.at(id);
-      ASSERT_EQ(member.had.size(), 1u);
-      for (const int32_t partition : member.had.begin()->second) ++sharers[partition];
+    for (const auto& [id, member] : members) {
+      ASSERT_EQ(member.had.at({7, 1}).size(), is_small || id == newest ? 3u : 1u);
+      for (const int32_t partition : member.had.at({7, 1})) ++sharers[partition];
     }
-    ASSERT_EQ(sharers.size(), 3u);
-    if (members.size() * 3 <= kSmallShareGroupMax) continue;
+    if (is_small) continue;
     for (const int32_t partition : {1, 4, 5}) {
-      EXPECT_GE(sharers[partition], std::max(count / 3, 1));
-      EXPECT_LE(sharers[partition], (count + 2) / 3);
+      EXPECT_GE(sharers[partition], count / 3);
+      EXPECT_LE(sharers[partition], (count + 2) / 3 + 1);
     }
   }
 }

@@ -63,17 +63,32 @@ Assignment spread_shared(const AssignorMembers& members, const PartitionSet& ope
   return out;
 }
 
+size_t partitions_in(const PartitionSet& set) {
+  size_t count = 0;
+  for (const auto& [topic, partitions] : set) count += partitions.size();
+  return count;
+}
+
+// Until the next member joins, the newest is known by having had the most.
+const std::string& newest_of(const AssignorMembers& members) {
+  const auto rank = [](const auto& each) {
+    const AssignorMember& member = each.second;
+    return std::pair(member.had.empty() && !member.topics->empty(), partitions_in(member.had));
+  };
+  return std::ranges::max_element(members, {}, rank)->first;
+}
+
 }  // namespace
 
 Assignment assign_shared(const AssignorMembers& members, const PartitionSet& open) {
-  size_t count = 0;
-  for (const auto& [topic, partitions] : open) count += partitions.size();
-  if (count * members.size() > kSmallShareGroupMax) return spread_shared(members, open);
-  Assignment out;
+  if (members.empty()) return {};
+  Assignment out = spread_shared(members, open);
+  if (partitions_in(open) > kSharedPartitionsMax) return out;
+  const std::string& newest = newest_of(members);
   for (const auto& [id, member] : members) {
-    PartitionSet& all = out[id];
-    for (const auto& topic : open)
-      if (member.topics->contains(topic.first)) all.insert(topic);
+    if (members.size() > kSmallShareGroupMax && id != newest) continue;
+    for (const auto& [topic, partitions] : open)
+      if (member.topics->contains(topic)) out[id][topic] = partitions;
   }
   return out;
 }

@@ -289,8 +289,8 @@ class RaftDriver {
   /// Limits the rate at which learners are filled (consensus/driver/throttle.h). May be null. It
   /// outlives the driver.
   ReplicaThrottle* throttle = nullptr;
-  /// Every broker reads snapshots that list the openings of queues: from format level 5 on.
-  bool peers_read_openings = false;
+  /// Every broker reads format level 5, which adds the openings of queues and parked records.
+  bool peers_read_level_5 = false;
   /// A hook for checkers. It runs in the middle of the driver's work and must change nothing.
   RaftLook on_step;
   /// Called on every quarantine, with the key and the invariant.

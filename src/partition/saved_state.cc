@@ -20,7 +20,7 @@ constexpr uint16_t kSnapshotFormatOfQueues = 5;
 constexpr uint16_t kSnapshotFormatOfOpenings = 6;
 
 uint16_t snapshot_format_of(const PartitionState& replica) {
-  if (!replica.queues.openings().empty() && replica.driver.peers_read_openings)
+  if (!replica.queues.openings().empty() && replica.driver.peers_read_level_5)
     return kSnapshotFormatOfOpenings;
   if (!replica.queues.table().empty()) return kSnapshotFormatOfQueues;
   if (std::max(replica.compaction.forget_below(), replica.compaction.aborted_from()) > Offset(0))

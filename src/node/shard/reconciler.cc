@@ -265,7 +265,7 @@ Result<> Reconciler::reconcile(Task& task) {
   }
   if (feature_level(cluster_->image(), kFormatVersion) >= 2) store_->allow_data_files();
   if (feature_level(cluster_->image(), kFormatVersion) >= 3) driver_->allow_heartbeat_differences();
-  driver_->peers_read_openings =
+  driver_->peers_read_level_5 =
       feature_level(cluster_->image(), kFormatVersion) >= kOperationsFormatLevel;
   const Result<> opened = open_and_close(task, changed);
   if (task.cancelled()) return fail(Errc::kCancelled);

@@ -260,7 +260,7 @@ queue::Conditions QueueLeader::conditions() const {
           .last_stable = view.last_stable,
           .high_watermark = view.high_watermark,
           .has_memory = host_->budget.table_bytes < host_->budget.table_bytes_max,
-          .may_park = p_.driver.peers_read_openings,
+          .may_park = p_.driver.peers_read_level_5,
           .is_draining = p_.runtime.now() < drains_until_};
 }
 

@@ -24,6 +24,8 @@ struct Config {
   /// errors.deadletterqueue.topic.name; empty if the group has no dead letters.
   std::string dead_letter_topic = {};
   bool copies_dead_records = false;  ///< errors.deadletterqueue.copy.record.enable.
+  /// taffrail.share.copy.topics, separated by commas; empty allows copies from every topic.
+  std::string copied_topics = {};
 
   Duration backoff = {};         ///< taffrail.share.backoff.ms; zero retries at once.
   Duration backoff_max = 900_s;  ///< taffrail.share.backoff.max.ms.

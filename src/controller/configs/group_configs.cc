@@ -103,6 +103,9 @@ struct GroupConfigCheck {
 
   std::optional<std::string> why_text_is_wrong(std::string_view name, std::string_view text) const {
     if (name == kDeadLetterTopicConfig) return why_no_dead_letter_topic(text);
+    if (name == kCopiedTopicsConfig)
+      for (const std::string_view topic : config_list(text))
+        if (auto why = bad_topic_name(topic)) return why;
     if (name == kShareResetConfig && !parse_share_reset(text))
       return "the value must be earliest, latest or by_duration:PnDTnHnMn.nS";
     if (name == kShareFilterConfig && !text.empty())
@@ -117,7 +120,7 @@ struct GroupConfigCheck {
       if (auto why = why_queue_level_is_missing(image, key.name))
         return fail(Errc::kInvalid, *std::move(why));
     const bool is_newer = key.name == kAcquireModeConfig || key.name == kFreeClosesConfig ||
-                          replaced_config(key.name) != key.name;
+                          key.name == kCopiedTopicsConfig || replaced_config(key.name) != key.name;
     if (const int16_t level = feature_level(image, kFormatVersion);
         is_newer && level < kOperationsFormatLevel)
       return fail(Errc::kInvalid,
@@ -204,6 +207,7 @@ queue::Config queue_config(const ClusterImage& image, std::string_view group,
     if (name == "share.renew.acknowledge.enable") out.allows_renewal = is_config_true(set, name);
     if (name == kDeadLetterTopicConfig) out.dead_letter_topic = text;
     if (name == kDeadLetterCopyConfig) out.copies_dead_records = is_config_true(set, name);
+    if (name == kCopiedTopicsConfig) out.copied_topics = text;
     if (name == kBackoffConfig) out.backoff = time();
     if (name == kBackoffMaxConfig) out.backoff_max = time();
     if (name == "taffrail.share.delay.ms") out.delay = time();

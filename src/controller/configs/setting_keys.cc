@@ -219,6 +219,9 @@ constexpr std::array kGroupKeys = std::to_array<TopicConfigKey>({
     {"taffrail.share.backoff.ms", kInt, "0", "", true,
      "The wait before a failed record is delivered again. It doubles with each further failure.",
      0},
+    {kCopiedTopicsConfig, kString, "", "", true,
+     "The topics whose records may be copied into dead letters, separated by commas. Dead letters "
+     "of other topics wait. Without this list, turning copies on needs Read on every topic."},
     {"taffrail.share.delay.ms", kLong, "0", "", true,
      "How long after the timestamp of its batch a record is first delivered.", 0, 31'536'000'000},
     {"taffrail.share.delivery.count.limit", kInt, "5", "", true,

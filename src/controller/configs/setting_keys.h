@@ -43,6 +43,7 @@ bool takes_replicas(const ClusterImage& image, BrokerId broker);
 inline constexpr std::string_view kDeadLetterTopicConfig = "errors.deadletterqueue.topic.name";
 inline constexpr std::string_view kDeadLetterCopyConfig =
     "errors.deadletterqueue.copy.record.enable";
+inline constexpr std::string_view kCopiedTopicsConfig = "taffrail.share.copy.topics";
 inline constexpr std::string_view kShareFilterConfig = "taffrail.share.filter";
 // Configs of brokers.
 inline constexpr std::string_view kDeadLetterPrefixConfig =

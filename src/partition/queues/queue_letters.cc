@@ -202,6 +202,13 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   if (led->is_closed) return {};
   const queue::Config config = led->decider.config();
   if (config.dead_letter_topic.empty()) return end_without_letters(task, led, dying);
+  // Whoever directed the copies has shown a right to read only the listed topics.
+  if (const auto listed = config_list(config.copied_topics);
+      config.copies_dead_records && !listed.empty() &&
+      std::ranges::count(listed, p_.topic_name) == 0)
+    return fail(Errc::kRefused, fmt::format("records of topic {} may not be copied; add it to the "
+                                            "queue's config taffrail.share.copy.topics",
+                                            p_.topic_name));
 
   queue::DeadLetterBatch letters({p_.topic_name, p_.key.partition, led->group,
                                   p_.options.clearances->agreed_time().ms,

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/access/access.h"
+#include "api/access/relayed.h"
 #include "api/common.h"
 #include "api/controller_reports.h"
 #include "api/routing/partition_view.h"
@@ -47,9 +47,15 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
         "this endpoint belongs to a broker, but the request is for another type of endpoint";
     return response;
   }
+  const Access access(broker, request.connection, "DescribeCluster");
   if (message.include_cluster_authorized_operations)
-    response.cluster_authorized_operations =
-        Access(broker, request.connection, "DescribeCluster").cluster_operations();
+    response.cluster_authorized_operations = access.cluster_operations();
+  if (is_relayed(request.connection)) {
+    response.principal = access.principal();
+    response.warned_operations =
+        warned_among(response.cluster_authorized_operations, access,
+                     security::ResourceType::kCluster, security::kClusterName);
+  }
   const std::vector<BrokerId> alive = broker.alive_brokers();
   response.controller_id = controller_for_clients(broker, alive);
   for (const auto& [id, record] : broker.controller().image().brokers()) {
@@ -59,8 +65,7 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
       response.brokers.push_back({id, address->host, address->port, record.rack, !is_alive, {}});
   }
   if (!message.include_contacts) return response;
-  const bool may_describe = Access(broker, request.connection, "DescribeCluster")
-                                .shows(on_cluster(security::Operation::kDescribe));
+  const bool may_describe = access.shows(on_cluster(security::Operation::kDescribe));
   return Outcome<protocol::DescribeClusterResponse>::later(
       [&broker, response, may_describe](Task& task) {
         Question<protocol::DescribeClusterResponse> question(broker.runtime());

@@ -48,6 +48,8 @@ struct DescribeClusterResponse {
   static constexpr int16_t kMetadataLeaderTag = 10'013;
   static constexpr int16_t kProgramVersionTag = 10'014;
   static constexpr int16_t kControllersTag = 10'020;
+  static constexpr int16_t kPrincipalTag = 10'030;
+  static constexpr int16_t kWarnedOperationsTag = 10'031;
 
   static constexpr Api kApi = DescribeClusterRequest::kApi.response("DescribeClusterResponse");
 
@@ -110,6 +112,9 @@ struct DescribeClusterResponse {
   BrokerId metadata_leader = kNoBroker;
   std::string program_version = {};  ///< Such as "0.3.0"; empty if the broker does not report it.
   std::vector<Controller> controllers = {};
+  // Taffrail's own, for a connection of the gateway.
+  std::string principal = {};
+  int32_t warned_operations = 0;  ///< Those that only `security.acls = "warn"` authorizes.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -127,6 +132,9 @@ struct DescribeClusterResponse {
     walk("metadata_leader", self.metadata_leader, since(2).tag(kMetadataLeaderTag).ignorable());
     walk("program_version", self.program_version, since(2).tag(kProgramVersionTag).ignorable());
     walk("controllers", self.controllers, since(2).tag(kControllersTag).ignorable());
+    walk("principal", self.principal, since(2).tag(kPrincipalTag).ignorable());
+    walk("warned_operations", self.warned_operations,
+         since(2).tag(kWarnedOperationsTag).ignorable());
   }
   bool operator==(const DescribeClusterResponse&) const = default;
 };

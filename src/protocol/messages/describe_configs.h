@@ -115,12 +115,17 @@ struct DescribeConfigsResponse {
   /// Taffrail only: after a restore, the least id that the schema registry may give out.
   int32_t first_schema_id = 0;
   static constexpr int16_t kFirstSchemaIdTag = 10'010;
+  /// Taffrail only, for a topic that checks offsets: the most bytes of schemas in all, of a subject
+  /// and of a user.
+  std::vector<int64_t> schema_limits = {};
+  static constexpr int16_t kSchemaLimitsTag = 10'030;
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("throttle_time_ms", self.throttle_time_ms);
     walk("results", self.results);
     walk("first_schema_id", self.first_schema_id, since(4).tag(kFirstSchemaIdTag).ignorable());
+    walk("schema_limits", self.schema_limits, since(4).tag(kSchemaLimitsTag).ignorable());
   }
   bool operator==(const DescribeConfigsResponse&) const = default;
 };

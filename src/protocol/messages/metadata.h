@@ -100,6 +100,9 @@ struct MetadataResponse {
     std::vector<Partition> partitions = {};
     /// Bit set; kNoAuthorizedOperations unless asked.
     int32_t topic_authorized_operations = kNoAuthorizedOperations;
+    /// Taffrail's own, for the gateway: those that only `security.acls = "warn"` authorizes.
+    int32_t warned_operations = 0;
+    static constexpr int16_t kWarnedOperationsTag = 10'031;
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -109,6 +112,8 @@ struct MetadataResponse {
       walk("is_internal", self.is_internal, since(1).ignorable());
       walk("partitions", self.partitions);
       walk("topic_authorized_operations", self.topic_authorized_operations, since(8));
+      walk("warned_operations", self.warned_operations,
+           since(12).tag(kWarnedOperationsTag).ignorable());
     }
     bool operator==(const Topic&) const = default;
   };

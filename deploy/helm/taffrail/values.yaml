@@ -25,17 +25,32 @@ storage:
 settings: {}
 # Further arguments of `taffrail serve`.
 extraArgs: []
+# Secrets with files that settings name. Each is mounted at /etc/taffrail/extra/NAME.
+extraSecrets: []
+
+# Topics, users, rules and the like (docs/operate/apply.md). A Job applies them after each
+# installation and upgrade.
+apply:
+  # The file's text, as from `--set-file apply.file=FILE`, or its sections as values.
+  file: null
+  # The texts of files beside it, such as schemas, by their names.
+  files: {}
+  # Secrets with the passwords. Each key becomes both a variable and a file beside the file.
+  secrets: []
 
 security:
   # TLS, logins and access rules for clients. Links between brokers are always encrypted.
   enabled: true
-  # A Secret with tls.crt, tls.key and ca.crt. By default the chart makes an authority and a
-  # certificate.
+  # A Secret with tls.crt, tls.key and optionally ca.crt. By default the chart makes an authority
+  # and a certificate.
   tlsSecret: ""
   # Further host names for the certificate that the chart makes.
   certificateNames: []
+  # Whether users may create delegation tokens. By default they may if the Secret has `token.key`,
+  # which a new release's lacks. `helm template` assumes that an existingSecret has that key.
+  delegationTokens: null
 
-# A Secret with the key `secret`; with security also `users`, `token.key` and `admin.properties`.
+# A Secret with the key `secret`; with security also `users` and `admin.properties`.
 # By default the chart generates them.
 existingSecret: ""
 
@@ -45,6 +60,20 @@ gateway:
   # Host names by which clients reach the gateway, besides those of its Service.
   hosts: []
   consoleReadOnly: false
+  # Single sign-on for the console. The brokers verify the tokens, so also put oauth.keys and
+  # oauth.audiences into settings.
+  sso:
+    issuer: ""
+    clientId: ""
+    # A Secret with the key `client-secret`. A public client needs none.
+    secretName: ""
+  # The gateway has a container of its own, so it cannot take the broker's memory.
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 1Gi
 
 # A load balancer for each broker, for clients outside Kubernetes. It needs security.
 external:
@@ -65,6 +94,7 @@ updateStrategy: RollingUpdate
 # A budget that lets Kubernetes evict only one broker at a time.
 disruptionBudget: true
 
+# Those of the broker's container.
 resources:
   requests:
     cpu: "1"

@@ -44,6 +44,19 @@ Further pods are no seeds, so adding one changes no configuration and restarts n
 {{ .Values.security.tlsSecret | default (print .Release.Name "-tls") }}
 {{- end }}
 
+{{/*
+Not empty if delegation tokens are on. An existingSecret that cannot be looked up counts as having
+their key, which it once had to have.
+*/}}
+{{- define "taffrail.hasTokens" -}}
+{{- $on := .Values.security.delegationTokens }}
+{{- if not (kindIs "bool" $on) }}
+{{- $data := (lookup "v1" "Secret" .Release.Namespace (include "taffrail.secretName" .)).data | default dict }}
+{{- $on = or (hasKey $data "token.key") (and .Values.existingSecret (not $data)) }}
+{{- end }}
+{{- if $on }}true{{ end }}
+{{- end }}
+
 {{/* The settings that all nodes share. Those of one node are arguments in _pod.tpl. */}}
 {{- define "taffrail.nodeFile" -}}
 {{- $protocol := ternary "SASL_SSL" "PLAINTEXT" .Values.security.enabled }}
@@ -61,10 +74,12 @@ Further pods are no seeds, so adding one changes no configuration and restarts n
 {{- $_ := merge $all (dict
   "tls.certificate" "/etc/taffrail/tls/tls.crt"
   "tls.key" "/etc/taffrail/tls/tls.key"
-  "gateway.trusted" "/etc/taffrail/tls/ca.crt"
-  "security.users_file" "/etc/taffrail/secrets/users"
-  "tokens.key_file" "/etc/taffrail/secrets/token.key") }}
+  "security.users_file" "/etc/taffrail/secrets/users") }}
+{{- if include "taffrail.hasTokens" . }}
+{{- $_ := set $all "tokens.key_file" "/etc/taffrail/secrets/token.key" }}
+{{- end }}
 {{- $defaults = dict
+  "gateway.trusted" "/etc/taffrail/tls/ca.crt"
   "security.acls" "enforce"
   "security.super_users" (list "User:admin")
   "http.tls" true }}
@@ -78,6 +93,15 @@ Further pods are no seeds, so adding one changes no configuration and restarts n
 {{- $_ := set $all "gateway.bind" "0.0.0.0:8081" }}
 {{- $_ := set $all "gateway.hosts" (concat $names .Values.gateway.hosts) }}
 {{- $_ := set $all "gateway.console_read_only" .Values.gateway.consoleReadOnly }}
+{{- end }}
+{{- with $sso := .Values.gateway.sso }}
+{{- if $sso.issuer }}
+{{- $_ := merge $all (dict "gateway.sso.issuer" $sso.issuer "gateway.sso.client_id" $sso.clientId) }}
+{{- $_ := set $defaults "oauth.issuer" $sso.issuer }}
+{{- end }}
+{{- with $sso.secretName }}
+{{- $_ := set $all "gateway.sso.client_secret_file" (printf "/etc/taffrail/extra/%s/client-secret" .) }}
+{{- end }}
 {{- end }}
 {{- $own := list "node.id" "node.rack" "gateway.bind" }}
 {{- range $key, $value := .Values.settings }}

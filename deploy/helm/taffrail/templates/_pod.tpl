@@ -1,5 +1,6 @@
 {{- define "taffrail.pod" -}}
 {{- $domain := include "taffrail.domain" . -}}
+{{- $extraSecrets := append (.Values.extraSecrets | default list) (.Values.gateway.sso).secretName | compact | uniq -}}
 metadata:
   labels:
     {{- merge (include "taffrail.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
@@ -7,19 +8,11 @@ metadata:
     # Each pod carries its own settings. With a shared ConfigMap, a wrong setting would also stop
     # any broker that restarts before the rolling update has reached it.
     {{- $settings := dict "taffrail/node.toml" (printf "%s\n" (include "taffrail.nodeFile" . | trim)) }}
+    {{- $_ := set $settings "kubectl.kubernetes.io/default-container" "taffrail" }}
     {{- merge $settings .Values.podAnnotations | toYaml | nindent 4 }}
 spec:
-  automountServiceAccountToken: false
-  # The variables of a Service whose name begins with "kafka" would be read as Kafka's settings.
-  enableServiceLinks: false
+  {{- include "taffrail.everyPod" . | nindent 2 }}
   terminationGracePeriodSeconds: 60
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 10001
-    runAsGroup: 10001
-    fsGroup: 10001
-    fsGroupChangePolicy: OnRootMismatch
-    seccompProfile: {type: RuntimeDefault}
   affinity:
     podAntiAffinity:
       {{- $term := dict
@@ -40,26 +33,10 @@ spec:
       labelSelector:
         matchLabels:
           {{- include "taffrail.selector" . | nindent 10 }}
-  {{- with .Values.nodeSelector }}
-  nodeSelector: {{ toJson . }}
-  {{- end }}
-  {{- with .Values.tolerations }}
-  tolerations: {{ toJson . }}
-  {{- end }}
-  {{- with .Values.priorityClassName }}
-  priorityClassName: {{ quote . }}
-  {{- end }}
-  {{- with .Values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- range . }}
-    - name: {{ quote . }}
-    {{- end }}
-  {{- end }}
   containers:
     - name: taffrail
-      image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
-      # The image has no shell. Kubernetes itself replaces $(NAME) by a variable's value.
+      {{- include "taffrail.everyContainer" . | nindent 6 }}
+      # Kubernetes itself replaces $(NAME) by a variable's value.
       args:
         - serve
         - --config=/etc/taffrail/config/node.toml
@@ -84,6 +61,9 @@ spec:
         - name: POD_RACK
           valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}
         {{- end }}
+        {{- if .Values.gateway.enabled }}
+        - {name: TAFFRAIL_GATEWAY_HANDOVER, value: /run/taffrail/gateway}
+        {{- end }}
         # For the commands of `kubectl exec`.
         - name: TAFFRAIL_BOOTSTRAP
           value: {{ include "taffrail.seeds" (list . 9092) | quote }}
@@ -98,9 +78,6 @@ spec:
         {{- if .Values.external.enabled }}
         - {name: external, containerPort: 9094}
         {{- end }}
-        {{- if .Values.gateway.enabled }}
-        - {name: gateway, containerPort: 8081}
-        {{- end }}
       # This answers during recovery too, so a long start needs no probe of its own.
       livenessProbe:
         httpGet: {path: /health/live, port: metrics}
@@ -113,19 +90,32 @@ spec:
         timeoutSeconds: 5
         failureThreshold: 3
       resources: {{ toJson .Values.resources }}
-      securityContext:
-        readOnlyRootFilesystem: true
-        allowPrivilegeEscalation: false
-        capabilities: {drop: [ALL]}
-      terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:
         - {name: data, mountPath: /var/lib/taffrail}
         - {name: tmp, mountPath: /tmp}
         - {name: config, mountPath: /etc/taffrail/config, readOnly: true}
-        - {name: secrets, mountPath: /etc/taffrail/secrets, readOnly: true}
-        {{- if .Values.security.enabled }}
-        - {name: tls, mountPath: /etc/taffrail/tls, readOnly: true}
+        {{- include "taffrail.secretMounts" . | nindent 8 }}
+        {{- range $i, $secret := $extraSecrets }}
+        - {name: extra-{{ $i }}, mountPath: /etc/taffrail/extra/{{ $secret }}, readOnly: true}
         {{- end }}
+    {{- if .Values.gateway.enabled }}
+        - {name: handover, mountPath: /run/taffrail}
+    # The gateway mounts neither the data nor a Secret. The node gives it its settings and keys.
+    - name: gateway
+      {{- include "taffrail.everyContainer" . | nindent 6 }}
+      args: [gateway, --handover=/run/taffrail/gateway]
+      ports:
+        - {name: gateway, containerPort: 8081}
+      readinessProbe:
+        tcpSocket: {port: gateway}
+        periodSeconds: 2
+        timeoutSeconds: 5
+      # An upgrade with --reuse-values lacks the defaults of newer values.
+      resources: {{ .Values.gateway.resources | default (dict "limits" (dict "memory" "1Gi")) | toJson }}
+      volumeMounts:
+        - {name: gateway-tmp, mountPath: /tmp}
+        - {name: handover, mountPath: /run/taffrail, readOnly: true}
+    {{- end }}
   volumes:
     - name: tmp
       emptyDir: {}
@@ -134,11 +124,15 @@ spec:
         items:
           - path: node.toml
             fieldRef: {fieldPath: "metadata.annotations['taffrail/node.toml']"}
-    # The mode 288 is 0440: the group of fsGroup may read the files.
-    - name: secrets
-      secret: {secretName: {{ include "taffrail.secretName" . | quote }}, defaultMode: 288}
-    {{- if .Values.security.enabled }}
-    - name: tls
-      secret: {secretName: {{ include "taffrail.tlsSecretName" . | quote }}, defaultMode: 288}
+    {{- include "taffrail.secretVolumes" . | nindent 4 }}
+    {{- range $i, $secret := $extraSecrets }}
+    - name: extra-{{ $i }}
+      secret: {secretName: {{ quote $secret }}, defaultMode: 288}
+    {{- end }}
+    {{- if .Values.gateway.enabled }}
+    - name: gateway-tmp
+      emptyDir: {}
+    - name: handover
+      emptyDir: {medium: Memory}
     {{- end }}
 {{- end }}

@@ -22,6 +22,18 @@
 {{- if and .Values.security.certificateNames (or .Values.security.tlsSecret (not .Values.security.enabled)) }}
 {{- fail "security.certificateNames has no effect, because the chart makes no certificate" }}
 {{- end }}
+{{- if and .Values.security.delegationTokens (not .Values.security.enabled) }}
+{{- fail "security.delegationTokens has no effect without security.enabled" }}
+{{- end }}
+{{- with $sso := .Values.gateway.sso }}
+{{- $isWhole := and $sso.issuer $sso.clientId $.Values.gateway.enabled $.Values.security.enabled (hasKey $.Values.settings "oauth.keys") }}
+{{- if and (values $sso | compact) (not $isWhole) }}
+{{- fail "gateway.sso needs issuer, clientId, gateway.enabled, security.enabled, and oauth.keys in settings" }}
+{{- end }}
+{{- end }}
+{{- if and (or (.Values.apply).files (.Values.apply).secrets) (not (.Values.apply).file) }}
+{{- fail "apply.files and apply.secrets have no effect without apply.file" }}
+{{- end }}
 
 {{- $gone := list }}
 {{- range $id := .Values.decommissioned }}

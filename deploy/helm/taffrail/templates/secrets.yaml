@@ -20,7 +20,10 @@ metadata:
     helm.sh/resource-policy: keep
 data:
   secret: {{ get $kept "secret" | default (randAlphaNum 48 | b64enc) | quote }}
+  {{- /* A key stays when tokens are turned off, because pods read it until they are replaced. */}}
+  {{- if or .Values.security.delegationTokens (hasKey $kept "token.key") }}
   token.key: {{ get $kept "token.key" | default (randAlphaNum 48 | b64enc) | quote }}
+  {{- end }}
   admin-password: {{ b64enc $password | quote }}
   users: {{ printf "admin=%s\n" $password | b64enc | quote }}
   admin.properties: {{ list

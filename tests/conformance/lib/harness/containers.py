@@ -1,7 +1,7 @@
 """Containers without a container engine: the image's files, in namespaces of their own.
 
 A container runs as pid 1, as the image's user, on a read-only root. Its network namespace is joined
-to a bridge, and gets a new address at each start. A shared hosts file stands in for the name
+to a bridge, and the containers of a pod share it. A shared hosts file stands in for the name
 server. All of this needs root, and happens inside the namespaces that `isolate` makes.
 """
 
@@ -54,7 +54,7 @@ class Machine:
         self.image = home / "image"
         subprocess.run([TREE / "deploy/rootfs", binary, self.image], check=True)
         dockerfile = (TREE / "deploy/Dockerfile").read_text()
-        self.variables = dict(re.findall(r"^ENV (\w+)=(.*)$", dockerfile, re.M))
+        self.variables = dict(re.findall(r"^ENV (\w+)=(.*)$", dockerfile, re.M), PATH="/usr/bin")
         self.entrypoint = re.findall(r'^ENTRYPOINT \["(.*)"\]$', dockerfile, re.M)
         self.user = int(re.findall(r"^USER (\d+):", dockerfile, re.M)[0])
         self.numbers = itertools.count(2)
@@ -100,6 +100,24 @@ class Machine:
         return path
 
 
+class Network:
+    """A network namespace with an address that none had before."""
+
+    def __init__(self, machine: Machine) -> None:
+        number = next(machine.numbers)
+        self.address = f"10.77.0.{number}"
+        self.name = f"net{number}"
+        shell(f"""ip netns add {self.name}
+            ip link add {self.name} type veth peer name eth0 netns {self.name}
+            ip link set {self.name} master switch up
+            ip -n {self.name} address add {self.address}/24 dev eth0
+            ip -n {self.name} link set eth0 up
+            ip -n {self.name} link set lo up""")
+
+    def close(self) -> None:
+        shell(f"ip link delete {self.name}; ip netns delete {self.name}")
+
+
 class Container:
     def __init__(
         self,
@@ -109,25 +127,18 @@ class Container:
         variables: dict[str, str],
         mounts: list[Mount],
         user: int,
+        network: Network,
     ) -> None:
-        number = next(machine.numbers)
-        self.address = f"10.77.0.{number}"
-        self.network = f"net{number}"
+        self.network = network
         self.user = user
         self.log = machine.home / f"{name}.log"
         variables = {**machine.variables, **variables}
         self.environment = ["/usr/bin/env", "-i", *(f"{k}={v}" for k, v in variables.items())]
-        shell(f"""ip netns add {self.network}
-            ip link add {self.network} type veth peer name eth0 netns {self.network}
-            ip link set {self.network} master switch up
-            ip -n {self.network} address add {self.address}/24 dev eth0
-            ip -n {self.network} link set eth0 up
-            ip -n {self.network} link set lo up""")
         root = str(machine.image)
         steps = [["mount", "--bind", root, root]]
         for mount in [*mounts, Mount(machine.hosts, "/etc/hosts", True)]:
             target = Path(root + mount.target)
-            target.mkdir(exist_ok=True) if mount.source.is_dir() else target.touch()
+            target.mkdir(parents=True, exist_ok=True) if mount.source.is_dir() else target.touch()
             options = "bind,ro" if mount.read_only else "bind"
             steps.append(["mount", "-o", options, str(mount.source), str(target)])
         for folder in ("proc", "dev"):
@@ -143,7 +154,7 @@ class Container:
         ]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                ["ip", "netns", "exec", self.network, "unshare", "--mount", "--pid", "--fork"]
+                ["ip", "netns", "exec", network.name, "unshare", "--mount", "--pid", "--fork"]
                 + ["sh", "-ec", "\n".join(map(shlex.join, steps))],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -162,8 +173,7 @@ class Container:
         """As `kubectl exec` and `docker exec` do."""
         enter = ["/usr/bin/nsenter", f"--target={self.pid()}", "--net", "--pid", "--root", "--wd"]
         return subprocess.run(
-            [*self.environment, "PATH=/usr/bin", *enter, f"-S{self.user}", f"-G{self.user}"]
-            + list(command),
+            [*self.environment, *enter, f"-S{self.user}", f"-G{self.user}"] + list(command),
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
@@ -174,6 +184,4 @@ class Container:
         """Sends SIGTERM, and returns the exit status. It raises if `seconds` are not enough."""
         if self.process.poll() is None and (pid := self.pid()):
             os.kill(pid, signal.SIGTERM)
-        status = self.process.wait(seconds)
-        shell(f"ip link delete {self.network}; ip netns delete {self.network}")
-        return status
+        return self.process.wait(seconds)

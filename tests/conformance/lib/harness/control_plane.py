@@ -1,7 +1,7 @@
 """A real etcd, kube-apiserver and kube-controller-manager on loopback, and a stand-in for the rest.
 
 `Kubelet` does the work of the scheduler, the kubelet and the name server for one namespace. It runs
-each pod's rendered arguments, variables and volumes as a `Container`, restarts a container that
+the rendered arguments, variables and volumes as `Container`s, restarts a container that
 exits, updates the files of Secrets, and reports the results of the probes. It ignores resources,
 affinities and seccomp. No proxy runs: the name of a Service resolves to the pods that it selects.
 """
@@ -12,6 +12,7 @@ import os
 import re
 import secrets
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -24,7 +25,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from harness.containers import BRIDGE, Container, Machine, Mount
+from harness.containers import BRIDGE, Container, Machine, Mount, Network
 from harness.load import wait_until
 
 PACKAGES = [
@@ -123,7 +124,8 @@ class ControlPlane:
         self.start(
             "kube-controller-manager",
             f"--kubeconfig={config}",
-            "--controllers=statefulset,disruption,serviceaccount,pvc-protection,garbagecollector",
+            "--controllers=statefulset,job,disruption,serviceaccount",
+            "--controllers=pvc-protection,garbagecollector",
             "--leader-elect=false",
             "--secure-port=0",
         )
@@ -172,24 +174,40 @@ def fields_of(pod: Any) -> dict[str, str]:
     return {"metadata.name": meta["name"]} | {
         f"metadata.{kind}['{key}']": value
         for kind in ("labels", "annotations")
-        for key, value in meta[kind].items()
+        for key, value in meta.get(kind, {}).items()
     }
 
 
 class Pod:
-    def __init__(self, spec: Any, container: Container) -> None:
-        self.spec, self.container = spec, container
+    def __init__(self, spec: Any, network: Network) -> None:
+        self.spec, self.network = spec, network
+        self.wanted = {each["name"]: each for each in spec["spec"]["containers"]}
+        self.containers: dict[str, Container] = {}
+        ports = [port for each in self.wanted.values() for port in each.get("ports", [])]
+        self.ports = {port["name"]: port["containerPort"] for port in ports}
         self.ready = False
         self.next_probe = time.monotonic()
         self.failures = 0
 
+    def passes(self, probe: Any) -> bool:
+        address, timeout = self.network.address, probe["timeoutSeconds"]
+        if get := probe.get("httpGet"):
+            url = f"http://{address}:{self.ports[get['port']]}{get['path']}"
+            return 200 <= http(url, timeout=timeout)[0] < 400
+        with socket.socket() as connection:
+            connection.settimeout(timeout)
+            return connection.connect_ex((address, self.ports[probe["tcpSocket"]["port"]])) == 0
+
     def probe(self, kind: str) -> bool:
-        container = self.spec["spec"]["containers"][0]
-        probe = container[kind]
-        ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        get = probe["httpGet"]
-        url = f"http://{self.container.address}:{ports[get['port']]}{get['path']}"
-        return 200 <= http(url, timeout=probe["timeoutSeconds"])[0] < 400
+        return all(self.passes(each[kind]) for each in self.wanted.values() if kind in each)
+
+    def stop(self) -> list[int]:
+        """The exit statuses of the containers that still ran."""
+        seconds = self.spec["spec"]["terminationGracePeriodSeconds"]
+        running = [each for each in self.containers.values() if each.process.poll() is None]
+        statuses = [each.stop(seconds) for each in running]
+        self.network.close()
+        return statuses
 
 
 class Kubelet:
@@ -197,6 +215,7 @@ class Kubelet:
         self.plane, self.machine, self.namespace = plane, machine, namespace
         self.path = f"/api/v1/namespaces/{namespace}"
         self.pods: dict[str, Pod] = {}
+        self.jobs: dict[str, Pod] = {}
         self.stopped: list[str] = []  # The pods that were deleted, in order.
         self.held: set[str] = set()  # These pods are not started.
         self.before_stop: Callable[[str], None] = lambda _: None
@@ -210,7 +229,7 @@ class Kubelet:
         self.ending.set()
         self.thread.join()
         for pod in self.pods.values():
-            pod.container.stop(LIMIT)
+            pod.stop()
         self.machine.set_names(self.namespace, [])
 
     def run(self) -> None:
@@ -227,39 +246,51 @@ class Kubelet:
         if "deletionTimestamp" in spec["metadata"]:
             if name in self.pods:
                 self.before_stop(name)
-                container = self.pods[name].container
-                running = container.process.poll() is None
-                status = container.stop(spec["spec"]["terminationGracePeriodSeconds"])
-                if running and status != 0:
-                    self.problems.append(f"{name} ended with status {status} after SIGTERM")
+                if any(statuses := self.pods[name].stop()):
+                    self.problems.append(f"{name} ended with {statuses} after SIGTERM")
                 del self.pods[name]
                 self.stopped.append(name)
-            self.plane.call(f"{self.path}/pods/{name}?gracePeriodSeconds=0", "DELETE")
+            self.plane.ask(f"{self.path}/pods/{name}?gracePeriodSeconds=0", "DELETE")
         elif name in self.pods:
             self.check(name, self.pods[name])
-        elif name in self.held:
+        elif name in self.jobs:
+            self.check_job(name)
+        elif name in self.held or spec["status"]["phase"] in ("Succeeded", "Failed"):
             pass
         elif "nodeName" not in spec["spec"]:
-            target = {"kind": "Node", "name": "machine-" + name.rsplit("-", 1)[1]}
+            number = spec["metadata"]["labels"].get("apps.kubernetes.io/pod-index", "0")
+            target = {"kind": "Node", "name": f"machine-{number}"}
             binding = {"metadata": {"name": name}, "target": target}
             self.plane.call(f"{self.path}/pods/{name}/binding", "POST", binding)
         else:
-            self.pods[name] = Pod(spec, self.start(spec))
+            pod = Pod(spec, Network(self.machine))
+            pod.containers = {each: self.start(pod, each) for each in pod.wanted}
+            (self.jobs if spec["spec"]["restartPolicy"] == "Never" else self.pods)[name] = pod
             self.report(name, False)
+
+    def check_job(self, name: str) -> None:
+        ((each, container),) = self.jobs[name].containers.items()
+        if (code := container.process.poll()) is None:
+            return
+        self.jobs.pop(name).stop()
+        ended = {"name": each, "state": {"terminated": {"exitCode": code}}}
+        status = {"phase": "Failed" if code else "Succeeded", "containerStatuses": [ended]}
+        self.plane.call(f"{self.path}/pods/{name}/status", "PATCH", {"status": status})
 
     def check(self, name: str, pod: Pod) -> None:
         probe = pod.spec["spec"]["containers"][0]["readinessProbe"]
         if time.monotonic() < pod.next_probe:
             return
         pod.next_probe = time.monotonic() + probe["periodSeconds"]
-        if pod.container.process.poll() is not None:
-            pod.container.stop(0)
-            self.exits.append(name)
-            self.pods[name] = Pod(pod.spec, self.start(pod.spec))
-            self.report(name, False)
-            return
+        for each, container in pod.containers.items():
+            if container.process.poll() is not None:
+                self.report(name, False)
+                pod.ready = False
+                self.exits.append(name)
+                pod.containers[each] = self.start(pod, each)
+                return
         for volume in pod.spec["spec"]["volumes"]:
-            if "secret" in volume:
+            if "secret" in volume or "projected" in volume:
                 self.make_volume(pod.spec, volume)
         pod.failures = 0 if pod.probe("readinessProbe") else pod.failures + 1
         ready = pod.failures == 0 or (pod.ready and pod.failures < probe["failureThreshold"])
@@ -276,27 +307,41 @@ class Kubelet:
         status = {"phase": "Running", "conditions": [condition]}
         self.plane.call(f"{self.path}/pods/{name}/status", "PATCH", {"status": status})
 
-    def start(self, pod: Any) -> Container:
-        meta, spec = pod["metadata"], pod["spec"]
-        (container,) = spec["containers"]
+    def start(self, pod: Pod, which: str) -> Container:
+        meta, spec, container = pod.spec["metadata"], pod.spec["spec"], pod.wanted[which]
         assert container["securityContext"]["readOnlyRootFilesystem"] and "command" not in container
-        fields = fields_of(pod)
+        fields = fields_of(pod.spec)
         variables = {
+            key: value.decode()
+            for each in container.get("envFrom", [])
+            for key, value in self.files_of({"secret": each["secretRef"]}).items()
+        } | {
             each["name"]: each.get("value")
             or fields.get(each["valueFrom"]["fieldRef"]["fieldPath"], "")
-            for each in container["env"]
+            for each in container.get("env", [])
         }
         arguments = [
             re.sub(r"\$\((\w+)\)", lambda found: variables.get(found[1], found[0]), argument)
             for argument in container["args"]
         ]
-        volumes = {volume["name"]: self.make_volume(pod, volume) for volume in spec["volumes"]}
+        volumes = {each["name"]: self.make_volume(pod.spec, each) for each in spec["volumes"]}
         mounts = [
             Mount(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly", False))
             for mount in container["volumeMounts"]
         ]
         name, user = f"{self.namespace}-{meta['name']}", spec["securityContext"]["runAsUser"]
-        return Container(self.machine, name, arguments, variables, mounts, user)
+        return Container(
+            self.machine, f"{name}-{which}", arguments, variables, mounts, user, pod.network
+        )
+
+    def files_of(self, source: Any) -> dict[str, bytes]:
+        """Those of one source of a projected volume."""
+        if "configMap" in source:
+            data = self.plane.call(f"{self.path}/configmaps/{source['configMap']['name']}")["data"]
+            return {key: text.encode() for key, text in data.items()}
+        data = self.plane.call(f"{self.path}/secrets/{source['secret']['name']}")["data"]
+        items = source["secret"].get("items") or [{"key": key, "path": key} for key in data]
+        return {item["path"]: base64.b64decode(data[item["key"]]) for item in items}
 
     def make_volume(self, pod: Any, volume: Any) -> Path:
         group = pod["spec"]["securityContext"]["fsGroup"]
@@ -306,8 +351,9 @@ class Kubelet:
         name = f"{pod['metadata']['uid']}-{volume['name']}"
         path = self.machine.directory(name, 0, group, 0o2775)
         if source := volume.get("secret"):
-            data = self.plane.call(f"{self.path}/secrets/{source['secretName']}")["data"]
-            files = {key: base64.b64decode(value) for key, value in data.items()}
+            files = self.files_of({"secret": {"name": source["secretName"]}})
+        elif source := volume.get("projected"):
+            files = {k: v for each in source["sources"] for k, v in self.files_of(each).items()}
         elif source := volume.get("downwardAPI"):
             fields = fields_of(pod)
             files = {
@@ -335,11 +381,9 @@ class Kubelet:
                     continue
                 if not pod.ready and not spec.get("publishNotReadyAddresses"):
                     continue
-                ports = pod.spec["spec"]["containers"][0]["ports"]
-                numbers = {port["name"]: port["containerPort"] for port in ports}
-                assert all(numbers[port["targetPort"]] == port["port"] for port in spec["ports"])
+                assert all(pod.ports[port["targetPort"]] == port["port"] for port in spec["ports"])
                 names = [domain, outside] if outside else [domain]
                 if spec["clusterIP"] == "None" and pod.spec["spec"]["subdomain"] == meta["name"]:
                     names.append(f"{pod.spec['spec']['hostname']}.{domain}")
-                records += [(pod.container.address, name) for name in names]
+                records += [(pod.network.address, name) for name in names]
         self.machine.set_names(self.namespace, records)

@@ -1,11 +1,12 @@
-# An image with one program in it, which runs as pid 1 and without root.
+# An image that can replace those of Kafka. The node runs as pid 1 and without root.
 #
 #   docker build -t taffrail -f deploy/Dockerfile .
 #   docker run -p 9092:9092 -v taffrail:/var/lib/taffrail taffrail
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
-RUN apt-get update && ./dev build taffrail && deploy/rootfs build/release/taffrail /rootfs
+RUN apt-get update && apt-get install -y --no-install-recommends curl net-tools netcat-openbsd procps \
+ && ./dev build taffrail && deploy/rootfs build/release/taffrail /rootfs
 
 FROM scratch
 COPY --from=build /rootfs/ /
@@ -14,6 +15,10 @@ COPY --from=build --chown=10001:10001 /rootfs/var/lib/ /var/lib/
 COPY --from=build --chown=10001:10001 /rootfs/bitnami/ /bitnami/
 COPY --from=build --chown=10001:10001 /rootfs/kafka/ /kafka/
 COPY --from=build --chown=10001:10001 /rootfs/tmp/ /tmp/
+# Start scripts edit the files in these.
+COPY --from=build --chown=10001:10001 /rootfs/etc/confluent/ /etc/confluent/
+COPY --from=build --chown=10001:10001 /rootfs/etc/kafka/ /etc/kafka/
+COPY --from=build --chown=10001:10001 /rootfs/opt/ /opt/
 USER 10001:10001
 VOLUME /var/lib/taffrail
 # Health and metrics: docs/operate/monitoring.md.
@@ -21,6 +26,7 @@ ENV TAFFRAIL_HTTP=0.0.0.0:9644
 HEALTHCHECK --start-period=60s --interval=10s CMD ["/usr/bin/taffrail", "probe"]
 # With -e TAFFRAIL_GATEWAY_BIND=0.0.0.0:8081 the node runs a gateway too: docs/use/gateway.md.
 EXPOSE 8081 9092 9644
-ENTRYPOINT ["/usr/bin/taffrail"]
-# By the KAFKA_... variables of the container if there are any, else by /etc/taffrail/node.toml.
-CMD ["serve"]
+# A command is a program, such as `sh -c ...`, or a subcommand of taffrail, such as `serve`.
+ENTRYPOINT ["/usr/bin/taffrail-entrypoint"]
+# It ends in `taffrail serve`: by the KAFKA_... variables if there are any, else by /etc/taffrail/node.toml.
+CMD ["/etc/confluent/docker/run"]

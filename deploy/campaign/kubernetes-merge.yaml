@@ -14,7 +14,6 @@ spec:
       containers:
         - name: merge
           image: taffrail
-          # The image has no shell, so the files are listed.
           args:
             - sim
             - merge

@@ -75,6 +75,8 @@ void run_on_private_machine(const std::string& script) {
 
 TEST(Shipped, AContainerKeepsItsDataAndItsProtection) { run_on_private_machine("containers"); }
 
+TEST(Shipped, TheImageRunsTheCommandsOfKafkasImages) { run_on_private_machine("image_commands"); }
+
 TEST(Shipped, AWrongCertificateIsRefusedOrReported) { run_on_private_machine("certificates"); }
 
 }  // namespace

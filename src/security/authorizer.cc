@@ -30,6 +30,10 @@ Operations allowed_to_gateway(ResourceType type, std::string_view name) {
 
 }  // namespace
 
+Groups groups_of(const Identity& identity, const SecurityConfig& config) {
+  return {identity.groups, !identity.token_id.empty() && !config.oauth.groups_claim.empty()};
+}
+
 std::string Verdict::text() const {
   switch (reason) {
     case Reason::kSuperUser:
@@ -51,12 +55,29 @@ std::string Verdict::text() const {
 }
 
 Authorizer::Authorizer(const Rules& rules, const SecurityConfig& config, std::string_view principal,
-                       std::string_view host, bool is_suspended)
+                       std::string_view host, bool is_suspended, Groups groups)
     : rules_(rules),
       config_(config),
       principal_(principal),
       host_(host),
-      allows_without_rules_(config.allow_without_rules && !is_suspended) {}
+      allows_without_rules_(config.allow_without_rules && !is_suspended),
+      groups_(groups) {}
+
+void Authorizer::each_principal(ResourceType type, const auto& visit) const {
+  visit(principal_, true);
+  visit(kEveryUser, true);
+  // A token may name hundreds of groups, of which few have rules. The others are skipped.
+  for (auto own = groups_.names.begin(); own != groups_.names.end();) {
+    const std::string_view ruled = rules_.first_principal(type, *own);
+    if (ruled.empty()) break;
+    if (ruled == *own) visit(ruled, true);
+    own = std::lower_bound(own + 1, groups_.names.end(), ruled);
+  }
+  if (!groups_.are_unknown) return;
+  for (std::string_view group = rules_.first_principal(type, kGroupPrefix);
+       group.starts_with(kGroupPrefix); group = rules_.next_principal(type, group))
+    visit(group, false);
+}
 
 bool Authorizer::is_super_user() const {
   return std::ranges::find(config_.super_users, principal_) != config_.super_users.end();
@@ -85,14 +106,15 @@ Rules::Named Authorizer::named_in(const Rules::Hosts& hosts) const {
 Rules::Named Authorizer::named_for(ResourceType type, std::string_view name,
                                    bool literals_too) const {
   Rules::Named all;
-  const auto add = [&](PatternType pattern, const std::string& key, const Rules::Hosts& hosts) {
-    if (!literals_too && pattern == PatternType::kLiteral && key != kWildcard) return;
-    const Rules::Named named = named_in(hosts);
-    all.allowed |= named.allowed;
-    all.denied |= named.denied;
-  };
-  rules_.each_applying(principal_, type, name, std::cref(add));
-  rules_.each_applying(kEveryUser, type, name, std::cref(add));
+  each_principal(type, [&](std::string_view principal, bool may_allow) {
+    const auto add = [&](PatternType pattern, const std::string& key, const Rules::Hosts& hosts) {
+      if (!literals_too && pattern == PatternType::kLiteral && key != kWildcard) return;
+      const Rules::Named named = named_in(hosts);
+      if (may_allow) all.allowed |= named.allowed;
+      all.denied |= named.denied;
+    };
+    rules_.each_applying(principal, type, name, std::cref(add));
+  });
   return all;
 }
 
@@ -116,8 +138,9 @@ bool Authorizer::allows_on_any(Operation operation, ResourceType type) const {
     const std::string_view resource = literal && name == kWildcard ? std::string_view() : name;
     found = (with_all(named_for(type, resource, literal).denied) & bit_of(operation)) == 0;
   };
-  rules_.each_of(principal_, type, std::cref(look));
-  rules_.each_of(kEveryUser, type, std::cref(look));
+  each_principal(type, [&](std::string_view principal, bool may_allow) {
+    if (may_allow) rules_.each_of(principal, type, std::cref(look));
+  });
   return found;
 }
 
@@ -128,7 +151,7 @@ Verdict Authorizer::explain(const Right& right) const {
   if (allows_without_rules_ && !rules_.covers(right.type, right.name)) return {kNoRules};
   Verdict verdict{kNotGranted, Rule{right.type, PatternType::kLiteral, std::string(right.name),
                                     std::string(principal_), "*", right.operation}};
-  for (const std::string_view principal : {principal_, kEveryUser})
+  each_principal(right.type, [&](std::string_view principal, bool may_allow) {
     for (const Rule& rule : rules_.matching(
              {right.type, PatternType::kMatch, std::string(right.name), std::string(principal)})) {
       const bool denies = rule.permission == Permission::kDeny;
@@ -136,9 +159,10 @@ Verdict Authorizer::explain(const Right& right) const {
       if (!is_from(rule.host, rule.permission) ||
           ((denies ? with_all(named) : with_implied(named)) & bit_of(right.operation)) == 0)
         continue;
-      if (denies) return {kDeniedByRule, rule};
-      if (verdict.reason == kNotGranted) verdict = {kAllowedByRule, rule};
+      if (denies && verdict.reason != kDeniedByRule) verdict = {kDeniedByRule, rule};
+      if (may_allow && verdict.reason == kNotGranted) verdict = {kAllowedByRule, rule};
     }
+  });
   return verdict;
 }
 

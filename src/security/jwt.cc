@@ -146,12 +146,45 @@ Result<Sealed> split(std::string_view token) {
                 token.substr(first + 1, last - first - 1), *std::move(signature)};
 }
 
+/// A name with dots is first tried whole, since some issuers name their claims by addresses.
+const Json* nested_claim(const Json& claims, std::string_view name) {
+  if (const Json* whole = claims.find(name)) return whole;
+  for (size_t dot = name.find('.'); dot != name.npos; dot = name.find('.', dot + 1))
+    if (const Json* outer = claims.find(name.substr(0, dot)))
+      return nested_claim(*outer, name.substr(dot + 1));
+  return nullptr;
+}
+
+// A group that was left out would escape the rules that deny, so a doubtful claim is refused.
+Result<std::vector<std::string>> groups_in(const Json& claims, const std::string& name) {
+  std::vector<std::string> groups;
+  if (name.empty()) return groups;
+  if (nested_claim(claims, "_claim_names." + name) != nullptr ||
+      (name == "groups" && claims.find("hasgroups") != nullptr))
+    return refuse(fmt::format("the issuer has left the {} claim out of the token", name));
+  const Json* claim = nested_claim(claims, name);
+  if (claim == nullptr || claim->is_null()) return groups;
+  for (const Json& group : claim->array() ? *claim->array() : json::Array{*claim}) {
+    if (group.string() == nullptr)
+      return refuse(fmt::format("the token's {} claim is not a list of strings", name));
+    groups.push_back(std::string(kGroupPrefix) + *group.string());
+  }
+  std::ranges::sort(groups);
+  return groups;
+}
+
+std::optional<WallTime> time_of_issue(const Json& claims) {
+  for (const char* field : {"iat", "nbf"})
+    if (const Result<WallTime> time = time_of(claims, field)) return *time;
+  return std::nullopt;
+}
+
 Result<Identity> identity_of(const Json& claims, const OauthConfig& config, WallTime now) {
   const std::string issuer = text_of(claims, "iss");
-  if (issuer.empty() || issuer != config.issuer)
+  if (!config.any_issuer && (issuer.empty() || issuer != config.issuer))
     return refuse(fmt::format("the token's issuer {} is not the expected issuer", shown(issuer)));
   const auto is_named = [&](const std::string& wanted) { return names(claims, "aud", wanted); };
-  if (std::ranges::none_of(config.audiences, is_named))
+  if (!config.any_audience && std::ranges::none_of(config.audiences, is_named))
     return refuse("the token is for another audience");
   const WallTime expires{TRY(time_of(claims, "exp")).ms + config.clock_skew.ms()};
   if (now >= expires) return refuse("the token has expired");
@@ -161,9 +194,12 @@ Result<Identity> identity_of(const Json& claims, const OauthConfig& config, Wall
   const std::string subject = text_of(claims, config.subject_claim);
   if (subject.empty() || subject.size() > kSubjectBytesMax)
     return refuse(fmt::format("the token has no valid {} claim", config.subject_claim));
+  std::vector<std::string> groups = TRY(groups_in(claims, config.groups_claim));
   return Identity{.principal = std::string(kUserPrefix) + subject,
                   .method = std::string(name_of(Mechanism::kOauthBearer)),
-                  .expires = expires};
+                  .expires = expires,
+                  .groups = std::move(groups),
+                  .issued = time_of_issue(claims)};
 }
 
 }  // namespace
@@ -211,8 +247,7 @@ bool TokenKeys::lacks_key_for(std::string_view token) const {
   return sealed && std::ranges::none_of(keys_, [&](const auto& key) { return key->fits(*sealed); });
 }
 
-Result<Identity> TokenKeys::verify(std::string_view token, const OauthConfig& config,
-                                   WallTime now) const {
+Result<json::Value> TokenKeys::signed_claims(std::string_view token) const {
   const jwt::Sealed sealed = TRY(jwt::split(token));
   size_t tried = 0;
   bool verified = false;
@@ -226,9 +261,29 @@ Result<Identity> TokenKeys::verify(std::string_view token, const OauthConfig& co
     return jwt::refuse(fmt::format("no key {} for {} is known", jwt::shown(sealed.key_id),
                                    sealed.algorithm->name));
   if (!verified) return jwt::refuse("the token's signature is wrong");
-  const auto claims = jwt::object_of(from_base64(sealed.claims, Base64::kUrl));
+  auto claims = jwt::object_of(from_base64(sealed.claims, Base64::kUrl));
   if (!claims) return jwt::refuse("the token's claims are not valid JSON, or nest too deeply");
-  return jwt::identity_of(*claims, config, now);
+  return *std::move(claims);
+}
+
+Result<Identity> TokenKeys::verify(std::string_view token, const OauthConfig& config,
+                                   WallTime now) const {
+  return jwt::identity_of(TRY(signed_claims(token)), config, now);
+}
+
+Result<IdToken> TokenKeys::verify_id(std::string_view token, const SsoConfig& client,
+                                     WallTime now) const {
+  const json::Value claims = TRY(signed_claims(token));
+  OauthConfig expected;
+  expected.issuer = client.issuer;
+  expected.audiences = {client.client_id};
+  const std::string subject(TRY(jwt::identity_of(claims, expected, now)).name());
+  if (claims.find("azp") != nullptr && jwt::text_of(claims, "azp") != client.client_id)
+    return jwt::refuse("the token was issued to another client");
+  IdToken id{subject, subject, jwt::text_of(claims, "nonce"), *jwt::time_of(claims, "exp")};
+  for (const char* field : {"email", "preferred_username"})
+    if (std::string name = jwt::text_of(claims, field); !name.empty()) id.name = std::move(name);
+  return id;
 }
 
 }  // namespace taffrail::security

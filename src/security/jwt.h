@@ -10,10 +10,22 @@
 #include "security/config.h"
 #include "security/identity.h"
 
+namespace taffrail::json {
+class Value;
+}
+
 namespace taffrail::security {
 
 inline constexpr size_t kTokenBytesMax = 32 << 10;
 inline constexpr size_t kKeySetBytesMax = 1 << 20;
+
+/// What an ID token of OpenID Connect states.
+struct IdToken {
+  std::string subject;
+  std::string name;  ///< For display only.
+  std::string nonce;
+  WallTime expires;
+};
 
 /// The public keys of an issuer. Immutable, cheap to copy, and shared between threads.
 class TokenKeys {
@@ -31,9 +43,13 @@ class TokenKeys {
   /// are accepted. The identity expires with the token, plus the clock skew. A broker calls this
   /// through Runtime::compute(). Errors: kRefused, with a reason for the audit log.
   Result<Identity> verify(std::string_view token, const OauthConfig& config, WallTime now) const;
+  /// The same for an ID token that was issued to `client`. The caller compares the nonce.
+  Result<IdToken> verify_id(std::string_view token, const SsoConfig& client, WallTime now) const;
 
  private:
   struct Key;
+  Result<json::Value> signed_claims(std::string_view token) const;
+
   std::vector<std::shared_ptr<const Key>> keys_;
   std::vector<std::string> left_out_;
 };

@@ -143,6 +143,18 @@ void Rules::each_of(std::string_view principal, ResourceType type, const Visit& 
   if (const auto* patterns = find(principal, type)) visit_all(*patterns, visit);
 }
 
+std::string_view Rules::first_principal(ResourceType type, std::string_view from) const {
+  const auto& principals = types_.at(static_cast<size_t>(type)).principals;
+  const auto it = principals.lower_bound(from);
+  return it == principals.end() ? std::string_view() : it->first;
+}
+
+std::string_view Rules::next_principal(ResourceType type, std::string_view after) const {
+  const auto& principals = types_.at(static_cast<size_t>(type)).principals;
+  const auto it = principals.upper_bound(after);
+  return it == principals.end() ? std::string_view() : it->first;
+}
+
 bool Rules::covers(ResourceType type, std::string_view name) const {
   bool found = false;
   visit_applying(types_.at(static_cast<size_t>(type)).counts, name,

@@ -46,6 +46,10 @@ class Rules {
                      const Visit& visit) const;
   /// Visits all patterns of exactly this principal.
   void each_of(std::string_view principal, ResourceType type, const Visit& visit) const;
+  /// The first principal, from `from` on, that has a rule of the type; empty if there is none.
+  std::string_view first_principal(ResourceType type, std::string_view from) const;
+  /// The same, after `after`.
+  std::string_view next_principal(ResourceType type, std::string_view after) const;
   /// Whether a rule of any principal applies to the resource.
   bool covers(ResourceType type, std::string_view name) const;
 

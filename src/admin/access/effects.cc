@@ -7,6 +7,8 @@
 
 #include "admin/access/grants.h"
 #include "base/printable.h"
+#include "base/text/strings.h"
+#include "security/identity.h"
 
 namespace taffrail::admin {
 
@@ -51,6 +53,34 @@ bool has_allowing(const std::vector<Rule>& rules, Operation operation, ResourceT
                              [&](const Rule& rule) { return is_allowing(rule, operation, type); });
 }
 
+void note_if_groups_are_off(const AccessState& state, std::vector<std::string>& notes) {
+  if (state.settings_unknown.empty() && state.config.oauth.groups_claim.empty())
+    notes.emplace_back(
+        "warning: oauth.groups_claim is not set, so the rules of groups apply to nobody");
+}
+
+/// Names the rules on the resource that may apply, and about which the question says too little.
+void note_rules_left_out(const AccessState& state, const std::string& principal,
+                         const std::string& host, const security::Right& right,
+                         const std::vector<std::string>& groups, std::vector<std::string>& notes) {
+  std::set<std::string> other_groups;
+  for (const Rule& rule :
+       state.rules.matching({right.type, PatternType::kMatch, std::string(right.name)})) {
+    const bool is_own = rule.principal == principal || rule.principal == security::kEveryUser ||
+                        std::ranges::binary_search(groups, rule.principal);
+    if (is_own && host.empty() && rule.host != security::kWildcard)
+      notes.push_back(fmt::format(
+          "note: the rule \"{}\" was not considered; give the client's address with --host",
+          rule.text()));
+    if (!is_own && groups.empty() && rule.principal.starts_with(security::kGroupPrefix))
+      other_groups.insert(printable(rule.principal));
+  }
+  if (!other_groups.empty())
+    notes.push_back(fmt::format(
+        "note: the rules of {} were not considered; give the user's groups with --member-of",
+        joined_up_to(5, other_groups)));
+}
+
 void note_settings(const AccessState& state, const std::string& principal,
                    std::vector<std::string>& notes) {
   if (!state.settings_unknown.empty())
@@ -58,6 +88,7 @@ void note_settings(const AccessState& state, const std::string& principal,
         fmt::format("note: the broker's settings are unknown ({}). Super users, the warn mode and "
                     "allow.everyone.if.no.acl.found may allow more than the rules do",
                     printable(state.settings_unknown)));
+  if (principal.starts_with(security::kGroupPrefix)) note_if_groups_are_off(state, notes);
   if (state.config.acls == AclMode::kWarn)
     notes.emplace_back(
         "warning: security.acls is \"warn\", so a request without the right is logged and "
@@ -145,11 +176,16 @@ std::optional<AccessAnswer> substitute_right(const security::Authorizer& authori
 }  // namespace
 
 AccessAnswer explain_access(const AccessState& state, const std::string& principal,
-                            const std::string& host, const security::Right& right) {
+                            const std::string& host, const security::Right& right,
+                            std::vector<std::string> groups) {
   using enum security::Verdict::Reason;
   if (state.config.acls == AclMode::kOff)
     return {true, "security.acls is \"off\", so every client may do everything"};
-  const security::Authorizer authorizer(state.rules, state.config, principal, host);
+  for (std::string& group : groups)
+    if (!group.starts_with(security::kGroupPrefix)) group.insert(0, security::kGroupPrefix);
+  std::ranges::sort(groups);
+  const security::Authorizer authorizer(state.rules, state.config, principal, host, false,
+                                        {groups});
   const security::Verdict verdict = authorizer.explain(right);
   AccessAnswer answer{verdict.allowed(), verdict.text()};
   if (verdict.reason != kNotGranted) answer.rule = verdict.rule;
@@ -160,14 +196,8 @@ AccessAnswer explain_access(const AccessState& state, const std::string& princip
   }
   if (verdict.reason == kSuperUser) return answer;
   note_settings(state, principal, answer.notes);
-  if (!host.empty()) return answer;
-  for (const Rule& rule : rules_for(state, principal)) {
-    const security::RuleFilter applying{right.type, PatternType::kMatch, std::string(right.name)};
-    if (rule.host == security::kWildcard || !applying.matches(rule)) continue;
-    answer.notes.push_back(fmt::format(
-        "note: the rule \"{}\" was not considered; give the client's address with --host",
-        rule.text()));
-  }
+  if (!groups.empty()) note_if_groups_are_off(state, answer.notes);
+  note_rules_left_out(state, principal, host, right, groups, answer.notes);
   return answer;
 }
 
@@ -184,6 +214,9 @@ std::vector<std::string> notes_on_grant(const AccessState& state, const std::vec
     if (rule.permission == Permission::kDeny && std::ranges::any_of(asked, is_overridden))
       notes.push_back(fmt::format("warning: the rule \"{}\" takes precedence", rule.text()));
   }
+  if (principal.starts_with(security::kGroupPrefix) &&
+      std::ranges::count(asked, Permission::kDeny, &Rule::permission) > 0)
+    notes.emplace_back("note: a rule that denies a group also applies to all delegation tokens");
   if (has_allowing(asked, Operation::kRead, ResourceType::kTopic) &&
       !has_allowing(held, Operation::kRead, ResourceType::kGroup))
     notes.emplace_back(

@@ -25,9 +25,11 @@ struct AccessAnswer {
   std::string remedy = {};                  ///< A command that removes the reason of a refusal.
   std::vector<std::string> notes = {};
 };
-/// With an empty `host`, only the rules for every host count.
+/// With an empty `host`, only the rules for every host count. `groups` are those that the user's
+/// token names, with or without their type.
 AccessAnswer explain_access(const AccessState& state, const std::string& principal,
-                            const std::string& host, const security::Right& right);
+                            const std::string& host, const security::Right& right,
+                            std::vector<std::string> groups = {});
 
 /// Lines for the author of a change. `state` has the change already. `asked` is not empty.
 std::vector<std::string> notes_on_grant(const AccessState& state,

@@ -73,7 +73,7 @@ class GrantedRules {
   void add(Operation operation, ResourceType type, PatternType pattern, const std::string& name) {
     for (const std::string& host :
          grant_.hosts.empty() ? std::vector<std::string>{"*"} : grant_.hosts)
-      rules_.insert({type, pattern, name, principal_of_user(grant_.user), host, operation,
+      rules_.insert({type, pattern, name, principal_of(grant_.user), host, operation,
                      grant_.deny ? security::Permission::kDeny : security::Permission::kAllow});
   }
 
@@ -102,6 +102,10 @@ std::vector<NamedResources::One> NamedResources::all() const {
 std::string principal_of_user(std::string_view user) {
   return fmt::format("{}{}", user.starts_with(security::kUserPrefix) ? "" : security::kUserPrefix,
                      user);
+}
+
+std::string principal_of(std::string_view typed) {
+  return typed.starts_with(security::kGroupPrefix) ? std::string(typed) : principal_of_user(typed);
 }
 
 Result<Operation> operation_on(ResourceType type, const std::string& word) {
@@ -187,7 +191,7 @@ std::string acl_command(std::string_view verb, const Rule& rule) {
   std::string_view user = rule.principal;
   if (user.starts_with(security::kUserPrefix)) user.remove_prefix(security::kUserPrefix.size());
   // Such a name would be read as a flag, or as another principal.
-  if (user.starts_with('-') || user.starts_with(security::kUserPrefix)) user = rule.principal;
+  if (user.starts_with('-') || principal_of(user) != rule.principal) user = rule.principal;
   std::string command = fmt::format("taffrail acl {} {} --operation {}", verb, shell_word(user),
                                     operation_word(rule.operation));
   const auto add = [&](std::string_view flag, const std::string& value) {

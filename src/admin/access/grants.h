@@ -42,6 +42,8 @@ struct Grant {
 
 /// "billing" and "User:billing" both give "User:billing".
 std::string principal_of_user(std::string_view user);
+/// The same for the subject of a rule, which may also be "Group:sales".
+std::string principal_of(std::string_view typed);
 /// Errors: kInvalid for an unknown operation, and for one that `type` does not have.
 Result<security::Operation> operation_on(security::ResourceType type, const std::string& word);
 

@@ -32,6 +32,7 @@ Result<> read_access_settings(Task& task, client::Cluster& cluster,
   for (const auto principal : std::views::split(values["super.users"], ';'))
     into.super_users.emplace_back(principal.begin(), principal.end());
   into.allow_without_rules = values["allow.everyone.if.no.acl.found"] == "true";
+  into.oauth.groups_claim = values["oauth.groups.claim"];
   return {};
 }
 

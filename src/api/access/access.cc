@@ -24,7 +24,7 @@ const NoteKind kNoteRefusal("api.refuse");
 
 }  // namespace
 
-/// A connection's rights on the topics that it has used. A change of its principal or of
+/// A connection's rights on the topics that it has used. A change of its identity or of
 /// host_for_rules() drops them.
 struct KnownRights {
   static constexpr size_t kTopicsMax = 64;
@@ -54,15 +54,21 @@ AclMode Access::mode() const {
 bool Access::is_on() const { return mode() != AclMode::kOff; }
 
 // A re-authentication replaces the connection's identity, so it is looked up each time.
+const security::Identity* Access::identity() const {
+  return connection_ ? connection_->identity.get() : identity_;
+}
+
 std::string_view Access::principal() const {
-  const security::Identity* identity = connection_ ? connection_->identity.get() : identity_;
-  return identity == nullptr ? std::string_view() : identity->principal;
+  return identity() == nullptr ? std::string_view() : identity()->principal;
 }
 
 security::Authorizer Access::authorizer() const {
-  return {broker_.controller().image().rules(), broker_.config().security, principal(),
+  return {broker_.controller().image().rules(),
+          broker_.config().security,
+          principal(),
           connection_ != nullptr ? host_for_rules(*connection_) : host_,
-          broker_.is_open_access_suspended()};
+          broker_.is_open_access_suspended(),
+          groups_of(*identity(), broker_.config().security)};
 }
 
 Operations Access::allowed(ResourceType type, std::string_view name) const {

@@ -77,6 +77,8 @@ class Access {
 
  private:
   security::AclMode mode() const;
+  const security::Identity* identity() const;
+  /// Only for a client with an identity.
   security::Authorizer authorizer() const;
   security::Operations allowed(security::ResourceType type, std::string_view name) const;
   bool check(const security::Right& right, bool enforced) const;

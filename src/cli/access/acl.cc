@@ -36,6 +36,7 @@ struct AclQuestion {
   std::string topic;
   admin::NamedResources resources;
   std::string host;
+  std::vector<std::string> member_of;
 };
 
 Table table_of_rules(const std::vector<Rule>& rules) {
@@ -89,7 +90,7 @@ std::vector<RuleFilter> filters_of_revocation(const AclChange& options) {
   const admin::Grant& grant = options.grant;
   if (options.all)
     return {
-        {.principal = admin::principal_of_user(grant.user),
+        {.principal = admin::principal_of(grant.user),
          .permission = grant.deny ? security::Permission::kDeny : security::Permission::kAllow}};
   std::vector<RuleFilter> filters;
   for (const Rule& r : options.rules)
@@ -100,7 +101,7 @@ std::vector<RuleFilter> filters_of_revocation(const AclChange& options) {
 }
 
 Result<ExitCode> acl_revoke(Task& task, Session& session, const AclChange& options) {
-  const std::string principal = admin::principal_of_user(options.grant.user);
+  const std::string principal = admin::principal_of(options.grant.user);
   const std::vector<RuleFilter> filters = filters_of_revocation(options);
   const auto is_revoked = [&](const Rule& rule) {
     return std::ranges::any_of(filters,
@@ -133,7 +134,7 @@ Result<ExitCode> acl_ls(Task& task, Session& session, const AclListing& options)
       return RuleFilter{resource.type, security::PatternType::kMatch, resource.name}.matches(rule);
     };
     return (!resources.empty() && std::ranges::none_of(resources, applies)) ||
-           (!options.user.empty() && rule.principal != admin::principal_of_user(options.user) &&
+           (!options.user.empty() && rule.principal != admin::principal_of(options.user) &&
             rule.principal != security::kEveryUser);
   };
   return with_cluster(
@@ -154,7 +155,7 @@ Result<ExitCode> acl_why(Task& task, Session& session, const AclQuestion& option
   const admin::NamedResources::One resource = options.resources.all().front();
   const security::Right right{TRY(admin::operation_on(resource.type, options.operation)),
                               resource.type, resource.name};
-  const std::string principal = admin::principal_of_user(options.user);
+  const std::string principal = admin::principal_of(options.user);
   return with_cluster(
       task, session, needs_on_cluster(security::Operation::kDescribe),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
@@ -167,7 +168,7 @@ Result<ExitCode> acl_why(Task& task, Session& session, const AclQuestion& option
                                          TRY(admin::registered_brokers(task, cluster, deadline)),
                                          *rules);
         const admin::AccessAnswer answer =
-            admin::explain_access(state, principal, options.host, right);
+            admin::explain_access(state, principal, options.host, right, options.member_of);
         const bool is_known = state.settings_unknown.empty();
         if (session.out.json())
           TRY(session.out.fields(
@@ -207,7 +208,9 @@ constexpr std::string_view kOperationWords =
     "read write create delete alter describe describe-configs alter-configs all";
 
 void add_grant_flags(Subcommand c, admin::Grant& o) {
-  c.option("USER", o.user, "The user, or * for all users").required().not_empty("must name a user");
+  c.option("USER", o.user, "The user, Group:NAME, or * for all users")
+      .required()
+      .not_empty("must name a user");
   c.option("--consumer-of", o.consumer_of,
            "Read this topic. In every flag, a name that ends with * is a prefix")
       .completes(kTopicNames);
@@ -257,6 +260,7 @@ void add_acl_why(Subcommand acl) {
   why.option("TOPIC", o.topic, "The topic, unless a flag names the resource");
   add_resource_flags(why, o.resources, false);
   why.option("--host", o.host, "The IP address of the client");
+  why.option("--member-of", o.member_of, "A group that the user's token names. May be repeated");
   why.after_parsing([&o](Parsed&) -> Result<> {
     if (!o.topic.empty()) o.resources.topics.push_back(o.topic);
     const std::vector<admin::NamedResources::One> named = o.resources.all();

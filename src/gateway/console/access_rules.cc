@@ -65,8 +65,7 @@ Outcome<security::RuleFilter> resource_filter(const Call& call) {
 Outcome<http::Response> list_rules(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"principal", "resource", "operation", "permission"}));
   const security::RuleFilter filter = TRY(resource_filter(call));
-  const std::string principal =
-      call.text("user") ? admin::principal_of_user(*call.text("user")) : "";
+  const std::string principal = call.text("user") ? admin::principal_of(*call.text("user")) : "";
   const Rulebook book = TRY(read_rulebook(task, call, Indexing::kNone));
   std::vector<const Rule*> rows;
   std::vector<SortKey> keys;
@@ -109,11 +108,15 @@ Outcome<http::Response> explain_right(Task& task, Call& call) {
     return refuse(400, "No request needs the operation All. Ask about a single operation.");
   const std::string host = call.text("host").value_or("");
   if (!host.empty() && !parse_ip(host)) return refuse(400, "The host must be an IP address.");
-  const std::string principal = admin::principal_of_user(*call.text("user"));
+  const std::string principal = admin::principal_of(*call.text("user"));
   const Rulebook book = TRY(read_rulebook(task, call, Indexing::kAll));
+  const std::string member_of = call.text("member_of").value_or("");
+  std::vector<std::string> groups;
+  for (const std::string_view group : split_at(member_of, ";"))
+    if (!trimmed(group).empty()) groups.emplace_back(trimmed(group));
   admin::AccessAnswer answer;
   call.services.runtime.compute(
-      task, [&] { answer = admin::explain_access(book.state, principal, host, right); });
+      task, [&] { answer = admin::explain_access(book.state, principal, host, right, groups); });
   return call.reply(
       json::Object{{"principal", principal},
                    {"right", right.text()},
@@ -222,7 +225,7 @@ Outcome<RuleChange> change_of_terms(Task& task, const Call& call, const Rulebook
                                     bool revokes) {
   const admin::Grant grant = TRY(grant_in_body(call));
   if (grant.user.empty()) return refuse(400, "The user's name is empty.");
-  RuleChange change{revokes, admin::principal_of_user(grant.user), {}, flag_in_body(call, "all")};
+  RuleChange change{revokes, admin::principal_of(grant.user), {}, flag_in_body(call, "all")};
   const size_t members = call.body.object()->size() - (call.body.find("deny") ? 1 : 0);
   if (change.is_all && (!revokes || members > 3))
     return refuse(400, "The member \"all\" is for a revocation, with only \"user\" and \"deny\".");
@@ -406,6 +409,7 @@ constexpr Field kWhyQuery[] = {
     {"operation", Field::kString, "Such as Read or DescribeConfigs.", Field::kRequired},
     {"resource_type", Field::kString, kResourceTypesHelp, Field::kRequired},
     {"resource_name", Field::kString, "The resource's name. The cluster needs none."},
+    {"member_of", Field::kString, "The groups of the user's token, separated by semicolons."},
     {"host", Field::kString, "The client's IP address. Without it, rules for hosts do not count."}};
 constexpr Field kRuleFields[] = {
     {"principal", Field::kString, "Such as User:billing or User:*.", Field::kRequired},
@@ -422,7 +426,7 @@ constexpr Field kRulePreviewBody[] = {
     {"action", Field::kString, "grant or revoke.", Field::kRequired},
     {"rules", Field::kArray, "Exact rules, in place of the other members.", Field::kOptional,
      kRuleFields},
-    {"user", Field::kString, "The user, or * for all users."},
+    {"user", Field::kString, "The user, Group:NAME, or * for all users."},
     {"consumer_of", Field::kArray, "Topics to read. A name that ends with * is a prefix."},
     {"producer_of", Field::kArray, "Topics to write to."},
     {"streams_apps", Field::kArray, "The application.id of Kafka Streams applications."},

@@ -65,7 +65,7 @@ function answer(view, question) {
 
 /** @param {View} view */
 function whyForm(view) {
-  const asked = chosen(view, 'user', 'operation', 'resource_type', 'resource_name', 'host');
+  const asked = chosen(view, 'user', 'operation', 'resource_type', 'resource_name', 'host', 'member_of');
   const first = Object.hasOwn(OPERATIONS, asked.resource_type) ? asked.resource_type : 'Topic';
   const name = input({name: 'resource_name', required: true, value: asked.resource_name});
   const operations = select([], {name: 'operation'});
@@ -86,6 +86,7 @@ function whyForm(view) {
     field('Name', name),
     field('Operation', operations),
     field('IP address (optional)', input({name: 'host', value: asked.host})),
+    field('Member of (optional)', input({name: 'member_of', value: asked.member_of, placeholder: 'sales; support'})),
     button('Check', 'submit', {kind: 'primary'}))), result];
 }
 

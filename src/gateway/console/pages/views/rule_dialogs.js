@@ -106,7 +106,7 @@ export function changeRights(action, {user}, done) {
     return false;
   };
   return dialog({title: action === 'grant' ? 'Grant rights' : 'Revoke rights', submit: 'Preview', wide: true, body: [
-    h('div.fields', field('User', input({name: 'user', required: true, value: user}), '* stands for every user.'), field('Role', roles)),
+    h('div.fields', field('User', input({name: 'user', required: true, value: user}), '* stands for every user, and Group:NAME for a group of users.'), field('Role', roles)),
     fields,
     h('div.fields',
       field('Permission', select(['Allow', 'Deny'], {name: 'permission'}), 'Deny takes precedence over Allow.'),

@@ -54,6 +54,28 @@ Result<std::string> text_of(const Url& base, const ClientOptions& options, const
   return std::move(text.append("\r\n").append(request.body));
 }
 
+Result<std::unique_ptr<Connection>> open_tunnel(Task& task, Runtime& runtime,
+                                                std::string_view proxy, const Endpoint& to,
+                                                Instant deadline) {
+  const Endpoint at = TRY(parse_proxy(proxy));
+  std::unique_ptr<Connection> socket = TRY(runtime.net().connect(task, at, deadline));
+  const std::string request = fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n\r\n", to.text());
+  TRY(socket->write(task, Slice(request), deadline));
+  // The server speaks only after the client, so none of its bytes is read here.
+  Parser parser(Parser::Kind::kResponses, kResponseHeadMax);
+  std::array<uint8_t, 1_KiB> piece;
+  for (;;) {
+    const size_t count = TRY(socket->read(task, piece, deadline));
+    if (count == 0) return fail(Errc::kClosed, "the proxy has closed the connection");
+    parser.feed(as_text(ByteView(piece).first(count)));
+    const std::optional<Head> head = TRY(parser.head(/*answers_head=*/true));
+    if (head && head->status / 100 == 2) return socket;
+    if (head)
+      return fail(Errc::kUnavailable,
+                  fmt::format("the proxy {} responds with the status {}", at.text(), head->status));
+  }
+}
+
 }  // namespace
 
 Result<Url> Url::parse(std::string_view text) {
@@ -74,6 +96,13 @@ Result<Url> Url::parse(std::string_view text) {
   url.at = TRY(Endpoint::parse(host));
   if (url.at.host.empty()) return fail(Errc::kInvalid, "the address names no host");
   return url;
+}
+
+Result<Endpoint> parse_proxy(std::string_view text) {
+  const Url url = TRY(Url::parse(text));
+  if (url.https || url.target != "/")
+    return fail(Errc::kInvalid, "the address of a proxy must have the form http://HOST:PORT");
+  return url.at;
 }
 
 std::string percent_encoded(std::string_view text) {
@@ -132,7 +161,9 @@ struct Client::State {
     has_heard = keeps_alive = false;
     if (!is_reused) {
       close();
-      std::unique_ptr<Connection> made = TRY(runtime.net().connect(task, base.at, deadline));
+      std::unique_ptr<Connection> made =
+          TRY(options.proxy.empty() ? runtime.net().connect(task, base.at, deadline)
+                                    : open_tunnel(task, runtime, options.proxy, base.at, deadline));
       if (base.https)
         made =
             TRY(connect_tls(task, runtime, std::move(made), options.tls, base.at.host, deadline));

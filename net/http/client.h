@@ -1,5 +1,4 @@
-// An HTTP/1.1 client. It follows no redirect and uses no proxy: a response of any status is
-// returned as it is.
+// An HTTP/1.1 client. It follows no redirect: a response of any status is returned as it is.
 #pragma once
 
 #include <memory>
@@ -24,6 +23,9 @@ struct Url {
   static Result<Url> parse(std::string_view text);
 };
 
+/// Reads "http://HOST:PORT". Errors: kInvalid.
+Result<Endpoint> parse_proxy(std::string_view text);
+
 /// `text` with every byte but letters, digits and "-._~" as %XX: for a part of a path or a query.
 std::string percent_encoded(std::string_view text);
 
@@ -32,6 +34,8 @@ struct ClientOptions {
   std::shared_ptr<const crypto::TlsContext> tls = nullptr;
   size_t body_size_max = 1_MiB;
   std::string authorization = {};  ///< The value of that header, if it is not empty.
+  /// As for parse_proxy(). If it is not empty, every connection is a tunnel through that proxy.
+  std::string proxy = {};
 };
 
 /// One connection to one server, opened on demand and kept between requests. One fiber at a time

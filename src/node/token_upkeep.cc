@@ -15,18 +15,20 @@ namespace {
 const NoteKind kNoteTokenKeys("login.keys_fetched");
 
 /// However many tokens with unknown keys arrive, the issuer is asked only this often.
-constexpr Duration kKeyFetchPause = 60_s;
+constexpr Duration kKeyFetchPauseMin = 1_s;
+constexpr Duration kKeyFetchPauseMax = 60_s;  ///< The pause doubles after each failure.
 constexpr Duration kKeyFetchTimeout = 10_s;
 constexpr Duration kTokenSweepInterval = 60_min;
 
 Result<security::TokenKeys> fetch_token_keys(Task& task, BrokerContext& broker) {
   Runtime& runtime = broker.runtime();
-  const std::string& url = broker.config().security.oauth.keys_url;
-  if (!TRY(http::Url::parse(url)).https)
-    return fail(Errc::kInvalid, "the address does not begin with https://");
-  const http::ClientOptions options{broker.credentials()->oauth, security::kKeySetBytesMax};
+  const security::OauthConfig& oauth = broker.config().security.oauth;
+  http::ClientOptions options{broker.credentials()->oauth, security::kKeySetBytesMax};
+  if (const std::string& token = broker.credentials()->oauth_keys_token; !token.empty())
+    options.authorization = "Bearer " + token;
+  options.proxy = oauth.proxy;
   const http::Response response =
-      TRY(http::get(task, runtime, url, options, runtime.now() + kKeyFetchTimeout));
+      TRY(http::get(task, runtime, oauth.keys_url, options, runtime.now() + kKeyFetchTimeout));
   if (response.status != 200)
     return fail(Errc::kUnavailable, fmt::format("the response has the status {}", response.status));
   Result<security::TokenKeys> keys;
@@ -68,11 +70,10 @@ void run_token_key_fetcher(Task& task, BrokerContext& broker) {
   Runtime& runtime = broker.runtime();
   Logins& logins = broker.logins();
   const Duration refresh = broker.config().security.oauth.keys_refresh;
-  // Until the first success no token can be verified, so the first pauses are shorter.
-  for (Duration pause = 1_s;; pause = std::min(pause * 2, kKeyFetchPause)) {
+  for (Duration pause = kKeyFetchPauseMin;; pause = std::min(pause * 2, kKeyFetchPauseMax)) {
     const Result<security::TokenKeys> keys = fetch_token_keys(task, broker);
     if (task.cancelled()) return;
-    if (keys) pause = kKeyFetchPause;
+    if (keys) pause = kKeyFetchPauseMin;
     logins.fetch_wanted = false;
     const Instant allowed = runtime.now() + pause;
     const Instant due = runtime.now() + (keys ? refresh : std::min(pause, refresh));

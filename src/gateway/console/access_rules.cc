@@ -8,6 +8,7 @@
 #include "admin/access/grants.h"
 #include "admin/access/rules.h"
 #include "base/ip_address.h"
+#include "base/text/strings.h"
 #include "client/admin/access_admin.h"
 #include "gateway/console/access.h"
 #include "gateway/console/paging.h"
@@ -283,8 +284,10 @@ std::vector<std::string> notes_on_change(const admin::AccessState& state, const 
 
 /// Applies the change to `state`. It touches nothing else, so it may run on another thread.
 RuleEffects try_change(admin::AccessState& state, const RuleChange& change,
-                       const std::optional<std::string>& caller) {
+                       std::optional<std::string> caller) {
   using security::ResourceType;
+  // Only the brokers know whether the caller belongs to the group.
+  if (change.principal.starts_with(security::kGroupPrefix)) caller.reset();
   // An unknown caller may be the user whose rules change, or a user without rules.
   const auto managers = [&] {
     const auto may = [&](const std::string& principal) {

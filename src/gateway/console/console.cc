@@ -1,5 +1,7 @@
 #include "gateway/console/console.h"
 
+#include "gateway/console/sign_on.h"
+
 namespace taffrail::gateway::console {
 namespace {
 
@@ -22,6 +24,12 @@ Outcome<> Console::admit(const http::Request& request, const Route& route) const
   return refuse(403,
                 "The console is read-only, by gateway.console_read_only = true or by "
                 "--console-read-only. Nothing was changed.");
+}
+
+Outcome<Sessions::SessionPtr> Console::resume(Task& task, std::string_view authorization) {
+  const Sessions::SessionPtr session = TRY(sessions.find(authorization));
+  if (session->signed_on) TRY(sign_on->keep_fresh(task, *session));
+  return session;
 }
 
 bool is_from_console(const http::Request& request) {

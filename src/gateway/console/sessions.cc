@@ -28,7 +28,8 @@ bool names_session(std::string_view authorization) {
   return equal_ignoring_case(authorization.substr(0, kSessionScheme.size()), kSessionScheme);
 }
 
-Outcome<std::string> Sessions::start(const std::string& user, const std::string& authorization) {
+Outcome<std::string> Sessions::start(const std::string& user, const std::string& authorization,
+                                     std::shared_ptr<SignedOn> signed_on) {
   std::erase_if(sessions_, [this](const auto& entry) { return is_over(*entry.second); });
   size_t of_user = 0;
   size_t of_tokens = 0;
@@ -50,7 +51,8 @@ Outcome<std::string> Sessions::start(const std::string& user, const std::string&
   if (prefix_.empty()) prefix_ = to_base64(runtime_.entropy().bytes(6), Base64::kUrl) + ".";
   std::string id = prefix_ + to_base64(runtime_.entropy().bytes(32), Base64::kUrl);
   const Instant now = runtime_.now();
-  sessions_[key_of_session(id)] = std::make_shared<Session>(Session{user, authorization, now, now});
+  sessions_[key_of_session(id)] =
+      std::make_shared<Session>(Session{user, authorization, now, now, std::move(signed_on)});
   runtime_.note(kNoteSessionStart,
                 [&](Note& note) { note.says("starts a session of \"{}\"", escaped(user)); });
   return id;
@@ -81,6 +83,7 @@ Outcome<> Sessions::use(Session& session) {
 
 void Sessions::end(Session& session, std::string_view why) {
   if (std::exchange(session.authorization, {}).empty()) return;
+  session.signed_on.reset();
   runtime_.note(kNoteSessionEnd, [&](Note& note) {
     note.says("ends a session of \"{}\", because {}", escaped(session.user), why);
   });

@@ -13,6 +13,8 @@
 
 namespace taffrail::gateway::console {
 
+struct SignedOn;
+
 /// Whether the header Authorization has the form "Session ID".
 bool names_session(std::string_view authorization);
 
@@ -28,6 +30,7 @@ class Sessions {
     std::string authorization;  ///< The header of the login. It is empty once the session is over.
     Instant started_at;
     Instant used_at;
+    std::shared_ptr<SignedOn> signed_on;  ///< Null without single sign-on, or once it is over.
   };
   using SessionPtr = std::shared_ptr<Session>;
 
@@ -35,7 +38,8 @@ class Sessions {
 
   /// Returns the id of a new session. The brokers have accepted `authorization`. If the user has
   /// too many sessions, the session that was used longest ago ends. Errors: 503.
-  Outcome<std::string> start(const std::string& user, const std::string& authorization);
+  Outcome<std::string> start(const std::string& user, const std::string& authorization,
+                             std::shared_ptr<SignedOn> signed_on = nullptr);
   /// The session that the header Authorization names, which counts as used. Errors: 401.
   Outcome<SessionPtr> find(std::string_view authorization);
   /// Counts the session as used. Errors: 401 if it is over.

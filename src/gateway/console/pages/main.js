@@ -2,7 +2,7 @@
 import {get, isCancelled, send} from './lib/api.js';
 import {fill, h} from './lib/dom.js';
 import {icon} from './lib/icons.js';
-import {showLogin} from './lib/login.js';
+import {finishSignOn, showLogin} from './lib/login.js';
 import {leave, main, render} from './lib/router.js';
 import {gateway, store, stored} from './lib/state.js';
 import {badge, button, errorState, messageOf, toasts} from './lib/ui.js';
@@ -31,10 +31,15 @@ function themeSwitch() {
 }
 
 async function logOut() {
-  const reason = await send('DELETE', '/api/v1/session').then(() => '', (error) =>
+  let providerPage = '';
+  const reason = await send('DELETE', '/api/v1/session').then((response) => {
+    providerPage = response?.logout_url;
+    return '';
+  }, (error) =>
     `This browser has forgotten the session, but the gateway keeps it until it expires. ${messageOf(error)}`);
   // After the status 401, the form is there already.
   if (main.isConnected) endSession(reason);
+  if (providerPage) location.assign(providerPage);
 }
 
 function sidebar() {
@@ -75,7 +80,7 @@ function endSession(reason) {
 async function start() {
   try {
     Object.assign(gateway, await get('/api/v1/console', {signal: null}));
-    show();
+    show(await finishSignOn().then(() => '', messageOf));
   } catch (error) {
     fill(document.body, h('main.login', h('h1.unseen', 'Taffrail'), errorState(error, start)));
   }

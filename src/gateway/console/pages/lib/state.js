@@ -1,7 +1,7 @@
 // What the whole console knows about its gateway and its user.
 
 /** The response of GET /api/v1/console. */
-export const gateway = {version: '', read_only: false, login: {password: false, token: false}};
+export const gateway = {version: '', read_only: false, login: {password: false, token: false, sso: false}};
 
 /** @type {Map<string, string | null>} It stands in if the browser allows no storage. */
 const unstored = new Map();

@@ -13,6 +13,7 @@ export const RECORDS_MAX = 1000;
 export const LIVE_RECORDS_MAX = 200;
 // A live view that receives this many records in this time skips to the end, so that it never lags.
 const BURST_RECORDS = 2000;
+const LOGIN_REFUSED = 40101;
 const BURST_MS = 2000;
 const HIDDEN_INTERVAL_MS = 5000;
 
@@ -166,7 +167,8 @@ export class RecordList {
           this.hasSkipped = true;
           await this.skipToEnd(signal);
         } catch (error) {
-          if (!(error instanceof ApiError && (error.status === 0 || error.status >= 500 && error.status < 600))) throw error;
+          // A stream outlives its token, and the next stream gets the session's new token.
+          if (!(error instanceof ApiError && (error.status === 0 || error.code === LOGIN_REFUSED || error.status >= 500 && error.status < 600))) throw error;
           await this.reconnect(signal);
         }
       }

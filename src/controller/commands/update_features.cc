@@ -4,6 +4,7 @@
 
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
+#include "controller/configs/strictness.h"
 #include "controller/image/rewinds.h"
 #include "controller/newcomers.h"
 
@@ -78,9 +79,10 @@ Decision decide_update_features(const ClusterImage& image, const UpdateFeaturesC
     } else if (update.level > now && update.type != Type::kUpgrade) {
       invalid("Can't downgrade to a newer version.");
     } else if (update.level != now) {
-      if (is_format && update.level >= kOperationsFormatLevel && has_lost_settings(image)) {
+      if (is_format && update.level >= kOperationsFormatLevel && is_upgrading(image)) {
         ConfigMap configs = image.cluster_configs();
-        configs[std::string(kRetentionPausedConfig)] = "true";
+        configs.emplace(kStrictConfig, "false");
+        if (has_lost_settings(image)) configs[std::string(kRetentionPausedConfig)] = "true";
         out.records.push_back(SetConfigs{{}, std::move(configs)});
       }
       out.records.push_back(SetFeature{update.name, update.level});

@@ -10,9 +10,11 @@ namespace {
 
 // Tools read Kafka's release from its metadata.version, and what they may ask for with it. Here the
 // level says which release is followed, in Kafka's numbers (25 is 4.0-IV3), and does nothing else:
-// it cannot be changed, and is never in the log.
-constexpr std::array<Feature, 6> kFeatures = {{
+// it cannot be changed, and is never in the log. Level 1 of kraft.version says that voters can be
+// added and removed, which always holds here.
+constexpr std::array<Feature, 7> kFeatures = {{
     {kGroupVersion, 0, 1, 1},
+    {"kraft.version", 1, 1, 1},
     {"metadata.version", 25, 25, 25},
     {kShareVersion, 0, 1, 1},
     {kStreamsVersion, 0, 1, 1},

@@ -7,6 +7,7 @@
 
 #include "api/common.h"
 #include "controller/configs/config_layers.h"
+#include "controller/configs/connection_limits.h"
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/setting_keys.h"
 #include "settings/node_settings.h"
@@ -109,6 +110,8 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
       {"listener.security.protocol.map", protocols, ConfigType::kString,
        "Protocol of each listener."},
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
+      {"oauth.groups.claim", node.security.oauth.groups_claim, ConfigType::kString,
+       "The claim of a token that lists the groups of its user."},
       {"process.roles", "broker,controller", ConfigType::kList,
        "Every broker keeps the metadata, and may lead it."},
       {"security.acls",
@@ -286,6 +289,11 @@ std::vector<Config> broker_configs(BrokerContext& broker, bool cluster_wide) {
   for (const TopicConfigKey& key : topic_config_keys())
     if (!key.broker_synonym.empty()) add(key, key.broker_synonym);
   for (const TopicConfigKey& key : broker_config_keys()) add(key, key.name);
+  // The configs of a prefix or a listener appear only if they are set.
+  for (const auto& [name, value] : acting_configs(broker.controller().image(), broker.id()))
+    if (const TopicConfigKey* key = find_setting(broker_config_keys(), name);
+        key && key->name != name)
+      add(*key, name);
   if (!cluster_wide) {
     const StaticConfigs own(broker);
     for (size_t i = 0; i < own.all().size(); ++i) {
@@ -300,11 +308,13 @@ std::vector<Config> broker_configs(BrokerContext& broker, bool cluster_wide) {
       out.push_back(std::move(described));
     }
   }
-  // A setting of the node has an effect and a dynamic config of its name has none, so a value
-  // that was given to the node is the one to show.
+  // A value that was given to the node hides a dynamic config of its name, unless that acts.
   const auto order = [](const Config& c) {
-    const bool is_given = c.config_source == ConfigSource::kStaticBrokerConfig;
-    return std::pair(std::string_view(c.name), c.read_only ? (is_given ? 0 : 2) : 1);
+    const bool is_given = c.config_source != ConfigSource::kDefaultConfig;
+    const int if_dynamic = is_given && limits_connections(c.name) ? 0 : 2;
+    return std::pair(
+        std::string_view(c.name),
+        c.read_only ? (c.config_source == ConfigSource::kStaticBrokerConfig ? 1 : 3) : if_dynamic);
   };
   std::ranges::sort(out, {}, order);
   out.erase(std::unique(out.begin(), out.end(),

@@ -13,9 +13,12 @@
 #include "controller/balance/retiring.h"
 #include "controller/command_table.h"
 #include "controller/configs/config_layers.h"
+#include "controller/configs/connection_limits.h"
 #include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
+#include "controller/configs/strictness.h"
+#include "controller/configs/topic_limits.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/image/rewinds.h"
 
@@ -95,9 +98,10 @@ struct Kind {
 
 std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, const Kind& kind) {
   if (change.op == Op::kDeleteAll) {
-    // A tool that replaces all configs knows nothing of the pause, so it must name it to end it.
+    // A tool that replaces all configs knows nothing of these, so it must name them to end them.
     std::erase_if(configs, [](const auto& set) {
-      return set.first != kRetentionPausedConfig && set.first != kUnconfirmedLossConfig;
+      return set.first != kRetentionPausedConfig && set.first != kUnconfirmedLossConfig &&
+             set.first != kStrictConfig && !is_topic_limits_config(set.first);
     });
     return std::nullopt;
   }
@@ -111,7 +115,8 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kTopic && is_retired_topic_config(change.name)) return std::nullopt;
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
-       change.name == kRetentionPausedConfig || bounds_group_configs(change.name)))
+       change.name == kRetentionPausedConfig || change.name == kStrictConfig ||
+       is_topic_limits_config(change.name) || bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -122,29 +127,9 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
     if (kind.of == Kind::kGroup)
       return Refusal{ErrorCode::kInvalidConfig,
                      fmt::format("Unknown group config name: {}", change.name)};
-    const std::string in_ms = change.name.substr(0, change.name.rfind('.')) + ".ms";
-    if ((change.name.ends_with(".hours") || change.name.ends_with(".minutes")) && kind.key(in_ms))
-      return Refusal{ErrorCode::kInvalidRequest,
-                     fmt::format("Cannot update these configs dynamically: {}. Set {} instead.",
-                                 change.name, in_ms)};
-    if (const TopicConfigKey* of_topic = find_topic_config_key(change.name))
-      return Refusal{
-          ErrorCode::kInvalidRequest,
-          fmt::format("Cannot update these configs dynamically: {}. {}", change.name,
-                      of_topic->broker_synonym.empty()
-                          ? std::string("This topic config has no default for the cluster, so set "
-                                        "it on each topic.")
-                          : fmt::format("Set {} instead.", of_topic->broker_synonym))};
-    const bool secures = change.name.starts_with("ssl.") || change.name.starts_with("sasl.") ||
-                         change.name.find(".ssl.") != std::string::npos ||
-                         change.name.find(".sasl.") != std::string::npos;
-    return Refusal{
-        ErrorCode::kInvalidRequest,
-        fmt::format(
-            "Cannot update these configs dynamically: {}. {}", change.name,
-            secures ? "TLS and SASL are not supported."
-                    : "Only the defaults of topic configs, and the configs that DescribeConfigs "
-                      "does not show as read-only, can be changed at run time.")};
+    // The broker that was asked gives the reason (api/fixed_properties.h).
+    return Refusal{ErrorCode::kInvalidRequest,
+                   fmt::format("Cannot update these configs dynamically: {}.", change.name)};
   }
   std::string value = *change.value;
   if (change.op != Op::kSet) {
@@ -174,6 +159,24 @@ Result<> check(const ConfigMap& configs, const Kind& kind, const TopicConfigLimi
   if (kind.of == Kind::kOneBroker) acting.insert(kind.cluster.begin(), kind.cluster.end());
   TRY(check_broker_configs(acting));
   return check_topic_configs(with_cluster_defaults({}, acting), limits);
+}
+
+/// Checks the limits that `changes` name. Earlier releases stored any text as a limit of
+/// connections, which must not block other changes.
+Result<> check_changed_limits(const ClusterImage& image, const std::vector<Change>& changes,
+                              ConfigMap configs, const Kind& kind, const ConfigMap& statics) {
+  // A broker of an earlier release would ignore these.
+  for (const auto& [name, op, value] : changes)
+    if (op == Op::kSet && feature_level(image, kFormatVersion) < kOperationsFormatLevel &&
+        (name == kStrictConfig || is_topic_limits_config(name) ||
+         name.starts_with(ConnectionLimits().per_user.config)))
+      return fail(Errc::kInvalid,
+                  fmt::format("{} can be set once every broker runs version 0.5 or later.", name));
+  if (std::ranges::none_of(changes, limits_connections, &Change::name)) return {};
+  if (kind.of == Kind::kOneBroker) configs.insert(kind.cluster.begin(), kind.cluster.end());
+  configs.insert(statics.begin(), statics.end());
+  TRY(read_connection_limits(configs));
+  return {};
 }
 
 struct Altered {
@@ -260,15 +263,15 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   }
   if (kept.empty() && configs == *target->before)
     return Altered{std::nullopt, std::nullopt, target->topic};
-  const Result<> checked =
-      kind.of == Kind::kGroup
-          ? check_group_configs(image, context.static_configs, *target->before, configs)
-          : check(configs, kind, context.limits);
-  if (!checked) {
-    const bool of_brokers = kind.of == Kind::kAllBrokers || kind.of == Kind::kOneBroker;
+  const bool of_brokers = kind.of == Kind::kAllBrokers || kind.of == Kind::kOneBroker;
+  Result<> checked = kind.of == Kind::kGroup ? check_group_configs(image, context.static_configs,
+                                                                   *target->before, configs)
+                                             : check(configs, kind, context.limits);
+  if (checked && of_brokers)
+    checked = check_changed_limits(image, resource.changes, configs, kind, context.static_configs);
+  if (!checked)
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
                    checked.error().message);
-  }
   if (kind.of == Kind::kTopic)
     if (const auto why = unserved_topic_config(image, resource.name, *target->before, configs))
       return refused(ErrorCode::kInvalidConfig, *why);
@@ -353,6 +356,7 @@ Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsComma
 
   Decision out;
   size_t filters = 0;
+  const TopicLimits limits(image, context.static_configs);
   for (const auto& resource : command.resources) {
     ItemReply& reply = out.reply.items.emplace_back();
     reply.name = resource.name;
@@ -368,6 +372,12 @@ Decision decide_alter_configs(const ClusterImage& image, const AlterConfigsComma
       continue;
     }
     Altered altered = alter_with_factor(image, resource, context);
+    if (resource.type == kTopicResource && altered.record) {
+      const Result<> admitted =
+          limits.admit_configs(resource.name, image.find_topic(altered.topic)->configs,
+                               std::get<SetConfigs>(*altered.record).configs);
+      if (!admitted) altered.refusal = {ErrorCode::kPolicyViolation, admitted.error().message};
+    }
     reply.topic = altered.topic;
     if (altered.refusal) {
       reply.error = altered.refusal->error;

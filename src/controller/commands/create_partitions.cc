@@ -8,6 +8,7 @@
 #include "controller/balance/required_moves.h"
 #include "controller/command_table.h"
 #include "controller/configs/features.h"
+#include "controller/configs/topic_limits.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/image/assignments.h"
 #include "controller/image/rewinds.h"
@@ -74,6 +75,7 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       image.rewound() != Rewound{} || context.owes_rewind || find_registered_loss(image) != nullptr;
   Decision out;
   BrokerLoads loads;
+  TopicLimits limits(image, context.static_configs);
   int64_t budget = kNewPartitionsMax;
   for (const auto& wanted : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -90,6 +92,12 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       continue;
     }
     budget -= static_cast<int64_t>(made->partitions.size());
+    const auto from = static_cast<int32_t>(wanted.count - std::ssize(made->partitions));
+    if (const Result<> admitted = limits.admit_partitions(wanted.name, from, wanted.count);
+        !admitted) {
+      refuse(reply, ErrorCode::kPolicyViolation, admitted.error().message);
+      continue;
+    }
     reply.topic = made->topic;
     reply.partition_count = wanted.count;
     if (command.validate_only) continue;
@@ -100,7 +108,6 @@ Decision decide_create_partitions(const ClusterImage& image, const CreatePartiti
       configs.emplace(kCoordinatorPartitions, std::to_string(topic.partitions.size()));
       out.records.push_back(SetConfigs{topic.id, std::move(configs)});
     }
-    const auto from = static_cast<int32_t>(wanted.count - std::ssize(made->partitions));
     out.records.push_back(std::move(*made));
     if (may_have_lost && has_terms)
       out.records.emplace_back(SetFirstTerm{reply.topic, from, Term(narrow_floor(context.now))});

@@ -11,6 +11,7 @@
 #include "controller/balance/new_partitions.h"
 #include "controller/command_table.h"
 #include "controller/configs/setting_keys.h"
+#include "controller/configs/topic_limits.h"
 #include "controller/image/assignments.h"
 #include "controller/roles.h"
 
@@ -179,6 +180,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
   Decision out;
   Names names(image);
   BrokerLoads loads;
+  TopicLimits limits(image, context.static_configs);
   int64_t budget = kNewPartitionsMax;
   for (const NewTopic& topic : command.topics) {
     ItemReply& reply = out.reply.items.emplace_back();
@@ -192,7 +194,12 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
       refuse(reply, std::move(made).error());
       continue;
     }
+    // The budget bounds the work of placing, so it also counts what the limits refuse.
     budget -= static_cast<int64_t>(made->partitions.size());
+    if (const Result<> admitted = limits.admit_topic(*made); !admitted) {
+      refuse(reply, ErrorCode::kPolicyViolation, admitted.error().message);
+      continue;
+    }
     names.add(topic.name);
     reply.partition_count = static_cast<int32_t>(made->partitions.size());
     reply.replication_factor = static_cast<int16_t>(made->partitions.front().replicas.size());

@@ -8,6 +8,7 @@
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
 #include "controller/configs/features.h"
+#include "controller/configs/topic_limits.h"
 #include "controller/roles.h"
 #include "security/identity.h"
 
@@ -17,9 +18,13 @@ namespace {
 using enum ConfigType;
 
 constexpr int64_t kLongMax = INT64_MAX;
+constexpr std::string_view kTunesKerberos = "Tunes Kerberos.";
+constexpr std::string_view kTunesOwnLogin = "Tunes the refresh of a broker's own token.";
+constexpr std::string_view kTunesJava = "Chooses an implementation in Java's TLS.";
 
 // Kafka's dynamic broker configs, except for the defaults of topic configs, which are in
-// partition/topic_config.cc, and for listeners, TLS and SASL. Defaults and ranges are Kafka's.
+// partition/topic_config.cc, and for those that listeners would obey. Defaults and ranges are
+// Kafka's.
 constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"background.threads", kInt, "10", "", false, "Number of threads for background tasks.", 1},
     {"config.providers", kList, "", "", false, "Plugins that supply the values of other configs."},
@@ -97,14 +102,14 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Maximum bytes per second that compaction reads and writes on each shard."},
     {"log.cleaner.threads", kInt, "1", "", true,
      "0 turns compaction off. With any other value, each shard compacts one log at a time.", 0},
-    {"max.connection.creation.rate", kInt, "2147483647", "", false,
-     "Maximum number of new connections per second. Set a quota for an address instead.", 0},
-    {"max.connections", kInt, "2147483647", "", false,
-     "Maximum number of client connections. Set limits.connections instead.", 0},
-    {"max.connections.per.ip", kInt, "2147483647", "", false,
+    {"max.connection.creation.rate", kInt, "2147483647", "", true,
+     "Maximum number of new connections per second.", 0},
+    {"max.connections", kInt, "2147483647", "", true,
+     "Maximum number of client connections on all listeners. limits.connections also applies.", 0},
+    {"max.connections.per.ip", kInt, "2147483647", "", true,
      "Maximum number of connections from one address.", 0},
-    {"max.connections.per.ip.overrides", kString, "", "", false,
-     "Connection limits for particular addresses."},
+    {"max.connections.per.ip.overrides", kString, "", "", true,
+     "The limits of particular addresses, as a list of ADDRESS:COUNT."},
     {"metric.reporters", kList, "", "", false, "Plugins that receive metrics."},
     {"num.io.threads", kInt, "8", "", false,
      "Number of threads that handle requests. Set node.shards instead.", 1},
@@ -136,8 +141,21 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"replica.selector.class", kString, "", "", true,
      "If set, consumers are directed to a replica in their own rack (KIP-392).", INT64_MIN,
      kLongMax, "org.apache.kafka.common.replica.RackAwareReplicaSelector"},
+    {"sasl.kerberos.kinit.cmd", kString, "/usr/bin/kinit", "", false, kTunesKerberos},
+    {"sasl.kerberos.min.time.before.relogin", kLong, "60000", "", false, kTunesKerberos},
+    {"sasl.kerberos.principal.to.local.rules", kList, "DEFAULT", "", false, kTunesKerberos},
+    {"sasl.kerberos.service.name", kString, "", "", false, kTunesKerberos},
+    {"sasl.kerberos.ticket.renew.jitter", kDouble, "0.05", "", false, kTunesKerberos},
+    {"sasl.kerberos.ticket.renew.window.factor", kDouble, "0.8", "", false, kTunesKerberos},
+    {"sasl.login.refresh.buffer.seconds", kShort, "300", "", false, kTunesOwnLogin},
+    {"sasl.login.refresh.min.period.seconds", kShort, "60", "", false, kTunesOwnLogin},
+    {"sasl.login.refresh.window.factor", kDouble, "0.8", "", false, kTunesOwnLogin},
+    {"sasl.login.refresh.window.jitter", kDouble, "0.05", "", false, kTunesOwnLogin},
     {"share.coordinator.cached.buffer.max.bytes", kInt, "1048588", "", false,
      "Maximum size of a buffer that the share coordinator keeps for reuse.", 524'288},
+    {"ssl.keymanager.algorithm", kString, "SunX509", "", false, kTunesJava},
+    {"ssl.secure.random.implementation", kString, "", "", false, kTunesJava},
+    {"ssl.trustmanager.algorithm", kString, "PKIX", "", false, kTunesJava},
     {"taffrail.balance", kBoolean, "true", "", true,
      "Whether the cluster spreads replicas and leaders over its brokers by itself. It is set for "
      "all brokers, by `cluster balance --stop` and `--start`."},
@@ -145,6 +163,12 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "The balancer fills no disk beyond this percentage. It moves replicas off a disk that is more "
      "than five points above it (85% by default). It is set for all brokers.",
      1, 90},
+    {kTelemetryConfig, kBoolean, "false", "", true,
+     "Whether clients are offered the telemetry requests, which give them an instance id."},
+    {"taffrail.max.connections.per.user", kInt, "2147483647", "", true,
+     "Maximum number of connections of one user. Super users are exempt.", 0},
+    {"taffrail.max.connections.per.user.overrides", kString, "", "", true,
+     "The limits of particular users, as a list of NAME:COUNT."},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
      "do not expire. The cluster sets it for all brokers "
@@ -153,6 +177,12 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
      "decommission`). With replicas, the broker is unregistered once it is empty.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
+    {"taffrail.strict", kBoolean, "true", "", true,
+     "If false, brokers only warn of clients that version 0.4 served and later versions refuse. An "
+     "upgrade from that version sets it to false for all brokers."},
+    {kTopicLimitsConfig, kString, "", "", true,
+     "The partitions, replicas and configs that topics may have, as a list of NAME=ALLOWED. Append "
+     "a dot and a prefix to bound only the topics with that prefix. It is set for all brokers."},
     {"taffrail.trash.retention.ms", kLong, "86400000", "", true,
      "How long the logs of deleted topics and of moved replicas stay in the trash at most.", 0,
      kLongMax},
@@ -254,7 +284,15 @@ static_assert(std::ranges::is_sorted(kGroupKeys, {}, &TopicConfigKey::name));
 std::span<const TopicConfigKey> broker_config_keys() { return kBrokerKeys; }
 std::span<const TopicConfigKey> group_config_keys() { return kGroupKeys; }
 
+bool is_topic_limits_config(std::string_view name) {
+  return name.substr(0, name.find('.', kTopicLimitsConfig.size())) == kTopicLimitsConfig;
+}
+
 const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::string_view name) {
+  if (is_topic_limits_config(name)) name = kTopicLimitsConfig;
+  // A listener may itself be named SSL or SASL. A search that fails removes nothing.
+  if (name.starts_with("listener.name."))
+    name.remove_prefix(std::max(name.rfind(".ssl.") + 1, name.rfind(".sasl.") + 1));
   const auto it = std::ranges::find(keys, name, &TopicConfigKey::name);
   return it == keys.end() ? nullptr : &*it;
 }
@@ -265,7 +303,7 @@ Result<> check_broker_configs(const ConfigMap& set) {
     if (key == nullptr) continue;
     // A list that nobody reads may be anything.
     if (key->type == kList && !key->acts) continue;
-    TRY(check_config(*key, value));
+    TRY(is_topic_limits_config(name) ? check_topic_limits(name, value) : check_config(*key, value));
   }
   return {};
 }

@@ -17,6 +17,8 @@ std::span<const TopicConfigKey> broker_config_keys();
 /// Configs of one group (KIP-848, resource type GROUP); sorted. `broker_synonym` names the
 /// fallback, if there is one. controller/configs/group_configs.h checks and reads them.
 std::span<const TopicConfigKey> group_config_keys();
+/// The limits of a prefix find the key kTopicLimitsConfig, and a listener's form of a config of TLS
+/// or SASL finds the common one.
 const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::string_view name);
 /// Checks the broker configs above; others are not looked at. Errors: kInvalid, with the reason.
 Result<> check_broker_configs(const ConfigMap& set);
@@ -46,6 +48,10 @@ inline constexpr std::string_view kDeadLetterCopyConfig =
 inline constexpr std::string_view kCopiedTopicsConfig = "taffrail.share.copy.topics";
 inline constexpr std::string_view kShareFilterConfig = "taffrail.share.filter";
 // Configs of brokers.
+inline constexpr std::string_view kTelemetryConfig = "taffrail.client.telemetry";
+inline constexpr std::string_view kTopicLimitsConfig = "taffrail.topic.limits";
+/// Whether `name` is kTopicLimitsConfig, by itself or before a dot.
+bool is_topic_limits_config(std::string_view name);
 inline constexpr std::string_view kDeadLetterPrefixConfig =
     "errors.deadletterqueue.topic.name.prefix";
 inline constexpr std::string_view kDeadLetterCreationConfig =

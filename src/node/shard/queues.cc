@@ -34,7 +34,8 @@ Result<const TopicRecord*> ShardQueues::find_dead_letter_topic(std::string_view 
                                                      broker_.config().static_configs, name);
   if (target.topic != nullptr) return target.topic;
   if (target.is_to_be_created) create_dead_letter_topic(std::string(name));
-  return fail(Errc::kUnavailable, target.problem);
+  const bool was_refused = target.is_to_be_created && refused_.first == name;
+  return fail(Errc::kUnavailable, was_refused ? refused_.second : target.problem);
 }
 
 // The queue asks again after a pause, so a failure here is repeated too.
@@ -47,11 +48,15 @@ void ShardQueues::create_dead_letter_topic(const std::string& name) {
     const auto reply = broker_.controller().submit(task, command, broker_.runtime().now() + 5_s);
     broker_.topics_underway().erase(name);
     if (!reply) return;
-    for (const ItemReply& item : reply->items)
-      if (item.error != protocol::ErrorCode::kNone &&
-          item.error != protocol::ErrorCode::kTopicAlreadyExists)
-        broker_.runtime().log().warn("node", "could not create the dead-letter topic {}: {}",
-                                     escaped(name), item.message);
+    refused_ = {};
+    for (const ItemReply& item : reply->items) {
+      if (item.error == protocol::ErrorCode::kNone ||
+          item.error == protocol::ErrorCode::kTopicAlreadyExists)
+        continue;
+      refused_ = {name, fmt::format("could not create the dead-letter topic {}: {}", escaped(name),
+                                    item.message)};
+      broker_.runtime().log().warn("node", "{}", refused_.second);
+    }
   });
 }
 

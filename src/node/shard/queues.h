@@ -33,6 +33,8 @@ class ShardQueues final : public QueueHost {
 
   BrokerContext& broker_;
   QueueExchange exchange_;
+  /// The dead-letter topic whose creation was last refused, and the reason.
+  std::pair<std::string, std::string> refused_;
   decltype(ClusterSettings::groups) seen_configs_;  ///< As of the last on_applied().
 };
 

@@ -103,6 +103,10 @@ struct ConnectionInfo {
   /// unique in the node, and a move does not change it.
   std::optional<std::pair<ShardId, uint64_t>> lasting_id = {};
   RightsCache rights = {};
+  /// The handler's counts of connections that include this one, as bits.
+  uint8_t counted_in = 0;
+  /// Set by the handler: a limit of connections refuses this one, and `close_because` names it.
+  bool exceeds_limit = false;
 };
 
 /// A connection on its way to another shard. None of its requests is in flight.
@@ -148,9 +152,10 @@ struct Begun {
 class RequestHandler {
  public:
   virtual ~RequestHandler() = default;
-  /// Called once per connection, before any read. Zero accepts it. Otherwise it stays open and
-  /// unread for that long, and is then closed.
-  virtual Duration turn_away_for(Task& task, const ConnectionInfo& connection) {
+  /// Called once per connection, before any read. Zero accepts it, unless
+  /// ConnectionInfo::exceeds_limit was set. Otherwise it stays open and unread for that long, and
+  /// is then closed.
+  virtual Duration turn_away_for(Task& task, ConnectionInfo& connection) {
     (void)task, (void)connection;
     return {};
   }

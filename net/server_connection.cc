@@ -52,8 +52,8 @@ void ServerConnection::run(Task& task) {
   // Set up and tear down at low priority, so that a connection storm does not delay known clients.
   std::optional<LowPriority> low_priority(task);
   const Duration turned_away = moves_ > 0 ? Duration{} : handler_.turn_away_for(task, info_);
-  std::string why;
-  if (turned_away > Duration{}) {
+  std::string why = info_.close_because;
+  if (turned_away > Duration{} || info_.exceeds_limit) {
     runtime_.log().debug("net", "{}: closing the connection of {} after {} ms", info_.listener,
                          info_.peer.text(), turned_away.ms());
     (void)runtime_.sleep_for(task, turned_away);
@@ -81,10 +81,10 @@ void ServerConnection::run(Task& task) {
       to, {std::move(socket_), std::move(info_), std::move(in_), runtime_.shard(), moves_ + 1});
 }
 
-// Anybody can cause the end of a connection that has not logged in, or that speaks TLS to a plain
-// listener, and clients retry many times a second.
+// Anybody can cause the end of a connection that has not logged in, that exceeds a limit, or that
+// speaks TLS to a plain listener, and clients retry many times a second.
 void ServerConnection::log_end(const std::string& why) {
-  if (place_ || (!has_begun_ && why == FrameBuffer::kSeemsTls))
+  if (place_ || info_.exceeds_limit || (!has_begun_ && why == FrameBuffer::kSeemsTls))
     return refusals_.closed(info_.peer, why);
   runtime_.log().warn("net", "{}: closed the connection of {} (client \"{}\"): {}", info_.listener,
                       info_.peer.text(), escaped(info_.client_id), why);

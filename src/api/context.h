@@ -30,6 +30,7 @@ struct Credentials;
 
 class Admission;
 class Audit;
+class Connections;
 class FetchSessions;
 class Jobs;
 class Logins;
@@ -128,6 +129,8 @@ class BrokerContext {
   virtual ShareSessions& share_sessions() = 0;
   /// The quota buckets that live on this shard (api/access/quotas.h).
   virtual Quotas& quotas() = 0;
+  /// The limits of connections (api/access/connections.h).
+  virtual Connections& connections() = 0;
   /// This shard's audit log (api/access/audit.h).
   virtual Audit& audit() = 0;
   virtual TopicChecks& topic_checks() = 0;

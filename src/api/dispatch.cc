@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "api/access/connections.h"
 #include "api/access/login.h"
 #include "api/access/quotas.h"
 #include "api/api_versions.h"
@@ -77,8 +78,11 @@ class Dispatcher final : public RequestHandler {
  public:
   explicit Dispatcher(BrokerContext& broker) : broker_(broker) {}
   Begun begin(Task& task, ConnectionInfo& connection, Slice frame) override;
-  Duration turn_away_for(Task& task, const ConnectionInfo& connection) override;
+  Duration turn_away_for(Task& task, ConnectionInfo& connection) override {
+    return broker_.connections().admit(task, connection);
+  }
   void end(const ConnectionInfo& connection) override {
+    broker_.connections().release(connection);
     handlers::end_share_sessions(broker_, connection);
   }
   bool is_needed(Task& task, const ConnectionInfo& connection) override {
@@ -295,12 +299,6 @@ AnswerBytes Dispatcher::encode_late(Task& task, const Call& call, const Answer& 
   if (encoded) return *std::move(encoded);
   call.connection.close_because = why_unanswered(encoded.error());
   return {};
-}
-
-Duration Dispatcher::turn_away_for(Task& task, const ConnectionInfo& connection) {
-  const auto limit =
-      find_connection_quota(broker_.controller().image().settings(), connection.peer.host);
-  return limit ? take_quota(task, broker_, *limit, {1}).throttle : Duration{};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/access/audit.h"
+#include "api/access/connections.h"
 #include "api/access/logins.h"
 #include "api/producer_ids.h"
 #include "controller/configs/deletion_settings.h"
@@ -54,6 +55,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       peers_(peers),
       credentials_(std::make_shared<security::Credentials>()),
       admission_(std::make_unique<Admission>(runtime)),
+      connections_(std::make_unique<Connections>(*this)),
       schemas_(std::make_unique<SchemaFollower>(*this)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
@@ -226,6 +228,7 @@ void BrokerShard::close(Task& task) {
 void BrokerShard::read_brokers() {
   const ClusterImage& image = cluster_->image();
   broker_configs_ = keeping_configs(image, config_.id, config_.static_configs);
+  connections_->configure(broker_configs_);
   clearances_.set_expiries(longest_expiries(image));
   image_has_loss_ = has_unconfirmed_loss(image);
 }

@@ -91,6 +91,7 @@ class BrokerShard final : public BrokerContext {
   Jobs& jobs() override { return jobs_; }
   FetchSessions& fetch_sessions() override { return fetch_sessions_; }
   ShareSessions& share_sessions() override { return share_sessions_; }
+  Connections& connections() override { return *connections_; }
   Quotas& quotas() override { return quotas_; }
   Audit& audit() override { return *audit_; }
   TopicChecks& topic_checks() override { return topic_checks_; }
@@ -183,6 +184,7 @@ class BrokerShard final : public BrokerContext {
   PeerChannel& peers_;
   std::shared_ptr<const security::Credentials> credentials_;
   const std::unique_ptr<Admission> admission_;
+  const std::unique_ptr<Connections> connections_;
   NodeIdentity identity_;
   ClusterView* cluster_ = nullptr;
   std::function<std::vector<BrokerId>()> alive_;

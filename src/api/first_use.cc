@@ -1,6 +1,7 @@
 #include "api/first_use.h"
 
 #include "api/internal_topics.h"
+#include "api/mutations.h"
 #include "api/routing/jobs.h"
 #include "controller/roles.h"
 #include "runtime/log.h"
@@ -27,7 +28,8 @@ NewTopic topic_on_first_use(BrokerContext& broker, const std::string& name) {
   return topic;
 }
 
-void create_all(Task& task, BrokerContext& broker, const std::vector<std::string>& names) {
+void create_all(Task& task, BrokerContext& broker, Mutations mutations,
+                const std::vector<std::string>& names) {
   CreateTopicsCommand command;
   for (const std::string& name : names) {
     if (is_internal_topic(name)) {
@@ -37,12 +39,13 @@ void create_all(Task& task, BrokerContext& broker, const std::vector<std::string
     command.topics.push_back(topic_on_first_use(broker, name));
   }
   if (command.topics.empty()) return;
-  const Result<ControllerReply> reply =
-      broker.controller().submit(task, command, broker.runtime().now() + 5_s);
-  if (!reply) return;
+  const std::vector<int64_t> partitions(command.topics.size(), broker.config().default_partitions);
   bool refused = false;
-  for (const ItemReply& item : reply->items) {
-    if (item.error == protocol::ErrorCode::kNone ||
+  for (const ItemReply& item :
+       submit_within(task, broker, mutations, command, &CreateTopicsCommand::topics, partitions,
+                     false, broker.runtime().now() + 5_s)) {
+    // An item has no name if the controller has not answered.
+    if (item.name.empty() || item.error == protocol::ErrorCode::kNone ||
         item.error == protocol::ErrorCode::kTopicAlreadyExists)
       continue;
     refused = true;
@@ -55,7 +58,8 @@ void create_all(Task& task, BrokerContext& broker, const std::vector<std::string
 
 }  // namespace
 
-void create_on_first_use(BrokerContext& broker, const std::vector<std::string>& names) {
+void create_on_first_use(BrokerContext& broker, const ConnectionInfo& client,
+                         const std::vector<std::string>& names) {
   std::set<std::string>& underway = broker.topics_underway();
   std::vector<std::string> fresh;
   for (const std::string& name : names)
@@ -64,8 +68,9 @@ void create_on_first_use(BrokerContext& broker, const std::vector<std::string>& 
   const JobId job = broker.jobs().next_id();
   if (!broker.jobs().admit(job)) return;
   broker.jobs().run(job, "broker/first-use",
-                    [&broker, &underway, fresh = std::move(fresh)](Task& task) {
-                      create_all(task, broker, fresh);
+                    [&broker, &underway, mutations = Mutations(broker, client, true),
+                     fresh = std::move(fresh)](Task& task) {
+                      create_all(task, broker, mutations, fresh);
                       for (const std::string& name : fresh) underway.erase(name);
                     });
 }

@@ -28,6 +28,7 @@ struct MetadataCall {
   int16_t version;
   MetadataRequest message;
   Access access;
+  const ConnectionInfo& connection;
 
   MetadataResponse answer(Pace& pace);
   size_t steps() const;
@@ -83,7 +84,7 @@ void MetadataCall::create_missing(Pace& pace) const {
     if (!broker.topics_underway().contains(*topic.name))
       access.audit_change("create topic " + escaped(*topic.name) + " on first use");
   }
-  create_on_first_use(broker, missing);
+  create_on_first_use(broker, connection, missing);
 }
 
 MetadataResponse::Topic MetadataCall::answer_topic(const MetadataRequest::Topic& asked,
@@ -199,8 +200,12 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
 }  // namespace
 
 Outcome<MetadataResponse> metadata(const Request& request, MetadataRequest message) {
-  MetadataCall call{request.broker, request.connection.listener, request.version,
-                    std::move(message), Access(request.broker, request.connection, "Metadata")};
+  MetadataCall call{request.broker,
+                    request.connection.listener,
+                    request.version,
+                    std::move(message),
+                    Access(request.broker, request.connection, "Metadata"),
+                    request.connection};
   const size_t steps = call.steps();
   return built_in_turns<MetadataResponse>(
       request.broker, steps,

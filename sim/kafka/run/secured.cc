@@ -19,6 +19,8 @@ std::shared_ptr<Keyring> Run::make_keyring() const {
 ClusterOptions Run::cluster_options() const {
   ClusterOptions options = drawn_.options;
   if (keyring_) keyring_->equip(options);
+  // The access clients send every request.
+  if (keyring_) options.config.static_configs["taffrail.client.telemetry"] = "true";
   return options;
 }
 

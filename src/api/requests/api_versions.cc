@@ -6,7 +6,9 @@
 #include "api/common.h"
 #include "api/table.h"
 #include "base/text/strings.h"
+#include "controller/configs/config_layers.h"
 #include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 #include "protocol/api.h"
 #include "protocol/frame.h"
 #include "protocol/messages/api_versions.h"
@@ -26,8 +28,18 @@ bool valid_software(const std::string& text) {
   return true;
 }
 
-void list_served_apis(protocol::ApiVersionsResponse& response) {
+// As in Kafka, telemetry is not offered by default. Clients would use it, and log that they do.
+bool offers_telemetry(BrokerContext& broker) {
+  const std::vector<ConfigLayer> layers = config_layers(
+      broker.controller().image(), broker.id(), broker.config().static_configs, kTelemetryConfig);
+  return !layers.empty() && equal_ignoring_case(without_blanks(layers.front().value), "true");
+}
+
+void list_served_apis(protocol::ApiVersionsResponse& response, bool with_telemetry) {
   for (const ServedApi& api : served_apis()) {
+    if (!with_telemetry && (api.key == protocol::ApiKey::kGetTelemetrySubscriptions ||
+                            api.key == protocol::ApiKey::kPushTelemetry))
+      continue;
     const protocol::VersionRange versions = protocol::api_of(api.key).advertised;
     response.api_keys.push_back({static_cast<int16_t>(api.key), versions.min, versions.max, {}});
   }
@@ -38,7 +50,7 @@ void list_served_apis(protocol::ApiVersionsResponse& response) {
 Result<Chain> answer_unknown_api_versions(int32_t correlation_id) {
   protocol::ApiVersionsResponse response;
   response.error_code = ErrorCode::kUnsupportedVersion;
-  list_served_apis(response);
+  list_served_apis(response, /*with_telemetry=*/false);
   return TRY(protocol::encode_response(correlation_id, response, 0)).pieces;
 }
 
@@ -62,7 +74,7 @@ Outcome<protocol::ApiVersionsResponse> api_versions(const Request& request,
   request.connection.rights = {};  // They depend on the software's name.
   request.connection.software_name = message.client_software_name;
   request.connection.software_version = message.client_software_version;
-  list_served_apis(response);
+  list_served_apis(response, offers_telemetry(request.broker));
   const ClusterImage& image = request.broker.controller().image();
   for (const Feature& feature : known_features()) {
     // Java clients from 3.3 to 3.7 ask in v3, and stop at a feature that may be at level 0.

@@ -1,9 +1,13 @@
-// What AlterConfigs and IncrementalAlterConfigs answer alike.
+// What AlterConfigs and IncrementalAlterConfigs do alike.
 #pragma once
 
 #include "api/common.h"
 
 namespace taffrail::handlers {
+
+/// Carries out `command`, and returns a reply for each of its resources.
+std::vector<ItemReply> alter_resources(Task& task, BrokerContext& broker,
+                                       AlterConfigsCommand command);
 
 /// What became of one resource that was to be altered.
 template <class Resource, class Response>

@@ -21,9 +21,7 @@ Outcome<protocol::AlterConfigsResponse> alter_configs(const Request& request,
                                                          command = std::move(command),
                                                          message = std::move(message)](Task& task) {
     protocol::AlterConfigsResponse response;
-    const auto items =
-        items_of(broker.controller().submit(task, command, broker.runtime().now() + 30_s),
-                 command.resources.size());
+    const std::vector<ItemReply> items = alter_resources(task, broker, command);
     for (size_t i = 0; i < message.resources.size(); ++i)
       report_altered(message.resources[i], items[i], response);
     return response;

@@ -6,6 +6,7 @@
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "protocol/messages.h"
+#include "sim/kafka/operator/desk_limits.h"
 #include "sim/kafka/operator/order.h"
 
 namespace taffrail::sim {
@@ -177,6 +178,22 @@ Order OrderDraws::alter_factor() {
       r.refuse_if(factor > std::max<int64_t>(takers, std::ssize(partition.replicas)),
                   ErrorCode::kInvalidConfig);
     r.facts["topic " + name + "/factor"] = std::to_string(factor);
+  };
+  return order;
+}
+
+Order OrderDraws::alter_limits() {
+  const bool lifts = one_in(5);
+  const ConfigChanges changes{
+      ConfigResourceType::kBroker,
+      "",
+      {{kDeskLimitsConfig, lifts ? AlterConfigOp::kDelete : AlterConfigOp::kSet,
+        draw_desk_limits(draws)}}};
+  Order order = config_order(changes);
+  order.model = [=](Ruling& r) {
+    r.refuse_if(!lifts && feature_level(r.image, kFormatVersion) < kOperationsFormatLevel,
+                ErrorCode::kInvalidRequest);
+    model_configs(r, changes, false);
   };
   return order;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/operator/desk_limits.h"
 
 namespace taffrail::sim {
 namespace {
@@ -115,6 +116,7 @@ class OrderJudge {
   Ruling rule_on(const Order& order, LogIndex at) const {
     Ruling ruling{states_.at(at).first, facts_.at(at)};
     order.model(ruling);
+    ruling.refuse_if(breaks_desk_limits(facts_.at(at), ruling.facts), ErrorCode::kPolicyViolation);
     ruling.refuse_if(order.flaw != ErrorCode::kNone, order.flaw);
     if (order.validates_only || !ruling.refusals.empty()) ruling.facts = facts_.at(at);
     return ruling;

@@ -14,6 +14,7 @@
 #include "sim/kafka/aimed/node_strikes.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/kafka_faults.h"
+#include "sim/kafka/operator/crowd.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"
 #include "storage/recovery/inspect.h"
@@ -51,6 +52,7 @@ class SimulatedOperator final : public ClientActivity {
     bool is_being_removed = false;
   };
 
+  NodeId next_machine() override { return spawns_crowd_ ? *crowd_ : cluster_.client(0); }
   const ClusterImage& image() const { return states_.rbegin()->second.first; }
   uint32_t any_broker(Client& c) const {
     return static_cast<uint32_t>(c.draws.draw_between(cluster_.controller_count(),
@@ -61,6 +63,7 @@ class SimulatedOperator final : public ClientActivity {
   void write_to_desk(Client& c, const std::string& topic);
   void set_for_a_while(Client& c, const Fault& fault, const std::string& name,
                        const std::string& value);
+  void crowd();
   void roll(Client& c, const Fault& fault);
   void survey(Client& c, BrokerId broker);
   void back_up(Client& c, uint32_t broker);
@@ -70,6 +73,8 @@ class SimulatedOperator final : public ClientActivity {
   std::deque<SentOrder> sent_;
   std::deque<Temporary> temporary_;
   bool is_backing_up_ = false;
+  std::optional<NodeId> crowd_;
+  bool spawns_crowd_ = false;
 };
 
 bool SimulatedOperator::request(const Fault& fault) {
@@ -83,6 +88,7 @@ bool SimulatedOperator::request(const Fault& fault) {
     options_.strike({fault.id, KafkaFault::kRestore, world_.now(), fault.duration});
     return true;
   }
+  if (errand == Errand::kConfigs && !crowd_) crowd();
   spawn("operator", [this, fault](Client& shared) {
     Client c{shared.task, shared.runtime, shared.view, world_.stream(StreamKind::kFault, fault.id)};
     work(c, fault);
@@ -132,6 +138,8 @@ void SimulatedOperator::send(Client& c, uint32_t broker, Order order) {
   sent.last = states_.rbegin()->first;
   sent.code = *answer;
   sent.answered = world_.now();
+  if (*answer == ErrorCode::kPolicyViolation && sent.order.flaw == ErrorCode::kNone)
+    ++reached_["orders beyond limits"];
   ++reached_[*answer == ErrorCode::kNone ? "orders carried out" : "orders refused"];
 }
 
@@ -166,6 +174,26 @@ std::optional<Violation> SimulatedOperator::look() {
     });
   }
   return ClientActivity::look();
+}
+
+// The crowd has a machine of its own, so that its limit concerns no other client.
+void SimulatedOperator::crowd() {
+  crowd_ = world_.add_node({.name = kCrowdHost, .errors_fail = true});
+  spawns_crowd_ = true;
+  spawn("operator/crowd", [this](Client& c) {
+    const uint32_t broker = any_broker(c);
+    send(c, any_broker(c),
+         broker_config_order(id_of_broker(broker), kCrowdConfig,
+                             fmt::format("{}:{}", kCrowdHost, kCrowdLimit)));
+    if (!rest(c, 100_ms)) return;
+    const int served =
+        crowd_broker(c.task, c.runtime, cluster_, broker, options_.access.connection);
+    if (served > 0) ++reached_["crowds limited"];
+    if (served > kCrowdLimit)
+      blame(violated("connection-limit", "broker {} serves {} connections of {}, whose limit is {}",
+                     broker + 1, served, kCrowdHost, kCrowdLimit));
+  });
+  spawns_crowd_ = false;
 }
 
 // The rolling restart of the manual.
@@ -227,7 +255,8 @@ void SimulatedOperator::back_up(Client& c, uint32_t broker) {
 std::optional<Violation> SimulatedOperator::finish() {
   if (auto late = await_clients()) return late;
   look();
-  return await_clients();
+  if (auto late = await_clients()) return late;
+  return await_connection_counts(cluster_);
 }
 
 }  // namespace

@@ -12,8 +12,8 @@ namespace {
 std::vector<Order (OrderDraws::*)()> orders_of(Errand errand) {
   using D = OrderDraws;
   if (errand == Errand::kTopics)
-    return {&D::create_topic, &D::create_topic, &D::delete_topic, &D::add_partitions,
-            &D::alter_configs};
+    return {&D::create_topic,   &D::create_topic,  &D::delete_topic,
+            &D::add_partitions, &D::alter_configs, &D::alter_limits};
   if (errand == Errand::kMoves)
     return {&D::move_partition, &D::move_partition, &D::move_partition, &D::elect_leader,
             &D::alter_factor};

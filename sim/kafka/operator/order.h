@@ -94,6 +94,7 @@ struct OrderDraws {
   Order alter_configs();
   Order alter_factor();
   Order alter_quotas();
+  Order alter_limits();
   // cluster_orders.cc
   Order change_voter();
   Order update_feature();

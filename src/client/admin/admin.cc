@@ -110,9 +110,10 @@ Result<int64_t> Admin::remove_topic(Task& task, const std::string& name, bool pu
 }
 
 Result<> Admin::grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,
-                           const std::optional<ReplicaLists>& replicas) {
+                           const std::optional<ReplicaLists>& replicas, bool validate_only) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::CreatePartitionsRequest request;
+    request.validate_only = validate_only;
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     auto& topic = request.topics.emplace_back();
     topic.name = name;

@@ -73,7 +73,7 @@ class Admin {
   /// `count` is the new total. `replicas` are those of the new partitions; without them the cluster
   /// chooses. Errors: kNotFound, kInvalid, and as above.
   Result<> grow_topic(Task& task, const std::string& name, int32_t count, Instant deadline,
-                      const std::optional<ReplicaLists>& replicas = {});
+                      const std::optional<ReplicaLists>& replicas = {}, bool validate_only = false);
   /// Gives a partition other replicas, the preferred leader first; nothing: back to where it was
   /// before it moved. Returns when that is on its way. Errors: kNotFound, kInvalid, and as above.
   Result<> move_partition(Task& task, const TopicPartition& of,

@@ -44,11 +44,12 @@ Result<std::vector<protocol::DescribeConfigsResponse::Config>> ConfigAdmin::desc
 
 Result<> ConfigAdmin::alter(Task& task, const ConfigResource& of,
                             const std::map<std::string, std::optional<std::string>>& changes,
-                            Instant deadline) {
+                            Instant deadline, bool validate_only) {
+  auto request = alteration(of.type, of.name, changes);
+  request.validate_only = validate_only;
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     const auto connection = TRY(connection_for(task, of, deadline));
-    const auto answer =
-        TRY(connection->call(task, alteration(of.type, of.name, changes), deadline));
+    const auto answer = TRY(connection->call(task, request, deadline));
     if (answer.responses.size() != 1) return mismatched_response("IncrementalAlterConfigs");
     return verdict(answer.responses[0], of.name);
   });
@@ -79,10 +80,12 @@ Result<std::vector<ConfigAdmin::QuotaEntry>> ConfigAdmin::quotas(Task& task,
   });
 }
 
-Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instant deadline) {
+Result<> ConfigAdmin::alter_quotas(Task& task, const QuotaChange& change, Instant deadline,
+                                   bool validate_only) {
   return until_settled(task, cluster_, deadline, [&]() -> Result<> {
     protocol::AlterClientQuotasRequest request;
     request.entries.push_back(change);
+    request.validate_only = validate_only;
     const auto answer = TRY(cluster_.call_any(task, request, deadline));
     if (answer.entries.size() != 1) return mismatched_response("AlterClientQuotas");
     return verdict(answer.entries[0], "quotas");

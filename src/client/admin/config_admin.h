@@ -30,8 +30,8 @@ class ConfigAdmin {
                                                                           Instant deadline);
   /// Sets what has a value and deletes what has none.
   Result<> alter(Task& task, const ConfigResource& of,
-                 const std::map<std::string, std::optional<std::string>>& changes,
-                 Instant deadline);
+                 const std::map<std::string, std::optional<std::string>>& changes, Instant deadline,
+                 bool validate_only = false);
   /// Names of what has configs of its own, in order.
   Result<std::vector<std::string>> names(Task& task, protocol::ConfigResourceType type,
                                          Instant deadline);
@@ -40,7 +40,8 @@ class ConfigAdmin {
   using QuotaEntry = protocol::DescribeClientQuotasResponse::Entry;
   using QuotaChange = protocol::AlterClientQuotasRequest::Entry;
   Result<std::vector<QuotaEntry>> quotas(Task& task, const QuotaFilter& filter, Instant deadline);
-  Result<> alter_quotas(Task& task, const QuotaChange& change, Instant deadline);
+  Result<> alter_quotas(Task& task, const QuotaChange& change, Instant deadline,
+                        bool validate_only = false);
 
  private:
   /// A broker's own configs are known to itself.

@@ -3,19 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "admin/dead_letters.h"
-#include "admin/offset_reset.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
-#include "cli/cluster/given_configs.h"
 #include "cli/completion.h"
 #include "cli/queue/queue.h"
-#include "cli/records/place.h"
-#include "cli/words.h"
-#include "client/admin/config_admin.h"
-#include "controller/commands.h"
-#include "controller/configs/group_configs.h"
+#include "cli/queue/setup.h"
 #include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli {
@@ -36,24 +29,6 @@ struct QueueCreate : QueueFlags {
   std::optional<int32_t> partitions;
   std::string from = "end";  ///< A place (place.h).
 };
-
-Result<> check_queue_config_name(const std::string& name) {
-  std::vector<std::string> known;
-  for (const TopicConfigKey& key : group_config_keys())
-    if (!key.name.starts_with("consumer.") && !key.name.starts_with("streams."))
-      known.emplace_back(key.name);
-  if (std::ranges::count(known, name) > 0) return {};
-  if (find_topic_config_key(name) != nullptr)
-    return fail(Errc::kInvalid,
-                fmt::format("{} is a config of topics; set it with `taffrail topic alter`", name));
-  const auto longer = std::ranges::find_if(known, [&](const std::string& key) {
-    return key.ends_with("." + name + ".ms") || key.ends_with("." + name);
-  });
-  return fail(Errc::kInvalid,
-              fmt::format("queues have no config {}{}", name,
-                          longer == known.end() ? did_you_mean(name, known)
-                                                : "; did you mean " + *longer + "?"));
-}
 
 // As in every flag, a number without a unit means seconds. The config counts milliseconds.
 Result<> read_queue_flag(std::string_view config, std::string& value) {
@@ -84,124 +59,13 @@ Result<ConfigChanges> queue_changes(const QueueFlags& flags) {
   return changes;
 }
 
-/// The dead-letter topic that `changes` sets; empty if it sets none.
-std::string dead_letters_of(const ConfigChanges& changes) {
-  const auto found = changes.find(std::string(kDeadLetterTopicConfig));
-  if (found == changes.end() || !found->second) return "";
-  return std::string(dead_letter_topic_in(*found->second));
-}
-
 Needs needs_for_configs(const std::string& name, const ConfigChanges& changes) {
   Needs needs = needs_on_groups(security::Operation::kAlterConfigs, {name});
   if (const std::string topic = dead_letters_of(changes); !topic.empty())
     needs = needs + needs_on_topics(security::Operation::kCreate, {topic}) +
             needs_on_topics(security::Operation::kWrite, {topic}) +
-            needs_on_topics(security::Operation::kRead, {"*"});
+            needs_on_topics(security::Operation::kDescribeConfigs, {topic});
   return needs;
-}
-
-bool deletes_dead_letters(const client::ConfigEntry& config) {
-  if (!config.value) return false;
-  if (config.name == "cleanup.policy") return config.value->contains("compact");
-  return (config.name == "retention.ms" || config.name == "retention.bytes") &&
-         !config.value->starts_with('-');
-}
-
-// A letter is larger than its record by its headers, and may be compressed less well.
-client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster,
-                                       const std::string& name,
-                                       const std::vector<std::string>& topics) {
-  client::NewTopic made{.name = name,
-                        .partitions = 1,
-                        .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}};
-  made.configs["compression.type"] = "producer";
-  int64_t largest = 0;
-  for (const std::string& topic : topics)
-    if (const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline()))
-      for (const client::ConfigEntry& config : *configs)
-        if (config.name == "max.message.bytes")
-          largest = std::max(largest, config_number(config.value.value_or("0")));
-  constexpr int64_t kMarginBytes = 1 << 20;
-  if (largest > 0)
-    made.configs["max.message.bytes"] =
-        std::to_string(std::min(largest, INT32_MAX - kMarginBytes) + kMarginBytes);
-  return made;
-}
-
-Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
-                                   const std::string& name,
-                                   const std::vector<std::string>& topics) {
-  if (name.empty()) return {};
-  const std::string enable(kDeadLetterEnableConfig);
-  client::Admin admin(cluster);
-  const auto existing = admin.describe_topic(task, name, session.deadline());
-  if (existing) {
-    for (const client::ConfigEntry& config : *existing)
-      if (deletes_dead_letters(config))
-        TRY(session.out.note(
-            task, printable(fmt::format("warning: topic {} has {}={}, so it can delete dead "
-                                        "letters that were not redriven",
-                                        name, config.name, *config.value))));
-    for (const client::ConfigEntry& config : *existing)
-      if (config.name == enable && config.value == "true") return {};
-    TRY(admin.alter_topic(task, name, {{enable, "true"}}, session.deadline()));
-    return session.out.note(
-        task, fmt::format("note: the existing topic {} now accepts dead letters", printable(name)));
-  }
-  if (existing.error().code != Errc::kNotFound) return std::unexpected(existing.error());
-  const client::NewTopic topic = dead_letter_topic_for(task, session, cluster, name, topics);
-  const client::CreatedTopic made = TRY(admin.create_topic(task, topic, session.deadline()));
-  TRY(note_two_replicas(task, session, name, made));
-  return admin::await_topic(task, cluster, name, session.deadline());
-}
-
-/// The config that can replace Kafka's config `name`, and has wider bounds; empty if there is none.
-std::string wider_config(const std::string& name) {
-  const std::string wider = "taffrail." + name;
-  return find_setting(group_config_keys(), wider) == nullptr ? "" : wider;
-}
-
-// A value goes to Kafka's config if its bounds allow that, because Kafka's tools know only that.
-Result<> store_queue_configs(Task& task, Session& session, client::Cluster& cluster,
-                             const std::string& name, const ConfigChanges& changes) {
-  const auto alter = [&](const ConfigChanges& to) {
-    return client::ConfigAdmin(cluster).alter(task, {protocol::ConfigResourceType::kGroup, name},
-                                              to, session.deadline());
-  };
-  ConfigChanges narrow = changes;
-  ConfigChanges wide = changes;
-  for (const auto& [key, value] : changes) {
-    const std::string wider = wider_config(key);
-    if (wider.empty() || changes.contains(wider)) continue;
-    narrow[wider] = wide[wider] = std::nullopt;
-    if (value && !check_config(*find_setting(group_config_keys(), key), *value))
-      std::swap(wide[key], wide[wider]);
-  }
-  if (narrow == changes ||
-      !TRY(client::QueueAdmin(cluster).has_operations(task, name, session.deadline())))
-    return alter(changes);
-  const Result<> altered = alter(narrow);
-  return !altered && altered.error().cause == Cause::kConfigOutOfBounds ? alter(wide) : altered;
-}
-
-// Call it first, so that a value which the brokers refuse leaves no topic behind.
-Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& cluster,
-                             const std::string& name, const ConfigChanges& changes,
-                             const std::vector<std::string>& topics) {
-  const std::string letters = dead_letters_of(changes);
-  if (std::ranges::count(topics, letters) > 0)
-    return fail(
-        Errc::kInvalid,
-        fmt::format("the queue reads topic {}, so its dead letters cannot go there", letters));
-  const std::string progress = admin::DeadLetters{name, letters, {}}.progress_topic();
-  if (!bad_topic_name(letters) && bad_topic_name(progress))
-    return fail(Errc::kInvalid,
-                "the name of the dead-letter topic is too long, because a redrive adds "
-                "\".redriven\" to it; name a shorter one with --dead-letters");
-  const Result<> altered = store_queue_configs(task, session, cluster, name, changes);
-  if (!altered && altered.error().cause == Cause::kBadDeadLetterTopic)
-    session.out.suggest("name another topic with --dead-letters, or give --no-dead-letters");
-  return altered;
 }
 
 // Returns whether the topic of the queue's name has to be created.
@@ -227,22 +91,6 @@ Texts texts_of_changes(const ConfigChanges& changes) {
   return texts;
 }
 
-/// What `create` finds under the queue's name. Configs outlive their group and a failed `create`.
-struct EarlierQueue {
-  bool exists = false;
-  ConfigChanges configs =
-      {};  ///< Those that are set. A wider config has the name that it replaces.
-
-  /// `create` always sets this config, and a worker that creates its group sets none.
-  bool is_configured() const { return exists && configs.contains("share.isolation.level"); }
-};
-
-std::string narrow_config(const std::string& name) {
-  const std::string rest = name.substr(name.find('.') + 1);
-  return name.starts_with("taffrail.") && find_setting(group_config_keys(), rest) != nullptr ? rest
-                                                                                             : name;
-}
-
 // Fails if the queue exists, and differs from the one that is asked for.
 Result<EarlierQueue> find_earlier_queue(Task& task, Session& session, client::Cluster& cluster,
                                         const std::string& name,
@@ -253,12 +101,8 @@ Result<EarlierQueue> find_earlier_queue(Task& task, Session& session, client::Cl
     suggest_for_queue(session, queue.error());
     return std::unexpected(queue.error());
   }
-  EarlierQueue earlier{queue.has_value()};
-  for (const auto& config : TRY(client::ConfigAdmin(cluster).describe(
-           task, {protocol::ConfigResourceType::kGroup, name}, session.deadline())))
-    if (config.config_source == protocol::ConfigSource::kGroupConfig &&
-        check_queue_config_name(config.name))
-      earlier.configs[narrow_config(config.name)] = config.value;
+  const EarlierQueue earlier{queue.has_value(),
+                             TRY(own_queue_configs(task, session, cluster, name))};
   if (!queue) return earlier;
   const auto differs = [&](std::string_view how) {
     session.out.suggest(
@@ -277,90 +121,6 @@ Result<EarlierQueue> find_earlier_queue(Task& task, Session& session, client::Cl
   return earlier;
 }
 
-ConfigChanges with_queue_defaults(ConfigChanges changes, const std::string& name,
-                                  const EarlierQueue& earlier, bool has_operations) {
-  if (earlier.exists)
-    for (const auto& config : earlier.configs)
-      if (wider_config(config.first).empty()) changes.insert(config);
-  changes.try_emplace(std::string(kDeadLetterTopicConfig), "dlq." + name);
-  if (!dead_letters_of(changes).empty())
-    changes.try_emplace(std::string(kDeadLetterCopyConfig), "true");
-  // Otherwise workers would get the aborted copies of an interrupted redrive.
-  changes.try_emplace("share.isolation.level", "read_committed");
-  if (!has_operations) return changes;
-  changes.try_emplace("taffrail.share.acquire.mode", "record_limit");
-  changes.try_emplace("taffrail.share.free.closes", "3");
-  // Five attempts then span 75 seconds.
-  int64_t backoff_ms = 5000;
-  for (const ConfigChanges& set : {changes, earlier.configs})
-    if (const auto most = set.find("taffrail.share.backoff.max.ms"); most != set.end())
-      backoff_ms = std::min(backoff_ms, config_number(most->second.value_or("")));
-  changes.try_emplace("taffrail.share.backoff.ms", std::to_string(backoff_ms));
-  return changes;
-}
-
-Result<> create_queue_topic(Task& task, Session& session, client::Cluster& cluster,
-                            const QueueCreate& options) {
-  const client::NewTopic topic{.name = options.name,
-                               .partitions = options.partitions.value_or(-1),
-                               .configs = {{"cleanup.policy", "delete"},
-                                           {"taffrail.share.headers", "true"},
-                                           {"taffrail.share.retain", "true"}}};
-  const client::CreatedTopic made =
-      TRY(client::Admin(cluster).create_topic(task, topic, session.deadline()));
-  TRY(note_two_replicas(task, session, options.name, made));
-  return admin::await_topic(task, cluster, options.name, session.deadline());
-}
-
-// Returns the number of partitions.
-Result<int64_t> open_queue(Task& task, Session& session, client::Cluster& cluster,
-                           const std::string& name, const std::vector<std::string>& topics,
-                           const Place& from) {
-  admin::ResetRequest request{.group = name, .to = from, .is_queue = true};
-  for (const std::string& topic : topics) request.topics[topic];
-  const auto plan = TRY(admin::plan_reset(task, cluster, request, session.deadline()));
-  std::map<client::TopicPartition, Offset> offsets;
-  for (const auto& change : plan) {
-    offsets[change.at] = change.to;
-    if (change.asked)
-      TRY(session.out.note(
-          task, fmt::format("note: offset {} is out of range for {}; using {}", change.asked->value,
-                            change.at.text(), change.to.value)));
-  }
-  // Older brokers would reset a queue that exists. An opening after this check is later than the
-  // plan, which then skips no records.
-  client::QueueAdmin queues(cluster);
-  const bool completes = TRY(queues.has_operations(task, name, session.deadline()));
-  const client::QueueStates before = TRY(queues.states(task, name, session.deadline()));
-  auto wanted = offsets;
-  if (!completes)
-    std::erase_if(wanted, [&](const auto& one) { return before.contains(one.first); });
-  const Result<> opened =
-      wanted.empty() ? Result<>() : queues.complete(task, name, wanted, session.deadline());
-  // The coordinator goes on opening the queue after it has responded.
-  if (!opened && admin::is_temporary(opened.error()))
-    session.out.suggest(queue_command("show", name) + " shows whether the queue has opened since");
-  TRY(opened);
-  const client::QueueStates after = TRY(queues.states(task, name, session.deadline()));
-  for (const auto& [at, state] : before)
-    if (request.topics.contains(at.topic)) offsets.try_emplace(at);
-  offsets.merge(TRY(open_missed_partitions(task, session, cluster, name, topics, offsets)));
-  bool is_elsewhere = false;
-  bool skips = false;
-  for (const auto& change : plan) {
-    const auto now = after.find(change.at);
-    is_elsewhere |= now != after.end() && now->second && now->second->start != change.to;
-    skips |= !before.contains(change.at) && change.to > change.log.begin;
-  }
-  if (is_elsewhere)
-    TRY(session.out.note(task, "note: the queue keeps the position that it had; " +
-                                   queue_command("seek", name) + " changes it"));
-  else if (skips && from.kind == Place::kEnd)
-    TRY(session.out.note(task, "note: the queue begins after the existing records; " +
-                                   queue_command("seek", name, "--to start") + " includes them"));
-  return std::ssize(offsets);
-}
-
 Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& cluster,
                               const QueueCreate& options, const ConfigChanges& given,
                               const Place& from) {
@@ -374,9 +134,11 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
     const bool has_operations =
         TRY(client::QueueAdmin(cluster).has_operations(task, name, session.deadline()));
     configs = with_queue_defaults(given, name, earlier, has_operations);
+    // This comes first, so that a value which the brokers refuse leaves no topic behind.
     TRY(apply_queue_changes(task, session, cluster, name, configs, topics));
   }
-  if (makes_topic) TRY(create_queue_topic(task, session, cluster, options));
+  if (makes_topic)
+    TRY(create_queue_topic(task, session, cluster, name, options.partitions.value_or(-1)));
   const std::string letters = dead_letters_of(configs);
   TRY(prepare_dead_letter_topic(task, session, cluster, letters, topics));
   if (makes_topic && from.kind != Place::kStart && from.kind != Place::kEnd)
@@ -422,10 +184,11 @@ Result<ExitCode> queue_create(Task& task, Session& session, const QueueCreate& o
 
 Result<ExitCode> queue_alter(Task& task, Session& session, const QueueFlags& options) {
   ConfigChanges changes = TRY(queue_changes(options));
+  Needs needs = needs_for_configs(options.name, changes);
   return with_cluster(
-      task, session, needs_for_configs(options.name, changes),
-      [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
+      task, session, needs, [&](client::Cluster& cluster, Instant) -> Result<ExitCode> {
         const admin::QueueReport queue = TRY(find_queue(task, session, cluster, options.name));
+        needs = needs + needs_on_topics(security::Operation::kRead, queue.topics());
         // Copying that was turned off stays off, because it shows values to other readers.
         const std::string copy(kDeadLetterCopyConfig);
         if (!dead_letters_of(changes).empty() && !changes.contains(copy)) {

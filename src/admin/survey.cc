@@ -161,6 +161,20 @@ Result<std::vector<SurveyedConfig>> survey_broker_configs(Task& task, Inquiry& i
   return configs;
 }
 
+std::map<BrokerId, std::string> survey_versions(Task& task, Inquiry& inquiry,
+                                                const std::vector<BrokerId>& brokers) {
+  std::map<BrokerId, std::string> all;
+  inquiry.ask_each(task, brokers,
+                   [&](Task& t, BrokerId id, KafkaConnection& to, Instant deadline) -> Result<> {
+                     protocol::DescribeClusterRequest request;
+                     request.include_contacts = true;
+                     const auto response = TRY(to.call(t, request, deadline));
+                     if (!response.program_version.empty()) all[id] = response.program_version;
+                     return {};
+                   });
+  return all;
+}
+
 std::map<BrokerId, std::string> survey_retirements(Task& task, Inquiry& inquiry,
                                                    const std::vector<BrokerId>& brokers) {
   std::map<BrokerId, std::string> all;

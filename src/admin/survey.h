@@ -87,6 +87,9 @@ std::map<BrokerId, std::vector<SurveyedDirectory>> survey_directories(
 /// By name. Errors: kRefused, and those of a connection.
 Result<std::vector<SurveyedConfig>> survey_broker_configs(Task& task, Inquiry& inquiry,
                                                           BrokerId broker);
+/// The version of each broker that reports one.
+std::map<BrokerId, std::string> survey_versions(Task& task, Inquiry& inquiry,
+                                                const std::vector<BrokerId>& brokers);
 /// The config taffrail.retire of each broker that reports it: "none", "leaders" or "replicas".
 std::map<BrokerId, std::string> survey_retirements(Task& task, Inquiry& inquiry,
                                                    const std::vector<BrokerId>& brokers);

@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <map>
 
+#include "admin/retiring.h"
 #include "base/text/numbers.h"
+#include "controller/configs/setting_keys.h"
 #include "gateway/console/cluster_handlers.h"
 #include "gateway/records/brokers.h"
 
@@ -59,6 +61,7 @@ json::Array describe_brokers(Task& task, admin::Inquiry& inquiry, const admin::B
                              std::map<BrokerId, BrokerShare> shares) {
   const auto directories = admin::survey_directories(task, inquiry, list.alive());
   auto retirements = admin::survey_retirements(task, inquiry, list.alive());
+  const auto versions = admin::survey_versions(task, inquiry, list.alive());
   json::Array items;
   for (const auto& [view, alive] : list.brokers) {
     const BrokerShare& share = shares[view.id];
@@ -69,6 +72,7 @@ json::Array describe_brokers(Task& task, admin::Inquiry& inquiry, const admin::B
         !alive                       ? "down"
         : inquiry.is_silent(view.id) ? "unreachable"
                                      : state_of_responding(retirements[view.id], share));
+    put(item, "version", versions.contains(view.id) ? versions.at(view.id) : json::Value());
     put(item, "address", view.at.text());
     put(item, "rack", view.rack ? json::Value(*view.rack) : json::Value());
     put(item, "leaders", share.leaders);
@@ -90,6 +94,20 @@ Outcome<admin::SurveyedBroker> broker_in_path(Task& task, const Call& call,
   for (const admin::SurveyedBroker& broker : list.brokers)
     if (id == broker.view.id.value) return broker;
   return refuse(404, fmt::format("The broker {} is not registered.", escaped(call.part("broker"))));
+}
+
+Outcome<std::vector<admin::SurveyedConfig>> configs_of_broker(Task& task, admin::Inquiry& inquiry,
+                                                              const admin::SurveyedBroker& broker) {
+  const BrokerId id = broker.view.id;
+  if (!broker.alive)
+    return refuse(rest::kRetriable,
+                  fmt::format("Broker {} is down, and only a broker knows its configs.", id.value));
+  auto configs = admin::survey_broker_configs(task, inquiry, id);
+  if (!configs && inquiry.is_silent(id))
+    return refuse(
+        rest::kRetriable,
+        fmt::format("Broker {} does not respond, and only a broker knows its configs.", id.value));
+  return needing_on_cluster(security::Operation::kDescribeConfigs, std::move(configs));
 }
 
 }  // namespace
@@ -128,19 +146,27 @@ Outcome<http::Response> get_broker_configs(Task& task, Call& call) {
   const Paging paging = TRY(paging_of(call, {"name", "source"}));
   admin::Inquiry inquiry(call.caller->cluster());
   const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, inquiry));
+  return reply_configs(call, paging, TRY(configs_of_broker(task, inquiry, broker)));
+}
+
+Outcome<http::Response> change_drain(Task& task, Call& call) {
+  admin::Inquiry inquiry(call.caller->cluster());
+  const admin::SurveyedBroker broker = TRY(broker_in_path(task, call, inquiry));
   const BrokerId id = broker.view.id;
-  if (!broker.alive)
-    return refuse(rest::kRetriable,
-                  fmt::format("Broker {} is down, and only a broker knows its configs.", id.value));
-  auto configs = admin::survey_broker_configs(task, inquiry, id);
-  if (!configs && inquiry.is_silent(id))
-    return refuse(
-        rest::kRetriable,
-        fmt::format("Broker {} does not respond, and only a broker knows its configs.", id.value));
-  if (!configs)
-    return std::unexpected(refusal_needing(
-        configs.error(), security::on_cluster(security::Operation::kDescribeConfigs)));
-  return reply_configs(call, paging, *std::move(configs));
+  // One config holds both states, so either change would cancel a decommission.
+  for (const admin::SurveyedConfig& config : TRY(configs_of_broker(task, inquiry, broker)))
+    if (config.name == kRetireConfig && config.value == "replicas")
+      return refuse(409, fmt::format("Broker {0} is being decommissioned. `taffrail cluster "
+                                     "decommission {0} --undo` cancels that.",
+                                     id.value));
+  const bool drains = call.route.method == "PUT";
+  const auto change = drains ? admin::begin_drain : admin::cancel_retirement;
+  Outcome<> changed = needing_on_cluster(security::Operation::kAlter,
+                                         change(task, inquiry.cluster(), id, call.deadline));
+  if (!changed && changed.error().code == rest::kForbidden)
+    changed.error().message += " It also needs AlterConfigs there.";
+  TRY(changed);
+  return call.reply(json::Object{{"id", id.value}, {"drain", drains}});
 }
 
 Outcome<http::Response> get_broker_partitions(Task& task, Call& call) {

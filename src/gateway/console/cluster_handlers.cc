@@ -9,12 +9,6 @@
 namespace taffrail::gateway::console::cluster_api {
 namespace {
 
-json::Array broker_ids(const std::vector<BrokerId>& brokers) {
-  json::Array ids;
-  for (const BrokerId id : brokers) ids.emplace_back(id.value);
-  return ids;
-}
-
 json::Value text_or_null(const std::optional<std::string>& text) {
   return text ? json::Value(*text) : json::Value();
 }
@@ -30,6 +24,12 @@ const char* name_by_number(std::span<const char* const> names, int number) {
 }
 
 }  // namespace
+
+json::Array broker_ids(const std::vector<BrokerId>& brokers) {
+  json::Array ids;
+  for (const BrokerId id : brokers) ids.emplace_back(id.value);
+  return ids;
+}
 
 Refusal refusal_needing(const Error& error, const security::Right& right) {
   if (refusal_of(error).code == rest::kForbidden)

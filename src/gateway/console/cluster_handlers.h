@@ -7,6 +7,7 @@
 #include "admin/survey.h"
 #include "gateway/call.h"
 #include "gateway/console/paging.h"
+#include "gateway/records/brokers.h"
 
 namespace taffrail::gateway::console::cluster_api {
 
@@ -20,6 +21,12 @@ Outcome<http::Response> get_brokers(Task& task, Call& call);
 Outcome<http::Response> get_broker(Task& task, Call& call);
 Outcome<http::Response> get_broker_configs(Task& task, Call& call);
 Outcome<http::Response> get_broker_partitions(Task& task, Call& call);
+Outcome<http::Response> change_drain(Task& task, Call& call);
+// cluster_balance.cc
+Outcome<http::Response> get_balance(Task& task, Call& call);
+// cluster_quotas.cc
+Outcome<http::Response> get_quotas(Task& task, Call& call);
+Outcome<http::Response> change_quota(Task& task, Call& call);
 // cluster_topics.cc
 Outcome<http::Response> get_topics(Task& task, Call& call);
 Outcome<http::Response> get_topic(Task& task, Call& call);
@@ -40,6 +47,12 @@ Outcome<http::Response> get_metadata_raft(Task& task, Call& call);
 /// As refusal_of(), but a missing right is named, and what the brokers refuse is the caller's
 /// error.
 Refusal refusal_needing(const Error& error, const security::Right& right);
+template <class T>
+Outcome<T> needing_on_cluster(security::Operation operation, Result<T> result) {
+  return as_outcome(std::move(result), [&](const Error& error) {
+    return refusal_needing(error, security::on_cluster(operation));
+  });
+}
 security::Right right_on_topic(security::Operation operation, std::string_view name);
 /// The topic of the path's {topic}. Errors: 40401, 40301.
 Outcome<client::TopicView> topic_in_path(Task& task, const Call& call, admin::Inquiry& inquiry);
@@ -63,6 +76,7 @@ std::optional<int64_t> records_in(const admin::SurveyedPartition& partition);
 
 /// Adds a member. It keeps the code that builds objects small.
 void put(json::Object& object, const char* name, json::Value value);
+json::Array broker_ids(const std::vector<BrokerId>& brokers);
 /// Null for kNoBroker.
 json::Value broker_or_null(BrokerId id);
 /// The members `topic`, `partition`, `leader`, `replicas`, `in_sync`, `offline` and `health`.

@@ -40,6 +40,17 @@ constexpr Field kPartitionsQuery[] = {
                "first. A leading \"-\" reverses the order."),
     kOffsetField, kLimitField};
 
+constexpr Field kMovesQuery[] = {kOffsetField, kLimitField};
+constexpr Field kQuotasQuery[] = {kSearchField,
+                                  sort_field("name. A leading \"-\" reverses the order."),
+                                  kOffsetField, kLimitField};
+constexpr Field kQuotaBody[] = {
+    {"entity", kObject, "Names by type: user, client-id or ip. Null stands for the default.",
+     kRequired},
+    {"limits", kObject,
+     "Limits by Kafka's keys. A rate of bytes may have a unit, and null removes a limit.",
+     kRequired}};
+
 constexpr std::string_view kTopicIdHelp =
     "The id of the topic. The request is refused with 409 if the topic has another id.";
 constexpr Field kCreateBody[] = {
@@ -79,10 +90,20 @@ std::vector<Route> table() {
           "Counts the stored records by their timestamps, in equal steps.", kHistoryQuery),
       row("GET", "/api/v1/cluster/raft", get_metadata_raft,
           "Shows the Raft state of the cluster's metadata."),
+      row("GET", "/api/v1/cluster/balance", get_balance,
+          "Shows the balancer's state, and lists the running and waiting moves.", kMovesQuery),
+      row("GET", "/api/v1/quotas", get_quotas,
+          "Lists the quotas of users, client ids and addresses.", kQuotasQuery),
+      row("PATCH", "/api/v1/quotas", change_quota,
+          "Sets and removes limits of a quota.", {}, kQuotaBody),
       row("GET", "/api/v1/brokers", get_brokers,
-          "Lists the brokers, with their states and disks.", kBrokersQuery),
+          "Lists the brokers, with their states, versions and disks.", kBrokersQuery),
       row("GET", "/api/v1/brokers/{broker}", get_broker,
           "Shows a broker."),
+      row("PUT", "/api/v1/brokers/{broker}/drain", change_drain,
+          "Begins to move a broker's leaderships to other brokers."),
+      row("DELETE", "/api/v1/brokers/{broker}/drain", change_drain,
+          "Lets a drained broker take leaderships again."),
       row("GET", "/api/v1/brokers/{broker}/configs", get_broker_configs,
           "Lists a broker's configs.", kConfigsQuery),
       row("GET", "/api/v1/brokers/{broker}/partitions", get_broker_partitions,

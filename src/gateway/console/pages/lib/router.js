@@ -42,6 +42,7 @@ const VIEWS = {
   'users': 'users',
   'users/{user}': 'user',
   'rights': 'rights',
+  'quotas': 'quotas',
   'sql': 'sql',
 };
 

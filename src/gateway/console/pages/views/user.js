@@ -7,6 +7,7 @@ import {navigate} from '../lib/router.js';
 import {button, card, columns, facts, link, pageHeader, section} from '../lib/ui.js';
 import {href, path, withQuery} from '../lib/urls.js';
 import {setupNotices} from './access_notices.js';
+import {editQuota} from './quota_dialog.js';
 import {changeRights, confirmChange} from './rule_dialogs.js';
 import {rulesTable} from './rule_list.js';
 import {changePassword, deleteUser, limitsOf, userBadges} from './user_parts.js';
@@ -18,7 +19,7 @@ export const style = 'access.css';
 /** @param {{quotas: Quota[] | null, default_quotas: Quota[], quotas_unknown: string}} user */
 function quotaFacts({quotas, default_quotas: defaults, quotas_unknown: reason}) {
   if (quotas === null) return h('p.muted', `The quotas are unknown: ${reason}.`);
-  if (quotas.length + defaults.length === 0) return h('p.muted', 'Neither this user nor the default user has a quota. Set one with ', h('code', 'taffrail kafka-configs'), '.');
+  if (quotas.length + defaults.length === 0) return h('p.muted', 'Neither this user nor the default user has a quota.');
   const clients = (/** @type {Quota} */ quota) => (quota.client_id !== null ? `client id ${quota.client_id}` : quota.each_client_id ? 'each client id' : 'all clients');
   /** @type {(whose: string) => (quota: Quota) => [string, string]} */
   const pair = (whose) => (quota) => [`${whose}, ${clients(quota)}`, limitsOf(quota)];
@@ -39,10 +40,13 @@ export default function show(view) {
   const principal = `User:${name}`;
   const rules = rulesTable(view, {user: principal});
   const revokeAll = () => confirmChange('revoke', {user: principal, all: true}, rules.reload);
+  /** @type {import('../lib/live.js').Live} */
   const summary = live(view, {every: 30_000, load: (signal) => get(path`/api/v1/users/${name}`, {signal}), draw: (user) => {
     const disabled = user.rules_mode === 'off' && 'The cluster does not use access rules.';
     patch(badges, userBadges(user));
-    patch(actions, user.stored && [
+    const own = user.quotas?.find((/** @type {Quota} */ quota) => quota.client_id === null && !quota.each_client_id);
+    const setQuota = () => editQuota({name: `user ${name}`, entity: {user: name}, limits: own?.limits ?? {}}, summary.reload);
+    patch(actions, user.quotas && button('Set quota', setQuota, {changes: true}), user.stored && [
       button('Change password', () => changePassword(user), {changes: true}),
       button('Delete', () => deleteUser(user, () => navigate(href`users`)), {kind: 'danger', icon: 'trash', changes: true}),
     ]);

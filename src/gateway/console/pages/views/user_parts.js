@@ -18,11 +18,12 @@ export function userBadges(user) {
   return [user.is_caller && badge('You', 'info'), user.super_user && badge('Super user', 'warn', 'Rules have no effect on this user.')];
 }
 
-/** @param {Quota} quota */
+/** @param {Pick<Quota, 'limits'>} quota */
 export function limitsOf({limits}) {
   return Object.entries(limits).map(([key, value]) => ({
     producer_byte_rate: `Produce ${bytes(value)}/s`,
     consumer_byte_rate: `Consume ${bytes(value)}/s`,
+    connection_creation_rate: `New connections ${count(value)}/s`,
     request_percentage: `Request time ${value}%`,
     controller_mutation_rate: `Partition changes ${value < 10 ? value : count(value)}/s`,
   })[key] ?? `${key} ${value}`).join(', ');

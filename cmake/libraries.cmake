@@ -76,6 +76,7 @@ if(CMAKE_CXX_FLAGS MATCHES "-Og")  # At this level g++ refuses the inlining that
 endif()
 taffrail_find(json nlohmann/json.hpp)
 taffrail_find(toml toml++/toml.h)
+taffrail_find(yaml yaml.h yaml)
 taffrail_find(cli11 CLI/CLI.hpp)
 
 # Suites link these by name. The program can be built without them.

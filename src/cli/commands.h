@@ -21,6 +21,8 @@ void add_queue(Subcommand root);
 void add_txn(Subcommand root);
 void add_user(Subcommand root);
 void add_acl(Subcommand root);
+void add_apply(Subcommand root);
+void add_export(Subcommand root);
 void add_cluster(Subcommand root);
 void add_secure(Subcommand root);
 void add_backup(Subcommand root);

@@ -152,8 +152,8 @@ TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
 }
 
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {
-  const char* heavy[] = {"boost/", "spdlog/",  "zstd", "lz4",     "snappy",    "re2/",   "xxhash",
-                         "zlib",   "roaring/", "CLI/", "toml++/", "nlohmann/", "google/"};
+  const char* heavy[] = {"boost/", "spdlog/",  "zstd", "lz4",     "snappy",    "re2/",    "xxhash",
+                         "zlib",   "roaring/", "CLI/", "toml++/", "nlohmann/", "google/", "yaml.h"};
   const std::string adapter = "schema/protobuf/library.h";  // It counts as part of its library.
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!file.is_header() || path.starts_with("tests/") || path == "src/" + adapter) continue;

@@ -4,6 +4,7 @@
 
 #include "admin/words.h"
 #include "cli/base/quantity.h"
+#include "cli/words.h"
 #include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli {
@@ -32,6 +33,18 @@ Result<ConfigChanges> read_config_changes(std::span<const std::string> set,
   }
   for (const std::string& key : remove) changes[key] = std::nullopt;
   return changes;
+}
+
+Result<> check_topic_config_name(const std::string& name) {
+  if (find_topic_config_key(name) != nullptr || is_retired_topic_config(name)) return {};
+  if (find_setting(group_config_keys(), name) != nullptr && !name.starts_with("consumer.") &&
+      !name.starts_with("streams."))
+    return fail(Errc::kInvalid,
+                fmt::format("{} is a config of queues; set it with `taffrail queue alter`", name));
+  std::vector<std::string> known;
+  for (const TopicConfigKey& key : topic_config_keys()) known.emplace_back(key.name);
+  return fail(Errc::kInvalid,
+              fmt::format("there is no config {}{}", name, did_you_mean(name, known)));
 }
 
 Result<> note_idle_configs(Task& task, Session& session, const ConfigChanges& changes) {

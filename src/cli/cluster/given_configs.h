@@ -25,6 +25,9 @@ using ConfigChanges = std::map<std::string, std::optional<std::string>>;
 Result<ConfigChanges> read_config_changes(std::span<const std::string> set,
                                           std::span<const std::string> remove = {});
 
+/// Errors: kInvalid, with the name that may be meant.
+Result<> check_topic_config_name(const std::string& name);
+
 /// Writes a note for each config that `changes` sets and that Kafka accepts, but that has no effect
 /// here. Errors: as Out::note.
 Result<> note_idle_configs(Task& task, Session& session, const ConfigChanges& changes);

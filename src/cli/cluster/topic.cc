@@ -17,7 +17,6 @@
 #include "cli/completion.h"
 #include "cli/records/place.h"
 #include "cli/with_cluster.h"
-#include "cli/words.h"
 #include "client/admin/cluster_admin.h"
 #include "controller/balance/required_moves.h"
 #include "controller/configs/setting_keys.h"
@@ -72,28 +71,17 @@ Value leader_of(const client::PartitionView& p) {
   return p.leader == kNoBroker ? Value() : Value(int64_t{p.leader.value});
 }
 
-std::vector<std::string> topic_config_names() {
-  std::vector<std::string> names;
-  for (const TopicConfigKey& key : topic_config_keys()) names.emplace_back(key.name);
-  return names;
-}
-
 /// The brokers' error, or a suggestion for the unknown config `name`, which may be empty.
 Error with_config_meant(const Error& error, const std::string& name) {
   if (error.code != Errc::kInvalid || name.empty()) return error;
-  if (find_setting(group_config_keys(), name) != nullptr && !name.starts_with("consumer.") &&
-      !name.starts_with("streams."))
-    return {error.code,
-            fmt::format("{} is a config of queues; set it with `taffrail queue alter`", name)};
-  return {error.code,
-          fmt::format("there is no config {}{}", name, did_you_mean(name, topic_config_names()))};
+  return check_topic_config_name(name).error();
 }
 
 /// The first key of `changes` that is not a topic config; empty if there is none.
 template <class Text>
 std::string unknown_config(const std::map<std::string, Text>& changes) {
   for (const auto& [name, value] : changes)
-    if (find_topic_config_key(name) == nullptr && !is_retired_topic_config(name)) return name;
+    if (!check_topic_config_name(name)) return name;
   return "";
 }
 

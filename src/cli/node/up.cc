@@ -18,6 +18,7 @@
 #include <deque>
 
 #include "base/text/strings.h"
+#include "cli/apply/apply.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -26,6 +27,7 @@
 #include "cli/security/gateway_plan.h"
 #include "client/metadata.h"
 #include "node/startup/identity.h"
+#include "schema/schema.h"
 
 namespace taffrail::cli {
 namespace {
@@ -36,6 +38,7 @@ struct Up {
   bool ephemeral = false;
   std::optional<uint16_t> port;  ///< The first node's; 9092 if absent, 0: free ones.
   std::string ready_file;
+  std::string declared_file;
   uint32_t shards = 1;
   bool secure = false;
   std::optional<uint16_t> gateway_port;  ///< 0: a free port.
@@ -58,6 +61,7 @@ struct Child {
   std::unique_ptr<Process> process;
   std::optional<ProcessExit> ended;
   bool is_secure() const { return !config.listeners.contains(kListener); }
+  bool gateway_has_tls() const { return config.gateway.tls.value_or(is_secure()); }
   Endpoint address() const {
     return config.listeners.at(is_secure() ? kSecureListener : kListener).bind;
   }
@@ -83,6 +87,7 @@ class LocalCluster {
   Result<> wait_for_gateway(Task& task);
   Result<> start_all(Task& task);
   Result<> wait_until_ready(Task& task);
+  Result<ExitCode> apply_declared_file(Task& task);
   Result<> announce_gateway(Task& task);
   Result<> announce(Task& task, Instant started);
   Result<bool> notice_ends(Task& task);
@@ -385,9 +390,22 @@ Result<> LocalCluster::wait_for_gateway(Task& task) {
   return {};
 }
 
+// The user's flags and variables may name another cluster, so none of their addresses is used.
+Result<ExitCode> LocalCluster::apply_declared_file(Task& task) {
+  const Child& first = children_.front();
+  GlobalOptions global = session_.global;
+  global.bootstrap = first.address().text();
+  global.bootstrap_is_default = false;
+  global.command_config = first.is_secure() ? directory_ + kClientFile : "";
+  Session local{session_.runtime, session_.host, session_.stop, session_.out, global};
+  ApplyOptions apply{options_.declared_file};
+  if (!gateway_.host.empty()) apply.registry = gateway_url(gateway_, first.gateway_has_tls());
+  return apply_file(task, local, apply);
+}
+
 Result<> LocalCluster::announce_gateway(Task& task) {
   const Child& first = children_.front();
-  const bool has_tls = first.config.gateway.tls.value_or(first.is_secure());
+  const bool has_tls = first.gateway_has_tls();
   const std::string url = gateway_url(gateway_, has_tls);
   TRY(session_.out.say(task, fmt::format("http   {}  schema registry and records", url)));
   const std::string variable = session_.host.environment(kConsoleVariable).value_or("");
@@ -451,6 +469,13 @@ Result<ExitCode> LocalCluster::run(Task& task) {
   Result<> going = start_all(task);
   if (going) going = wait_until_ready(task);
   if (going) going = wait_for_gateway(task);
+  if (going && !options_.declared_file.empty()) {
+    const Result<ExitCode> applied = apply_declared_file(task);
+    if (!applied || *applied != ExitCode::kOk) {
+      stop_all(task);
+      return applied;
+    }
+  }
   if (going) going = announce(task, started);
   while (going && alive() > 0 && !session_.stop.is_set()) {
     const Result<> stopped = session_.stop.wait(task, session_.runtime.now() + 200_ms);
@@ -508,11 +533,16 @@ void add_up(Subcommand root) {
   c.option("--ready-file", o.ready_file,
            "Write the brokers' addresses to this file once the cluster is ready")
       .completes(kFileNames);
+  c.option("--apply", o.declared_file,
+           "Apply this file, as `taffrail apply` does, before the cluster counts as ready")
+      .not_empty("must name a file")
+      .completes(kFileNames);
   c.flag("--secure", o.secure,
          "Use TLS, logins and access rules, and write a client.properties for the user admin");
   c.option("--shards", o.shards, "Number of threads of each node").range(1, 1024).shows_default();
   c.after_parsing([](Parsed& parsed) -> Result<> {
     parsed.invocation.winds_down = true;
+    parsed.invocation.stack_bytes = schema::kStackBytes;
     return {};
   });
 }

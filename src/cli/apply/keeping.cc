@@ -1,0 +1,117 @@
+#include "cli/apply/keeping.h"
+
+#include <fmt/core.h>
+
+#include "admin/access/grants.h"
+#include "admin/trash.h"
+#include "base/internal_topics.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/cluster_admin.h"
+#include "controller/configs/config_layers.h"
+#include "controller/configs/deletion_settings.h"
+#include "security/identity.h"
+
+namespace taffrail::cli::declared {
+namespace {
+
+using NewValue = std::optional<std::string>;
+
+struct ActingConfigs {
+  ConfigMap values;
+  std::set<std::string, std::less<>> own;
+};
+
+Result<ActingConfigs> configs_of_topic(Task& task, Target& at, const std::string& topic) {
+  ActingConfigs configs;
+  for (const auto& config :
+       TRY(client::Admin(at.cluster).describe_topic(task, topic, at.session.deadline()))) {
+    if (config.value) configs.values[config.name] = *config.value;
+    if (config.is_set()) configs.own.insert(config.name);
+  }
+  return configs;
+}
+
+bool keeps_less(const ConfigMap& now, const TopicConfigKey& key, const NewValue& value) {
+  const TopicConfig acting = TopicConfig::from(now);
+  if (key.name == "taffrail.share.retain")
+    return acting.keeps_unfinished &&
+           !is_config_true({{std::string(key.name), value.value_or("")}}, key.name);
+  const std::string_view setting = key.broker_synonym;
+  if (!decides_deletion(setting)) return false;
+  if (setting.starts_with("log.retention.") && !acting.deleted) return false;
+  if (setting.starts_with("log.cleaner.") && !acting.compacted) return false;
+  const auto old = now.find(key.name);
+  return !value || old == now.end() || keeping_both(setting, *value, old->second) != *value;
+}
+
+std::unexpected<Error> refuse_loss(const YamlNode& config, const NewValue& value,
+                                   std::string_view what, std::string_view command) {
+  return config.mistake(fmt::format(
+      "this change of {} could delete {}, which apply never does. If that is intended, first run "
+      "`taffrail {} {}`",
+      config.key, what, command,
+      value ? "-C " + config.key + "=" + admin::shell_word(*value) : "--default " + config.key));
+}
+
+/// The configs of brokers that act on all topics at once, or on the trash.
+Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& config,
+                                 const NewValue& value) {
+  const bool is_cleaner = config.key == "log.cleaner.threads";
+  const bool is_delay = config.key == "log.segment.delete.delay.ms";
+  if (!is_cleaner && !is_delay && config.key != "taffrail.trash.retention.ms") return {};
+  const Instant deadline = at.session.deadline();
+  const auto all =
+      TRY(client::ClusterAdmin(at.cluster).configs(task, at.cluster.controller(), deadline));
+  const auto old = std::ranges::find(all, config.key, &client::ConfigEntry::name);
+  // The delay limits the trash only where it is set.
+  const bool acts = old != all.end() && old->value &&
+                    !(is_delay && old->source == protocol::ConfigSource::kDefaultConfig);
+  const int64_t before = acts ? config_number(*old->value) : INT64_MAX;
+  if (is_cleaner) {
+    if (before > 0 || value == "0") return {};
+    return refuse_loss(config, value, "records of compacted topics", "cluster config");
+  }
+  if (value && config_number(*value) >= before) return {};
+  const auto trash = admin::ask_every_trash(task, at.cluster, {}, deadline);
+  if (trash && trash->logs.empty() && trash->failed.empty()) return {};
+  return refuse_loss(config, value, "logs in the trash", "cluster config");
+}
+
+}  // namespace
+
+bool is_system_topic(const std::string& name) {
+  return is_internal_topic(name) || name == security::kSchemasTopic;
+}
+
+Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic,
+                                const YamlNode& configs, const ConfigChanges& changes) {
+  if (changes.empty()) return {};
+  const ActingConfigs now = TRY(configs_of_topic(task, at, topic));
+  for (const auto& [name, value] : changes)
+    if (keeps_less(now.values, *find_topic_config_key(name), value))
+      return refuse_loss(configs[name], value, "records", "topic alter " + topic);
+  return {};
+}
+
+Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& configs,
+                                  const ConfigChanges& changes) {
+  ConfigChanges inherited;
+  for (const auto& [name, value] : changes) {
+    TRY(check_brokers_keep_data(task, at, configs[name], value));
+    if (decides_deletion(name)) inherited[name] = value;
+  }
+  if (inherited.empty()) return {};
+  TRY(client::AccessAdmin(at.cluster).check_that_all_is_visible(task, at.session.deadline()));
+  for (const client::TopicView& topic : TRY(at.cluster.list_topics(task, at.session.deadline()))) {
+    if (is_system_topic(topic.name)) continue;
+    const ActingConfigs now = TRY(configs_of_topic(task, at, topic.name));
+    for (const auto& [name, value] : inherited)
+      if (const TopicConfigKey& key = *find_topic_config_by_synonym(name);
+          !now.own.contains(key.name) && keeps_less(now.values, key, value))
+        return refuse_loss(configs[name], value, "records of topic " + topic.name,
+                           "cluster config");
+  }
+  return {};
+}
+
+}  // namespace taffrail::cli::declared

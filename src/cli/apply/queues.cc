@@ -1,0 +1,141 @@
+// The section "queues". A queue gets the defaults of `queue create`, and is never moved.
+#include <fmt/core.h>
+
+#include "base/text/strings.h"
+#include "cli/apply/configs.h"
+#include "cli/queue/queue.h"
+#include "cli/queue/setup.h"
+#include "controller/configs/setting_keys.h"
+
+namespace taffrail::cli::declared {
+namespace {
+
+struct QueueChange {
+  std::string name;
+  std::vector<std::string> topics = {};  ///< All that it will read.
+  std::vector<std::string> added = {};   ///< Those that it begins to read at `from`.
+  Place from = {};
+  bool makes_topic = false;
+  ConfigChanges configs = {};
+  std::string dead_letters = {};
+};
+
+Result<> change_queue(Task& task, Plan& plan, const QueueChange& change) {
+  Session& session = plan.session;
+  client::Cluster& cluster = plan.cluster;
+  // The next run would not notice a missing dead-letter topic once the configs are stored.
+  if (change.makes_topic) TRY(create_queue_topic(task, session, cluster, change.name, -1));
+  TRY(prepare_dead_letter_topic(task, session, cluster, change.dead_letters, change.topics));
+  if (!change.configs.empty())
+    TRY(apply_queue_changes(task, session, cluster, change.name, change.configs, change.topics));
+  // A producer may already have written to a topic that this run has made.
+  for (const std::string& topic : change.added)
+    TRY(open_queue(task, session, cluster, change.name, {topic},
+                   plan.new_topics.contains(topic) ? Place() : change.from));
+  return note_unsafe_topics(task, session, cluster, change.added);
+}
+
+Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueChange& change) {
+  const YamlNode& named = entry["topics"];
+  if (!named && !change.topics.empty()) return {};
+  const std::vector<std::string> wanted = named ? TRY(named.texts()) : std::vector{entry.key};
+  for (const std::string& topic : wanted) {
+    if (std::ranges::count(change.topics, topic) > 0) continue;
+    change.topics.push_back(topic);
+    change.added.push_back(topic);
+    if (plan.new_topics.contains(topic)) continue;
+    const auto found = plan.cluster.topic(task, topic, plan.session.deadline());
+    if (found || found.error().code != Errc::kNotFound) {
+      TRY(entry.blame(found));
+      continue;
+    }
+    if (named) return named.mistake(fmt::format("topic {} neither exists nor is declared", topic));
+    TRY(entry.blame(
+        client::Admin(plan.cluster)
+            .create_topic(task, {.name = topic, .validate_only = true}, plan.session.deadline())));
+    change.makes_topic = true;
+    plan.new_topics.insert(topic);
+  }
+  return {};
+}
+
+Result<ConfigChanges> read_queue_entry(const YamlNode& entry) {
+  TRY(entry.check_keys({"topics", "from", "configs"}));
+  ConfigChanges given;
+  for (const auto& [name, value] : TRY(read_configs(entry["configs"]))) {
+    const YamlNode& config = entry["configs"][name];
+    TRY(config.blame(check_queue_config_name(name)));
+    if (!given.emplace(narrow_config(name), value).second)
+      return config.mistake(fmt::format("{} is also given as {}", name, narrow_config(name)));
+  }
+  return given;
+}
+
+Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
+  Session& session = plan.session;
+  const std::string& name = entry.key;
+  const ConfigChanges given = TRY(read_queue_entry(entry));
+  QueueChange change{name};
+  const std::string from = entry["from"] ? TRY(entry["from"].text()) : "end";
+  change.from = TRY(entry["from"].blame(parse_place(from, "from", session)));
+  const auto queue = admin::read_queue(task, plan.cluster, name, session.deadline());
+  if (queue || queue.error().code != Errc::kNotFound)
+    change.topics = TRY(entry.blame(queue)).topics();
+  TRY(plan_queue_topics(task, plan, entry, change));
+
+  const EarlierQueue earlier{
+      queue.has_value(), TRY(entry.blame(own_queue_configs(task, session, plan.cluster, name)))};
+  ConfigChanges wanted = given;
+  if (!earlier.is_configured())
+    wanted = with_queue_defaults(
+        given, name, earlier,
+        TRY(client::QueueAdmin(plan.cluster).has_operations(task, name, session.deadline())));
+  change.dead_letters = dead_letters_of(wanted);
+  if (const std::string copy(kDeadLetterCopyConfig);
+      !change.dead_letters.empty() && !earlier.configs.contains(copy))
+    wanted.try_emplace(copy, "true");
+  change.configs = differences(wanted, earlier.configs);
+  if (change.configs.empty() && change.added.empty()) return {};
+  TRY(validate(plan, entry, change.configs, [&](const ConfigChanges& part) {
+    return apply_queue_changes(task, session, plan.cluster, name, part, change.topics,
+                               /*validate_only=*/true);
+  }));
+
+  std::string details = joined(change.added, ", ", [&](const std::string& topic) {
+    return plan.new_topics.contains(topic) ? "reads the new topic " + topic
+                                           : fmt::format("reads {} from {}", topic, from);
+  });
+  if (!queue && !change.dead_letters.empty())
+    append_item(details, "dead letters in " + change.dead_letters);
+  if (const ConfigChanges shown = queue ? change.configs : differences(given, {}); !shown.empty())
+    append_item(details, changes_text(shown, earlier.configs));
+  plan.steps.push_back({&entry, queue ? "change" : "create", "queue", name, details,
+                        [&plan, change](Task& t) { return change_queue(t, plan, change); }});
+  return {};
+}
+
+}  // namespace
+
+Result<> plan_queues(Task& task, Plan& plan, const YamlNode& section) {
+  for (const YamlNode& entry : TRY(section.members())) TRY(plan_queue(task, plan, entry));
+  return {};
+}
+
+Result<json::Value> export_queues(Task& task, Target& from) {
+  json::Object queues;
+  for (const auto& listed :
+       TRY(client::GroupAdmin(from.cluster).list(task, from.session.deadline()))) {
+    if (listed.type != "share") continue;
+    const std::string& name = listed.group;
+    const auto topics = TRY(find_queue(task, from.session, from.cluster, name)).topics();
+    ConfigChanges configs = TRY(own_queue_configs(task, from.session, from.cluster, name));
+    // A null keeps a copy of the queue from getting a default that the original lacks.
+    for (const auto& [key, value] : with_queue_defaults({}, name, {}, /*has_operations=*/true))
+      configs.try_emplace(key);
+    queues.emplace_back(
+        name, with_configs({{"topics", json::Array(topics.begin(), topics.end())}}, configs));
+  }
+  return queues;
+}
+
+}  // namespace taffrail::cli::declared

@@ -8,6 +8,7 @@
 #include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
 #include "client/admin/txn_admin.h"
+#include "controller/configs/strictness.h"
 #include "node/shard/shard.h"
 #include "protocol/messages/fetch.h"
 #include "record/builder.h"
@@ -188,6 +189,9 @@ void SimulatedOperator::crowd() {
     if (!rest(c, 100_ms)) return;
     const int served =
         crowd_broker(c.task, c.runtime, cluster_, broker, options_.access.connection);
+    // Another client may have suspended the limit for a moment.
+    for (const auto& [index, state] : states_)
+      if (state.first.cluster_configs().contains(kStrictConfig)) return;
     if (served > 0) ++reached_["crowds limited"];
     if (served > kCrowdLimit)
       blame(violated("connection-limit", "broker {} serves {} connections of {}, whose limit is {}",

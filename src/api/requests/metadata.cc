@@ -2,7 +2,7 @@
 // that was asked.
 #include "protocol/messages/metadata.h"
 
-#include "api/access/access.h"
+#include "api/access/relayed.h"
 #include "api/common.h"
 #include "api/first_use.h"
 #include "api/items.h"
@@ -29,6 +29,8 @@ struct MetadataCall {
   MetadataRequest message;
   Access access;
   const ConnectionInfo& connection;
+  /// A gateway asks which rights its caller has, so a missing right is no refusal.
+  bool is_question;
 
   MetadataResponse answer(Pace& pace);
   size_t steps() const;
@@ -37,6 +39,10 @@ struct MetadataCall {
   MetadataResponse::Topic answer_topic(const MetadataRequest::Topic& asked,
                                        const std::vector<BrokerId>& alive) const;
   void create_missing(Pace& pace) const;
+  bool may_describe(std::string_view topic) const {
+    const security::Right right = on_topic(Operation::kDescribe, topic);
+    return is_question ? access.shows(right) : access.permits(right);
+  }
   bool asks_to_create() const {
     return broker.config().auto_create_topics && (version < 4 || message.allow_auto_topic_creation);
   }
@@ -100,7 +106,7 @@ MetadataResponse::Topic MetadataCall::answer_topic(const MetadataRequest::Topic&
   if (by_id) out.name.reset();
   if (by_id && record == nullptr) {
     out.error_code = ErrorCode::kUnknownTopicId;
-  } else if (!access.permits(on_topic(Operation::kDescribe, by_id ? record->name : *asked.name))) {
+  } else if (!may_describe(by_id ? record->name : *asked.name)) {
     out.error_code = ErrorCode::kTopicAuthorizationFailed;
   } else if (record != nullptr) {
     return describe_topic(*record, alive);
@@ -175,6 +181,9 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
     if (message.include_topic_authorized_operations && topic.name && !refused)
       topic.topic_authorized_operations =
           access.operations(security::ResourceType::kTopic, *topic.name);
+    if (is_question && topic.name)
+      topic.warned_operations = warned_among(topic.topic_authorized_operations, access,
+                                             security::ResourceType::kTopic, *topic.name);
     pace.step(refused ? kStepsPerAuditLine : 1 + topic.partitions.size());
     response.topics.push_back(std::move(topic));
   };
@@ -200,12 +209,15 @@ MetadataResponse MetadataCall::answer(Pace& pace) {
 }  // namespace
 
 Outcome<MetadataResponse> metadata(const Request& request, MetadataRequest message) {
+  const bool is_question = message.include_topic_authorized_operations &&
+                           !message.allow_auto_topic_creation && is_relayed(request.connection);
   MetadataCall call{request.broker,
                     request.connection.listener,
                     request.version,
                     std::move(message),
                     Access(request.broker, request.connection, "Metadata"),
-                    request.connection};
+                    request.connection,
+                    is_question};
   const size_t steps = call.steps();
   return built_in_turns<MetadataResponse>(
       request.broker, steps,

@@ -207,7 +207,7 @@ const RefusedProperty* find_refused_property(std::string_view name) {
       "a listener cannot have its own limit, so set it without the listener's name"};
   static constexpr RefusedProperty kOfCluster{
       "", "", "it is set for the whole cluster, with `taffrail cluster config`"};
-  if (name.starts_with("taffrail.topic.limits") || name == "taffrail.strict") return &kOfCluster;
+  if (is_cluster_restriction(name)) return &kOfCluster;
   if (name.starts_with(kOfListener)) {
     name.remove_prefix(name.find('.', kOfListener.size()) + 1);
     if (name.starts_with("max.connection")) return &kListenerLimit;

@@ -17,7 +17,6 @@
 #include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
-#include "controller/configs/strictness.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/image/rewinds.h"
@@ -101,7 +100,7 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
     // A tool that replaces all configs knows nothing of these, so it must name them to end them.
     std::erase_if(configs, [](const auto& set) {
       return set.first != kRetentionPausedConfig && set.first != kUnconfirmedLossConfig &&
-             set.first != kStrictConfig && !is_topic_limits_config(set.first);
+             !is_cluster_restriction(set.first);
     });
     return std::nullopt;
   }
@@ -115,8 +114,8 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kTopic && is_retired_topic_config(change.name)) return std::nullopt;
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
-       change.name == kRetentionPausedConfig || change.name == kStrictConfig ||
-       is_topic_limits_config(change.name) || bounds_group_configs(change.name)))
+       change.name == kRetentionPausedConfig || is_cluster_restriction(change.name) ||
+       bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -168,8 +167,7 @@ Result<> check_changed_limits(const ClusterImage& image, const std::vector<Chang
   // A broker of an earlier release would ignore these.
   for (const auto& [name, op, value] : changes)
     if (op == Op::kSet && feature_level(image, kFormatVersion) < kOperationsFormatLevel &&
-        (name == kStrictConfig || is_topic_limits_config(name) ||
-         name.starts_with(ConnectionLimits().per_user.config)))
+        (is_cluster_restriction(name) || name.starts_with(ConnectionLimits().per_user.config)))
       return fail(Errc::kInvalid,
                   fmt::format("{} can be set once every broker runs version 0.5 or later.", name));
   if (std::ranges::none_of(changes, limits_connections, &Change::name)) return {};

@@ -12,6 +12,7 @@
 #include "controller/coordinator_partitions.h"
 #include "controller/image/assignments.h"
 #include "controller/image/rewinds.h"
+#include "controller/schemas_topic.h"
 
 namespace taffrail {
 
@@ -40,6 +41,8 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
     return refuse(
         ErrorCode::kPolicyViolation,
         fmt::format("Partitions can be added to {} once every broker is upgraded.", topic->name));
+  if (const auto why = bad_partitions_of_schemas(wanted.name, wanted.count))
+    return refuse(ErrorCode::kPolicyViolation, *why);
   const int32_t added = wanted.count - present;
   if (wanted.assignments && wanted.assignments->size() != static_cast<size_t>(added))
     return refuse(ErrorCode::kInvalidReplicaAssignment,

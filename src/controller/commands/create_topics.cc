@@ -14,6 +14,7 @@
 #include "controller/configs/topic_limits.h"
 #include "controller/image/assignments.h"
 #include "controller/roles.h"
+#include "controller/schemas_topic.h"
 
 namespace taffrail {
 
@@ -141,7 +142,7 @@ class Names {
   std::map<std::string, std::string> by_unified_;
 };
 
-OrRefusal<TopicRecord> create_one(const ClusterImage& image, const NewTopic& topic, Names& names,
+OrRefusal<TopicRecord> create_one(const ClusterImage& image, NewTopic topic, Names& names,
                                   BrokerLoads& loads, const DecisionContext& context,
                                   int64_t budget) {
   if (const auto why = bad_topic_name(topic.name))
@@ -156,6 +157,7 @@ OrRefusal<TopicRecord> create_one(const ClusterImage& image, const NewTopic& top
   if (const auto other = names.colliding(topic.name))
     return refuse(ErrorCode::kInvalidTopicException,
                   fmt::format("Topic '{}' collides with existing topic: {}", topic.name, *other));
+  if (const auto why = shape_schemas_topic(topic)) return refuse(ErrorCode::kPolicyViolation, *why);
 
   TopicRecord record;
   record.name = topic.name;

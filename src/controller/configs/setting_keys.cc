@@ -7,7 +7,9 @@
 
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
+#include "base/schema_limits.h"
 #include "controller/configs/features.h"
+#include "controller/configs/strictness.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/roles.h"
 #include "security/identity.h"
@@ -177,7 +179,13 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
      "decommission`). With replicas, the broker is unregistered once it is empty.",
      INT64_MIN, kLongMax, "none,leaders,replicas"},
-    {"taffrail.strict", kBoolean, "true", "", true,
+    {kSchemasBytesConfig, kLong, "268435456", "", true,
+     "Maximum size of all stored schemas, which every gateway holds in memory.", 0, kLongMax},
+    {kSubjectBytesConfig, kLong, "33554432", "", true,
+     "Maximum size of the stored schemas of one subject.", 0, kLongMax},
+    {kUserSchemasBytesConfig, kLong, "134217728", "", true,
+     "Maximum size of the stored schemas that one user has registered.", 0, kLongMax},
+    {kStrictConfig, kBoolean, "true", "", true,
      "If false, brokers only warn of clients that version 0.4 served and later versions refuse. An "
      "upgrade from that version sets it to false for all brokers."},
     {kTopicLimitsConfig, kString, "", "", true,
@@ -286,6 +294,11 @@ std::span<const TopicConfigKey> group_config_keys() { return kGroupKeys; }
 
 bool is_topic_limits_config(std::string_view name) {
   return name.substr(0, name.find('.', kTopicLimitsConfig.size())) == kTopicLimitsConfig;
+}
+
+bool is_cluster_restriction(std::string_view name) {
+  return is_topic_limits_config(name) || name == kStrictConfig || name == kSchemasBytesConfig ||
+         name == kSubjectBytesConfig || name == kUserSchemasBytesConfig;
 }
 
 const TopicConfigKey* find_setting(std::span<const TopicConfigKey> keys, std::string_view name) {

@@ -52,6 +52,9 @@ inline constexpr std::string_view kTelemetryConfig = "taffrail.client.telemetry"
 inline constexpr std::string_view kTopicLimitsConfig = "taffrail.topic.limits";
 /// Whether `name` is kTopicLimitsConfig, by itself or before a dot.
 bool is_topic_limits_config(std::string_view name);
+/// Such a config is set only for all brokers and from format level 5 on, and is removed only by
+/// name.
+bool is_cluster_restriction(std::string_view name);
 inline constexpr std::string_view kDeadLetterPrefixConfig =
     "errors.deadletterqueue.topic.name.prefix";
 inline constexpr std::string_view kDeadLetterCreationConfig =

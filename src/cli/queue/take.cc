@@ -161,11 +161,7 @@ class Taker {
       return line;
     }
     std::string text;
-    for (const FormatPart& field : *format_) {
-      std::string piece;
-      print_record({field}, part.from, record, decoded, session_.host, piece);
-      text += is_terminal_ && field.what != 0 ? printable(piece) : piece;
-    }
+    print_record(*format_, part.from, record, decoded, session_.host, is_terminal_, text);
     return text;
   }
 

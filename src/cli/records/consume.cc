@@ -63,7 +63,7 @@ class RecordPrinter {
  public:
   RecordPrinter(Session& session, client::Cluster& cluster, const Consume& options, const Shown& as)
       : session_(session), as_(as) {
-    if (options.decoding.always || session.host.is_terminal(Stream::kOutput))
+    if (options.decoding.always || is_terminal_)
       decoder_ = make_record_decoder(session, cluster, options.decoding, as ? &*as : nullptr);
   }
 
@@ -85,7 +85,7 @@ class RecordPrinter {
   Result<> append(const client::TopicPartition& at, const client::ConsumedRecord& record,
                   const DecodedRecord& decoded) {
     if (as_)
-      print_record(*as_, at, record, decoded, session_.host, text_);
+      print_record(*as_, at, record, decoded, session_.host, is_terminal_, text_);
     else
       text_ += record_as_json(at, record, decoded);
     return {};
@@ -93,6 +93,7 @@ class RecordPrinter {
 
   Session& session_;
   const Shown& as_;
+  const bool is_terminal_ = session_.host.is_terminal(Stream::kOutput);
   std::unique_ptr<RecordDecoder> decoder_;
   std::string text_;
   Result<> written_;

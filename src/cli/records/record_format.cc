@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/base64.h"
+#include "base/printable.h"
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "cli/base/out.h"
@@ -89,8 +90,9 @@ Result<RecordFormat> parse_record_format(std::string_view text) {
 
 void print_record(const RecordFormat& format, const client::TopicPartition& at,
                   const client::ConsumedRecord& record, const DecodedRecord& decoded,
-                  const Host& host, std::string& out) {
+                  const Host& host, bool is_for_terminal, std::string& out) {
   for (const FormatPart& part : format) {
+    const size_t begin = out.size();
     switch (part.what) {
       case 0:
         out += part.literal;
@@ -132,6 +134,8 @@ void print_record(const RecordFormat& format, const client::TopicPartition& at,
       default:
         break;
     }
+    if (is_for_terminal && part.what != 0)
+      out.replace(begin, out.npos, printable(out.substr(begin)));
   }
 }
 

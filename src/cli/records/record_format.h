@@ -41,10 +41,11 @@ struct DecodedRecord {
 Result<RecordFormat> parse_record_format(std::string_view text);
 
 /// Appends the record in `format`. Null fields are empty. `host` formats dates. `decoded` stands
-/// for a plain %k and %v; sizes, hex and base64 are those of the bytes.
+/// for a plain %k and %v; sizes, hex and base64 are those of the bytes. `is_for_terminal` escapes
+/// the control characters of fields.
 void print_record(const RecordFormat& format, const client::TopicPartition& at,
                   const client::ConsumedRecord& record, const DecodedRecord& decoded,
-                  const Host& host, std::string& out);
+                  const Host& host, bool is_for_terminal, std::string& out);
 
 /// One object and a line end. `headers` lists all headers in order. Bytes that are not UTF-8 are
 /// also given in a field `..._base64`. A decoded key or value is JSON itself, beside a field

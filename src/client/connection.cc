@@ -291,7 +291,12 @@ void KafkaConnection::run_writer(Task& task) {
 
 void KafkaConnection::run_reader(Task& task) {
   while (open_) {
-    auto frame = read_frame(task);
+    const Result<uint32_t> size = read_frame_size(task);
+    const Result<> fits = size ? charge_frame(task, *size) : Result<>();
+    if (!open_) return;
+    Result<Slice> frame = !size  ? std::unexpected(size.error())
+                          : fits ? read_frame(task, *size)
+                                 : skip_frame(task, *size);
     if (!open_) return;
     if (!frame) {
       if (frame.error().code == Errc::kCorrupt)
@@ -312,7 +317,7 @@ void KafkaConnection::run_reader(Task& task) {
     awaited_.pop_front();
     served_ = served_ || pending->key != ApiKey::kApiVersions;
     if (observer_ && !is_sasl(pending->key)) observer_->on_response(*frame);
-    pending->frame = *std::move(frame);
+    pending->frame = fits ? std::move(frame) : std::unexpected(fits.error());
     pending->done.set();
   }
 }
@@ -340,7 +345,7 @@ Result<> KafkaConnection::read_exactly(Task& task, MutableBytes into) {
   return {};
 }
 
-Result<Slice> KafkaConnection::read_frame(Task& task) {
+Result<uint32_t> KafkaConnection::read_frame_size(Task& task) {
   uint8_t prefix[4];
   TRY(read_exactly(task, prefix));
   if (spoken_.empty() && begins_tls_record(prefix))
@@ -349,6 +354,28 @@ Result<Slice> KafkaConnection::read_frame(Task& task) {
   const uint32_t size = ByteReader(prefix).u32();
   if (size < 4 || size > options_.frame_size_max)
     return fail(Errc::kCorrupt, fmt::format("a response has the invalid size of {} bytes", size));
+  return size;
+}
+
+// A broker sends a whole batch whatever the request's limits are, so a producer decides the size.
+Result<> KafkaConnection::charge_frame(Task& task, size_t size) {
+  if (size <= kReadAhead || awaited_.empty()) return {};
+  const std::shared_ptr<PendingAnswer> pending = awaited_.front();
+  if (pending->key != ApiKey::kFetch && pending->key != ApiKey::kShareFetch) return {};
+  pending->memory = MemoryCharge(options_.memory.get());
+  // A fetch can be repeated, but the jobs of a dropped response lose an attempt.
+  const Duration patience = pending->key == ApiKey::kFetch ? 1_s : options_.request_timeout;
+  return pending->memory.resize(task, size, runtime_.now() + patience);
+}
+
+Result<Slice> KafkaConnection::skip_frame(Task& task, size_t size) {
+  Slice correlation = TRY(read_frame(task, sizeof(int32_t)));
+  for (size_t left = size - correlation.size(); left > 0;)
+    left -= TRY(read_frame(task, std::min(left, 4 * kReadAhead))).size();
+  return correlation;
+}
+
+Result<Slice> KafkaConnection::read_frame(Task& task, size_t size) {
   Slice frame = Slice::make(std::min<size_t>(size, kFirstPiece), [](MutableBytes) {});
   TRY(read_exactly(task, frame.mutable_view()));
   while (frame.size() < size) {

@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "client/memory_charge.h"
 #include "protocol/api.h"
 #include "protocol/codec.h"
 #include "protocol/errors.h"
@@ -76,6 +77,9 @@ struct ConnectionOptions {
   /// The requests are those of a client at another address, and the broker is told so
   /// (security::kRelayingSoftware). No rule for a host then gives that client a right.
   bool relayed = false;
+  /// If set, large responses with records are charged to it. A response that does not fit is
+  /// dropped, and its request fails as MemoryCharge::resize() does.
+  std::shared_ptr<MemoryAccount> memory = nullptr;
 };
 
 /// A pending response, shared by the connection and the waiter. Either may be destroyed first.
@@ -86,6 +90,7 @@ struct PendingAnswer {
   bool answered = true;  ///< False: no answer is due (acks=0), `done` says that it was sent.
   Event done;
   Result<Slice> frame = Slice();  ///< Without its length; response header first.
+  MemoryCharge memory = {};       ///< For `frame`, into which a decoded response points.
 };
 
 class KafkaConnection {
@@ -192,7 +197,11 @@ class KafkaConnection {
   Result<Slice> wait(Task& task, PendingAnswer& pending, Instant deadline);
   void run_reader(Task& task);
   void run_writer(Task& task);
-  Result<Slice> read_frame(Task& task);
+  Result<uint32_t> read_frame_size(Task& task);
+  Result<> charge_frame(Task& task, size_t size);
+  Result<Slice> read_frame(Task& task, size_t size);
+  /// Returns only the correlation id.
+  Result<Slice> skip_frame(Task& task, size_t size);
   Result<> read_exactly(Task& task, MutableBytes into);
 
   Runtime& runtime_;

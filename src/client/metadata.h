@@ -96,6 +96,8 @@ class Cluster {
 
   Runtime& runtime() { return runtime_; }
   const ClusterOptions& options() const { return options_; }
+  /// The account for the records that are read through it; may be null.
+  MemoryAccount* memory() const { return options_.connection.memory.get(); }
   Backoff backoff() { return {runtime_, options_.backoff_min, options_.backoff_max}; }
 
   // What is known, without asking.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "client/memory_charge.h"
 
 namespace taffrail::client {
 
@@ -41,6 +42,7 @@ struct ConsumedRecord {
   std::vector<Header> headers;
   int32_t leader_epoch = -1;     ///< Epoch of the batch it stood in.
   bool log_append_time = false;  ///< The broker set the timestamp, not the producer.
+  MemoryCharge memory = {};
   bool operator==(const ConsumedRecord&) const = default;
 };
 

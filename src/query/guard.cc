@@ -55,6 +55,7 @@ void Guard::restart_limit() {
   deadline_ = limits_.time_max ? runtime_.fine_now() + *limits_.time_max : Instant::never();
   progress_at_ = runtime_.now() + kProgressInterval;
   failure_.reset();
+  if (peak_.size_bytes() > 2 * used_) (void)peak_.resize(used_);
 }
 
 void Guard::suspend() {
@@ -111,6 +112,9 @@ bool Guard::charge(size_t bytes) {
                              "and joins keep their rows in memory",
                              size_text(limits_.memory_max)),
                  Cause::kMemoryLimit});
+  if (limits_.account != nullptr && used_ + bytes > peak_.size_bytes())
+    if (const Result<> granted = peak_.resize(used_ + bytes); !granted)
+      return stop(granted.error());
   used_ += bytes;
   return true;
 }

@@ -90,6 +90,7 @@ class Guard {
   WallTime started_at_;
   size_t worked_ = 0;
   size_t used_ = 0;
+  client::MemoryCharge peak_{limits_.account};  ///< At least `used_`.
   Block* blocks_ = nullptr;
   bool waits_ = false;
   std::optional<Error> failure_;

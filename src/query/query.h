@@ -36,6 +36,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/memory_charge.h"
 #include "query/record_schema.h"
 #include "runtime/runtime.h"
 #include "schema/schema.h"
@@ -55,6 +56,8 @@ struct Limits {
   /// Whether the loop serves others too. SQLite cannot be interrupted between two loops of its
   /// program, so the longest value that a statement may use then shrinks as the statement grows.
   bool shares_loop = true;
+  /// If set, the memory is charged to it too. It outlives the query.
+  client::MemoryAccount* account = nullptr;
 };
 
 /// An error that may have a place in the text of the query.

@@ -99,7 +99,8 @@ class TopicScan final : public Feed {
       const Result<> done = read(task, reading, deadline);
       if (done || source_.guard().failure()) return done;
       // A broker that enforces a quota is not in trouble.
-      if (done.error().code == Errc::kBusy) deadline = source_.broker_deadline();
+      if (done.error().code == Errc::kBusy && done.error().cause != Cause::kMemoryLimit)
+        deadline = source_.broker_deadline();
       if (done.error().code == Errc::kOutOfRange)
         TRY(source_.check_not_deleted(task, {&reading.left, 1}));
       TRY(source_.recover(task, reading.left.partition, done.error(), deadline));
@@ -136,7 +137,8 @@ class TopicScan final : public Feed {
         aborted.push_back({each.producer_id, each.first_offset});
     const size_t held_max = fetch_size_max_ * kHeldPerFetchedByte;
     client::Fetched fetched =
-        TRY(client::read_fetched(part.records.flat(), left.begin, aborted, &scratch_, held_max));
+        TRY(client::read_fetched(part.records.flat(), left.begin, aborted, &scratch_, held_max,
+                                 client::kNoEnd, source_.cluster().memory()));
     if (fetched.next <= left.begin) return fail(Errc::kUnavailable, "its leader sends no records");
     record_bytes_ = std::max(kGuessedRecordBytes, static_cast<int64_t>(part.records.size_bytes()) /
                                                       (fetched.next - left.begin));

@@ -35,7 +35,11 @@ class CodecPieces::Input {
       : codec_(codec), input_(input), limits_(limits), state_(state) {}
 
   bool has_ended() const { return ended_; }
-  size_t held_bytes() const { return large_.size(); }
+  // A window is only address space until it is written.
+  size_t held_bytes() const {
+    if (codec_ == Codec::kZstd) return std::min<size_t>(ZSTD_sizeof_DCtx(state_.zstd), made_);
+    return large_.size() + lz4_buffers_;
+  }
 
   Result<ByteView> next() {
     while (!ended_) {
@@ -52,12 +56,16 @@ class CodecPieces::Input {
       state_.work += done * weight(codec_);
       made_ += piece.size();
       if (made_ > INT32_MAX) return fail(Errc::kTooLarge, "the uncompressed records exceed 2 GiB");
+      TRY(hold(held_bytes()));
       if (!piece.empty()) return piece;
     }
     return ByteView();
   }
 
  private:
+  Result<> hold(size_t bytes) const {
+    return limits_.may_hold ? limits_.may_hold(bytes) : Result<>();
+  }
   Result<ByteView> step() {
     if (codec_ == Codec::kLz4) return step_lz4();
     if (codec_ == Codec::kZstd) return step_zstd();
@@ -77,6 +85,7 @@ class CodecPieces::Input {
       LZ4F_resetDecompressionContext(state_.lz4);
       // A frame may have larger blocks, and the first is decoded whole for its first byte.
       const int size_code = input_[5] >> 4 & 7;
+      lz4_buffers_ = size_t{2} << (8 + 2 * size_code);
       if (size_code > 4)
         state_.work += std::min(size_t{1} << (8 + 2 * size_code), input_.size() * 255) / 4;
     }
@@ -145,6 +154,8 @@ class CodecPieces::Input {
       return broken("the uncompressed length is missing");
     if (size > state_.buffer.size()) {
       state_.work += std::min(size, block.size() * 32);
+      large_ = {};
+      TRY(hold(std::min(size, block.size() * 32)));
       large_ = TRY(decompress(Codec::kSnappy, block, limits_));
       return large_.view();
     }
@@ -158,6 +169,7 @@ class CodecPieces::Input {
   const CodecLimits& limits_;
   State& state_;
   size_t lz4_wants_ = LZ4F_HEADER_SIZE_MIN;
+  size_t lz4_buffers_ = 0;
   Slice large_;  ///< A Snappy block that does not fit into the buffer.
   bool begun_ = false;
   bool ended_ = false;
@@ -189,8 +201,24 @@ uint64_t CodecPieces::weight(Codec codec) {
   return codec == Codec::kGzip ? 8 : codec == Codec::kZstd ? 3 : 1;
 }
 
-size_t CodecPieces::held_bytes() const {
-  return ZSTD_sizeof_DCtx(state_->zstd) + (input_ ? input_->held_bytes() : 0);
+size_t CodecPieces::held_bytes() const { return input_ ? input_->held_bytes() : 0; }
+
+Result<Decompressed> decompress_or_measure(Codec codec, ByteView input, const CodecLimits& limits,
+                                           CodecScratch* scratch) {
+  CodecLimits small = limits;
+  small.max_bytes = std::min(limits.max_bytes, limits.whole_bytes_max);
+  Result<Slice> whole = decompress(codec, input, small, scratch);
+  if (whole) return Decompressed{whole->size(), *std::move(whole)};
+  if (whole.error().code != Errc::kTooLarge || small.max_bytes == limits.max_bytes)
+    return std::unexpected(whole.error());
+  TRY(check_stream_start(codec, input));
+  CodecPieces pieces;
+  pieces.begin(codec, input, limits);
+  size_t size = 0;
+  while (const size_t more = TRY(pieces.next()).size())
+    if ((size += more) > limits.max_bytes)
+      return fail(Errc::kTooLarge, fmt::format("the output exceeds {} bytes", limits.max_bytes));
+  return Decompressed{size};
 }
 
 }  // namespace taffrail

@@ -75,6 +75,7 @@ class Sink {
     work_ = 0;
     return !limits_.keep_going || limits_.keep_going();
   }
+  Result<> check_held() const { return limits_.may_hold ? limits_.may_hold(used_) : Result<>(); }
   Slice take() const {
     const bool loose = used_ < buffer_.size() / 2 && used_ <= kCopied;
     return loose ? Slice(buffer_.view().first(used_)) : buffer_.sub(0, used_);
@@ -247,8 +248,7 @@ Result<Slice> read_lz4(ByteView input, Sink out) {
 Result<Slice> read_zstd(ByteView input, Sink out, int window_log_max,
                         CodecScratch::State& scratch) {
   ZstdReader& ctx = scratch.reader;
-  // A call that failed may have left a large one.
-  if (!ctx || ZSTD_sizeof_DCtx(ctx.get()) > kScratchMax) ctx.reset(ZSTD_createDCtx());
+  if (!ctx) ctx.reset(ZSTD_createDCtx());
   CHECK(ctx != nullptr, "out of memory");
   ZSTD_DCtx_reset(ctx.get(), ZSTD_reset_session_only);
   ZSTD_DCtx_setParameter(ctx.get(), ZSTD_d_windowLogMax, window_log_max);
@@ -271,15 +271,47 @@ Result<Slice> read_zstd(ByteView input, Sink out, int window_log_max,
   return out.take();
 }
 
+// The input of a compression, which is in one buffer or comes from a function.
+class PlainInput {
+ public:
+  explicit PlainInput(ByteView all) : size_(all.size()), unread_(all) {}
+  PlainInput(size_t size_bytes, std::function<Result<ByteView>()> next)
+      : size_(size_bytes), next_(std::move(next)) {}
+
+  size_t size() const { return size_; }
+  /// The next `count` bytes, which are valid until the next call.
+  Result<ByteView> take(size_t count) {
+    if (count <= unread_.size()) return pass(count);
+    joined_.clear();
+    while (joined_.size() < count) {
+      if (unread_.empty()) unread_ = TRY(next_());
+      CHECK(!unread_.empty(), "the input has the size that was measured");
+      joined_ += as_text(pass(std::min(unread_.size(), count - joined_.size())));
+    }
+    return as_bytes(joined_);
+  }
+
+ private:
+  ByteView pass(size_t count) {
+    return std::exchange(unread_, unread_.subspan(count)).first(count);
+  }
+
+  size_t size_;
+  ByteView unread_;
+  std::function<Result<ByteView>()> next_;
+  std::string joined_;
+};
+
 // Gives `use` the input piece by piece, and whether it is the last; what that fails with is the
 // end.
 template <class Use>
-Result<> in_pieces(ByteView input, Sink& out, Use use) {
+Result<> in_pieces(PlainInput& input, Sink& out, Use use, size_t piece_size = kCodecPiece) {
   size_t at = 0;
   do {
-    const ByteView piece = input.subspan(at, std::min(kCodecPiece, input.size() - at));
+    const ByteView piece = TRY(input.take(std::min(piece_size, input.size() - at)));
     at += piece.size();
     TRY(use(piece, at == input.size()));
+    TRY(out.check_held());
     if (at < input.size() && !out.worked(piece.size())) return given_up();
   } while (at < input.size());
   return {};
@@ -288,7 +320,17 @@ Result<> in_pieces(ByteView input, Sink& out, Use use) {
 // Codecs ask for more space than they then use.
 constexpr size_t kSlack = 4 * kCodecPiece;
 
-Result<Slice> write_gzip(ByteView input, std::optional<int> level, const CodecLimits& limits) {
+Result<Slice> write_plain(PlainInput& input, const CodecLimits& limits) {
+  Sink out(input.size(), limits);
+  if (!out.reserve(input.size())) return out.too_large();
+  TRY(in_pieces(input, out, [&](ByteView piece, bool) -> Result<> {
+    if (!piece.empty()) out.wrote(piece);
+    return {};
+  }));
+  return out.take();
+}
+
+Result<Slice> write_gzip(PlainInput& input, std::optional<int> level, const CodecLimits& limits) {
   z_stream z{};
   // Tables for as much as there is: those for large inputs are a quarter of a megabyte, zeroed each
   // time.
@@ -315,7 +357,7 @@ Result<Slice> write_gzip(ByteView input, std::optional<int> level, const CodecLi
   return out.take();
 }
 
-Result<Slice> write_snappy(ByteView input, const CodecLimits& limits) {
+Result<Slice> write_snappy(PlainInput& input, const CodecLimits& limits) {
   ByteWriter header;
   header.bytes(kXerialMagic);
   header.u32(1);  // Version, and the oldest version that can read it.
@@ -324,8 +366,7 @@ Result<Slice> write_snappy(ByteView input, const CodecLimits& limits) {
   if (!out.reserve(header.size())) return out.too_large();
   out.wrote(header.view());
   const size_t most = snappy::MaxCompressedLength(kXerialBlock);
-  for (size_t at = 0; at < input.size(); at += kXerialBlock) {
-    const ByteView piece = input.subspan(at, std::min(kXerialBlock, input.size() - at));
+  const auto write_block = [&](ByteView piece, bool) -> Result<> {
     if (!out.reserve(4 + most)) return out.too_large();
     size_t size = 0;
     snappy::RawCompress(reinterpret_cast<const char*>(piece.data()), piece.size(),
@@ -334,12 +375,13 @@ Result<Slice> write_snappy(ByteView input, const CodecLimits& limits) {
     length.u32(static_cast<uint32_t>(size));
     out.wrote(length.view());
     out.wrote(size);
-    if (!out.worked(piece.size())) return given_up();
-  }
+    return {};
+  };
+  if (input.size() > 0) TRY(in_pieces(input, out, write_block, kXerialBlock));
   return out.take();
 }
 
-Result<Slice> write_lz4(ByteView input, std::optional<int> level, const CodecLimits& limits) {
+Result<Slice> write_lz4(PlainInput& input, std::optional<int> level, const CodecLimits& limits) {
   LZ4F_preferences_t prefs{};
   prefs.frameInfo.blockMode = LZ4F_blockIndependent;
   prefs.frameInfo.blockSizeID = LZ4F_max64KB;
@@ -366,7 +408,7 @@ Result<Slice> write_lz4(ByteView input, std::optional<int> level, const CodecLim
   return out.take();
 }
 
-Result<Slice> write_zstd(ByteView input, std::optional<int> level, const CodecLimits& limits,
+Result<Slice> write_zstd(PlainInput& input, std::optional<int> level, const CodecLimits& limits,
                          CodecScratch::State& scratch) {
   ZstdWriter& ctx = scratch.writer;
   if (!ctx) ctx.reset(ZSTD_createCCtx());
@@ -393,12 +435,12 @@ Result<Slice> write_zstd(ByteView input, std::optional<int> level, const CodecLi
   return out.take();
 }
 
-Result<Slice> write(Codec codec, ByteView input, std::optional<int> level,
+Result<Slice> write(Codec codec, PlainInput input, std::optional<int> level,
                     const CodecLimits& limits, CodecScratch* scratch) {
   CHECK(input.size() <= INT32_MAX);
   switch (codec) {
     case Codec::kNone:
-      return Slice(input);
+      return write_plain(input, limits);
     case Codec::kGzip:
       return write_gzip(input, level, limits);
     case Codec::kSnappy:
@@ -477,8 +519,10 @@ Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits,
       return read_lz4(input, std::move(out));
     case Codec::kZstd: {
       CodecScratch::State once;
-      return read_zstd(input, std::move(out), limits.zstd_window_log_max,
-                       scratch == nullptr ? once : scratch->state());
+      CodecScratch::State& state = scratch == nullptr ? once : scratch->state();
+      Result<Slice> read = read_zstd(input, std::move(out), limits.zstd_window_log_max, state);
+      if (ZSTD_sizeof_DCtx(state.reader.get()) > kScratchMax) state.reader.reset();
+      return read;
     }
     case Codec::kNone:
       break;
@@ -488,13 +532,20 @@ Result<Slice> decompress(Codec codec, ByteView input, const CodecLimits& limits,
 }
 
 Slice compress(Codec codec, ByteView input, std::optional<int> level, CodecScratch* scratch) {
-  return *write(codec, input, level, {.max_bytes = 2 * input.size() + kSlack}, scratch);
+  if (codec == Codec::kNone) return Slice(input);
+  return *write(codec, PlainInput(input), level, {.max_bytes = 2 * input.size() + kSlack}, scratch);
 }
 
 Result<Slice> compress_within(Codec codec, ByteView input, const CodecLimits& limits) {
+  return compress_pieces(codec, input.size(), [input] { return input; }, limits);
+}
+
+Result<Slice> compress_pieces(Codec codec, size_t size_bytes,
+                              const std::function<Result<ByteView>()>& next,
+                              const CodecLimits& limits) {
   CodecLimits with_slack = limits;
-  with_slack.max_bytes = std::min(limits.max_bytes, 2 * input.size()) + kSlack;
-  const Slice out = TRY(write(codec, input, {}, with_slack, nullptr));
+  with_slack.max_bytes = std::min(limits.max_bytes, 2 * size_bytes) + kSlack;
+  const Slice out = TRY(write(codec, PlainInput(size_bytes, next), {}, with_slack, nullptr));
   if (out.size() > limits.max_bytes)
     return fail(Errc::kTooLarge, fmt::format("the output exceeds {} bytes", limits.max_bytes));
   return out;

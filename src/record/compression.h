@@ -49,6 +49,11 @@ struct CodecLimits {
   /// If set, called after about every kCodecPiece of work so that the fiber can yield. Returning
   /// false cancels (kCancelled).
   std::function<bool()> keep_going = nullptr;
+  /// A batch with more bytes of records than this is read in pieces. decompress() ignores it.
+  size_t whole_bytes_max = SIZE_MAX;
+  /// If set, a reader of pieces calls it with all the memory that it is about to hold: a record, a
+  /// codec's window or block, and its output. The reader fails with its error.
+  std::function<Result<>(size_t bytes)> may_hold = nullptr;
 };
 /// Takes a tenth of a millisecond, more or less.
 inline constexpr size_t kCodecPiece = 64 << 10;
@@ -74,5 +79,11 @@ Slice compress(Codec codec, ByteView input, std::optional<int> level = {},
 /// Compresses at the codec's default level, within limits.max_bytes and with its pauses. Errors:
 /// kTooLarge, kCancelled.
 Result<Slice> compress_within(Codec codec, ByteView input, const CodecLimits& limits);
+
+/// The same for `size_bytes` of input, which `next` returns in pieces that are not empty. A piece
+/// stays valid until the next call. Errors: also those of `next` and of `limits.may_hold`.
+Result<Slice> compress_pieces(Codec codec, size_t size_bytes,
+                              const std::function<Result<ByteView>()>& next,
+                              const CodecLimits& limits);
 
 }  // namespace taffrail

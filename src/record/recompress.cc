@@ -1,8 +1,12 @@
 #include "record/recompress.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/varint.h"
+#include "record/record_stream.h"
 
 namespace taffrail {
 namespace {
@@ -10,7 +14,7 @@ namespace {
 Slice with_payload(const BatchView& batch, Codec codec, int32_t record_count, ByteView payload) {
   const ByteView header = batch.bytes().first(BatchLayout::kRecords);
   ByteWriter out;
-  out.reserve(header.size() + payload.size());
+  out.reserve(header.size());
   out.bytes(header.first(BatchLayout::kLength));
   out.u32(
       static_cast<uint32_t>(BatchLayout::kHeaderSize - BatchLayout::kLogOverhead + payload.size()));
@@ -20,9 +24,77 @@ Slice with_payload(const BatchView& batch, Codec codec, int32_t record_count, By
                                 static_cast<uint16_t>(codec)));
   out.bytes(header.subspan(BatchLayout::kLastOffsetDelta));
   out.patch_u32(BatchLayout::kRecordCount, static_cast<uint32_t>(record_count));
-  out.bytes(payload);
-  out.patch_u32(BatchLayout::kCrc, crc32c(out.view().subspan(BatchLayout::kAttributes)));
-  return Slice(out.view());
+  return Slice::make(header.size() + payload.size(), [&](MutableBytes to) {
+    std::ranges::copy(payload, std::ranges::copy(out.view(), to.begin()).out);
+    out.patch_u32(BatchLayout::kCrc, crc32c(to.subspan(BatchLayout::kAttributes)));
+    std::ranges::copy(out.view(), to.begin());
+  });
+}
+
+// The limits for a payload that is written while `reader` is read. After the reader has ended,
+// with_payload() copies the payload once.
+CodecLimits beside(const auto& reader, CodecLimits limits) {
+  if (limits.may_hold)
+    limits.may_hold = [&reader, may_hold = limits.may_hold](size_t output) {
+      return may_hold(output + std::max(output, reader.held_bytes()));
+    };
+  return limits;
+}
+
+Result<Slice> recompress_payload(Codec from, ByteView payload, Codec to,
+                                 const CodecLimits& limits) {
+  if (from == Codec::kNone) return compress_within(to, payload, limits);
+  const Decompressed records = TRY(decompress_or_measure(from, payload, limits));
+  if (records.whole) return compress_within(to, *records.whole, limits);
+  CodecPieces pieces;
+  pieces.begin(from, payload, limits);
+  return compress_pieces(
+      to, records.size_bytes, [&] { return pieces.next(); }, beside(pieces, limits));
+}
+
+struct KeptRecords {
+  std::vector<bool> stay;  ///< By their places in the batch.
+  int32_t count = 0;
+  size_t size_bytes = 0;
+};
+
+Result<KeptRecords> choose_records(RecordWalk records,
+                                   const std::function<bool(const RecordView&)>& stays) {
+  KeptRecords kept;
+  ByteWriter length;
+  while (const auto record = TRY(records.next())) {
+    kept.stay.push_back(stays(*record));
+    if (!kept.stay.back()) continue;
+    length.clear();
+    write_varint(length, record->length);
+    kept.size_bytes += length.size() + static_cast<size_t>(record->length);
+    ++kept.count;
+  }
+  return kept;
+}
+
+// Reads the batch once more, and holds none of its records.
+Result<Slice> compress_kept(const BatchView& batch, Codec codec, const KeptRecords& kept,
+                            const CodecLimits& limits) {
+  RecordStream stream(batch, limits);
+  Offset from = batch.base_offset();
+  size_t place = 0;
+  ByteWriter length;
+  const auto next = [&]() -> Result<ByteView> {
+    if (place > 0)
+      if (const ByteView piece = TRY(stream.read_piece()); !piece.empty()) return piece;
+    while (const auto head = TRY(stream.seek(from))) {
+      from = head->offset + 1;
+      if (!kept.stay[place++]) continue;
+      length.clear();
+      write_varint(length, static_cast<int32_t>(head->size_bytes));
+      return length.view();
+    }
+    return ByteView();
+  };
+  CodecLimits packing = beside(stream, limits);
+  packing.max_bytes = INT32_MAX - BatchLayout::kHeaderSize;
+  return compress_pieces(codec, kept.size_bytes, next, packing);
 }
 
 }  // namespace
@@ -30,8 +102,7 @@ Slice with_payload(const BatchView& batch, Codec codec, int32_t record_count, By
 Result<Slice> recompress(const BatchView& batch, Codec codec, const CodecLimits& limits) {
   const auto present = batch.codec();
   if (!present) return fail(Errc::kUnsupported, "the batch names a codec that does not exist");
-  const Slice records = TRY(decompress(*present, batch.payload(), limits));
-  const Slice payload = TRY(compress_within(codec, records, limits));
+  const Slice payload = TRY(recompress_payload(*present, batch.payload(), codec, limits));
   return with_payload(batch, codec, batch.record_count(), payload);
 }
 
@@ -40,6 +111,14 @@ Result<Slice> filter_records(const Slice& bytes,
                              const CodecLimits& limits, CodecScratch* scratch) {
   const BatchView batch = TRY(BatchView::parse(bytes));
   RecordWalk records = TRY(RecordWalk::open(batch, limits, scratch));
+  const Codec codec = *batch.codec();
+  if (records.is_in_pieces()) {
+    const KeptRecords chosen = TRY(choose_records(std::move(records), stays));
+    if (chosen.count == 0) return Slice();
+    if (chosen.count == batch.record_count()) return bytes;
+    return with_payload(batch, codec, chosen.count,
+                        TRY(compress_kept(batch, codec, chosen, limits)));
+  }
   ByteReader stored(records.payload());
   ByteWriter kept;
   int32_t count = 0;
@@ -52,7 +131,6 @@ Result<Slice> filter_records(const Slice& bytes,
   }
   if (count == 0) return Slice();
   if (count == batch.record_count()) return bytes;
-  const Codec codec = *batch.codec();
   if (codec == Codec::kNone) return with_payload(batch, codec, count, kept.view());
   // Records that do not shrink grow a little.
   CodecLimits packing = limits;

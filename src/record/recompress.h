@@ -18,7 +18,8 @@ Result<Slice> recompress(const BatchView& batch, Codec codec, const CodecLimits&
 
 /// The batch in `bytes` with the records that stay, each byte for byte, in the same codec. The
 /// header keeps its offsets, times and producer. Gives `bytes` if all stay, and nothing if none
-/// does. `stays` is asked once for each record, in order. Errors: as RecordWalk.
+/// does. `stays` is asked once for each record, in order. Errors: as RecordWalk and
+/// compress_pieces().
 Result<Slice> filter_records(const Slice& bytes,
                              const std::function<bool(const RecordView&)>& stays,
                              const CodecLimits& limits = {}, CodecScratch* scratch = nullptr);

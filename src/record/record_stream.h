@@ -19,34 +19,47 @@ class RecordStream {
     size_t size_bytes = 0;
   };
 
-  /// Copies `batch`, whose payload is compressed and has passed check_stream_start().
-  /// `pause` is called after about each MiB of work.
-  explicit RecordStream(const BatchView& batch, std::function<void()> pause = nullptr);
+  /// The payload of `batch` is compressed, and has passed check_stream_start(). Its bytes outlive
+  /// the stream, unless they are `owned`.
+  explicit RecordStream(const BatchView& batch, CodecLimits limits = {}, Slice owned = {});
 
   /// Moves to the first record at or after `from`, without holding it or the records before it.
-  /// Returns nothing if there is none. Errors: kCorrupt; kUnsupported past a limit of CodecPieces.
+  /// Returns nothing if there is none. Errors: as CodecPieces::next().
   Result<std::optional<Head>> seek(Offset from);
   /// Reads the record that seek() has found. It is valid until the next call. Errors: as seek().
   Result<RecordView> read();
+  /// The same, but if the record may not be held, only the first bytes of its value are kept.
+  Result<RecordView> read_or_cut();
+  /// Instead of read(): the next of the bytes that follow the record's length; empty at their end.
+  Result<ByteView> read_piece();
 
   /// Whether it reads `batch`, and has passed no record at or after `from`.
   bool can_seek(const BatchView& batch, Offset from) const;
-  size_t held_bytes() const { return bytes_.size() + pieces_.held_bytes() + record_.capacity(); }
+  size_t held_bytes() const { return bytes_.size() + pieces_.held_bytes() + record_bytes_; }
 
  private:
   Result<bool> has_bytes();
+  /// Up to `count` bytes of the record, and at least one.
+  Result<ByteView> take_some(size_t count);
   /// Passes `count` bytes, and appends them to `to` unless that is null.
   Result<> take(size_t count, std::string* to);
+  /// Appends the bytes of a varint to `to`, and returns a reader of them.
+  Result<ByteReader> take_varint(std::string& to);
+  Result<> hold(size_t record_bytes);
   Result<> read_head();
   Result<> finish_record(std::string* to);
 
   const Slice bytes_;
   const BatchView batch_;
+  const std::function<Result<>(size_t)> may_hold_;
   CodecLimits limits_;
   CodecPieces pieces_;
   ByteView piece_;  ///< The unread part of the latest piece.
   std::optional<Head> head_;
-  std::string record_;  ///< The bytes that have been read of the record at `head_`.
+  std::string record_;       ///< The bytes that have been read of the record at `head_`.
+  size_t record_bytes_ = 0;  ///< The memory that is granted for `record_`.
+  size_t left_ = 0;          ///< The unread bytes of that record.
+  bool has_given_head_ = false;
   int32_t passed_ = 0;
   int32_t passed_delta_ = -1;
 };
@@ -69,8 +82,9 @@ class UnfinishedStreams {
     UnfinishedStreams& streams_;
   };
 
-  /// The stream must not outlive this object.
-  std::unique_ptr<RecordStream> begin(const BatchView& batch);
+  /// The stream copies `batch`, and must not outlive this object. See CodecLimits for `may_hold`.
+  std::unique_ptr<RecordStream> begin(const BatchView& batch,
+                                      std::function<Result<>(size_t)> may_hold = nullptr);
   /// Null unless a stream can continue with `batch` at `from`.
   std::unique_ptr<RecordStream> take(const BatchView& batch, Offset from);
   /// Drops the oldest streams while there are more than 8, or while they hold more than 32 MiB.

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/varint.h"
+#include "record/record_stream.h"
 
 namespace taffrail {
 namespace {
@@ -51,13 +52,17 @@ std::optional<RecordHeader> HeaderWalk::next() {
   return read_header(reader_, ok);
 }
 
-RecordWalk::RecordWalk(const BatchView& batch, Slice owned, std::function<bool()> keep_going)
+RecordWalk::RecordWalk(const BatchView& batch, Slice owned, CodecLimits limits)
     : batch_(batch),
       owned_(std::move(owned)),
       payload_(batch.codec() == Codec::kNone ? batch.payload() : owned_.view()),
       reader_(payload_),
-      keep_going_(std::move(keep_going)),
+      limits_(std::move(limits)),
       rested_at_(payload_.size()) {}
+
+RecordWalk::RecordWalk(RecordWalk&&) noexcept = default;
+RecordWalk& RecordWalk::operator=(RecordWalk&&) noexcept = default;
+RecordWalk::~RecordWalk() = default;
 
 Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& limits,
                                     CodecScratch* scratch) {
@@ -66,28 +71,44 @@ Result<RecordWalk> RecordWalk::open(const BatchView& batch, const CodecLimits& l
     return fail(Errc::kUnsupported,
                 fmt::format("the batch's attributes {} name an unknown compression codec",
                             batch.attributes()));
-  Slice owned;
+  Decompressed records{batch.payload().size(), Slice()};
   // Compaction leaves batches without any record, whose payload is empty rather than a stream.
   const bool empty = batch.record_count() == 0 && batch.payload().empty();
   if (*codec != Codec::kNone && !empty)
-    owned = TRY(decompress(*codec, batch.payload(), limits, scratch));
-  RecordWalk walk(batch, std::move(owned), limits.keep_going);
-  if (static_cast<size_t>(batch.record_count()) > walk.payload_.size() / kMinRecordSize)
+    records = TRY(decompress_or_measure(*codec, batch.payload(), limits, scratch));
+  if (static_cast<size_t>(batch.record_count()) > records.size_bytes / kMinRecordSize)
     return fail(Errc::kCorrupt, fmt::format("{} records cannot fit in {} bytes",
-                                            batch.record_count(), walk.payload_.size()));
+                                            batch.record_count(), records.size_bytes));
+  RecordWalk walk(batch, records.whole.value_or(Slice()), limits);
+  if (!records.whole) walk.stream_ = std::make_unique<RecordStream>(batch, limits);
   return walk;
 }
 
+void RecordWalk::rewind() {
+  if (stream_) stream_ = std::make_unique<RecordStream>(batch_, limits_);
+  reader_ = ByteReader(payload_);
+  rested_at_ = payload_.size();
+  read_ = 0;
+  last_delta_ = -1;
+}
+
+[[gnu::noinline]] Result<std::optional<RecordView>> RecordWalk::next_in_pieces() {
+  if (!TRY(stream_->seek(batch_.base_offset()))) return std::nullopt;
+  return TRY(stream_->read_or_cut());
+}
+
 [[gnu::flatten]] Result<std::optional<RecordView>> RecordWalk::next() {
+  if (stream_) [[unlikely]]
+    return next_in_pieces();
   if (read_ == batch_.record_count()) {
     if (reader_.left() != 0)
       return fail(Errc::kCorrupt,
                   fmt::format("{} unexpected bytes after record {}", reader_.left(), read_));
     return std::nullopt;
   }
-  if (keep_going_ && reader_.left() + kCodecPiece < rested_at_) {
+  if (limits_.keep_going && reader_.left() + kCodecPiece < rested_at_) {
     rested_at_ = reader_.left();
-    if (!keep_going_()) return fail(Errc::kCancelled);
+    if (!limits_.keep_going()) return fail(Errc::kCancelled);
   }
   const int32_t length = read_varint32(reader_);
   if (!reader_.ok() || length < 0 || static_cast<size_t>(length) > reader_.left())

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 
@@ -10,6 +11,8 @@
 #include "record/batch.h"
 
 namespace taffrail {
+
+class RecordStream;
 
 /// A key may be empty, and repeat; a value may be null.
 struct RecordHeader {
@@ -43,6 +46,8 @@ struct RecordView {
   int8_t attributes = 0;
   int64_t timestamp_delta = 0;
   int32_t offset_delta = 0;
+  /// CodecLimits::may_hold has refused the record, so `value` has only its first bytes.
+  bool is_value_cut = false;
 };
 
 /// Whether an uncompressed batch holds the records that its header speaks of: as many, end to end,
@@ -60,7 +65,8 @@ Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t 
 ///   while (auto record = TRY(records.next())) ...
 ///
 /// A compressed batch is decompressed by open(), within limits; next() makes their pauses as well.
-/// Does not check the CRC.
+/// Beyond `whole_bytes_max`, open() only measures the batch, and a record is valid only until the
+/// next. Does not check the CRC.
 class RecordWalk {
  public:
   /// `batch` must outlive the walk. Errors: as decompress(); kUnsupported for an unknown codec;
@@ -68,21 +74,31 @@ class RecordWalk {
   static Result<RecordWalk> open(const BatchView& batch, const CodecLimits& limits = {},
                                  CodecScratch* scratch = nullptr);
 
-  /// The next record, or nothing after the last. Errors: kCorrupt; also when records are left over,
-  /// or bytes are, and when offsets do not rise or lie outside the batch.
-  Result<std::optional<RecordView>> next();
+  RecordWalk(RecordWalk&&) noexcept;
+  RecordWalk& operator=(RecordWalk&&) noexcept;
+  ~RecordWalk();
 
-  /// All records as one run of bytes, decompressed.
+  /// The next record, or nothing after the last. Errors: kCorrupt; also when records are left over,
+  /// or bytes are, and when offsets do not rise or lie outside the batch. In pieces, also those
+  /// of CodecLimits::may_hold.
+  Result<std::optional<RecordView>> next();
+  /// Begins again with the first record.
+  void rewind();
+
+  bool is_in_pieces() const { return stream_ != nullptr; }
+  /// All records as one run of bytes, decompressed; empty if is_in_pieces().
   ByteView payload() const { return payload_; }
 
  private:
-  RecordWalk(const BatchView& batch, Slice owned, std::function<bool()> keep_going);
+  RecordWalk(const BatchView& batch, Slice owned, CodecLimits limits);
+  Result<std::optional<RecordView>> next_in_pieces();
 
   BatchView batch_;
   Slice owned_;  ///< Unpacked bytes of a compressed batch; empty otherwise.
   ByteView payload_;
   ByteReader reader_;
-  std::function<bool()> keep_going_;
+  CodecLimits limits_;
+  std::unique_ptr<RecordStream> stream_;
   size_t rested_at_ = 0;  ///< What was left to read then.
   int32_t read_ = 0;
   int32_t last_delta_ = -1;

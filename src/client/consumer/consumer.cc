@@ -55,6 +55,7 @@ struct Consumer::Fetch {
   std::vector<Asked> asked;
   bool whole = true;  ///< A full fetch, not an incremental one.
   Result<protocol::FetchResponse> answer = protocol::FetchResponse();
+  MemoryCharge memory;  ///< For `answer`.
 };
 
 namespace {
@@ -374,6 +375,7 @@ void Consumer::start_fetch(const std::shared_ptr<KafkaConnection>& connection, B
   runtime_.spawn(
       scope_, "client/fetch", [this, fetch, connection, pending = *pending, deadline](Task& t) {
         fetch->answer = connection->receive<protocol::FetchResponse>(t, *pending, deadline);
+        fetch->memory = std::move(pending->memory);
         arrived_.push_back(fetch);
         arrival_.notify_all();
       });
@@ -391,6 +393,8 @@ Result<> Consumer::take(const Fetch& fetch, std::vector<Polled>& out) {
     if (p != nullptr && p->generation == asked.generation) p->fetching = false;
   }
   std::optional<Error> first_error;
+  if (!fetch.answer && fetch.answer.error().cause == Cause::kMemoryLimit)
+    first_error = fetch.answer.error();
   const size_t share =
       std::min(options_.held_bytes_max, kFetchedBytesMax) / (answered ? sharers(*fetch.answer) : 1);
   if (fetch.answer)
@@ -456,7 +460,8 @@ Result<> Consumer::take_partition(Partition& p, Offset asked, int32_t asked_epoc
   if (options_.isolation == protocol::IsolationLevel::kReadCommitted && part.aborted_transactions)
     for (const auto& a : *part.aborted_transactions)
       aborted.push_back({a.producer_id, a.first_offset});
-  auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_, held_bytes_max);
+  auto fetched = read_fetched(part.records.flat(), asked, aborted, &scratch_, held_bytes_max,
+                              kNoEnd, cluster_.memory());
   p.oversized_at = !fetched && fetched.error().code == Errc::kTooLarge ? asked : kNoOffset;
   if (!fetched) {
     p.resume_at = runtime_.now() + p.pause.next();

@@ -15,6 +15,9 @@ namespace {
 constexpr int16_t kAbortMarker = 0;
 /// A batch with more bytes of records is decompressed in pieces.
 constexpr size_t kWholeBatchBytesMax = 16 << 20;
+// Fixed sizes, so that a simulated run is the same with every standard library.
+constexpr size_t kHeldPerRecord = 128;
+constexpr size_t kHeldPerHeader = 72;
 
 std::optional<std::string> text_of(const std::optional<ByteView>& bytes) {
   if (!bytes) return std::nullopt;
@@ -44,11 +47,12 @@ size_t expected_count(ByteView bytes, size_t held_bytes_max) {
 class Reader {
  public:
   Reader(Offset from, Offset end, std::span<const AbortedRange> aborted, CodecScratch* scratch,
-         size_t bytes_max)
+         size_t bytes_max, MemoryAccount* memory)
       : from_(from),
         end_(end),
         not_begun_(aborted),
         scratch_(scratch),
+        memory_(memory),
         bytes_left_(std::clamp<size_t>(bytes_max, 1, kFetchedBytesMax)),
         out_{.records = {}, .next = from} {}
 
@@ -81,10 +85,12 @@ class Reader {
     if (scratch_ != nullptr)
       if (auto begun = scratch_->unfinished().take(batch, from_))
         return read_in_pieces(batch, std::move(begun));
-    Result<RecordWalk> walk = RecordWalk::open(batch, {.max_bytes = kWholeBatchBytesMax}, scratch_);
+    // A codec's context is not charged, so a reader with an account keeps none between its calls.
+    if (memory_ != nullptr && !contexts_ && batch.codec() == Codec::kZstd) contexts_.emplace();
+    Result<RecordWalk> walk = RecordWalk::open(batch, {.max_bytes = kWholeBatchBytesMax},
+                                               contexts_ ? &*contexts_ : scratch_);
     if (!walk && walk.error().code == Errc::kTooLarge)
-      return read_in_pieces(batch, scratch_ != nullptr ? scratch_->unfinished().begin(batch)
-                                                       : std::make_unique<RecordStream>(batch));
+      return read_in_pieces(batch, begin_stream(batch));
     if (!walk) return std::unexpected(walk.error());
     for (;;) {
       // TRY would copy the record.
@@ -94,33 +100,68 @@ class Reader {
       if (!record) return batch.next_offset();
       if (record->offset < from_) continue;
       if (stops_before(record->offset)) return record->offset;
-      append(batch, *record);
+      if (const Result<> added = append(batch, *record); !added)
+        return stop_at(record->offset, added.error());
     }
   }
 
+  std::unique_ptr<RecordStream> begin_stream(const BatchView& batch) {
+    const auto may_hold = [charge = std::make_shared<MemoryCharge>(memory_)](size_t bytes) {
+      return charge->resize(bytes);
+    };
+    if (scratch_ != nullptr) return scratch_->unfinished().begin(batch, may_hold);
+    return std::make_unique<RecordStream>(batch, CodecLimits{.may_hold = may_hold});
+  }
+
   Result<Offset> read_in_pieces(const BatchView& batch, std::unique_ptr<RecordStream> stream) {
-    while (const auto head = TRY(stream->seek(from_))) {
-      if (!stops_before(head->offset) && head->size_bytes <= kReadRecordBytesMax) {
-        append(batch, TRY(stream->read()));
-        continue;
+    for (;;) {
+      const auto found = stream->seek(from_);
+      // The limits of a codec keep every later record of the batch from being read too.
+      if (!found && found.error().code == Errc::kTooLarge)
+        return fail(Errc::kUnsupported, found.error());
+      const std::optional<RecordStream::Head> head = TRY(found);
+      if (!head) return batch.next_offset();
+      if (stops_before(head->offset) || head->size_bytes > kReadRecordBytesMax) {
+        if (scratch_ != nullptr) scratch_->unfinished().keep(std::move(stream));
+        if (stops_before(head->offset)) return head->offset;
+        return stop_at(head->offset, beyond_limit(head->size_bytes, "bytes", kReadRecordBytesMax));
       }
-      if (scratch_ != nullptr) scratch_->unfinished().keep(std::move(stream));
-      if (head->offset == from_ && from_ < end_)
-        return fail(
-            Errc::kTooLarge,
-            fmt::format("the record at offset {} has {} bytes, and the limit is {}; to "
-                        "pass it, read from offset {}",
-                        from_.value, head->size_bytes, kReadRecordBytesMax, from_.value + 1));
-      bytes_left_ = 0;
-      return head->offset;
+      const Result<RecordView> record = stream->read();
+      if (!record && record.error().code == Errc::kCorrupt) return std::unexpected(record.error());
+      const Result<> added = record ? append(batch, *record) : std::unexpected(record.error());
+      if (!added) return stop_at(head->offset, added.error());
     }
-    return batch.next_offset();
+  }
+
+  static Error beyond_limit(size_t count, std::string_view unit, size_t limit) {
+    return {Errc::kTooLarge, fmt::format("has {} {}, and the limit is {}", count, unit, limit)};
+  }
+
+  // Ends the reading before a record that cannot be held, which is an error only at `from_`.
+  Result<Offset> stop_at(Offset offset, Error why) {
+    bytes_left_ = 0;
+    if (offset != from_) return offset;
+    why.message =
+        fmt::format("the record at offset {} {}{}", offset.value,
+                    why.cause == Cause::kMemoryLimit ? "does not fit: " : "", why.message);
+    if (why.code == Errc::kTooLarge)
+      why.message += fmt::format("; to pass it, read from offset {}", offset.value + 1);
+    return std::unexpected(std::move(why));
   }
 
   bool stops_before(Offset offset) const { return bytes_left_ == 0 || offset >= end_; }
 
-  void append(const BatchView& batch, const RecordView& record) {
+  Result<> append(const BatchView& batch, const RecordView& record) {
+    const auto header_count = static_cast<size_t>(record.headers.left());
+    if (header_count > kReadHeadersMax)
+      return std::unexpected(beyond_limit(header_count, "headers", kReadHeadersMax));
+    MemoryCharge charge(memory_);
+    if (memory_ != nullptr)
+      TRY(charge.resize(kHeldPerRecord + static_cast<size_t>(record.length) +
+                        header_count * kHeldPerHeader));
     ConsumedRecord& r = out_.records.emplace_back();
+    r.memory = std::move(charge);
+    r.headers.reserve(header_count);
     r.offset = record.offset;
     r.timestamp_ms = record.timestamp;
     if (record.key) r.key.emplace(as_text(*record.key));
@@ -130,12 +171,15 @@ class Reader {
     r.leader_epoch = batch.leader_epoch();
     r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
     bytes_left_ -= std::min(bytes_left_, held_bytes(r));
+    return {};
   }
 
   Offset from_;
   Offset end_;
   std::span<const AbortedRange> not_begun_;
   CodecScratch* scratch_;
+  MemoryAccount* memory_;
+  std::optional<CodecScratch> contexts_;
   size_t bytes_left_;
   std::set<ProducerId> aborting_;
   Fetched out_;
@@ -144,21 +188,21 @@ class Reader {
 }  // namespace
 
 size_t held_bytes(const ConsumedRecord& record) {
-  // Fixed sizes, so that a simulated run is the same with every standard library.
-  size_t bytes = 128;
+  size_t bytes = kHeldPerRecord;
   if (record.key) bytes += record.key->size();
   if (record.value) bytes += record.value->size();
   for (const Header& h : record.headers)
-    bytes += 72 + h.key.size() + (h.value ? h.value->size() : 0);
+    bytes += kHeldPerHeader + h.key.size() + (h.value ? h.value->size() : 0);
   return bytes;
 }
 
 Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const AbortedRange> aborted,
-                             CodecScratch* scratch, size_t held_bytes_max, Offset end) {
+                             CodecScratch* scratch, size_t held_bytes_max, Offset end,
+                             MemoryAccount* memory) {
   // Apache Kafka lists aborted transactions in the order in which they ended.
   std::vector<AbortedRange> sorted(aborted.begin(), aborted.end());
   std::ranges::sort(sorted, {}, &AbortedRange::first);
-  Reader reader(from, end, sorted, scratch, held_bytes_max);
+  Reader reader(from, end, sorted, scratch, held_bytes_max, memory);
   const size_t span = static_cast<size_t>(end.value) - static_cast<size_t>(from.value);
   reader.out().records.reserve(std::min(expected_count(bytes, held_bytes_max), span));
   BatchWalk walk(bytes);
@@ -177,7 +221,8 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
     if (!damage && reader.is_full()) return std::move(reader.out());
     if (!damage) continue;
     if (at > from) return std::move(reader.out());
-    if (damage->code == Errc::kTooLarge) return std::unexpected(*damage);
+    if (damage->code == Errc::kTooLarge || damage->code == Errc::kBusy)
+      return std::unexpected(*damage);
     return std::unexpected(
         Error{damage->code, fmt::format("the batch at offset {}: {}", at.value, damage->message)});
   }

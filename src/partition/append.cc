@@ -86,16 +86,6 @@ Faulty<Slice> recompress_to_fit(const BatchView& sent, Codec codec, const Valida
 
 }  // namespace
 
-CodecLimits while_others_run(Task& task, size_t max_bytes) {
-  CodecLimits limits;
-  limits.max_bytes = max_bytes;
-  limits.keep_going = [&task] {
-    task.scheduler().yield(task);
-    return !task.cancelled();
-  };
-  return limits;
-}
-
 std::optional<Fault> Appender::refuse_all() {
   if (p_.stopping) return Fault{PartitionFault::kDeleted, {}, {}};
   if (p_.serving != p_.term || p_.role != Role::kLeader) return p_.not_leader();
@@ -295,10 +285,11 @@ Faulty<Appended> Appender::append(const IncomingBatch& batch) {
   return store(*recompressed, check.now_ms);
 }
 
-Faulty<Appended> Appender::append_while_others_run(Task& task, const IncomingBatch& batch) {
+Faulty<Appended> Appender::append_while_others_run(const IncomingBatch& batch,
+                                                   const CodecLimits& limits) {
   if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
   ValidateOptions check = validation_of(batch);
-  check.limits = while_others_run(task, p_.unpacked_max());
+  check.limits = limits;
   // A scan that waits cannot use the shard's scanner, which others need meanwhile.
   std::optional<RecordScanner> own_scanner;
   if (p_.options.check_compressed) check.scanner = &own_scanner.emplace();
@@ -371,9 +362,11 @@ Faulty<Appended> Partition::append(Slice batch, Acks acks, bool allow_zstd) {
 }
 
 std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Partition::begin_append(
-    Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction) {
+    Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction,
+    std::string_view principal) {
   IncomingBatch incoming{std::move(batch), acks, allow_zstd,
-                         transaction == nullptr ? Writer::kClient : Writer::kTransactional};
+                         transaction == nullptr ? Writer::kClient : Writer::kTransactional,
+                         principal};
   return state_->appender.begin_append(incoming, transaction);
 }
 
@@ -393,7 +386,7 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
   // A topic that checks offsets joins no transaction, so that it gets no marker.
   if (transaction != nullptr && !p_.config.check_offsets && !refuse_all() && sent &&
       p_.transactions.must_wait(*sent)) {
-    incoming.pending = std::make_shared<PendingAppend>();
+    incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},
             incoming))
@@ -423,7 +416,7 @@ std::optional<Faulty<Appended>> Appender::append_in_turn(IncomingBatch& batch) {
     return std::unexpected(std::move(fault));
   }
   waiting_bytes_ += batch.bytes.size();
-  if (batch.pending == nullptr) batch.pending = std::make_shared<PendingAppend>();
+  if (batch.pending == nullptr) batch.make_pending();
   if (p_.options.schema_ids != nullptr)
     batch.schema_request = p_.options.schema_ids->next_request();
   waiting_.push_back(batch);
@@ -433,11 +426,16 @@ std::optional<Faulty<Appended>> Appender::append_in_turn(IncomingBatch& batch) {
 }
 
 Faulty<Appended> Appender::append_queued(Task& task, const IncomingBatch& batch) {
-  // The mutex is free during the catch-up: the registry's own partition may need it.
+  // No turn is held during the catch-up: the registry's own partition may need it.
   const auto attempt = [&] {
-    Result<Mutex::Lock> turn;
-    if (p_.options.heavy != nullptr) turn = p_.options.heavy->lock(task);
-    return append_while_others_run(task, batch);
+    if (p_.options.heavy == nullptr)
+      return append_while_others_run(batch, while_others_run(task, p_.codec_limits()));
+    Faulty<Appended> done = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
+    // A batch is stored after its last pause, so an attempt that is cancelled has stored nothing.
+    (void)p_.options.heavy->run(
+        task, batch.principal, p_.codec_limits(),
+        [&](const CodecLimits& limits) { done = append_while_others_run(batch, limits); });
+    return done;
   };
   SchemaIdCache* ids = p_.options.schema_ids;
   const bool is_current = ids == nullptr || ids->has_answered(batch.schema_request);

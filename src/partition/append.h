@@ -27,9 +27,14 @@ struct IncomingBatch {
   Acks acks = Acks::kAll;
   bool allow_zstd = false;
   Writer writer = Writer::kClient;
+  std::string_view principal = {};              ///< It points into `pending` once that is set.
   std::shared_ptr<PendingAppend> pending = {};  ///< Set once the batch is queued.
   uint64_t schema_request = 0;  ///< SchemaIdCache::next_request() when the batch was queued.
 
+  void make_pending() {
+    pending = std::make_shared<PendingAppend>();
+    principal = pending->principal.assign(principal);
+  }
   /// Reports the result of a queued batch.
   void finish(Faulty<Appended> result) const {
     pending->result = std::move(result);
@@ -65,8 +70,8 @@ class Appender {
   void forget_first_batches(Instant before) { first_batches_.forget_before(before); }
 
  private:
-  /// Like append(), but other fibers run while the records are decompressed.
-  Faulty<Appended> append_while_others_run(Task& task, const IncomingBatch& batch);
+  /// Like append(), but other fibers run in the pauses of `limits`.
+  Faulty<Appended> append_while_others_run(const IncomingBatch& batch, const CodecLimits& limits);
   bool has_to_unpack(ByteView batch) const;
   void run_unpacker(Task& task);
   /// Appends the first batch of the queue. If it has an unknown schema id, this waits for one

@@ -85,12 +85,12 @@ void Applier::run(Task& task) {
     }
     // At a start, partitions replay their logs one at a time. That bounds the memory, and makes
     // some of them ready early.
-    Result<Mutex::Lock> turn;
+    Result<FairTurns::Held> turn;
     if (p_.options.heavy != nullptr && applied_.index < replays_to_)
-      turn = p_.options.heavy->lock(task);
+      turn = p_.options.heavy->take_long_turn(task, {});
     if (!turn) return;
     const Result<> done = apply_through(task, end);
-    turn = Mutex::Lock();
+    turn = FairTurns::Held();
     if (done) continue;
     if (done.error().code == Errc::kCancelled) return;
     std::string why =

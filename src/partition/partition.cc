@@ -9,6 +9,7 @@
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "partition/schema_id_cache.h"
+#include "runtime/limit.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -34,6 +35,21 @@ Partition::Partition(Runtime& runtime, RaftDriver& driver, Log& log, PartitionKe
 Partition::~Partition() = default;
 
 std::string PartitionState::name() const { return fmt::format("{}-{}", topic_name, key.partition); }
+
+CodecLimits PartitionState::codec_limits() const {
+  constexpr size_t kWholeBytesMax = 16_MiB;
+  return {.max_bytes = unpacked_max(),
+          .whole_bytes_max = drawn_limit(runtime, "records.in_pieces", kWholeBytesMax, 1),
+          .may_hold = [most = options.decompressed_bytes](size_t bytes) -> Result<> {
+            if (bytes <= most) return {};
+            return std::unexpected(
+                Error{Errc::kTooLarge,
+                      fmt::format("decompressing the batch needs more memory than the broker's "
+                                  "limits.decompressed_bytes, which is {}",
+                                  most),
+                      Cause::kMemoryLimit});
+          }};
+}
 
 Fault PartitionState::not_leader() const {
   return {PartitionFault::kNotLeader,

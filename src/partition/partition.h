@@ -26,6 +26,8 @@
 
 namespace taffrail {
 
+class HeavyWork;
+
 /// Why a partition would not, in Kafka's own distinctions; the broker turns each into its error
 /// code.
 enum class PartitionFault : uint8_t {
@@ -85,6 +87,7 @@ struct Appended {
 
 /// The future result of a queued append.
 struct PendingAppend {
+  std::string principal;
   Event done;
   std::optional<Faulty<Appended>> result;  ///< Once it is done.
 };
@@ -125,9 +128,11 @@ struct PartitionOptions {
   ByteCount snapshot_bytes = 64_MiB;
   /// The most that a pass of compaction takes for its keys: this shard's share of the budget.
   ByteCount compaction_bytes = 64_MiB;
-  /// Mutex of the shard for unpacking records and for replaying what lies in segments: both take
-  /// memory. Null: each partition for itself.
-  Mutex* heavy = nullptr;
+  /// The memory for decompressing one batch: limits.decompressed_bytes.
+  ByteCount decompressed_bytes = 128_MiB;
+  /// The shard's, for unpacking records and for replaying what lies in segments: both take memory.
+  /// Null: each partition for itself.
+  HeavyWork* heavy = nullptr;
   Clearances* clearances = nullptr;     ///< The shard's; required.
   ScanBudget* scans = nullptr;          ///< Likewise.
   SchemaIdCache* schema_ids = nullptr;  ///< Likewise, if the config may ask for validation.
@@ -182,9 +187,10 @@ class Partition {
   /// id, is appended asynchronously so that other work can run, and later batches queue behind it.
   /// `transaction` is the one the request names, if any; producer and epoch come from the batch.
   /// Its first batch here, and the producer's later ones, wait until the coordinator has committed
-  /// that this partition participates.
+  /// that this partition participates. Background work is done in turns by `principal`.
   std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> begin_append(
-      Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction = nullptr);
+      Slice batch, Acks acks, bool allow_zstd, const TransactionRef* transaction = nullptr,
+      std::string_view principal = {});
   /// Adds this partition to a transaction before the broker appends a batch of its own (a
   /// consumer's offsets). `then` is called once, at once if the coordinator need not be asked.
   /// Without a fault the batch may be appended; with one nothing may. Does not wait.
@@ -235,8 +241,8 @@ class Partition {
     Term epoch;
   };
   /// First record at or after `timestamp` below the high watermark; offset -1 if there is none.
-  Faulty<TimedOffset> find_by_time(Task& task, int64_t timestamp);
-  Faulty<TimedOffset> find_max_timestamp(Task& task);
+  Faulty<TimedOffset> find_by_time(Task& task, int64_t timestamp, std::string_view principal = {});
+  Faulty<TimedOffset> find_max_timestamp(Task& task, std::string_view principal = {});
   /// The term at `offset` (for ListOffsets answers).
   Term epoch_at(Offset offset) const;
   struct EpochEnd {

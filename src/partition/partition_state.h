@@ -14,6 +14,7 @@
 #include "partition/cleanup/retention.h"
 #include "partition/cleanup/scrubber.h"
 #include "partition/command.h"
+#include "partition/heavy_work.h"
 #include "partition/lock_drain.h"
 #include "partition/partition.h"
 #include "partition/producers/idle_producers.h"
@@ -24,12 +25,9 @@
 
 namespace taffrail {
 
-/// The limit on a batch's decompressed size, unless max.message.bytes is larger. Guards against
-/// compression bombs.
+/// The limit on a batch's decompressed size, unless max.message.bytes is larger. It bounds the
+/// work for a batch, and PartitionOptions::decompressed_bytes bounds the memory.
 inline constexpr size_t kUnpackedMax = 32u << 20;
-
-/// Codec limits that yield to other fibers periodically.
-CodecLimits while_others_run(Task& task, size_t max_bytes);
 
 struct PartitionState : GroupEvents {
   PartitionState(Partition& o, Runtime& r, RaftDriver& d, Log& l, PartitionKey k, std::string name,
@@ -91,6 +89,18 @@ struct PartitionState : GroupEvents {
   Fault not_leader() const;
   size_t unpacked_max() const {
     return std::max(static_cast<size_t>(config.max_message_bytes), kUnpackedMax);
+  }
+  /// The limits for decompressing a batch of this partition, without pauses.
+  CodecLimits codec_limits() const;
+  /// Returns the result of `job(limits)`, which may be called twice: see HeavyWork::run().
+  template <class Job>
+  auto unpack(Task& task, std::string_view user, const BatchView& batch, Job job) const {
+    if (options.heavy == nullptr || batch.codec() == Codec::kNone)
+      return job(while_others_run(task, codec_limits()));
+    decltype(job(CodecLimits())) result = fail(Errc::kCancelled);
+    (void)options.heavy->run(task, user, codec_limits(),
+                             [&](const CodecLimits& limits) { result = job(limits); });
+    return result;
   }
   void configure_log();
   void prefetch_schema_ids() const;

@@ -15,17 +15,6 @@ Fault storage_fault(const Error& error) {
   return {PartitionFault::kStorage, "this broker could not read the stored records", {}};
 }
 
-// Decompressed records take memory, so only one fiber of the shard searches them at a time.
-template <typename Find>
-Result<std::optional<TimestampedOffset>> search_batch(Task& task, const PartitionState& s,
-                                                      const BatchView& batch, Find find) {
-  const LowPriority low_priority(task);
-  Result<Mutex::Lock> turn;
-  if (batch.codec() != Codec::kNone && s.options.heavy != nullptr)
-    turn = TRY(s.options.heavy->lock(task));
-  return find(while_others_run(task, s.unpacked_max()));
-}
-
 /// What a search by time found in one batch.
 struct TimedBatch {
   Offset next;  ///< Where the search goes on.
@@ -35,7 +24,8 @@ struct TimedBatch {
 /// Runs `find` on the first batch of [`from`, `end`) whose maximum timestamp is at least `least`;
 /// nothing if there is none.
 template <typename Find>
-Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionState& s, int64_t least,
+Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionState& s,
+                                                 std::string_view principal, int64_t least,
                                                  Offset from, Offset end, Find find) {
   const auto found = s.log.find_batch_by_time(task, least, end, from);
   if (!found) return std::unexpected(storage_fault(found.error()));
@@ -43,8 +33,9 @@ Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionStat
   const EntryMeta& meta = (*found)->meta;
   const Result<BatchView> batch = BatchView::parse((*found)->batch);
   if (!batch) return std::unexpected(storage_fault(batch.error()));
-  const auto record = search_batch(task, s, *batch,
-                                   [&](const CodecLimits& limits) { return find(*batch, limits); });
+  const LowPriority low_priority(task);
+  const auto record = s.unpack(task, principal, *batch,
+                               [&](const CodecLimits& limits) { return find(*batch, limits); });
   if (!record) return std::unexpected(storage_fault(record.error()));
   TimedBatch seen{.next = meta.next_offset(), .record = {}};
   if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};
@@ -167,13 +158,14 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
   return answer;
 }
 
-Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t timestamp) {
+Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t timestamp,
+                                                       std::string_view principal) {
   State& s = *state_;
   const State::Use use(s);
   const ReadView now = view();
   for (Offset from = now.log_start;;) {
     const auto seen =
-        search_by_time(task, s, timestamp, from, now.high_watermark,
+        search_by_time(task, s, principal, timestamp, from, now.high_watermark,
                        [&](const BatchView& batch, const CodecLimits& limits) {
                          return find_by_timestamp(batch, timestamp, now.log_start, limits);
                        });
@@ -185,7 +177,8 @@ Faulty<Partition::TimedOffset> Partition::find_by_time(Task& task, int64_t times
   }
 }
 
-Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task) {
+Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task,
+                                                             std::string_view principal) {
   State& s = *state_;
   const State::Use use(s);
   const ReadView now = view();
@@ -200,7 +193,7 @@ Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task) {
   for (int64_t least : {newest, int64_t{0}}) {
     least = std::max(least, best.timestamp + 1);
     for (Offset from = now.log_start;;) {
-      const auto seen = search_by_time(task, s, least, from, now.high_watermark,
+      const auto seen = search_by_time(task, s, principal, least, from, now.high_watermark,
                                        [](const BatchView& batch, const CodecLimits& limits) {
                                          return taffrail::find_max_timestamp(batch, limits);
                                        });

@@ -85,6 +85,7 @@ struct GatewayConfig {
   std::string trusted;             ///< A file with the authorities of the brokers' certificates.
   bool console = true;             ///< The gateway serves the console.
   bool console_read_only = false;  ///< The console changes nothing.
+  ByteCount memory = 0;            ///< 0: the gateway derives it from its container.
   security::SsoConfig sso = {};
   bool operator==(const GatewayConfig&) const = default;
 };
@@ -146,10 +147,11 @@ struct NodeConfig {
   int32_t leader_return_seconds = 300;      ///< leader.imbalance.check.interval.seconds.
   Duration producer_expiration = 86'400_s;  ///< producer.id.expiration.ms.
 
-  Duration slow_disk_after = 2_s;   ///< A disk that takes longer to sync loses its leaderships.
-  bool check_compressed = true;     ///< The records of compressed batches are checked.
-  Duration replica_lag_max = 30_s;  ///< replica.lag.time.max.ms.
-  Duration housekeeping_interval = 30_s;  ///< How often leaders look at retention and expiry.
+  Duration slow_disk_after = 2_s;  ///< A disk that takes longer to sync loses its leaderships.
+  ByteCount decompressed_bytes = 128_MiB;  ///< The memory for decompressing one batch.
+  bool check_compressed = true;            ///< The records of compressed batches are checked.
+  Duration replica_lag_max = 30_s;         ///< replica.lag.time.max.ms.
+  Duration housekeeping_interval = 30_s;   ///< How often leaders look at retention and expiry.
   Duration scrub_round = 604'800_s;  ///< In which all stored records are read once and checked.
   /// A partition's entries between two snapshots of its producers.
   uint64_t snapshot_entries = 10'000;

@@ -22,21 +22,6 @@ Result<Endpoint> address_of_given(const GivenSetting& given, const std::string& 
   return at;
 }
 
-template <class Field>
-NodeSetting number(SettingName name, int64_t min, int64_t max, Field field, const char* help,
-                   const char* kind = "number") {
-  return plain(name, kind, fmt::format("{} to {}", min, max), field, help,
-               [=](auto& into, const GivenSetting& given) -> Result<> {
-                 into = static_cast<std::decay_t<decltype(into)>>(TRY(number_of(given, min, max)));
-                 return {};
-               });
-}
-
-template <class Field>
-NodeSetting size_bytes(SettingName name, int64_t min, int64_t max, Field field, const char* help) {
-  return number(name, min, max, field, help, "bytes");
-}
-
 /// A time that decides when something expires.
 template <class Field>
 NodeSetting expiry_ms(SettingName name, Field field, const char* help) {
@@ -482,6 +467,10 @@ std::vector<NodeSetting> node_settings() {
       time_ms({"storage.slow_disk_ms"}, FIELD(slow_disk_after),
               "If a disk write takes longer than this, the node transfers its leaderships to other "
               "nodes."),
+      // With the minimum, every broker can compact a batch that decompresses to 32 MiB.
+      size_bytes({"limits.decompressed_bytes"}, 80 << 20, kSizeMax, FIELD(decompressed_bytes),
+                 "Memory in which a shard decompresses one batch, whatever the topic's configs "
+                 "are. Large batches are read in pieces."),
       flag({"limits.check_compressed"}, FIELD(check_compressed),
            "Whether a compressed batch is checked record by record, as Kafka does. Without the "
            "check one faulty producer can make consumers skip the records of others."),

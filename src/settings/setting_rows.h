@@ -54,6 +54,21 @@ NodeSetting plain(SettingName name, std::string kind, std::string range, Field f
 }
 
 template <class Field>
+NodeSetting number(SettingName name, int64_t min, int64_t max, Field field, const char* help,
+                   const char* kind = "number") {
+  return plain(name, kind, fmt::format("{} to {}", min, max), field, help,
+               [=](auto& into, const GivenSetting& given) -> Result<> {
+                 into = static_cast<std::decay_t<decltype(into)>>(TRY(number_of(given, min, max)));
+                 return {};
+               });
+}
+
+template <class Field>
+NodeSetting size_bytes(SettingName name, int64_t min, int64_t max, Field field, const char* help) {
+  return number(name, min, max, field, help, "bytes");
+}
+
+template <class Field>
 NodeSetting time_ms(SettingName name, Field field, const char* help, int64_t max = INT32_MAX,
                     int64_t min = 1) {
   return plain(name, "ms", fmt::format("{} to {}", min, max), field, help,

@@ -46,7 +46,7 @@ class Compactor {
   Compactor(Task& task, Runtime& runtime, Log& log, const CompactionPlan& plan,
             CompactedWriter& writer)
       : task_(task), runtime_(runtime), log_(log), plan_(plan), writer_(writer) {
-    limits_.max_bytes = plan.unpacked_max;
+    limits_ = plan.unpacking;
     limits_.keep_going = [this] { return pause().has_value(); };
     if (old_) state_ = old_->state();
   }
@@ -191,8 +191,8 @@ Result<> Compactor::for_entries(const Stretch& stretch, const EntryVisitor& visi
 // No record of a batch counts before all of them are known to read.
 Result<RecordWalk> Compactor::open_whole(const BatchView& batch) {
   RecordWalk records = TRY(RecordWalk::open(batch, limits_, &scratch_));
-  RecordWalk trial = records;
-  while (TRY(trial.next())) continue;
+  while (TRY(records.next())) continue;
+  records.rewind();
   return records;
 }
 
@@ -225,7 +225,7 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& 
 // The old file has each key once, but for those of batches that an earlier pass could not unpack.
 // Their size shows which of them read under the present limit, whoever wrote the file.
 Result<bool> Compactor::may_repeat_keys() {
-  if (plan_.unpacked_max <= plan_.unpacked_always) return false;
+  if (limits_.max_bytes <= plan_.unpacked_always) return false;
   CodecLimits least = limits_;
   least.max_bytes = plan_.unpacked_always;
   bool found = false;
@@ -335,7 +335,11 @@ Result<Slice> Compactor::what_stays(const Stretch& stretch, const Entry& entry,
     if (!record.key || record.value || !forgets(record.offset)) return true;
     return drop("the tombstone has expired");
   };
-  return filter_records(entry.payload, stays, limits_, &scratch_);
+  Result<Slice> kept = filter_records(entry.payload, stays, limits_, &scratch_);
+  if (kept || kept.error().code != Errc::kTooLarge) return kept;
+  // The survivors do not fit into memory. The batch stays whole, and so do the tombstones after it.
+  ++pass_.unreadable_batches;
+  return entry.payload;
 }
 
 Result<> Compactor::write(const Stretch& stretch) {

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 
+#include "record/compression.h"
 #include "runtime/runtime.h"
 #include "storage/compaction/compacted_file.h"
 #include "storage/log/log.h"
@@ -29,9 +30,9 @@ struct CompactionPlan {
   int64_t delete_retention_ms = 86'400'000;
   /// Whether the producer's transactional batch at that offset was aborted. Null: none was.
   std::function<bool(ProducerId, Offset)> is_aborted = nullptr;
-  ByteCount map_bytes = 64_MiB;  ///< The most that the map of keys takes.
-  size_t unpacked_max = 32_MiB;  ///< The most that a batch may unpack to.
-  /// No earlier pass, on any replica, had a lower `unpacked_max` than this.
+  ByteCount map_bytes = 64_MiB;                   ///< The most that the map of keys takes.
+  CodecLimits unpacking = {.max_bytes = 32_MiB};  ///< For one batch.
+  /// No earlier pass, on any replica, was unable to unpack a batch of this size.
   size_t unpacked_always = 32_MiB;
   int64_t bytes_per_second = 0;  ///< The most that is read and written; 0: no limit.
   /// Ages count up to this time only. Nothing: up to the runtime's wall clock.

@@ -210,10 +210,12 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "SimCluster sets these for each broker."},
     {"node.controller_only", "The setting `controllers` gives it to some nodes."},
     {"cluster.generation tls.self_check", "They refuse a first start; tests/cli covers them."},
+    {"limits.decompressed_bytes",
+     "Batches of runs are smaller. A fault point has them read in pieces."},
     {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "
-     "gateway.console_read_only",
+     "gateway.console_read_only gateway.memory_bytes",
      "They configure a child process. Runs with --registry start gateways themselves."},
     {"internal.secret_file security.users_file tokens.key_file oauth.trusted tls.certificate "
      "tls.key "

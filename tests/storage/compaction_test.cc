@@ -210,7 +210,7 @@ TEST(Compactor, RecordsWithoutAKeyStay) {
 
 TEST(Compactor, ABatchThatUnpacksToTooMuchStaysWithTheTombstonesBehindIt) {
   CompactedLog w;
-  w.plan.unpacked_max = 1000;
+  w.plan.unpacking.max_bytes = 1000;
   w.put("a", std::string(100'000, 'v'), {.codec = Codec::kZstd});
   w.write({{"a", std::nullopt}, {"b", "1"}, {"b", "2"}});
   ASSERT_TRUE(w.compact());
@@ -221,13 +221,13 @@ TEST(Compactor, ABatchThatUnpacksToTooMuchStaysWithTheTombstonesBehindIt) {
 
 TEST(Compactor, ADeletedKeyStaysDeletedWhenItsBatchCanBeUnpackedAtLast) {
   CompactedLog w;
-  w.plan.unpacked_max = w.plan.unpacked_always = 1000;
+  w.plan.unpacking.max_bytes = w.plan.unpacked_always = 1000;
   w.put("b", "1");
   w.write({{"a", std::string(100'000, 'v')}, {"b", "2"}}, {.codec = Codec::kZstd});
   w.put("a", std::nullopt);
   ASSERT_EQ(w.compact().value().unreadable_batches, 1u);
   w.pass(6_s);
-  w.plan.unpacked_max = 1_MiB;
+  w.plan.unpacking.max_bytes = 1_MiB;
   w.put("c", "1");
   ASSERT_TRUE(w.compact());
   EXPECT_THAT(w.read(), ElementsAre("2:b=2", "4:c=1"));
@@ -235,10 +235,10 @@ TEST(Compactor, ADeletedKeyStaysDeletedWhenItsBatchCanBeUnpackedAtLast) {
 
 TEST(Compactor, ANewValueReplacesOneInABatchThatIsUnpackedAtLast) {
   CompactedLog w;
-  w.plan.unpacked_max = w.plan.unpacked_always = 1000;
+  w.plan.unpacking.max_bytes = w.plan.unpacked_always = 1000;
   w.write({{"a", std::string(100'000, 'v')}, {"b", "1"}}, {.codec = Codec::kZstd});
   ASSERT_EQ(w.compact().value().unreadable_batches, 1u);
-  w.plan.unpacked_max = 1_MiB;
+  w.plan.unpacking.max_bytes = 1_MiB;
   w.put("a", "2");
   ASSERT_TRUE(w.compact());
   EXPECT_THAT(w.read(), ElementsAre("1:b=1", "2:a=2"));

@@ -1,5 +1,6 @@
 #include "protocol/messages/list_offsets.h"
 
+#include "api/access/access.h"
 #include "api/cached_records.h"
 #include "api/common.h"
 #include "api/routing/pace.h"
@@ -66,9 +67,10 @@ std::expected<Partition*, ErrorCode> find_leader_with_cached(
                              : error_of(*fault));
 }
 
-void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t version,
-            bool committed_only, const CachedRecords& cached, Instant cached_deadline,
-            const std::string& name, const protocol::ListOffsetsRequest::Partition& asked,
+void answer(Task& task, BrokerContext& broker, std::string_view principal, bool takes_answers,
+            int16_t version, bool committed_only, const CachedRecords& cached,
+            Instant cached_deadline, const std::string& name,
+            const protocol::ListOffsetsRequest::Partition& asked,
             protocol::ListOffsetsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
   if (asked.timestamp < 0 && version < first_version_of(asked.timestamp)) {
@@ -132,10 +134,10 @@ void answer(Task& task, BrokerContext& broker, bool takes_answers, int16_t versi
     case ListOffsetsTimestamp::kEarliestPendingUpload:
       return;
     case ListOffsetsTimestamp::kMaxTimestamp:
-      found = replica->find_max_timestamp(task);
+      found = replica->find_max_timestamp(task, principal);
       break;
     default:
-      found = replica->find_by_time(task, asked.timestamp);
+      found = replica->find_by_time(task, asked.timestamp, principal);
       break;
   }
   if (!found) {
@@ -153,6 +155,8 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
                                                     protocol::ListOffsetsRequest message) {
   return Outcome<protocol::ListOffsetsResponse>::later(
       [&broker = request.broker, takes_answers = request.connection.takes_answers,
+       principal =
+           std::string(Access(request.broker, request.connection, "ListOffsets").principal()),
        version = request.version, message = std::move(message)](Task& task) {
         constexpr size_t kStepsPerSearch = 100;
         protocol::ListOffsetsResponse response;
@@ -164,7 +168,7 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
           topic_out.name = topic.name;
           for (const auto& partition : topic.partitions) {
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
-            answer(task, broker, takes_answers, version,
+            answer(task, broker, principal, takes_answers, version,
                    message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
                    cached_deadline, topic.name, partition, topic_out.partitions.emplace_back());
           }

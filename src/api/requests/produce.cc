@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/internal_topics.h"
 #include "protocol/limits.h"
+#include "security/identity.h"
 
 namespace taffrail::handlers {
 
@@ -151,8 +152,10 @@ bool Produce::append(Waiting batch, Slice records, const TransactionRef* transac
   }
   batch.without_id =
       transaction != nullptr && !protocol::may_be_copied(transaction->id, queued_ + 1);
-  auto begun = replica->begin_append(std::move(records), acks_, /*allow_zstd=*/version_ >= 7,
-                                     batch.without_id ? nullptr : transaction);
+  auto begun = replica->begin_append(
+      std::move(records), acks_, /*allow_zstd=*/version_ >= 7,
+      batch.without_id ? nullptr : transaction,
+      connection_.identity ? connection_.identity->principal : std::string_view());
   if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
     CHECK(*pending != nullptr, "a queued batch has a place for its result");
     batch.pending = std::move(*pending);

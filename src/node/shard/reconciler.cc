@@ -298,6 +298,7 @@ PartitionOptions Reconciler::partition_options() {
   options.snapshot_entries = config_.snapshot_entries;
   options.uncommitted_max /= std::min(config_.storage.scale_down, kQueueScaleMax);
   options.compaction_bytes = config_.storage.compaction_memory / runtime_.shard_count();
+  options.decompressed_bytes = config_.decompressed_bytes;
   options.heavy = &heavy_;
   options.clearances = &shard_.clearances;
   options.scans = &scans_;

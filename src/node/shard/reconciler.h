@@ -5,6 +5,7 @@
 
 #include "api/context.h"
 #include "partition/cleanup/scan_budget.h"
+#include "partition/heavy_work.h"
 
 namespace taffrail {
 
@@ -78,7 +79,7 @@ class Reconciler {
   const ClusterView* cluster_ = nullptr;
   Store* store_ = nullptr;
   RaftDriver* driver_ = nullptr;
-  Mutex heavy_;  ///< PartitionOptions::heavy.
+  HeavyWork heavy_{runtime_};  ///< PartitionOptions::heavy.
   ScanBudget scans_{runtime_};
   Replicas partitions_;
   Quarantines quarantines_;

@@ -253,7 +253,7 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
                       .delete_retention_ms = p_.config.delete_retention_ms,
                       .is_aborted = aborted_lookup(p_.producers.aborted()),
                       .map_bytes = p_.options.compaction_bytes,
-                      .unpacked_max = p_.unpacked_max(),
+                      .unpacking = p_.codec_limits(),
                       .bytes_per_second = p_.config.cleaner_bytes_per_second,
                       .cleared = cleared,
                       .stamp = [this] { return p_.options.clearances->stamp(); }};

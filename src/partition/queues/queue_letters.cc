@@ -64,12 +64,17 @@ class LetterWriter {
           batches && !batches->empty() ? BatchView::parse(batches->front()) : fail(Errc::kIo);
       if (!batch || batch->next_offset() <= next_)
         return fail(Errc::kIo, fmt::format("this broker could not read offset {}", next_.value));
-      const Result<> copied = copy_from(task, *batch);
+      const Result<> copied =
+          p_.unpack(task, p_.topic_name, *batch,
+                    [&](const CodecLimits& limits) { return copy_from(*batch, limits); });
       if (task.cancelled()) return fail(Errc::kCancelled);
       if (!copied && copied.error().code == Errc::kTooLarge) {
-        obstacle_ = fmt::format(
-            "raise max.message.bytes of topic {} above the decompressed size of its batch",
-            p_.topic_name);
+        obstacle_ = copied.error().cause == Cause::kMemoryLimit
+                        ? "raise the broker's limits.decompressed_bytes"
+                        : fmt::format(
+                              "raise max.message.bytes of topic {} above the decompressed size of "
+                              "its batch",
+                              p_.topic_name);
         break;
       }
       add_below(batch->next_offset(), copied ? queue::kOmittedDeleted : queue::kOmittedUnreadable);
@@ -88,17 +93,17 @@ class LetterWriter {
     if (!rest_.empty()) next_ = rest_.front().span.first;
   }
 
-  Result<> copy_from(Task& task, const BatchView& batch) {
-    Mutex::Lock turn;
-    if (batch.codec() != Codec::kNone && p_.options.heavy != nullptr)
-      turn = TRY(p_.options.heavy->lock(task));
-    RecordWalk records = TRY(RecordWalk::open(batch, while_others_run(task, p_.unpacked_max())));
+  // A second call for a batch goes on after the last record that was copied.
+  Result<> copy_from(const BatchView& batch, const CodecLimits& limits) {
+    RecordWalk records = TRY(RecordWalk::open(batch, limits));
     while (!rest_.empty() && next_ < batch.next_offset()) {
       const std::optional<RecordView> record = TRY(records.next());
       if (!record) break;
       add_below(record->offset, queue::kOmittedDeleted);
-      if (!rest_.empty() && record->offset == next_)
-        step(letters_.add_copy(*record, rest_.front().status));
+      if (rest_.empty() || record->offset != next_) continue;
+      if (record->is_value_cut)
+        return std::unexpected(Error{Errc::kTooLarge, "", Cause::kMemoryLimit});
+      step(letters_.add_copy(*record, rest_.front().status));
     }
     return {};
   }

@@ -49,19 +49,22 @@ Faulty<QueueReader::Window> QueueReader::read_window(Task& task, Offset from, By
   return window;
 }
 
-// Decompressed records take memory, so only one fiber of the shard has them at a time.
+// A queue works for all its members, so its topic takes the turns.
 Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batch,
                                                const std::shared_ptr<const queue::Rules>& rules,
                                                const queue::Inspection& how) {
   const std::pair attempt(batch.base_offset(), p_.unpacked_max());
   if (rules->orders_by_key && oversized_ == attempt) return fail(Errc::kTooLarge);
-  Mutex::Lock turn;
-  if (batch.codec() != Codec::kNone && p_.options.heavy != nullptr)
-    turn = TRY(p_.options.heavy->lock(task));
-  auto facts = queue::inspect(batch, rules, how, while_others_run(task, kUnpackedMax));
+  const auto inspect_within = [&](size_t max_bytes) {
+    return p_.unpack(task, p_.topic_name, batch, [&](CodecLimits limits) {
+      limits.max_bytes = max_bytes;
+      return queue::inspect(batch, rules, how, limits);
+    });
+  };
+  auto facts = inspect_within(kUnpackedMax);
   if (attempt.second > kUnpackedMax &&
       (facts ? facts->is_too_large : facts.error().code == Errc::kTooLarge)) {
-    facts = queue::inspect(batch, rules, how, while_others_run(task, attempt.second));
+    facts = inspect_within(attempt.second);
     if (facts)
       for (queue::Run& run : facts->runs) run.can_park = false;
   }

@@ -61,7 +61,8 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
       if (const std::optional<Offset> batch = led->reader.oversized())
         return fmt::format(
             "order per key needs the keys of the batch at offset {}; raise the topic's "
-            "max.message.bytes above its decompressed size, which exceeds {} MiB",
+            "max.message.bytes above its decompressed size, which exceeds {} MiB, and if that does "
+            "not help, the broker's limits.decompressed_bytes",
             batch->value, kUnpackedMax >> 20);
       return "the leader cannot read the next records; they are delivered once they are repaired";
     case Stall::kDiskFull:

@@ -1,5 +1,7 @@
 #include "gateway/gateway.h"
 
+#include "client/memory_account.h"
+#include "client/metadata.h"
 #include "gateway/callers.h"
 #include "gateway/console/console.h"
 #include "gateway/consumers.h"
@@ -32,8 +34,10 @@ http::ServerOptions gateway_limits() {
 struct Gateway::State {
   State(Runtime& runtime, GatewayOptions options)
       : bind(std::move(options.bind)),
+        memory(std::make_shared<client::MemoryAccount>(options.memory_bytes / 4 * 3,
+                                                       "gateway.memory_bytes (--memory)")),
         schemas(runtime, std::move(options.own), options.schemas_topic),
-        callers(runtime, std::move(options.callers), options.mechanisms,
+        callers(runtime, with_memory(std::move(options.callers)), options.mechanisms,
                 [this] { return schemas.leader(); }),
         consumers(runtime),
         jobs(runtime),
@@ -48,6 +52,15 @@ struct Gateway::State {
     if (options.tls) server.use_tls(std::move(options.tls));
   }
 
+  using Connect = std::function<client::ClusterOptions()>;
+  Connect with_memory(Connect connect) const {
+    return [plain = std::move(connect), account = memory] {
+      client::ClusterOptions options = plain();
+      options.connection.memory = account;
+      return options;
+    };
+  }
+
   http::Response answer(Task& task, http::Request& request) {
     // HTTP/1.0 need not name the host, and no browser leaves it out.
     if (!request.header("host")) request.headers.push_back({"host", server.local().text()});
@@ -55,6 +68,7 @@ struct Gateway::State {
   }
 
   const Endpoint bind;
+  const std::shared_ptr<client::MemoryAccount> memory;
   registry::Registry schemas;
   Callers callers;
   Consumers consumers;

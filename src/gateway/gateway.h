@@ -39,6 +39,10 @@ struct GatewayOptions {
   /// It refuses every change through the console's routes, and every change from a browser.
   bool console_read_only = false;
   std::string version = {};  ///< The program's version, which the console shows.
+  /// Callers' records, bodies and queries get three quarters of it, and one user gets half of
+  /// those. The rest is for connections, schemas, and memory that is freed before another request
+  /// runs.
+  ByteCount memory_bytes = 2_GiB;
 };
 
 class Gateway {

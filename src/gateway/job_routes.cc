@@ -39,24 +39,34 @@ Outcome<int64_t> integer_within(const Call& call, std::string_view name, int64_t
 }
 
 // A schema can decode a few bytes to megabytes, so the limit on a take applies to the text too.
-std::string jobs_as_json(Task& task, Call& call, std::vector<Job> jobs, const Showing& showing) {
-  Decoder decoder(call.services.runtime, call.services.registry, call.caller);
+Outcome<std::string> jobs_as_json(Task& task, Call& call, Decoder& decoder, std::vector<Job> jobs,
+                                  const Showing& showing) {
   std::string text = R"({"jobs":[)";
-  for (const Job& job : jobs) {
-    if (text.size() >= JobDesk::kTakeBytesMax) {
-      (void)call.services.jobs.acknowledge(
-          task, {call.caller, call.part("queue"), job.receipt, AcknowledgeType::kRelease,
-                 1_ms * protocol::kUnseenRelease});
-      continue;
-    }
-    if (&job != jobs.data()) text += ',';
+  Outcome<> shown;
+  size_t count = 0;
+  for (; count < jobs.size() && text.size() < JobDesk::kTakeBytesMax; ++count) {
+    const Job& job = jobs[count];
+    const size_t before = text.size();
+    if (count > 0) text += ',';
     text += fmt::format(R"({{"receipt":"{}","delivery_count":{},"lock_ms":{},"topic":)",
                         job.receipt, job.delivery_count, job.lock.ms());
     json::write_string(text, job.from.topic);
     const size_t brace = text.size();
-    decoder.describe_record(task, job.from.partition, job.record, showing, text);
+    shown = decoder.describe_record(task, job.from.partition, job.record, showing, text);
+    if (!shown) {
+      text.resize(before);
+      break;
+    }
     text[brace] = ',';  // The record's members continue the job's object.
   }
+  for (size_t i = count; i < jobs.size(); ++i) {
+    // A job that can never be shown must use up its attempts, or it would block its queue.
+    const bool has_failed = i == 0 && !shown && shown.error().code == 413;
+    (void)call.services.jobs.acknowledge(
+        task, {call.caller, call.part("queue"), jobs[i].receipt, AcknowledgeType::kRelease,
+               has_failed ? std::nullopt : std::optional(1_ms * protocol::kUnseenRelease)});
+  }
+  if (count == 0) TRY(shown);
   return std::move(text.append("]}"));
 }
 
@@ -71,10 +81,13 @@ Outcome<http::Response> take(Task& task, Call& call) {
   call.request.watch->while_connected(
       task, [&](Task& inner) { jobs = call.services.jobs.take(inner, asked); });
   if (!jobs) return std::unexpected(jobs.error());
-  http::Response response = call.reply_text(jobs_as_json(task, call, *std::move(jobs), showing));
+  Decoder decoder(call.services.runtime, call.services.registry, call.caller);
+  http::Response response =
+      call.reply_text(TRY(jobs_as_json(task, call, decoder, *std::move(jobs), showing)));
   // The server may drop only a streamed response to a POST when unread ones use all its memory.
   if (response.body.size() > kPlainResponseBytesMax)
-    response.stream = [text = std::exchange(response.body, {})](
+    response.stream = [text = std::exchange(response.body, {}),
+                       charge = std::make_shared<client::MemoryCharge>(decoder.take_charge())](
                           Task& inner, http::BodyWriter& out) { return out.write(inner, text); };
   return response;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/text/quantity.h"
 #include "base/text/strings.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
@@ -36,6 +37,7 @@ struct GatewayFlags {
   bool no_tls = false;
   bool no_console = false;
   bool console_read_only = false;
+  std::string memory;
   std::string log = "info";
   std::optional<int32_t> node;
   std::string handover;
@@ -65,6 +67,7 @@ class GatewayProcess {
     options_.schemas_topic = flags_.schemas_topic;
     options_.console = !flags_.no_console;
     options_.console_read_only = flags_.console_read_only;
+    options_.memory_bytes = TRY(memory_budget());
     options_.version = program_version();
     options_.own = [this] { return own_; };
     options_.callers = [this] {
@@ -76,6 +79,20 @@ class GatewayProcess {
     if (!flags_.certificate.empty()) TRY(follow_certificate(task));
     if (https_) options_.tls = [this] { return https_; };
     return {};
+  }
+
+  Result<ByteCount> memory_budget() const {
+    if (!flags_.memory.empty()) {
+      const Result<int64_t> given = parse_quantity(flags_.memory, BaseUnit::kBytes);
+      if (!given) return fail(given.error(), "--memory");
+      if (std::cmp_less(*given, 64_MiB))
+        return fail(Errc::kInvalid, "--memory or gateway.memory_bytes must be at least 64MiB");
+      return static_cast<ByteCount>(*given);
+    }
+    const Host& host = session_.host;
+    const bool is_alone = !flags_.node || host.environment(kHandoverVariable);
+    if (const auto limit = host.memory_limit()) return *limit / 4 * (is_alone ? 3 : 1);
+    return host.physical_memory() > 0 ? host.physical_memory() / 4 : options_.memory_bytes;
   }
 
   Result<> use_certificate(const std::optional<crypto::TlsOptions>& tls) {
@@ -256,6 +273,9 @@ void add_gateway(Subcommand root) {
       .excludes("--tls-certificate");
   c.flag("--no-console", o.no_console, "Do not serve the console");
   c.flag("--console-read-only", o.console_read_only, "Refuse every change from the console");
+  c.option("--memory", o.memory,
+           "The memory for all callers, such as 2GiB (default: three quarters of the container, or "
+           "a quarter of the machine)");
   c.option("--log", o.log, "The lowest level that is logged")
       .one_of({"debug", "info", "warn", "error"})
       .shows_default();

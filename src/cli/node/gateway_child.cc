@@ -81,6 +81,8 @@ GatewayChild::Orders GatewayChild::orders_of_node() const {
                                      "--bind",    config.gateway.bind.text(),
                                      "--log",     level};
   for (const std::string& host : config.gateway.hosts) arguments.push_back("--host=" + host);
+  if (config.gateway.memory > 0)
+    arguments.push_back(fmt::format("--memory={}", config.gateway.memory));
   if (!config.gateway.console) arguments.emplace_back("--no-console");
   if (config.gateway.console_read_only) arguments.emplace_back("--console-read-only");
   const GatewayKeys keys{gateway_access(*broker_), broker_->credentials()->gateway_tls};

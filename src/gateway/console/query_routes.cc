@@ -33,7 +33,9 @@ struct SqlRequest {
     const auto schemas = [&decoder](Task& t, const query::SchemaName& name) {
       return decoder.look_up(t, name);
     };
-    return query::run(task, caller->cluster(), schemas, sql, {time_max, kSqlMemoryMax}, rows);
+    return query::run(
+        task, caller->cluster(), schemas, sql,
+        {.time_max = time_max, .memory_max = kSqlMemoryMax, .account = decoder.memory()}, rows);
   }
 };
 
@@ -66,6 +68,12 @@ class SentRows final : public query::Rows {
   Result<> row(Task& task, std::span<const query::Cell> cells) override {
     has_more_ = count_ == request_.rows_max;
     if (has_more_) return fail(Errc::kCancelled);
+    // A byte takes up to six in JSON, and the text is copied when it is sent.
+    size_t size = 0;
+    for (const query::Cell& cell : cells)
+      size += cell.bytes.size() * (cell.kind == query::Cell::kText ? 12 : 3);
+    client::MemoryCharge charge(memory_of(*request_.caller));
+    TRY(charge.resize(size));
     text_ += sends_events_ ? "data: [" : count_ > 0 ? ",\n[" : "\n[";
     for (const query::Cell& cell : cells) {
       if (&cell != cells.data()) text_ += ',';

@@ -376,6 +376,7 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
         // The records before it are delivered. It stays first in the buffer until a seek.
         out.resize(before);
         if (!is_first) return {};
+        if (decoded.error().code == 503) return refuse(rest::kRetriable, decoded.error().message);
         return refuse(
             decoded.error().code == rest::kRetriable ? rest::kRetriable : rest::kBrokerError,
             fmt::format("the {} at offset {} of {} cannot be read as {}: {}; to pass the "
@@ -416,7 +417,9 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
     if (!needs_upkeep && !session_->buffer.empty()) {
       if (!TRY(commit_beginnings(task))) return Offer{"[]", {}, {}};
       Offer made{"[", {}, *std::move(held)};
-      TRY(write_offer(task, size_max, made));
+      const Outcome<> written = write_offer(task, size_max, made);
+      made.memory = decoder_.take_charge();
+      TRY(written);
       made.json += ']';
       return made;
     }

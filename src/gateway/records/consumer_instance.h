@@ -50,6 +50,7 @@ class ConsumerInstance {
     std::string json;                                 ///< An array of records.
     std::map<client::TopicPartition, size_t> counts;  ///< Empty if there is no record.
     Mutex::Lock lock;
+    client::MemoryCharge memory = {};  ///< For `json`.
   };
 
   /// `runtime` and `registry` outlive it.

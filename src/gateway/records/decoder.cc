@@ -42,7 +42,39 @@ Outcome<> append_compact_json(std::string_view bytes, std::string& out) {
   return {};
 }
 
+size_t base64_size(std::string_view bytes) { return bytes.size() / 3 * 4 + 4; }
+
+// An upper bound for the text as a JSON string. Only a long text is worth a look.
+size_t quoted_size(std::string_view text) {
+  const auto is_escaped = [](char c) { return is_control_byte(c) || c == '"' || c == '\\'; };
+  if (text.size() <= 16_KiB) return 6 * text.size();
+  return text.size() + 5 * static_cast<size_t>(std::ranges::count_if(text, is_escaped));
+}
+
 }  // namespace
+
+// The text counts twice, because it is copied when it grows and when it is sent.
+bool Decoder::make_space(std::string& out, size_t more) {
+  constexpr size_t kFieldsBytes = 512;
+  const size_t size = out.size() + more + kFieldsBytes;
+  text_needs_bytes_ = 2 * size;
+  if (text_needs_bytes_ > text_charge_.size_bytes() && !text_charge_.resize(text_needs_bytes_))
+    return false;
+  if (size > out.capacity()) out.reserve(std::max(size, 2 * out.capacity()));
+  return true;
+}
+
+// The size of a decoded value is known only afterwards. If make_space() refuses it, `write` drops
+// the value and returns false, so that nothing is held uncharged during the wait.
+template <class Write>
+Outcome<> Decoder::write_charged(Task& task, std::string& out, Write write) {
+  const size_t before = out.size();
+  for (size_t least = 0; !write(); least = text_charge_.size_bytes() / 4 * 5) {
+    out.resize(before);
+    TRY(reserve_memory(task, runtime_, text_charge_, std::max(text_needs_bytes_, least)));
+  }
+  return {};
+}
 
 Outcome<Decoder::Found> Decoder::fetch(Task& task, const query::SchemaName& name) {
   const registry::Access access = access_of(caller_, runtime_.now() + kSchemaLookupTime);
@@ -142,12 +174,12 @@ Decoder::Shown Decoder::show(Task& task, std::string_view bytes,
   return {"base64", bytes, 0, "it is not UTF-8"};
 }
 
-void Decoder::describe(Task& task, const std::optional<std::string>& bytes,
+bool Decoder::describe(Task& task, const std::optional<std::string>& bytes,
                        const std::optional<query::Framed>& framed, const Showing& showing,
                        std::string& out) {
   if (!bytes) {
     out += "null";
-    return;
+    return true;
   }
   std::string decoded;
   const Shown shown = show(task, *bytes, framed, showing.view, decoded);
@@ -156,6 +188,10 @@ void Decoder::describe(Task& task, const std::optional<std::string>& bytes,
   if (shown.schema_id > 0) out += fmt::format(R"("schema_id":{},)", shown.schema_id);
   size_t size = std::min(shown.data.size(), showing.preview_bytes.value_or(SIZE_MAX));
   while (!is_binary && size < shown.data.size() && !begins_character(shown.data[size])) ++size;
+  const std::string_view data = shown.data.substr(0, size);
+  const bool is_quoted = showing.preview_bytes || shown.format == "text";
+  if (!make_space(out, is_binary ? base64_size(data) : is_quoted ? quoted_size(data) : size))
+    return false;
   if (showing.preview_bytes && shown.schema_id > 0 && size == shown.data.size())
     out += fmt::format(R"("reversible":{},)", is_reversible(task, *framed, decoded));
   if (showing.preview_bytes)
@@ -163,23 +199,37 @@ void Decoder::describe(Task& task, const std::optional<std::string>& bytes,
   else
     out += R"("data":)";
   if (is_binary)
-    out.append("\"").append(to_base64(shown.data.substr(0, size))).append("\"");
-  else if (showing.preview_bytes || shown.format == "text")
-    json::write_string(out, shown.data.substr(0, size));
+    out.append("\"").append(to_base64(data)).append("\"");
+  else if (is_quoted)
+    json::write_string(out, data);
   else
     out += shown.data;
   if (!shown.reason.empty()) json::write_string(out.append(R"(,"reason":)"), shown.reason);
   out += '}';
+  return true;
 }
 
-void Decoder::describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
-                              const Showing& showing, std::string& out) {
+Outcome<> Decoder::describe_record(Task& task, int32_t partition,
+                                   const client::ConsumedRecord& record, const Showing& showing,
+                                   std::string& out) {
   yield_if_due(task);
+  const Outcome<> written = write_charged(
+      task, out, [&] { return try_describe_record(task, partition, record, showing, out); });
+  if (written) return {};
+  return refuse(written.error().code,
+                fmt::format("the record at offset {} of partition {} cannot be shown: {}",
+                            record.offset.value, partition, written.error().message));
+}
+
+bool Decoder::try_describe_record(Task& task, int32_t partition,
+                                  const client::ConsumedRecord& record, const Showing& showing,
+                                  std::string& out) {
   out += fmt::format(R"({{"partition":{},"offset":{},"timestamp":{},"key":)", partition,
                      record.offset.value, record.timestamp_ms);
-  describe(task, record.key, query::find_schema(record, query::Side::kKey), showing, out);
-  describe(task, record.value, query::find_schema(record, query::Side::kValue), showing,
-           out.append(R"(,"value":)"));
+  if (!describe(task, record.key, query::find_schema(record, query::Side::kKey), showing, out) ||
+      !describe(task, record.value, query::find_schema(record, query::Side::kValue), showing,
+                out.append(R"(,"value":)")))
+    return false;
   if (showing.preview_bytes) out += fmt::format(R"(,"header_count":{})", record.headers.size());
   out += R"(,"headers":[)";
   const size_t first = out.size();
@@ -187,15 +237,18 @@ void Decoder::describe_record(Task& task, int32_t partition, const client::Consu
                            showing.preview_bytes};
   for (const client::Header& header : record.headers) {
     if (out.size() - first + header.key.size() > showing.preview_bytes.value_or(SIZE_MAX)) break;
+    if (!make_space(out, std::max(quoted_size(header.key), base64_size(header.key)))) return false;
     if (out.size() > first) out += ',';
     if (is_utf8(header.key))
       json::write_string(out.append(R"({"name":)"), header.key);
     else
       json::write_string(out.append(R"({"name_base64":)"), to_base64(header.key));
-    describe(task, header.value, std::nullopt, of_headers, out.append(R"(,"value":)"));
+    if (!describe(task, header.value, std::nullopt, of_headers, out.append(R"(,"value":)")))
+      return false;
     out += '}';
   }
   out += "]}";
+  return true;
 }
 
 Outcome<> Decoder::append(Task& task, const client::ConsumedRecord& record, query::Side side,
@@ -205,11 +258,25 @@ Outcome<> Decoder::append(Task& task, const client::ConsumedRecord& record, quer
     out += "null";
     return {};
   }
-  if (format == Format::kJson) return append_compact_json(*bytes, out);
-  if (!schema_type_of(format)) {
+  if (format != Format::kJson && !schema_type_of(format)) {
+    TRY(write_charged(task, out, [&] { return make_space(out, base64_size(*bytes)); }));
     out.append("\"").append(to_base64(*bytes)).append("\"");
     return {};
   }
+  Outcome<> done;
+  TRY(write_charged(task, out, [&] {
+    std::string decoded;
+    done = format == Format::kJson ? append_compact_json(*bytes, decoded)
+                                   : append_standard(task, record, side, format, decoded);
+    if (done && !make_space(out, decoded.size())) return false;
+    if (done) out += decoded;
+    return true;
+  }));
+  return done;
+}
+
+Outcome<> Decoder::append_standard(Task& task, const client::ConsumedRecord& record,
+                                   query::Side side, Format format, std::string& out) {
   const std::optional<query::Framed> framed = query::find_schema(record, side);
   if (!framed) return refuse(rest::kBrokerError, "it does not begin with a schema id");
   const auto [id, found] = TRY(schema_with(task, framed->schema));

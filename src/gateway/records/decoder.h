@@ -7,6 +7,7 @@
 
 #include "client/record.h"
 #include "gateway/caller.h"
+#include "gateway/memory.h"
 #include "gateway/records/format.h"
 #include "query/record_schema.h"
 #include "registry/registry.h"
@@ -32,17 +33,23 @@ class Decoder {
   /// every reader decode a large record before the server has counted the memory of any.
   bool yield_if_due(Task& task);
   /// Appends a record as our own API shows it, without a line break. Bytes that do not fit the view
-  /// are shown in base64, with a "reason".
-  void describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
-                       const Showing& showing, std::string& out);
+  /// are shown in base64, with a "reason". Errors, which leave `out` as it was: as
+  /// reserve_memory().
+  Outcome<> describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
+                            const Showing& showing, std::string& out);
   /// Appends the JSON of a key or a value that names its schema. Errors: as append().
   Outcome<> append_by_schema(Task& task, const query::Framed& framed, std::string& out);
   /// As query::SchemaLookup, with the caller's rights.
   Result<schema::SchemaPtr> look_up(Task& task, const query::SchemaName& name);
   /// Appends the data as v2 spells it. Errors: 50002 if it is not in that format; as
-  /// Registry::parsed(). After an error, `out` may hold a part.
+  /// Registry::parsed() and reserve_memory(). After an error, `out` may hold a part.
   Outcome<> append(Task& task, const client::ConsumedRecord& record, query::Side side,
                    Format format, std::string& out);
+
+  /// describe_record() and append() charge all of their `out` to the caller. Whoever sends that
+  /// text takes the charge, and keeps it until the text is freed.
+  client::MemoryCharge take_charge() { return std::move(text_charge_); }
+  client::MemoryAccount* memory() const { return memory_of(*caller_); }
 
  private:
   struct Found {
@@ -57,7 +64,14 @@ class Decoder {
   struct Shown;
   Shown show(Task& task, std::string_view bytes, const std::optional<query::Framed>& framed,
              View view, std::string& decoded);
-  void describe(Task& task, const std::optional<std::string>& bytes,
+  bool make_space(std::string& out, size_t more);
+  template <class Write>
+  Outcome<> write_charged(Task& task, std::string& out, Write write);
+  bool try_describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
+                           const Showing& showing, std::string& out);
+  Outcome<> append_standard(Task& task, const client::ConsumedRecord& record, query::Side side,
+                            Format format, std::string& out);
+  bool describe(Task& task, const std::optional<std::string>& bytes,
                 const std::optional<query::Framed>& framed, const Showing& showing,
                 std::string& out);
 
@@ -69,6 +83,8 @@ class Decoder {
   size_t failed_lookups_ = 0;
   Instant forget_at_;
   size_t decoded_since_yield_ = 0;
+  client::MemoryCharge text_charge_{memory()};
+  size_t text_needs_bytes_ = 0;
 };
 
 }  // namespace taffrail::gateway

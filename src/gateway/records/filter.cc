@@ -35,8 +35,9 @@ query::Answer<> RecordFilter::compile(const Search& search) {
   const auto schemas = [this](Task& task, const query::SchemaName& name) {
     return decoder_.look_up(task, name);
   };
-  condition_ =
-      TRY(query::Expressions::compile(runtime_, schemas, search.where, {}, kConditionLimits));
+  query::Limits limits = kConditionLimits;
+  limits.account = decoder_.memory();
+  condition_ = TRY(query::Expressions::compile(runtime_, schemas, search.where, {}, limits));
   return {};
 }
 
@@ -48,8 +49,12 @@ std::span<const std::string> RecordFilter::warnings() const {
 // memmem() takes linear time for every text, which string_view::find() does not.
 bool RecordFilter::has_text(std::string_view bytes) {
   if (bytes.size() < text_.size()) return false;
-  assign_in_lower_case(lowered_, bytes);
-  return memmem(lowered_.data(), lowered_.size(), text_.data(), text_.size()) != nullptr;
+  for (size_t at = 0; at < bytes.size(); at += kFilteredPerTurn) {
+    assign_in_lower_case(lowered_, bytes.substr(at, kFilteredPerTurn + text_.size()));
+    if (memmem(lowered_.data(), lowered_.size(), text_.data(), text_.size()) != nullptr)
+      return true;
+  }
+  return false;
 }
 
 bool RecordFilter::has_text_decoded(Task& task, const client::ConsumedRecord& record,
@@ -62,7 +67,10 @@ bool RecordFilter::has_text_decoded(Task& task, const client::ConsumedRecord& re
   const bool decodes = decoder_.append_by_schema(task, *framed, decoded_).has_value();
   bytes_since_yield_ += decoded_.size();
   is_undecoded = is_undecoded || !decodes;
-  return has_text(decodes ? decoded_ : *bytes);
+  const bool is_found = has_text(decodes ? decoded_ : *bytes);
+  // The text is not charged, so a long one must be gone before another request runs.
+  if (decoded_.capacity() > kFilteredPerTurn) std::string().swap(decoded_);
+  return is_found;
 }
 
 bool RecordFilter::has_text(Task& task, const client::ConsumedRecord& record, bool& is_undecoded) {

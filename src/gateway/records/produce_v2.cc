@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text/numbers.h"
+#include "gateway/memory.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/encoder.h"
 #include "gateway/records/handlers.h"
@@ -65,11 +66,14 @@ Outcome<std::optional<std::string>> v2_bytes(Task& task, Encoder& encoder,
 }
 
 Outcome<std::vector<client::PlacedRecord>> v2_records(Task& task, const Call& call, Encoder& keys,
-                                                      Encoder& values, int32_t partition) {
+                                                      Encoder& values, int32_t partition,
+                                                      client::MemoryCharge& charge) {
   const json::Array& given = *call.body.find("records")->array();
   if (given.empty()) return refuse(422, "records must not be empty");
   if (given.size() > kRecordsPerRequestMax)
     return refuse(413, fmt::format("a request may have at most {} records", kRecordsPerRequestMax));
+  TRY(reserve_memory(task, call.services.runtime, charge,
+                     bytes_for_writing(given.size(), call.request.body.size())));
   std::vector<client::PlacedRecord> converted(given.size());
   size_t size = 0;
   for (size_t i = 0; i < given.size(); ++i) {
@@ -91,6 +95,9 @@ Outcome<std::vector<client::PlacedRecord>> v2_records(Task& task, const Call& ca
     converted[i].record.value = TRY(v2_bytes(task, values, given[i], "value", i));
     if ((size += size_of(converted[i].record)) > kConvertedSizeMax)
       return refuse(413, fmt::format("the encoded records exceed {} bytes", kConvertedSizeMax));
+    // A schema's defaults can make the records larger than their JSON.
+    if (size > call.request.body.size())
+      TRY(from_brokers(charge.resize(bytes_for_writing(given.size(), size))));
   }
   return converted;
 }
@@ -127,7 +134,8 @@ Outcome<http::Response> produce_v2(Task& task, Call& call, int32_t partition) {
   const Format format = TRY(format_of_body(call));
   Encoder keys = TRY(v2_encoder(task, call, format, "key"));
   Encoder values = TRY(v2_encoder(task, call, format, "value"));
-  auto converted = TRY(v2_records(task, call, keys, values, partition));
+  client::MemoryCharge charge(memory_of(*call.caller));
+  auto converted = TRY(v2_records(task, call, keys, values, partition, charge));
   call.body = {};  // The wait may be long, and the parsed body is large.
 
   TRY(keys.register_schema(task, call.services.registry, call.caller, call.deadline));

@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/text/strings.h"
 #include "base/text/times.h"
+#include "gateway/memory.h"
 #include "gateway/records/brokers.h"
 #include "gateway/records/encoder.h"
 #include "gateway/records/handlers.h"
@@ -111,6 +112,7 @@ class RecordStream {
   std::vector<Entry> entries_;
   std::vector<client::PlacedRecord> records_;
   size_t size_ = 0;
+  client::MemoryCharge charge_{memory_of(*caller_)};  ///< For `records_`.
   size_t partition_count_ = 0;
   std::optional<Refusal> topic_refusal_;
   std::map<std::string, Outcome<Encoder>> encoders_;
@@ -214,6 +216,8 @@ std::string v3_description(std::string_view side, const Encoder& encoder,
 // Returns the entry's description.
 Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
                                            client::PlacedRecord& placed) {
+  client::MemoryCharge parsed(memory_of(*caller_));
+  TRY(reserve_memory(task, runtime_, parsed, parsed_bytes(text)));
   auto given = json::parse(text);
   if (!given) return refuse(400, given.error().message);
   TRY(check_fields(*given, v3_record_fields(), Dialect::kProxyV3));
@@ -230,9 +234,11 @@ Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
     auto bytes = side.encoder->encode(task, data->find("data"));
     if (!bytes) return refuse(400, fmt::format("{}.data: {}", side.name, bytes.error().message));
     side.bytes = *std::move(bytes);
+    if (size_of(placed.record) > kConvertedSizeMax)
+      return refuse(413, fmt::format("the encoded record exceeds {} bytes", kConvertedSizeMax));
+    TRY(from_brokers(
+        charge_.resize(bytes_for_writing(records_.size() + 1, size_ + size_of(placed.record)))));
   }
-  if (size_of(placed.record) > kConvertedSizeMax)
-    return refuse(413, fmt::format("the encoded record exceeds {} bytes", kConvertedSizeMax));
   std::string description;
   for (Side& side : sides) {
     if (side.encoder == nullptr) continue;
@@ -288,6 +294,7 @@ Result<> RecordStream::flush(Task& task, http::BodyWriter& out) {
   }
   entries_.clear();
   records_.clear();
+  charge_.clear();
   encoders_.clear();
   topic_refusal_.reset();
   size_ = partition_count_ = 0;
@@ -302,6 +309,7 @@ Result<> RecordStream::end_with(Task& task, http::BodyWriter& out, Refusal refus
 
 Result<> RecordStream::run(Task& task, http::BodyWriter& out) {
   ObjectSplitter splitter(kV3RecordSizeMax);
+  client::MemoryCharge unsplit(memory_of(*caller_));
   for (bool any = false;;) {
     const auto object = splitter.next();
     if (!object)
@@ -327,6 +335,12 @@ Result<> RecordStream::run(Task& task, http::BodyWriter& out) {
                     "the rest of the body did not arrive: " + bytes.error().text()}));
       return std::unexpected(bytes.error());
     } else if (!bytes->empty()) {
+      if (auto granted =
+              reserve_memory(task, runtime_, unsplit, splitter.held_bytes() + bytes->size());
+          !granted)
+        return end_with(task, out,
+                        {granted.error().code,
+                         granted.error().message + "; the rest of the body was not read"});
       splitter.add(*bytes);
     } else if (splitter.is_within_object()) {
       return end_with(task, out, {400, "the body ends within a record"});

@@ -59,16 +59,21 @@ class Reading {
                                                  request_.extents, request_.limit)
                                  : scan_forward(caller_.cluster(), filter_, request_.start);
     if (!request_.sends_events) text_ = R"({"records":[)";
-    const Outcome<> filled = fill_page(task, *scan, until);
+    Outcome<> filled = fill_page(task, *scan, until);
+    if (unshown_ && count_ > 0) filled = {};  // The next page begins with that record.
     scan->close(task);
+    Cursor cursor = scan->cursor();
+    if (unshown_)
+      cursor.offsets[static_cast<size_t>(unshown_->first - cursor.partition_at(0))] =
+          unshown_->second + (request_.is_newest_first ? 1 : 0);
     std::string summary =
         fmt::format(R"("from":"{}","cursor":"{}","more":{},"lost":{},"unavailable":{})",
-                    request_.start.cursor.text(), scan->cursor().text(), !scan->is_at_end(),
+                    request_.start.cursor.text(), cursor.text(), unshown_ || !scan->is_at_end(),
                     lost_as_json(scan->take_lost()), troubles_as_json(scan->troubles()));
     if (request_.search.is_set()) summary += R"(,"progress":)" + progress(scan->remaining());
     if (!filled) summary += R"(,"error":)" + error_response(filled.error(), "").body;
     if (request_.sends_events)
-      add_event("done", "{" + summary + "}", scan->cursor());
+      add_event("done", "{" + summary + "}", cursor);
     else
       text_ += "]," + summary + "}";
     return filled;
@@ -91,6 +96,7 @@ class Reading {
   Result<> send(Task& task) {
     if (out_ == nullptr || text_.empty()) return sent_;
     const std::string text = std::exchange(text_, {});
+    const client::MemoryCharge charge = decoder_.take_charge();
     sent_size_ += text.size();
     if (sent_) sent_ = out_->write(task, text);
     return sent_;
@@ -111,8 +117,14 @@ class Reading {
   // `source` is a Scan or a TopicReader whose cursor has passed the record.
   Outcome<> add_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
                        const auto& source) {
+    const size_t before = text_.size();
     text_ += request_.sends_events ? "data: " : count_ > 0 ? "," : "";
-    decoder_.describe_record(task, partition, record, request_.showing, text_);
+    if (auto shown = decoder_.describe_record(task, partition, record, request_.showing, text_);
+        !shown) {
+      text_.resize(before);
+      unshown_ = {partition, record.offset};
+      return shown;
+    }
     if (request_.sends_events) end_event(source.cursor());
     if (++count_ % kRecordsPerTurn == 0) give_way(task);
     return text_.size() < kEventsPerWriteSize ? Outcome<>() : from_brokers(send(task));
@@ -204,6 +216,9 @@ class Reading {
   int64_t count_ = 0;
   size_t sent_size_ = 0;
   Result<> sent_;
+  /// The partition and the offset of a record that was found, but for whose text there is no
+  /// memory.
+  std::optional<std::pair<int32_t, Offset>> unshown_;
 };
 
 // Turns a missing right, or a bad offset of a follower, into a status before the stream begins. A

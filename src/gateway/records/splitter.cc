@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace taffrail::gateway {
 
 void ObjectSplitter::add(std::string_view bytes) {
@@ -9,6 +11,7 @@ void ObjectSplitter::add(std::string_view bytes) {
   at_ -= begin_;
   begin_ = 0;
   bytes_ += bytes;
+  held_bytes_ = std::max(held_bytes_, bytes_.size());
 }
 
 Result<std::optional<std::string_view>> ObjectSplitter::next() {

@@ -21,10 +21,13 @@ class ObjectSplitter {
   Result<std::optional<std::string_view>> next();
   /// After next() has returned nothing: whether a part of an object has arrived.
   bool is_within_object() const { return depth_ > 0; }
+  /// The most bytes that it has held at once, whose memory it keeps.
+  size_t held_bytes() const { return held_bytes_; }
 
  private:
   size_t size_max_;
   std::string bytes_;
+  size_t held_bytes_ = 0;
   size_t begin_ = 0;  ///< Where the current object begins.
   size_t at_ = 0;     ///< The first byte that has not been examined.
   size_t depth_ = 0;

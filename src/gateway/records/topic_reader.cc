@@ -40,6 +40,14 @@ struct TopicReader::Exchange {
   std::vector<size_t> indexes;
   protocol::FetchRequest request;
   Result<protocol::FetchResponse> response = protocol::FetchResponse();
+  std::shared_ptr<client::PendingAnswer> pending;  ///< It keeps the response's memory charged.
+
+  Result<protocol::FetchResponse> ask(Task& task, client::Cluster& cluster, Instant deadline) {
+    const auto connection = TRY(cluster.connect(task, broker, deadline));
+    pending =
+        TRY(connection->submit(request, TRY(connection->version_of(protocol::ApiKey::kFetch))));
+    return connection->receive<protocol::FetchResponse>(task, *pending, deadline);
+  }
 };
 
 Outcome<> check_cursor(const Cursor& cursor, const client::TopicView& topic) {
@@ -224,12 +232,7 @@ void TopicReader::send_fetch(const std::shared_ptr<Exchange>& exchange) {
     part.partition_max_bytes = std::max(kFetchSizeMax / std::max(behind, 1), kPartitionShareMin);
   asked_.insert(exchange->broker);
   runtime_.spawn(scope_, "gateway/fetch", [this, exchange](Task& task) {
-    const Instant deadline = runtime_.now() + kFollowWait + kBrokerTime;
-    const auto connection = cluster_.connect(task, exchange->broker, deadline);
-    if (connection)
-      exchange->response = (*connection)->call(task, exchange->request, deadline);
-    else
-      exchange->response = std::unexpected(connection.error());
+    exchange->response = exchange->ask(task, cluster_, runtime_.now() + kFollowWait + kBrokerTime);
     answered_.push_back(exchange);
     answer_.notify_all();
   });
@@ -281,7 +284,8 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
         aborted.push_back({each.producer_id, each.first_offset});
     Offset& offset = cursor_.offsets[index];
     auto fetched = client::read_fetched(part->records.flat(), offset, aborted, &scratch_,
-                                        kFetchedHeldMax / std::max<size_t>(with_records, 1));
+                                        kFetchedHeldMax / std::max<size_t>(with_records, 1),
+                                        client::kNoEnd, cluster_.memory());
     if (!fetched) {
       postpone(index, fetched.error().text());
     } else if (!fetched->records.empty()) {

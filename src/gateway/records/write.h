@@ -27,6 +27,10 @@ struct Written {
 };
 
 size_t size_of(const client::Record& record);
+/// The memory for `count` records of `size_bytes` in all, with their batches and their reports.
+inline size_t bytes_for_writing(size_t count, size_t size_bytes) {
+  return count * 256 + 2 * size_bytes;
+}
 /// The number of the topic's partitions. Asks again if `highest` is not among them. The brokers
 /// create a missing topic if their settings and the caller's rights allow it. Errors: 40002, 40301,
 /// 40401, 50003.

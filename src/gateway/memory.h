@@ -1,0 +1,20 @@
+// Charges the memory whose size a caller decides to that caller's share of the gateway's budget.
+#pragma once
+
+#include <string_view>
+
+#include "client/memory_charge.h"
+#include "gateway/caller.h"
+#include "runtime/runtime.h"
+
+namespace taffrail::gateway {
+
+/// It is valid while the caller lives.
+client::MemoryAccount* memory_of(Caller& caller);
+/// Resizes `charge`, and waits a few seconds for memory that is in use. The wait is short because
+/// requests may wait for each other. Errors, which name the setting: 413 if it can never fit; 503.
+Outcome<> reserve_memory(Task& task, Runtime& runtime, client::MemoryCharge& charge, size_t bytes);
+/// About the most memory that `text` takes once it is parsed as JSON.
+size_t parsed_bytes(std::string_view text);
+
+}  // namespace taffrail::gateway

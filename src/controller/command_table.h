@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -93,6 +94,9 @@ inline void refuse(ItemReply& reply, protocol::ErrorCode error, std::string mess
 }
 /// Rules, users and tokens are stored only when every broker can read their records.
 std::optional<Refusal> refuse_below_level_3(const ClusterImage& image);
+/// Removes the delegation tokens that any of the principals owns or has requested.
+void remove_tokens_of(const ClusterImage& image, const std::set<std::string>& principals,
+                      Decision& out);
 
 /// The fields of a security::Rule or a security::RuleFilter.
 inline constexpr auto kRuleFields = [](auto& self, auto& walk) {

@@ -39,6 +39,7 @@ const CommandTable& command_table() {
     COMMAND(alter_rules);
     COMMAND(alter_credentials);
     COMMAND(alter_tokens);
+    COMMAND(log_out);
     COMMAND(balance);
     return all;
   }();
@@ -96,6 +97,7 @@ bool changes_access(const ControllerCommand& command) {
          std::holds_alternative<AlterCredentialsCommand>(command) ||
          std::holds_alternative<CreateTokenCommand>(command) ||
          std::holds_alternative<ChangeTokenCommand>(command) ||
+         std::holds_alternative<LogOutCommand>(command) ||
          std::holds_alternative<RemoveExpiredTokensCommand>(command);
 }
 

@@ -153,7 +153,13 @@ struct AlterCredentialsCommand {
 /// The asking broker chooses the id and the times. Tokens that expired before `token.issued` are
 /// removed. The replies to this command and the next two have one item.
 struct CreateTokenCommand {
+  /// What the requester's session rests on. Its broker may not know yet that it has ended.
+  struct Session {
+    std::optional<int64_t> incarnation;  ///< Only a stored user has one.
+    std::optional<WallTime> logout;
+  };
   security::DelegationToken token;
+  std::optional<Session> session = {};  ///< Set from format level 5 on.
 };
 /// Renews or expires a token for `principal`, who must be its owner or a renewer.
 struct ChangeTokenCommand {
@@ -168,6 +174,13 @@ struct ChangeTokenCommand {
 struct RemoveExpiredTokensCommand {
   WallTime now;
 };
+/// Ends all sessions and tokens of a principal. It needs format level 5. The reply has one item.
+struct LogOutCommand {
+  std::string principal;
+  WallTime now;
+};
+inline constexpr std::string_view kLogoutTooEarly =
+    "A user can be logged out once every broker runs version 0.5 or later.";
 /// Starts or cancels moves of the balancer (controller/balance/balancing.h). The reply has an item
 /// for each.
 struct BalanceCommand {
@@ -188,7 +201,7 @@ using ControllerCommand =
                  UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
                  AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand,
                  AlterCredentialsCommand, CreateTokenCommand, ChangeTokenCommand,
-                 RemoveExpiredTokensCommand, BalanceCommand, RewindCommand>;
+                 RemoveExpiredTokensCommand, BalanceCommand, RewindCommand, LogOutCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 
@@ -279,6 +292,8 @@ inline constexpr size_t kTokensMax = 50'000;
 inline constexpr ByteCount kTokensTextMax = 8_MiB;
 inline constexpr size_t kTokensOfRequesterMax = 5'000;
 inline constexpr ByteCount kTokenTextMax = 1_KiB;
+inline constexpr size_t kLogoutsMax = 10'000;
+inline constexpr ByteCount kLogoutNameMax = 1_KiB;
 /// How many producer ids a broker is given at a time.
 inline constexpr int64_t kProducerIdBlock = 1000;
 

@@ -99,6 +99,9 @@ class RecordText {
                        escaped(r.token.owner), r.token.expires.ms);
   }
   std::string operator()(const RemoveToken& r) const { return "remove token " + escaped(r.id); }
+  std::string operator()(const SetLogout& r) const {
+    return (r.time ? "log out " : "forget the logout of ") + escaped(r.principal);
+  }
 
  private:
   std::string topic(const TopicId& id) const {
@@ -126,13 +129,28 @@ class RecordText {
 
 std::string_view command_name(const ControllerCommand& command) {
   // In the order of the variant.
-  static constexpr std::string_view kNames[] = {
-      "CreateTopics",   "DeleteTopics",        "CreatePartitions",    "AlterConfigs",
-      "RegisterBroker", "AllocateProducerIds", "MovePartitions",      "FinishMove",
-      "DescribeQuorum", "UnregisterBroker",    "UpdateFeatures",      "ChangeVoter",
-      "AlterQuotas",    "CreateRules",         "DeleteRules",         "AlterCredentials",
-      "CreateToken",    "ChangeToken",         "RemoveExpiredTokens", "Balance",
-      "Rewind"};
+  static constexpr std::string_view kNames[] = {"CreateTopics",
+                                                "DeleteTopics",
+                                                "CreatePartitions",
+                                                "AlterConfigs",
+                                                "RegisterBroker",
+                                                "AllocateProducerIds",
+                                                "MovePartitions",
+                                                "FinishMove",
+                                                "DescribeQuorum",
+                                                "UnregisterBroker",
+                                                "UpdateFeatures",
+                                                "ChangeVoter",
+                                                "AlterQuotas",
+                                                "CreateRules",
+                                                "DeleteRules",
+                                                "AlterCredentials",
+                                                "CreateToken",
+                                                "ChangeToken",
+                                                "RemoveExpiredTokens",
+                                                "Balance",
+                                                "Rewind",
+                                                "LogOut"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

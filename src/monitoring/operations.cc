@@ -60,6 +60,8 @@ std::optional<Response> Operations::refusal(Task& task, const Request& request) 
   const Result<security::Identity> identity = log_in(task, *broker_, request);
   --logins_under_way_;
   if (broker_ == nullptr) return unavailable;
+  if (!identity && identity.error().code == Errc::kUnavailable)
+    return Response{503, "the keys of the token's issuer could not be fetched\n"};
   if (!identity)
     return Response{
         .status = 401,

@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/base64.h"
 #include "base/crc32c.h"
+#include "base/printable.h"
 #include "crypto/digest.h"
 #include "security/credentials.h"
 #include "security/jwt.h"
@@ -29,9 +32,13 @@ const UserKeys* keys_of_user(const Directory& directory, std::string_view name) 
 
 const DelegationToken* usable_token(const Directory& directory, std::string_view id) {
   const auto found = directory.accounts.tokens.find(id);
+  const auto exists = [&](const std::string& name) {
+    return is_user_of_files(directory.credentials, name);
+  };
   const bool usable = !directory.credentials.token_key.empty() &&
                       found != directory.accounts.tokens.end() &&
-                      directory.now < found->second.expires;
+                      directory.now < found->second.expires &&
+                      std::ranges::all_of(found->second.file_users, exists);
   return usable ? &found->second : nullptr;
 }
 
@@ -50,11 +57,15 @@ std::string computed_salt(const Directory& directory, ScramHash hash, std::strin
   return salt_of_seed(crypto::hmac(crypto::Hash::kSha256, key, about));
 }
 
-}  // namespace
+Identity identity_of_token(const DelegationToken& token, Mechanism mechanism) {
+  return {.principal = token.owner,
+          .method = std::string(name_of(mechanism)),
+          .token_id = token.id,
+          .expires = token.expires};
+}
 
-Check check_password(const Directory& directory, std::string_view user, std::string_view password) {
-  const UserKeys* all = keys_of_listener(directory, user);
-  if (all == nullptr) all = keys_of_user(directory, user);
+// `all` is null for an unknown user.
+Check check_against(const UserKeys* all, std::string_view user, std::string_view password) {
   const bool known = all != nullptr && !all->empty();
   const ScramHash hash = known ? all->begin()->first : ScramHash::kSha256;
   return [known, hash, keys = known ? all->begin()->second : ScramKeys{"unknown", "", ""},
@@ -70,9 +81,65 @@ Check check_password(const Directory& directory, std::string_view user, std::str
   };
 }
 
+}  // namespace
+
+Check check_password(const Directory& directory, std::string_view user, std::string_view password) {
+  const UserKeys* of_listener = keys_of_listener(directory, user);
+  return check_against(of_listener != nullptr ? of_listener : keys_of_user(directory, user), user,
+                       password);
+}
+
+Check check_any_password(const Directory& directory, std::string_view user,
+                         std::string_view password) {
+  const Credentials& credentials = directory.credentials;
+  if (const DelegationToken* token = usable_token(directory, user);
+      token != nullptr &&
+      crypto::same_secret(password, to_base64(token_hmac(credentials.token_key, token->id))))
+    return [identity = identity_of_token(*token, Mechanism::kPlain)] { return identity; };
+  std::vector<Check> checks;
+  for (const auto& [listener, users] : credentials.plain_users)
+    if (const UserKeys* keys = keys_in(users, user))
+      checks.push_back(check_against(keys, user, password));
+  if (const UserKeys* keys = keys_of_user(directory, user); keys != nullptr || checks.empty())
+    checks.push_back(check_against(keys, user, password));
+  return [checks] {
+    Result<Identity> verdict = fail(Errc::kRefused);
+    for (const Check& check : checks)
+      if (!verdict) verdict = check();
+    return verdict;
+  };
+}
+
 Check check_bearer(const Directory& directory, std::string_view token) {
   return [keys = directory.token_keys, config = directory.oauth, now = directory.now,
           given = std::string(token)] { return keys.verify(given, config, now); };
+}
+
+bool is_user_of_files(const Credentials& credentials, std::string_view name) {
+  return credentials.users.contains(name) ||
+         std::ranges::any_of(credentials.plain_users,
+                             [&](const auto& listener) { return listener.second.contains(name); });
+}
+
+bool takes_reserved_name(const Credentials& credentials, const Identity& identity) {
+  return identity.method == name_of(Mechanism::kOauthBearer) &&
+         credentials.users.contains(identity.name());
+}
+
+Result<> admit(const Directory& directory, const Identity& identity) {
+  if (identity.method != name_of(Mechanism::kOauthBearer)) return {};
+  const auto refuse = [&](std::string_view why) {
+    return fail(Errc::kRefused, fmt::format("the token of {} {}", printable(identity.name()), why));
+  };
+  if (directory.is_strict && takes_reserved_name(directory.credentials, identity))
+    return refuse("names a user of security.users_file");
+  const std::optional<WallTime> logout = directory.accounts.logout_of(identity.principal);
+  if (!logout) return {};
+  if (!identity.issued) return refuse("has no iat claim, and the user has been logged out");
+  // The issuer's clock may be ahead of the clock that timed the logout.
+  if (identity.issued->ms - directory.oauth.clock_skew.ms() <= logout->ms)
+    return refuse("may have been issued before the user was logged out");
+  return {};
 }
 
 ScramSecret find_scram_secret(const Directory& directory, ScramHash hash, std::string_view name,
@@ -90,9 +157,7 @@ ScramSecret find_scram_secret(const Directory& directory, ScramHash hash, std::s
       return secret;
     }
     secret.password = to_base64(token_hmac(credentials.token_key, token->id));
-    secret.identity->principal = token->owner;
-    secret.identity->token_id = token->id;
-    secret.identity->expires = token->expires;
+    secret.identity = identity_of_token(*token, mechanism_of(hash));
     return secret;
   }
   const UserKeys* all = keys_of_user(directory, name);
@@ -124,9 +189,8 @@ Origin origin_of(const Directory& directory, const Identity& identity) {
   if (mechanism == Mechanism::kPlain && keys_of_listener(directory, name) != nullptr)
     return {Origin::kListener};
   if (directory.credentials.users.contains(name)) return {Origin::kFile};
-  const UserKeys* stored = keys_in(directory.accounts.users, name);
-  if (stored == nullptr || stored->empty()) return {Origin::kGone};
-  return {Origin::kStored, stored->begin()->second.incarnation};
+  const std::optional<int64_t> stored = directory.accounts.incarnation_of(name);
+  return stored ? Origin{Origin::kStored, *stored} : Origin{Origin::kGone};
 }
 
 }  // namespace taffrail::security

@@ -27,6 +27,7 @@ struct Directory {
   const ClusterId& cluster;
   const std::string& listener;  ///< Empty for HTTP.
   WallTime now;
+  bool is_strict = true;  ///< See controller/configs/strictness.h.
 };
 
 /// The slow part of a check, for Runtime::compute(). It holds copies of all that it reads. Errors:
@@ -36,6 +37,17 @@ using Check = std::function<Result<Identity>()>;
 /// An unknown user costs a password hash too.
 Check check_password(const Directory& directory, std::string_view user, std::string_view password);
 Check check_bearer(const Directory& directory, std::string_view token);
+/// For HTTP, which has no listener and no mechanisms: accepts the password of any listener's user,
+/// and the id and password of a delegation token.
+Check check_any_password(const Directory& directory, std::string_view user,
+                         std::string_view password);
+
+/// Whether security.users_file or a JAAS configuration defines the user.
+bool is_user_of_files(const Credentials& credentials, std::string_view name);
+/// Whether an issuer's token names a user of security.users_file, such as the first super user.
+bool takes_reserved_name(const Credentials& credentials, const Identity& identity);
+/// The last step of every login, for an identity that a Check has proven. Errors: as a Check.
+Result<> admit(const Directory& directory, const Identity& identity);
 
 /// What a SCRAM exchange needs to know of a user or a delegation token.
 struct ScramSecret {

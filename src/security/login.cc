@@ -26,12 +26,13 @@ Check acting_for(std::string name, Check check) {
 
 }  // namespace
 
-Login::Login(const ListenerSecurity& listener, const Identity& peer)
+Login::Login(const ListenerSecurity& listener, const Identity& peer, std::optional<WallTime> logout)
     : listener_(listener), certificate_expires_(peer.expires) {
   if (has_sasl(listener.protocol)) return;
   stage_ = Stage::kSession;
   identity_ = std::make_shared<const Identity>(peer);
   origin_ = {Origin::kElsewhere};
+  logout_ = logout;
 }
 
 bool Login::accepts_handshake() const {
@@ -130,6 +131,7 @@ Login::Turn Login::end_turn(const Directory& directory, Instant now) {
 Result<Duration> Login::begin_session(const Directory& directory, Instant now, Identity proven) {
   if (identity_ && identity_->principal != proven.principal)
     return fail(Errc::kRefused, "a re-authentication cannot change the principal");
+  TRY(admit(directory, proven));
   const Origin origin = origin_of(directory, proven);
   if (origin.kind == Origin::kGone)
     return fail(Errc::kRefused, "the user or delegation token no longer exists");
@@ -146,6 +148,7 @@ Result<Duration> Login::begin_session(const Directory& directory, Instant now, I
   stage_ = Stage::kSession;
   identity_ = std::make_shared<const Identity>(std::move(proven));
   origin_ = origin;
+  logout_ = directory.accounts.logout_of(identity_->principal);
   renew_by_ = reauth_max == Duration{} ? Instant::never() : now + reauth_max;
   return lifetime;
 }
@@ -156,6 +159,8 @@ std::string_view Login::why_ended(const Directory& directory, Instant now) const
     return "the client's certificate has expired";
   if (is_gateway_ && std::ranges::count(directory.credentials.gateway_keys, gateway_key_) == 0)
     return "its secret was removed";
+  if (directory.accounts.logout_of(identity_->principal) != logout_)
+    return "its user was logged out";
   if (!mechanism_) return {};
   if (now >= renew_by_)
     return "the client did not re-authenticate within connections.max.reauth.ms";

@@ -45,8 +45,9 @@ class Login {
 
   /// `listener` outlives the login. On a listener without SASL the session begins at once, with
   /// `peer`: the identity of the client's certificate, or the anonymous identity. With SASL, only
-  /// the expiry of `peer` matters.
-  Login(const ListenerSecurity& listener, const Identity& peer);
+  /// the expiry of `peer` matters. `logout` is Accounts::logout_of() the peer.
+  Login(const ListenerSecurity& listener, const Identity& peer,
+        std::optional<WallTime> logout = {});
   /// Begins in Stage::kHandshake on any listener: for a client that asks for kGatewayMechanism.
   explicit Login(const ListenerSecurity& listener) : listener_(listener) {}
 
@@ -60,6 +61,10 @@ class Login {
   bool is_gateway() const { return is_gateway_; }
   /// The name that the client gave in this exchange, which proves nothing; it may be empty.
   const std::string& claimed_name() const { return claimed_; }
+
+  /// The session's origin, and its principal's last logout before it. It ends if either changes.
+  const Origin& origin() const { return origin_; }
+  std::optional<WallTime> logout() const { return logout_; }
 
   /// Whether choose() may be called. As in Kafka, only a session with a time limit can be renewed.
   bool accepts_handshake() const;
@@ -104,6 +109,7 @@ class Login {
   // The session.
   std::shared_ptr<const Identity> identity_;
   Origin origin_;
+  std::optional<WallTime> logout_;
   std::string gateway_key_;  ///< The key that the client proved.
   Instant renew_by_ = Instant::never();
 };

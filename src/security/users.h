@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/units.h"
@@ -42,6 +44,9 @@ struct DelegationToken {
   WallTime issued;
   WallTime expires;
   WallTime expires_at_latest;
+  /// The names of its owner and its requester, as far as the brokers' files defined them. No record
+  /// tells of their removal, so the token works only while a broker's files still have them.
+  std::vector<std::string> file_users = {};
   bool operator==(const DelegationToken&) const = default;
 };
 
@@ -52,7 +57,20 @@ struct Accounts {
   /// From this key and a name comes the salt that is shown for a user that does not exist, so that
   /// all brokers show the same. Empty until the first user is stored.
   std::string salt_key;
+  /// By principal: when an administrator last ended its logins.
+  std::map<std::string, WallTime, std::less<>> logouts = {};
   bool operator==(const Accounts&) const = default;
+
+  std::optional<WallTime> logout_of(std::string_view principal) const {
+    const auto found = logouts.find(principal);
+    return found == logouts.end() ? std::nullopt : std::optional(found->second);
+  }
+  /// Nothing unless the user is stored.
+  std::optional<int64_t> incarnation_of(std::string_view name) const {
+    const auto found = users.find(name);
+    if (found == users.end() || found->second.empty()) return std::nullopt;
+    return found->second.begin()->second.incarnation;
+  }
 };
 
 }  // namespace taffrail::security

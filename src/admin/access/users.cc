@@ -120,6 +120,17 @@ AwaitedChange user_is_removed(client::Cluster& cluster, std::string name) {
           "still has the user", true};
 }
 
+Result<AwaitedChange> end_logins(Task& task, client::Cluster& cluster, const std::string& name,
+                                 Instant deadline) {
+  const WallTime time = TRY(client::AccessAdmin(cluster).log_out(task, name, deadline));
+  return AwaitedChange{[&cluster, name, time](Task& asking, const client::BrokerView& broker,
+                                              Instant until) -> Result<bool> {
+                         return TRY(client::AccessAdmin(cluster).last_logout(asking, name, until,
+                                                                             broker.id)) == time;
+                       },
+                       "still has the user's sessions", true};
+}
+
 bool is_own_user(const client::Cluster& cluster, const std::string& name) {
   const client::ClientSecurity* own = cluster.options().connection.security.get();
   return own != nullptr && own->user == name;

@@ -37,10 +37,13 @@ std::optional<AwaitedChange> password_is_accepted(client::Cluster& cluster, NewP
 Result<bool> remove_user(Task& task, client::Cluster& cluster, const std::string& name,
                          Instant deadline);
 AwaitedChange user_is_removed(client::Cluster& cluster, std::string name);
+/// Ends the user's sessions and tokens. Returns the check that a broker has done so.
+Result<AwaitedChange> end_logins(Task& task, client::Cluster& cluster, const std::string& name,
+                                 Instant deadline);
 /// Whether the client itself logs in as this user.
 bool is_own_user(const client::Cluster& cluster, const std::string& name);
-/// Lines about the rules and tokens that outlive a user. Failures are ignored, since the cluster
-/// may use neither.
+/// Lines about the rules that outlive a user, and the tokens that an older controller leaves.
+/// Failures are ignored, since the cluster may use neither.
 std::vector<std::string> notes_on_removal(Task& task, client::Cluster& cluster,
                                           const std::string& name);
 

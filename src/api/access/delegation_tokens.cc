@@ -53,7 +53,7 @@ WallTime time_after(WallTime time, int64_t period_ms) {
   return {time.ms + std::min(period_ms, INT64_MAX - std::max<int64_t>(time.ms, 0))};
 }
 
-TokenChange change_token(Task& task, const Request& request, std::string_view request_name,
+TokenChange change_token(Task& task, const Request& request, TokenRequest kind,
                          std::string_view hmac, int64_t period_ms) {
   BrokerContext& broker = request.broker;
   std::optional<security::DelegationToken> token = token_with_hmac(task, broker, hmac);
@@ -68,13 +68,18 @@ TokenChange change_token(Task& task, const Request& request, std::string_view re
       token->id, request.connection.identity->principal, broker.runtime().wall_now(), {}};
   if (period_ms >= 0)
     command.expires = std::min(time_after(command.now, period_ms), token->expires_at_latest);
+  const bool expires = kind == TokenRequest::kExpire;
+  const Access access(broker, request.connection,
+                      expires ? "ExpireDelegationToken" : "RenewDelegationToken");
+  // An administrator acts for the owner.
+  if (expires && access.is_on() && access.has(security::on_cluster(security::Operation::kAlter)))
+    command.principal = token->owner;
   const auto reply = broker.controller().submit(task, command, broker.runtime().now() + 30_s);
   const protocol::ErrorCode error = items_of(reply, 1).front().error;
   if (error != protocol::ErrorCode::kNone) return {error};
-  Access(broker, request.connection, request_name)
-      .audit_change(command.expires ? fmt::format("set the expiry of delegation token {} to {}",
-                                                  token->id, command.expires->ms)
-                                    : "removed delegation token " + token->id);
+  access.audit_change(command.expires ? fmt::format("set the expiry of delegation token {} to {}",
+                                                    token->id, command.expires->ms)
+                                      : "removed delegation token " + token->id);
   return {error, command.expires.value_or(command.now)};
 }
 

@@ -31,9 +31,10 @@ struct TokenChange {
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
   WallTime expires = {};
 };
+enum class TokenRequest : uint8_t { kRenew, kExpire };
 /// Lets the token with this HMAC expire after `period_ms`, but not after its maximum lifetime. A
-/// negative period removes it. `request_name` is for the audit log.
-TokenChange change_token(Task& task, const Request& request, std::string_view request_name,
+/// negative period removes it. Whoever may change users may also expire another user's token.
+TokenChange change_token(Task& task, const Request& request, TokenRequest kind,
                          std::string_view hmac, int64_t period_ms);
 
 }  // namespace taffrail::handlers

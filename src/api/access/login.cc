@@ -4,8 +4,10 @@
 
 #include "api/access/audit.h"
 #include "api/access/logins.h"
+#include "api/access/strictness.h"
 #include "api/request_meter.h"
 #include "base/printable.h"
+#include "controller/configs/strictness.h"
 #include "protocol/frame.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
@@ -32,22 +34,27 @@ security::Directory directory_of(BrokerContext& broker, const std::string& liste
           broker.config().security.oauth,
           broker.cluster(),
           listener,
-          broker.runtime().wall_now()};
+          broker.runtime().wall_now(),
+          is_strict(broker.controller().image())};
 }
 
-// Clients do not repeat a failed login, so a token with a new key waits for a fetch that may bring
-// the key.
-void await_key_for(Task& task, BrokerContext& broker, std::string_view token) {
+// Clients do not repeat a failed login. So a token with an unknown key gets its verdict only from
+// keys that were fetched after it arrived. The first fetch to end may have begun before that.
+Result<> await_key_for(Task& task, BrokerContext& broker, std::string_view token) {
+  if (broker.config().security.oauth.keys_url.empty()) return {};
   Logins& logins = broker.logins();
-  if (broker.config().security.oauth.keys_url.empty() || !logins.fetched.lacks_key_for(token))
-    return;
-  broker.post(ShardId(0), [](BrokerContext& first) {
-    first.logins().fetch_wanted = true;
-    first.logins().fetcher.notify_all();
-  });
-  const Instant now = broker.runtime().now();
-  if (now >= logins.next_fetch_allowed)
-    (void)logins.fetch_ended.wait(task, now + kTokenKeysWaitMax);
+  const Instant deadline = broker.runtime().now() + kTokenKeysWaitMax;
+  for (int fetches = 0; fetches < 2 && logins.fetched.lacks_key_for(token); ++fetches) {
+    broker.post(ShardId(0), [](BrokerContext& first) {
+      first.logins().fetch_wanted = true;
+      first.logins().fetcher.notify_all();
+    });
+    if (logins.next_fetch_allowed >= deadline || !logins.fetch_ended.wait(task, deadline) ||
+        !logins.fetch_trouble.empty())
+      return fail(Errc::kUnavailable,
+                  "its token cannot be verified, because the issuer's keys could not be fetched");
+  }
+  return {};
 }
 
 struct Attempt {
@@ -61,6 +68,10 @@ void report_login(BrokerContext& broker, const Attempt& attempt, const security:
       who.token_id.empty() ? who.method
                            : fmt::format("{} with delegation token {}", who.method, who.token_id);
   broker.audit().login({who.principal, attempt.host}, attempt.listener, method);
+  // A strict cluster has refused such a login already.
+  if (security::takes_reserved_name(*broker.credentials(), who))
+    (void)refuses_if_strict(broker, {who.principal, attempt.host}, who.method,
+                            "a name that is not in security.users_file");
   broker.runtime().note(kNoteLogin, [&](Note& note) {
     note.says("accepts the login of {} from {} with {}", printable(who.principal), attempt.host,
               method);
@@ -100,7 +111,8 @@ Result<> identify_peer(BrokerContext& broker, ConnectionInfo& connection) {
     peer.principal = std::string(security::kUserPrefix) + *name;
     report_login(broker, attempt, peer);
   }
-  connection.login = std::make_shared<security::Login>(listener, peer);
+  connection.login = std::make_shared<security::Login>(
+      listener, peer, broker.controller().image().accounts().logout_of(peer.principal));
   connection.identity = connection.login->identity();
   return {};
 }
@@ -244,7 +256,9 @@ class LoginStep {
 
   /// An error closes the connection without a verdict, so that the client tries again.
   Result<Turn> run_turn(Task& task, std::string_view message) {
-    if (login_.mechanism() == security::Mechanism::kOauthBearer) TRY(await_keys(task, message));
+    if (login_.mechanism() == security::Mechanism::kOauthBearer)
+      if (const auto bearer = security::parse_bearer_message(message))
+        TRY(await_key_for(task, broker_, bearer->token));
     Runtime& runtime = broker_.runtime();
     const std::function<void()> work = login_.begin_turn(directory(), runtime.entropy(), message);
     if (work) runtime.compute(task, work);
@@ -257,16 +271,6 @@ class LoginStep {
       report_login(broker_, attempt(), *connection_.identity);
     }
     return turn;
-  }
-
-  Result<> await_keys(Task& task, std::string_view message) {
-    const auto bearer = security::parse_bearer_message(message);
-    if (!bearer || broker_.config().security.oauth.keys_url.empty()) return {};
-    await_key_for(task, broker_, bearer->token);
-    if (broker_.logins().fetched.size() > 0) return {};
-    return fail(
-        Errc::kUnavailable,
-        "its token cannot be verified, because the issuer's keys have not been fetched yet");
   }
 
   void refuse(Task& task, std::string_view why) {
@@ -285,11 +289,13 @@ Result<security::Identity> run_http_check(Task& task, BrokerContext& broker, con
   const Instant began = broker.runtime().now();
   Result<security::Identity> identity = fail(Errc::kRefused);
   broker.runtime().compute(task, [&] { identity = check(); });
-  if (identity) {
+  const Result<> admitted = identity ? security::admit(directory_of(broker, ""), *identity)
+                                     : std::unexpected(identity.error());
+  if (admitted) {
     report_login(broker, attempt, *identity);
     return identity;
   }
-  report_failed_login(broker, attempt, claimed, identity.error().message);
+  report_failed_login(broker, attempt, claimed, admitted.error().message);
   (void)broker.runtime().sleep_until(task, began + kLoginFailureDelay);
   return fail(Errc::kRefused, "the login failed");
 }
@@ -318,13 +324,14 @@ std::string why_login_lapsed(BrokerContext& broker, const ConnectionInfo& connec
 
 Result<security::Identity> check_password(Task& task, BrokerContext& broker, std::string_view host,
                                           std::string_view user, std::string_view password) {
-  const security::Check check = security::check_password(directory_of(broker, ""), user, password);
+  const security::Check check =
+      security::check_any_password(directory_of(broker, ""), user, password);
   return run_http_check(task, broker, {host, "HTTP", "PLAIN"}, user, check);
 }
 
 Result<security::Identity> check_bearer(Task& task, BrokerContext& broker, std::string_view host,
                                         std::string_view token) {
-  await_key_for(task, broker, token);
+  TRY(await_key_for(task, broker, token));
   const security::Check check = security::check_bearer(directory_of(broker, ""), token);
   return run_http_check(task, broker, {host, "HTTP", "OAUTHBEARER"}, "", check);
 }

@@ -25,7 +25,7 @@ std::optional<Begun> screen_request(Task& task, BrokerContext& broker, Connectio
 std::string why_login_lapsed(BrokerContext& broker, const ConnectionInfo& connection);
 
 /// For HTTP. `host` is the client's address. Errors: kRefused after kLoginFailureDelay, always with
-/// the same message.
+/// the same message; kUnavailable if a token cannot be verified now.
 Result<security::Identity> check_password(Task& task, BrokerContext& broker, std::string_view host,
                                           std::string_view user, std::string_view password);
 Result<security::Identity> check_bearer(Task& task, BrokerContext& broker, std::string_view host,

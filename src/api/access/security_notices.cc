@@ -5,6 +5,7 @@
 
 #include "api/access/audit.h"
 #include "api/access/logins.h"
+#include "controller/configs/strictness.h"
 #include "security/credentials.h"
 #include "security/exposure.h"
 
@@ -74,9 +75,12 @@ void add_warning_notice(BrokerContext& broker, SecurityNotices& out) {
   if (!warnings.last) return;
   const int64_t ago_ms = std::max<int64_t>(broker.runtime().wall_now().ms - warnings.last->ms, 0);
   if (ago_ms > kHourMs) return;
+  const bool warns = broker.config().security.acls == security::AclMode::kWarn;
+  if (!warns && is_strict(broker.controller().image())) return;
   out.push_back({"would be refused",
-                 fmt::format("security.acls = \"warn\" has allowed what the rules refuse ({} since "
-                             "the start, the last {} ago), for example: {}",
+                 fmt::format("{} ({} since the start, the last {} ago), for example: {}",
+                             warns ? "security.acls = \"warn\" has allowed what the rules refuse"
+                                   : "it has allowed what taffrail.strict=true refuses",
                              warnings.count, rough_time(ago_ms), warnings.example)});
 }
 

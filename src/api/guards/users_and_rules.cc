@@ -55,6 +55,7 @@ Ruling<protocol::AlterUserScramCredentialsResponse> alters_cluster_strictly(
   std::set<std::string_view> users;
   for (const auto& deletion : message.deletions) users.insert(deletion.name);
   for (const auto& upsertion : message.upsertions) users.insert(upsertion.name);
+  if (!message.logout.empty()) users.insert(message.logout);
   protocol::AlterUserScramCredentialsResponse response;
   for (const std::string_view user : users) {
     response.results.emplace_back().user = user;

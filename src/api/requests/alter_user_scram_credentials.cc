@@ -8,10 +8,14 @@
 #include <set>
 
 #include "api/access/access.h"
+#include "api/access/rule_changes.h"
 #include "api/common.h"
 #include "api/routing/pace.h"
 #include "base/printable.h"
+#include "controller/configs/features.h"
+#include "runtime/log.h"
 #include "security/credentials.h"
+#include "security/identity.h"
 #include "security/scram.h"
 
 namespace taffrail::handlers {
@@ -64,6 +68,19 @@ AlterCredentialsCommand command_for_users(Runtime& runtime, const AlterUsersRequ
   return command;
 }
 
+void log_user_out(Task& task, BrokerContext& broker, const std::string& name,
+                  AlterUsersResponse& response) {
+  // The controller of an earlier release could not decode the command.
+  if (feature_level(broker.controller().image(), kFormatVersion) < kOperationsFormatLevel)
+    return response.results.push_back(
+        {name, protocol::ErrorCode::kUnsupportedVersion, std::string(kLogoutTooEarly)});
+  const LogOutCommand command{std::string(security::kUserPrefix) + name,
+                              broker.runtime().wall_now()};
+  const ItemReply item = change_rules(task, broker, command, 1).front();
+  response.results.push_back({name, item.error, message_of(item)});
+  if (item.error == protocol::ErrorCode::kNone) response.logout_ms = command.now.ms;
+}
+
 AlterUsersResponse alter_users(Task& task, const Request& request,
                                const AlterUsersRequest& message) {
   BrokerContext& broker = request.broker;
@@ -93,6 +110,10 @@ AlterUsersResponse alter_users(Task& task, const Request& request,
                                       printable(change.user)));
   }
   for (auto& [name, result] : refused) response.results.push_back(std::move(result));
+  if (!message.logout.empty()) {
+    access.audit_change("log out " + escaped(message.logout));
+    log_user_out(task, broker, message.logout, response);
+  }
   return response;
 }
 

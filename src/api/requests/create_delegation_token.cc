@@ -3,15 +3,19 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "api/access/access.h"
 #include "api/access/delegation_tokens.h"
+#include "api/access/strictness.h"
 #include "api/common.h"
 #include "base/base64.h"
 #include "base/printable.h"
+#include "controller/configs/features.h"
 #include "runtime/entropy.h"
 #include "security/credentials.h"
 #include "security/directory.h"
+#include "security/login.h"
 
 namespace taffrail::handlers {
 namespace {
@@ -39,6 +43,32 @@ protocol::ErrorCode check_new_token(const Request& request,
       !token.owner.starts_with(security::kUserPrefix))
     return kInvalidPrincipalType;
   return why_no_tokens(request);
+}
+
+// A token ends with the issuer's token or the certificate with which it was requested.
+void end_with_login(const Request& request, security::DelegationToken& token) {
+  const std::optional<WallTime> end = request.connection.identity->expires;
+  if (!end || token.expires_at_latest <= *end ||
+      !refuses_if_strict(request.broker, {token.requester, request.connection.peer.host},
+                         "CreateDelegationToken", "a login that lasts as long as the token"))
+    return;
+  token.expires_at_latest = *end;
+  token.expires = std::min(token.expires, *end);
+}
+
+CreateTokenCommand command_for_token(const Request& request, security::DelegationToken token) {
+  BrokerContext& broker = request.broker;
+  if (feature_level(broker.controller().image(), kFormatVersion) < kOperationsFormatLevel)
+    return {std::move(token)};
+  for (const std::string& principal : std::set{token.owner, token.requester})
+    if (const std::string name = principal.substr(principal.find(':') + 1);
+        security::is_user_of_files(*broker.credentials(), name))
+      token.file_users.push_back(name);
+  const security::Login& login = *request.connection.login;
+  CreateTokenCommand::Session session{std::nullopt, login.logout()};
+  if (login.origin().kind == security::Origin::kStored)
+    session.incarnation = login.origin().incarnation;
+  return {std::move(token), session};
 }
 
 }  // namespace
@@ -69,22 +99,24 @@ Outcome<protocol::CreateDelegationTokenResponse> create_delegation_token(
   token.issued = broker.runtime().wall_now();
   token.expires_at_latest = time_after(token.issued, lifetime_ms);
   token.expires = time_after(token.issued, std::min(lifetime_ms, config.token_renew_within.ms()));
+  end_with_login(request, token);
+  const CreateTokenCommand command = command_for_token(request, token);
   const Slice hmac(security::token_hmac(broker.credentials()->token_key, token.id));
-  return Outcome<Response>::later([request, &broker, token, hmac, response](Task& task) mutable {
-    const auto reply =
-        broker.controller().submit(task, CreateTokenCommand{token}, broker.runtime().now() + 30_s);
-    response.error_code = items_of(reply, 1).front().error;
-    if (response.error_code != protocol::ErrorCode::kNone) return response;
-    Access(broker, request.connection, "CreateDelegationToken")
-        .audit_change(
-            fmt::format("created delegation token {} for {}", token.id, printable(token.owner)));
-    response.issue_timestamp_ms = token.issued.ms;
-    response.expiry_timestamp_ms = token.expires.ms;
-    response.max_timestamp_ms = token.expires_at_latest.ms;
-    response.token_id = token.id;
-    response.hmac = hmac;
-    return response;
-  });
+  return Outcome<Response>::later(
+      [request, &broker, token, command, hmac, response](Task& task) mutable {
+        const auto reply = broker.controller().submit(task, command, broker.runtime().now() + 30_s);
+        response.error_code = items_of(reply, 1).front().error;
+        if (response.error_code != protocol::ErrorCode::kNone) return response;
+        Access(broker, request.connection, "CreateDelegationToken")
+            .audit_change(fmt::format("created delegation token {} for {}", token.id,
+                                      printable(token.owner)));
+        response.issue_timestamp_ms = token.issued.ms;
+        response.expiry_timestamp_ms = token.expires.ms;
+        response.max_timestamp_ms = token.expires_at_latest.ms;
+        response.token_id = token.id;
+        response.hmac = hmac;
+        return response;
+      });
 }
 
 }  // namespace taffrail::handlers

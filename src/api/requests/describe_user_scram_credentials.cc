@@ -6,6 +6,7 @@
 
 #include "api/common.h"
 #include "api/routing/pace.h"
+#include "security/identity.h"
 
 namespace taffrail::handlers {
 
@@ -55,6 +56,10 @@ protocol::DescribeUserScramCredentialsResponse describe_users(
     pace.step();
     response.results.push_back(
         describe_user(users(), mentions.begin()->first, mentions.begin()->second));
+    if (!message.include_logouts) continue;
+    const auto logout = broker.controller().image().accounts().logout_of(
+        std::string(security::kUserPrefix) + mentions.begin()->first);
+    if (logout) response.results.back().logout_ms = logout->ms;
   }
   return response;
 }

@@ -10,7 +10,7 @@ Outcome<protocol::ExpireDelegationTokenResponse> expire_delegation_token(
   if (const auto code = why_no_tokens(request); code != protocol::ErrorCode::kNone)
     return Response{.error_code = code, .expiry_timestamp_ms = -1};
   return Outcome<Response>::later([request, message = std::move(message)](Task& task) {
-    const TokenChange change = change_token(task, request, "ExpireDelegationToken",
+    const TokenChange change = change_token(task, request, TokenRequest::kExpire,
                                             as_text(message.hmac), message.expiry_time_period_ms);
     return Response{change.error, change.expires.ms};
   });

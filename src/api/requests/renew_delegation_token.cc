@@ -15,7 +15,7 @@ Outcome<protocol::RenewDelegationTokenResponse> renew_delegation_token(
   if (message.renew_period_ms > 0) period_ms = std::min(period_ms, message.renew_period_ms);
   return Outcome<Response>::later([request, hmac = message.hmac, period_ms](Task& task) {
     const TokenChange change =
-        change_token(task, request, "RenewDelegationToken", as_text(hmac), period_ms);
+        change_token(task, request, TokenRequest::kRenew, as_text(hmac), period_ms);
     return Response{change.error, change.expires.ms};
   });
 }

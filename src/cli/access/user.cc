@@ -1,4 +1,4 @@
-// taffrail user add | passwd | rm | ls.
+// taffrail user add | passwd | logout | rm | ls.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -14,6 +14,7 @@
 #include "cli/with_cluster.h"
 #include "client/admin/access_admin.h"
 #include "runtime/entropy.h"
+#include "security/identity.h"
 #include "security/scram.h"
 
 namespace taffrail::cli {
@@ -119,8 +120,9 @@ Result<ExitCode> set_password(Task& task, Session& session, const SetPassword& o
         }
         TRY(await_password(task, session, cluster, brokers, change));
         if (!options.is_new)
-          TRY(session.out.note(
-              task, "note: open connections and delegation tokens of the user remain valid"));
+          TRY(session.out.note(task,
+                               "note: open connections and delegation tokens of the user remain "
+                               "valid; `taffrail user logout` ends them"));
         return ExitCode::kOk;
       });
 }
@@ -141,6 +143,25 @@ Result<ExitCode> user_rm(Task& task, Session& session, const std::string& typed)
         if (!admin::is_own_user(cluster, name))
           for (const std::string& note : admin::notes_on_removal(task, cluster, name))
             TRY(session.out.note(task, note));
+        return ExitCode::kOk;
+      });
+}
+
+Result<ExitCode> user_logout(Task& task, Session& session, const std::string& typed) {
+  if (typed.starts_with(security::kGroupPrefix))
+    return fail(Errc::kInvalid, "a group cannot be logged out; name each of its users");
+  const std::string name = admin::bare_user_name(typed);
+  if (name.empty()) return fail(Errc::kInvalid, "NAME must name a user");
+  return with_cluster(
+      task, session, needs_on_cluster(security::Operation::kAlter),
+      [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
+        const auto brokers = TRY(admin::registered_brokers(task, cluster, deadline));
+        const admin::AwaitedChange ended = TRY(admin::end_logins(task, cluster, name, deadline));
+        TRY(session.out.fields(task, {{"logged out", name}}));
+        TRY(await_every_broker(task, session, brokers, ended));
+        TRY(session.out.note(task,
+                             "note: a valid password or certificate, or a new token of the "
+                             "issuer, can log in again"));
         return ExitCode::kOk;
       });
 }
@@ -194,7 +215,14 @@ void add_user(Subcommand root) {
       user.add("add", "Add a user, by default with a generated password", {"create"}), true);
   add_password_flags(user.add("passwd", "Change a user's password, by default to a generated one"),
                      false);
-  const Subcommand rm = user.add("rm", "Remove a user, and end its connections", {"delete"});
+  const Subcommand logout =
+      user.add("logout", "End a user's connections, delegation tokens and OAuth tokens");
+  logout.option("NAME", logout.runs(&user_logout), "The user").required();
+  logout.confirms("Confirm that the user's clients are disconnected", [] {
+    return "the user's clients are disconnected, and its tokens cannot be restored";
+  });
+  const Subcommand rm =
+      user.add("rm", "Remove a user, and end its connections and delegation tokens", {"delete"});
   rm.option("NAME", rm.runs(&user_rm), "The user").required().not_empty("must name a user");
   rm.confirms("Confirm that the user's clients are disconnected", [] {
     return "the user's clients are disconnected, and its password cannot be restored";

@@ -172,6 +172,28 @@ Result<> AccessAdmin::change_passwords(Task& task, const std::string& user,
   return ask_about_access(task, cluster_, {}, request, deadline, read);
 }
 
+Result<WallTime> AccessAdmin::log_out(Task& task, const std::string& user, Instant deadline) {
+  const protocol::AlterUserScramCredentialsRequest request{.logout = user};
+  const auto read =
+      [](const protocol::AlterUserScramCredentialsResponse& answer) -> Result<WallTime> {
+    if (answer.results.empty())
+      return fail(Errc::kUnsupported, "a logout needs Taffrail 0.5 or later on every broker");
+    TRY(verdict(answer.results[0], "logout"));
+    return WallTime{answer.logout_ms};
+  };
+  return ask_about_access(task, cluster_, {}, request, deadline, read);
+}
+
+Result<WallTime> AccessAdmin::last_logout(Task& task, const std::string& user, Instant deadline,
+                                          BrokerId broker) {
+  protocol::DescribeUserScramCredentialsRequest request{.include_logouts = true};
+  request.users->emplace_back().name = user;
+  const auto answer = TRY(cluster_.call(task, broker, request, deadline));
+  TRY(verdict(answer, "users"));
+  if (answer.results.size() != 1) return mismatched_response("DescribeUserScramCredentials");
+  return WallTime{answer.results[0].logout_ms};
+}
+
 Result<> AccessAdmin::check_that_all_is_visible(Task& task, Instant deadline) {
   protocol::DescribeClusterRequest request;
   request.include_cluster_authorized_operations = true;

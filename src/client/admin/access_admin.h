@@ -48,6 +48,17 @@ class AccessAdmin {
   Result<> change_passwords(Task& task, const std::string& user,
                             const std::vector<PasswordChange>& changes, Instant deadline);
 
+  /// Ends the user's sessions and tokens, and returns the time of that logout. Errors: kUnsupported
+  /// if a broker is too old; kInvalid with the reason.
+  Result<WallTime> log_out(Task& task, const std::string& user, Instant deadline);
+  /// The time of the user's last logout, or zero.
+  Result<WallTime> last_logout(Task& task, const std::string& user, Instant deadline,
+                               BrokerId broker);
+
+  /// The client's own rights on a resource, which need not exist. Brokers report them only for
+  /// topics, groups and the cluster, and only with Describe; otherwise the result is empty.
+  Result<security::Operations> own_rights(Task& task, security::ResourceType type,
+                                          const std::string& name, Instant deadline);
   /// Brokers leave out of their lists whatever a client may not describe, so a conclusion about the
   /// whole cluster needs Describe on the cluster and on the topic "*". This call checks both
   /// rights. It cannot detect a rule that denies single topics. Errors: kRefused.

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "controller/command_table.h"
+#include "security/identity.h"
 
 namespace taffrail {
 
@@ -68,6 +69,7 @@ Decision decide_alter_credentials(const ClusterImage& image, const AlterCredenti
     else if (change.keys && accounts.salt_key.empty() && command.salt_key.size() < kSaltKeyBytesMin)
       refuse(item, ErrorCode::kInvalidRequest, "The broker supplied no key for salts.");
   }
+  std::set<std::string> removed;
   size_t users = accounts.users.size();
   for (size_t i = 0; i < changes.size(); ++i) {
     ItemReply& item = out.reply.items[i];
@@ -81,11 +83,14 @@ Decision decide_alter_credentials(const ClusterImage& image, const AlterCredenti
       out.records.push_back(SetSaltKey{command.salt_key});
     SetCredential record = *changes[i];
     // A new password does not end the user's sessions.
-    if (const auto user = accounts.users.find(record.user);
-        record.keys && user != accounts.users.end())
-      record.keys->incarnation = user->second.begin()->second.incarnation;
+    if (record.keys)
+      record.keys->incarnation =
+          accounts.incarnation_of(record.user).value_or(record.keys->incarnation);
+    else if (accounts.users.at(record.user).size() == 1)
+      removed.insert(std::string(security::kUserPrefix) + record.user);
     out.records.push_back(std::move(record));
   }
+  remove_tokens_of(image, removed, out);
   return out;
 }
 

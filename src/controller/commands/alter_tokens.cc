@@ -18,6 +18,7 @@ constexpr size_t kTokensRemovedMax = 1000;
 size_t token_text_bytes(const DelegationToken& token) {
   size_t bytes = token.id.size() + token.owner.size() + token.requester.size();
   for (const std::string& renewer : token.renewers) bytes += renewer.size() + 4;
+  for (const std::string& name : token.file_users) bytes += name.size() + 4;
   return bytes;
 }
 
@@ -44,6 +45,15 @@ Decision decide_remove_expired_tokens(const ClusterImage& image,
   return out;
 }
 
+bool has_session_ended(const security::Accounts& accounts, const CreateTokenCommand& command) {
+  if (!command.session) return false;
+  const auto& [incarnation, logout] = *command.session;
+  const std::string& principal = command.token.requester;
+  const std::string name = principal.substr(principal.find(':') + 1);
+  return accounts.logout_of(principal) != logout ||
+         (incarnation && accounts.incarnation_of(name) != incarnation);
+}
+
 Decision decide_create_token(const ClusterImage& image, const CreateTokenCommand& command,
                              const DecisionContext& context) {
   if (auto refusal = refuse_below_level_3(image)) return refused_token(*std::move(refusal));
@@ -58,6 +68,9 @@ Decision decide_create_token(const ClusterImage& image, const CreateTokenCommand
     return refused_token(
         {ErrorCode::kInvalidRequest,
          fmt::format("The token is invalid, or its principals exceed {} bytes.", kTokenTextMax)});
+  if (has_session_ended(image.accounts(), command))
+    return refused_token(
+        {ErrorCode::kDelegationTokenRequestNotAllowed, "The requester's login has ended."});
   size_t live = 0;
   size_t live_bytes = 0;
   size_t of_requester = 0;
@@ -102,6 +115,14 @@ Decision decide_change_token(const ClusterImage& image, const ChangeTokenCommand
 
 }  // namespace
 
+void remove_tokens_of(const ClusterImage& image, const std::set<std::string>& principals,
+                      Decision& out) {
+  if (principals.empty()) return;
+  for (const auto& [id, token] : image.accounts().tokens)
+    if (principals.contains(token.owner) || principals.contains(token.requester))
+      out.records.push_back(RemoveToken{id});
+}
+
 bool ClusterImage::apply_one(const SetToken& record, LogIndex) {
   if (!is_valid_token(record.token)) return false;
   accounts_.tokens[record.token.id] = record.token;
@@ -122,6 +143,19 @@ void add_alter_tokens(CommandTable& table) {
     walk("expires", self.token.expires);
     walk("expires_at_latest", self.token.expires_at_latest);
   };
+  const auto with_file_users = [one_token](auto& self, auto& walk) {
+    one_token(self, walk);
+    walk("file_users", self.token.file_users);
+  };
+  table.command<CreateTokenCommand>(
+      42, decide_create_token,
+      [with_file_users](auto& self, auto& walk) {
+        with_file_users(self, walk);
+        if constexpr (requires { self.session.emplace(); }) self.session.emplace();
+        walk("incarnation", self.session->incarnation);
+        walk("logout", self.session->logout);
+      },
+      [](const auto& self) { return self.session.has_value(); });
   table.command<CreateTokenCommand>(20, decide_create_token, one_token);
   table.command<ChangeTokenCommand>(21, decide_change_token, [](auto& self, auto& walk) {
     walk("id", self.id);
@@ -131,6 +165,8 @@ void add_alter_tokens(CommandTable& table) {
   });
   table.command<RemoveExpiredTokensCommand>(22, decide_remove_expired_tokens,
                                             [](auto& self, auto& walk) { walk("now", self.now); });
+  table.record<SetToken>(42, 7, with_file_users,
+                         [](const auto& self) { return !self.token.file_users.empty(); });
   table.record<SetToken>(20, 5, one_token);
   table.record<RemoveToken>(21, 5, [](auto& self, auto& walk) { walk("id", self.id); });
 }

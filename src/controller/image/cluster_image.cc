@@ -199,6 +199,8 @@ std::vector<MetadataRecord> ClusterImage::later_records() const {
   for (const auto& [number, topic] : removals_.topics()) records.emplace_back(topic);
   for (const auto& [replica, departure] : removals_.departures()) records.emplace_back(departure);
   if (rewound_ != Rewound{}) records.push_back(rewound_);
+  for (const auto& [principal, time] : accounts_.logouts)
+    records.emplace_back(SetLogout{principal, time});
   for (const auto& [id, topic] : topics_)
     if (topic.replication_factor > 0)
       records.push_back(SetReplicationFactor{id, topic.replication_factor});

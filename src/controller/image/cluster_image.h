@@ -312,12 +312,18 @@ struct RemoveToken {
   std::string id;
   bool operator==(const RemoveToken&) const = default;
 };
+/// Sets an entry of Accounts::logouts, or removes it if `time` is absent.
+struct SetLogout {
+  std::string principal;
+  std::optional<WallTime> time;
+  bool operator==(const SetLogout&) const = default;
+};
 using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
-                 SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm>;
+                 SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm, SetLogout>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -387,6 +393,7 @@ class ClusterImage {
   bool apply_one(const SetSaltKey& record, LogIndex index);
   bool apply_one(const SetToken& record, LogIndex index);
   bool apply_one(const RemoveToken& record, LogIndex index);
+  bool apply_one(const SetLogout& record, LogIndex index);
   bool apply_one(const SetPlacement& record, LogIndex index);
   Slice encode_core() const;
   static Result<ClusterImage> decode_core(ByteView bytes);

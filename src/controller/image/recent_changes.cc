@@ -53,6 +53,7 @@ class AffectedBy {
   Affected operator()(const SetSaltKey&) const { return {"salt key"}; }
   Affected operator()(const SetToken& r) const { return {"token " + r.token.id}; }
   Affected operator()(const RemoveToken& r) const { return {"token " + r.id}; }
+  Affected operator()(const SetLogout& r) const { return {"logout " + r.principal}; }
   // A second block of ids is merely unused, and the end of a move names its revision.
   Affected operator()(const AllocateProducerIds&) const { return {}; }
   Affected operator()(const FinishMove&) const { return {}; }

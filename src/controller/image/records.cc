@@ -59,7 +59,7 @@ Result<std::vector<MetadataRecord>> decode_records(ByteView bytes) {
       needed = std::max(needed, row->format);
       records.push_back(row->read(body));
     }
-    if (!known || !body.done())
+    if (!known || !body.done() || !row->holds(records.back()))
       return fail(Errc::kCorrupt,
                   fmt::format("metadata record {} at byte {}: {} {}", i, at,
                               known ? "does not decode as kind" : "there is no kind", kind));

@@ -22,7 +22,8 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
     if (record.topic.is_zero()) return false;  // The cluster's configs concern every topic.
     topics.push_back(record.topic);
   } else if constexpr (!kIsAnyOf<R, AllocateProducerIds, SetGroupConfigs, SetQuotas, AddRule,
-                                 RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken>) {
+                                 RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken,
+                                 SetLogout>) {
     return false;
   }
   return true;

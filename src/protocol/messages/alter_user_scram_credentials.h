@@ -20,6 +20,7 @@ struct AlterUserScramCredentialsRequest {
                             .versions = {0, 0},
                             .flexible_from = 0};
   using Response = AlterUserScramCredentialsResponse;
+  static constexpr int16_t kLogoutTag = 10'000;
 
   struct Deletion {
     std::string name = {};
@@ -53,11 +54,14 @@ struct AlterUserScramCredentialsRequest {
 
   std::vector<Deletion> deletions = {};
   std::vector<Upsertion> upsertions = {};
+  /// Taffrail's own: the name of a user whose logins are to end. It gets the last result.
+  std::string logout = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("deletions", self.deletions);
     walk("upsertions", self.upsertions);
+    walk("logout", self.logout, always().tag(kLogoutTag));
   }
   bool operator==(const AlterUserScramCredentialsRequest&) const = default;
 };
@@ -65,6 +69,7 @@ struct AlterUserScramCredentialsRequest {
 struct AlterUserScramCredentialsResponse {
   static constexpr Api kApi =
       AlterUserScramCredentialsRequest::kApi.response("AlterUserScramCredentialsResponse");
+  static constexpr int16_t kLogoutTimeTag = 10'000;
 
   struct Result {
     std::string user = {};
@@ -82,11 +87,13 @@ struct AlterUserScramCredentialsResponse {
 
   int32_t throttle_time_ms = 0;      ///< How long the client shall stay quiet; 0: not at all.
   std::vector<Result> results = {};  ///< One for each user.
+  int64_t logout_ms = 0;             ///< Taffrail's own: the time of the logout that was asked for.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
     walk("throttle_time_ms", self.throttle_time_ms);
     walk("results", self.results);
+    walk("logout_ms", self.logout_ms, always().tag(kLogoutTimeTag));
   }
   bool operator==(const AlterUserScramCredentialsResponse&) const = default;
 };

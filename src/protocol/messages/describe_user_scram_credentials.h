@@ -20,6 +20,7 @@ struct DescribeUserScramCredentialsRequest {
                             .versions = {0, 0},
                             .flexible_from = 0};
   using Response = DescribeUserScramCredentialsResponse;
+  static constexpr int16_t kIncludeLogoutsTag = 10'000;
 
   struct User {
     std::string name;
@@ -30,15 +31,20 @@ struct DescribeUserScramCredentialsRequest {
   };
 
   std::optional<std::vector<User>> users = std::vector<User>();  ///< Null or empty: all.
+  bool include_logouts = false;  ///< Taffrail's own, for users that are named.
   UnknownTags unknown_tags = {};
 
-  static void fields(auto& self, auto& walk) { walk("users", self.users); }
+  static void fields(auto& self, auto& walk) {
+    walk("users", self.users);
+    walk("include_logouts", self.include_logouts, always().tag(kIncludeLogoutsTag));
+  }
   bool operator==(const DescribeUserScramCredentialsRequest&) const = default;
 };
 
 struct DescribeUserScramCredentialsResponse {
   static constexpr Api kApi =
       DescribeUserScramCredentialsRequest::kApi.response("DescribeUserScramCredentialsResponse");
+  static constexpr int16_t kLogoutTimeTag = 10'000;
 
   struct Credential {
     int8_t mechanism = 0;
@@ -57,6 +63,7 @@ struct DescribeUserScramCredentialsResponse {
     ErrorCode error_code = ErrorCode::kNone;
     std::optional<std::string> error_message = {};
     std::vector<Credential> credential_infos = {};
+    int64_t logout_ms = 0;  ///< Taffrail's own: the last logout, also of a user that is not stored.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -64,6 +71,7 @@ struct DescribeUserScramCredentialsResponse {
       walk("error_code", self.error_code);
       walk("error_message", self.error_message);
       walk("credential_infos", self.credential_infos);
+      walk("logout_ms", self.logout_ms, always().tag(kLogoutTimeTag));
     }
     bool operator==(const Result&) const = default;
   };

@@ -1,5 +1,7 @@
 #include "api/guard.h"
 
+#include "api/access/strictness.h"
+
 namespace taffrail::handlers {
 
 using protocol::ErrorCode;
@@ -33,6 +35,14 @@ std::optional<Denial> Guard::check(const Right& right) {
 std::optional<Denial> Guard::check_strictly(const Right& right) {
   if (access.permits_strictly(right)) return std::nullopt;
   return deny(right);
+}
+
+std::optional<Denial> Guard::check_newer(const Right& right) {
+  if (access.has(right) ||
+      refuses_if_strict(broker, {access.principal(), host_}, api_, right.text()))
+    return check(right);
+  pace_.step(kStepsPerAuditLine);
+  return std::nullopt;
 }
 
 std::optional<Denial> Guard::check(Operation operation, const TopicId& topic) {

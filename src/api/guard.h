@@ -64,12 +64,16 @@ class Guard {
       : broker(request.broker),
         version(request.version),
         access(request.broker, request.connection, api),
+        host_(request.connection.peer.host),
+        api_(api),
         pace_(task) {}
 
   /// Nothing if the right is permitted; otherwise Kafka's code for its type of resource.
   std::optional<Denial> check(const security::Right& right);
   /// The same, but `security.acls = "warn"` refuses too.
   std::optional<Denial> check_strictly(const security::Right& right);
+  /// As check(), for a right that releases before 0.5 did not demand (api/access/strictness.h).
+  std::optional<Denial> check_newer(const security::Right& right);
   /// For a topic that is named by its id. An unknown id is refused, because the handler's shard may
   /// know it already. The denial names the topic only if the client may describe it.
   std::optional<Denial> check(security::Operation operation, const TopicId& topic);
@@ -99,6 +103,8 @@ class Guard {
   static constexpr size_t kMessagesMax = 1000;
   Denial deny(const security::Right& right);
 
+  const std::string_view host_;
+  const std::string_view api_;
   Pace pace_;
   size_t messages_ = 0;
 };

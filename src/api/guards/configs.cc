@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "api/guards/lists.h"
 #include "base/text/strings.h"
@@ -60,8 +61,9 @@ bool changes_replication_factor(const auto& resource) {
 /// The rights for a group's dead letters, which brokers write without a client.
 ///
 /// A client that names the topic, or turns on the copying of records, needs Write on that topic.
-/// Copies also carry records to the readers of that topic. The group may read any topic later, so
-/// a client that directs copies needs Read on every topic.
+/// Copies also carry records to the readers of that topic. A client that directs copies
+/// therefore needs Read on the topics of kCopiedTopicsConfig. Without that list the group may
+/// copy from any topic later, so the client needs Read on every topic.
 class DeadLetterRights {
  public:
   explicit DeadLetterRights(Guard& guard) : guard_(guard) {}
@@ -73,35 +75,51 @@ class DeadLetterRights {
     // The controller refuses a resource that names a config twice.
     ConfigMap after;
     if (!replaces_all) after = stored_configs(resource.resource_name);
-    bool names_topic = false;
-    bool decides_copying = false;
+    std::set<std::string, std::less<>> changed;
     for (const auto& config : resource.configs) {
-      if (config.name != kDeadLetterTopicConfig && config.name != kDeadLetterCopyConfig) continue;
-      (config.name == kDeadLetterTopicConfig ? names_topic : decides_copying) = true;
+      if (config.name != kDeadLetterTopicConfig && config.name != kDeadLetterCopyConfig &&
+          config.name != kCopiedTopicsConfig)
+        continue;
+      changed.insert(config.name);
       after[config.name] = config.value.value_or("");
       if constexpr (requires { config.config_operation; })
         if (config.config_operation == protocol::AlterConfigOp::kDelete) after.erase(config.name);
     }
     const std::string topic(dead_letter_topic_in(after[std::string(kDeadLetterTopicConfig)]));
     const bool copies = is_config_true(after, kDeadLetterCopyConfig);
-    if (!(names_topic && !topic.empty()) && !(decides_copying && copies)) return std::nullopt;
+    const bool directs = (changed.contains(kDeadLetterTopicConfig) && !topic.empty()) ||
+                         (changed.contains(kDeadLetterCopyConfig) && copies) ||
+                         changed.contains(kCopiedTopicsConfig);
+    if (!directs) return std::nullopt;
     if (!topic.empty())
       if (auto denial = guard_.check(on_topic(Operation::kWrite, topic))) return denial;
     if (unreadable_topic().empty()) return std::nullopt;
-    const security::Right reading = on_topic(Operation::kRead, unreadable_topic());
-    if (copies) {
-      // The usual message could name a topic that the client may not describe.
-      std::optional<Denial> denial = guard_.check(reading);
-      if (denial)
-        denial->message = fmt::format("{} needs Read on every topic to use {}.",
-                                      guard_.access.principal(), kDeadLetterCopyConfig);
-      return denial;
-    }
-    if (!decides_copying && !guard_.access.shows(reading)) keep_copying_off(resource, after);
+    if (copies)
+      if (auto denial = check_copied_topics(after)) return denial;
+    const std::string_view limit = copies ? kCopiedTopicsConfig : kDeadLetterCopyConfig;
+    if (!changed.contains(limit) &&
+        !guard_.access.shows(on_topic(Operation::kRead, unreadable_topic())))
+      keep_as_checked(resource, limit, after);
     return std::nullopt;
   }
 
  private:
+  std::optional<Denial> check_copied_topics(const ConfigMap& configs) {
+    const auto set = configs.find(kCopiedTopicsConfig);
+    const std::string_view text = set == configs.end() ? std::string_view() : set->second;
+    const std::vector<std::string_view> listed = config_list(text);
+    for (const std::string_view name : listed)
+      if (auto denial = guard_.check(on_topic(Operation::kRead, name))) return denial;
+    if (!listed.empty()) return std::nullopt;
+    // The usual message could name a topic that the client may not describe.
+    std::optional<Denial> denial = guard_.check(on_topic(Operation::kRead, unreadable_topic()));
+    if (denial)
+      denial->message =
+          fmt::format("{} needs Read on every topic to use {}, unless {} lists the queue's topics.",
+                      guard_.access.principal(), kDeadLetterCopyConfig, kCopiedTopicsConfig);
+    return denial;
+  }
+
   ConfigMap stored_configs(std::string_view group) const {
     return guard_.broker.controller().image().settings().configs_of_group(group);
   }
@@ -118,14 +136,14 @@ class DeadLetterRights {
     return unreadable_.emplace();
   }
 
-  // Another client may turn copying on before the controller decides this change, and the copies
+  // Another client may allow more copies before the controller decides this change, and they
   // would then go to this client's topic. So the change repeats the value that was checked.
   template <class Resource>
-  static void keep_copying_off(Resource& resource, const ConfigMap& checked) {
+  static void keep_as_checked(Resource& resource, std::string_view name, const ConfigMap& checked) {
     if constexpr (requires { resource.configs[0].config_operation; }) {
-      const auto stored = checked.find(kDeadLetterCopyConfig);
+      const auto stored = checked.find(name);
       auto& change = resource.configs.emplace_back();
-      change.name = kDeadLetterCopyConfig;
+      change.name = name;
       change.config_operation = stored == checked.end() ? protocol::AlterConfigOp::kDelete
                                                         : protocol::AlterConfigOp::kSet;
       if (stored != checked.end()) change.value = stored->second;

@@ -59,8 +59,12 @@ template <class Message>
 Ruling<typename Message::Response> guard_subscriber(Guard& guard, const Message& message) {
   auto denial = guard.check(on_group_id(Operation::kRead, message.group_id));
   if (message.subscribed_topic_names)
-    for (const std::string& topic : *message.subscribed_topic_names)
+    for (const std::string& topic : *message.subscribed_topic_names) {
+      // A subscription opens a queue, which takes one of the topic's places and may hold records.
+      if constexpr (std::is_same_v<Message, protocol::ShareGroupHeartbeatRequest>)
+        if (!denial) denial = guard.check_newer(on_topic(Operation::kRead, topic));
       if (!denial) denial = guard.check(on_topic(Operation::kDescribe, topic));
+    }
   if (!denial) return {};
   return guard.filled<typename Message::Response>(*denial);
 }

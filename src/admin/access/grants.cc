@@ -11,6 +11,7 @@
 #include "controller/commands.h"
 #include "security/address_range.h"
 #include "security/identity.h"
+#include "security/patterns.h"
 
 namespace taffrail::admin {
 
@@ -165,14 +166,19 @@ Result<> check_that_rule_can_apply(const Rule& rule) {
                             "host names are not resolved",
                             printable(rule.host)));
   const bool is_prefix = rule.pattern == PatternType::kPrefixed;
-  if (rule.type != ResourceType::kTopic || (!is_prefix && rule.name == security::kWildcard))
-    return {};
   // The prefix "." is valid, although it is no name.
-  if (!bad_topic_name(rule.name) || (is_prefix && !bad_topic_name(rule.name + "x"))) return {};
-  return fail(Errc::kInvalid,
-              fmt::format("no topic can be named \"{}\"; repeat the flag for several topics, "
-                          "or end a prefix with *",
-                          printable(rule.name)));
+  const bool fits_a_topic =
+      !bad_topic_name(rule.name) ||
+      (is_prefix ? !bad_topic_name(rule.name + "x") : rule.name == security::kWildcard);
+  if (rule.type == ResourceType::kTopic && !fits_a_topic)
+    return fail(Errc::kInvalid,
+                fmt::format("no topic can be named \"{}\"; repeat the flag for several topics, "
+                            "or end a prefix with *",
+                            printable(rule.name)));
+  if (rule.principal == security::kUserPrefix || rule.principal == security::kGroupPrefix)
+    return fail(Errc::kInvalid, "a name must follow " + rule.principal);
+  if (const auto why = why_no_wildcard(rule)) return fail(Errc::kInvalid, *why);
+  return {};
 }
 
 std::string shell_word(std::string_view text) {

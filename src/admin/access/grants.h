@@ -50,7 +50,7 @@ Result<security::Operation> operation_on(security::ResourceType type, const std:
 /// The rules, sorted and distinct. Errors: kInvalid if the flags name no right, or contradict each
 /// other.
 Result<std::vector<security::Rule>> rules_of_grant(const Grant& grant);
-/// Errors: kInvalid if the rule could never apply, because of its topic name or its host.
+/// Errors: kInvalid if the rule could never apply, because of its principal, topic or host.
 Result<> check_that_rule_can_apply(const security::Rule& rule);
 
 /// The command for a shell that adds or removes exactly this rule. `verb` is "grant" or "revoke".

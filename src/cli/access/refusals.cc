@@ -31,13 +31,25 @@ std::string own_user(const client::Cluster& cluster) {
   return own->user.empty() || own->is_delegation_token ? "USER" : own->user;
 }
 
-std::string step_after_refusal(Needs needs, ResourceType type, const std::string& user) {
+/// The needs on the refused type of resource, without those that the brokers report as met.
+std::set<Need> missing_needs(Task& task, client::Cluster& cluster, Needs needs, ResourceType type) {
   // A producer without Write on any topic is refused its producer id, with the code of the cluster.
   if (std::ranges::count(needs, type, &Need::type) > 0)
     std::erase_if(needs, [&](const Need& need) { return need.type != type; });
+  const Instant deadline = cluster.runtime().now() + 2_s;
+  std::set<Need> missing(needs.begin(), needs.end());
+  std::erase_if(missing, [&](const Need& need) {
+    const auto held = client::AccessAdmin(cluster).own_rights(task, need.type, need.name, deadline);
+    return (held.value_or(0) & bit_of(need.operation)) != 0;
+  });
+  return missing;
+}
+
+std::string step_after_refusal(const std::set<Need>& needs, const std::string& user) {
+  if (needs.empty()) return "the audit log of the brokers names the missing right";
   std::vector<std::string> rights;
   std::string commands;
-  for (const Need& need : std::set(needs.begin(), needs.end())) {
+  for (const Need& need : needs) {
     const std::string pattern = need.name + (need.is_prefix ? "*" : "");
     const security::Right right{need.operation, need.type, pattern};
     rights.push_back(
@@ -104,7 +116,8 @@ Result<ExitCode> with_cluster(
     const Result<ExitCode> code = body(cluster, deadline);
     if (const auto type = code ? std::nullopt : refused_resource(code.error());
         type && !needs.empty())
-      session.out.suggest(step_after_refusal(needs, *type, own_user(cluster)));
+      session.out.suggest(
+          step_after_refusal(missing_needs(task, cluster, needs, *type), own_user(cluster)));
     return code;
   });
 }

@@ -34,7 +34,8 @@ Needs operator+(Needs first, const Needs& second);
 std::optional<security::ResourceType> refused_resource(const Error& error);
 
 /// As with_cluster() of cli/with_cluster.h. If a broker refuses `body` a right, the next step names
-/// the `needs` on that type of resource, with the commands that grant them. `body` may add to them.
+/// the unmet `needs` on that type of resource, with the commands that grant them. `body` may add to
+/// them.
 Result<ExitCode> with_cluster(
     Task& task, Session& session, const Needs& needs,
     const std::function<Result<ExitCode>(client::Cluster&, Instant deadline)>& body);

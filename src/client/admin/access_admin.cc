@@ -3,12 +3,15 @@
 #include <set>
 
 #include "client/admin/admin_calls.h"
+#include "client/coordinator_link.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/describe_groups.h"
 #include "protocol/messages/describe_user_scram_credentials.h"
+#include "protocol/messages/metadata.h"
 #include "security/scram.h"
 
 namespace taffrail::client {
@@ -192,6 +195,32 @@ Result<WallTime> AccessAdmin::last_logout(Task& task, const std::string& user, I
   TRY(verdict(answer, "users"));
   if (answer.results.size() != 1) return mismatched_response("DescribeUserScramCredentials");
   return WallTime{answer.results[0].logout_ms};
+}
+
+Result<security::Operations> AccessAdmin::own_rights(Task& task, security::ResourceType type,
+                                                     const std::string& name, Instant deadline) {
+  int32_t reported = 0;
+  if (type == security::ResourceType::kCluster) {
+    protocol::DescribeClusterRequest request;
+    request.include_cluster_authorized_operations = true;
+    reported = TRY(cluster_.call_any(task, request, deadline)).cluster_authorized_operations;
+  } else if (type == security::ResourceType::kTopic) {
+    protocol::MetadataRequest request;
+    request.topics.emplace().emplace_back().name = name;
+    request.allow_auto_topic_creation = false;
+    request.include_topic_authorized_operations = true;
+    const auto answer = TRY(cluster_.call_any(task, request, deadline));
+    if (!answer.topics.empty()) reported = answer.topics[0].topic_authorized_operations;
+  } else if (type == security::ResourceType::kGroup) {
+    const FoundCoordinator found = TRY(find_coordinator(task, cluster_, name, deadline));
+    if (found.error != ErrorCode::kNone) return 0;
+    const auto connection = TRY(cluster_.connect(task, found.node, deadline));
+    const protocol::DescribeGroupsRequest request{{name}, true};
+    // Later versions report an error, and no rights, unless a classic group has that name.
+    const auto answer = TRY(connection->call(task, request, deadline, 5));
+    if (!answer.groups.empty()) reported = answer.groups[0].authorized_operations;
+  }
+  return static_cast<security::Operations>(std::max(reported, 0));
 }
 
 Result<> AccessAdmin::check_that_all_is_visible(Task& task, Instant deadline) {

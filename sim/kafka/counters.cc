@@ -124,6 +124,7 @@ constexpr LeastRate kLeastRates[] = {
     {"logins accepted", 5, Among::kLogins},
     {"logins refused", 6, Among::kLogins},
     {"logins with a delegation token", 30, Among::kLogins},
+    {"users logged out", 12, Among::kLogins},
     {"sessions ended", 35, Among::kLogins},
     {"sessions renewed", 20, Among::kLogins},
     {"new topic ids tried", 30, Among::kLogins},

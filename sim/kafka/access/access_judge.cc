@@ -137,8 +137,11 @@ void AccessJudge::answered(const AccessCall& call, const std::vector<AccessItem>
 
 AccessJudge::Write::Outcome AccessJudge::judge_item(const AccessCall& call, const AccessItem& item,
                                                     const std::vector<ErrorCode>& errors) {
+  const auto states = log_.states(call.window);
   for (const ErrorCode code : errors) {
     const auto is_due = [&](const Need& need) {
+      if (need.only_if_strict && std::ranges::all_of(states, &AccessState::is_lenient))
+        return false;
       return need.refusal == code && at_some_entry(call, need.any_of, false);
     };
     if (is_refusal(code) && std::ranges::none_of(item.needs, is_due))
@@ -155,6 +158,7 @@ AccessJudge::Write::Outcome AccessJudge::judge_item(const AccessCall& call, cons
                                ErrorCode::kUnsupportedVersion})
     if (std::ranges::count(errors, code) > 0) return Write::Outcome::kUnknown;
   for (const Need& need : item.needs) {
+    if (need.only_if_strict && !std::ranges::all_of(states, &AccessState::is_strict)) continue;
     const bool needed = need.needed_for == Need::For::kAnyAnswer ||
                         (need.needed_for == Need::For::kSuccess && errors.empty());
     if (needed && !at_some_entry(call, need.any_of, true))
@@ -215,7 +219,8 @@ void AccessJudge::check_effect(const Write& write, const std::string& where) {
   AccessCall call = write.call;
   call.window.last = log_.newest_index();
   for (const Need& need : write.needs)
-    if (need.needed_for != Need::For::kNothing && !at_some_entry(call, need.any_of, true))
+    if (need.needed_for != Need::For::kNothing && !need.only_if_strict &&
+        !at_some_entry(call, need.any_of, true))
       wrongly_served(call, "has its text written to " + where, lacks_text(need.any_of),
                      need.any_of);
 }

@@ -28,6 +28,7 @@ struct Need {
   std::vector<Right> any_of;    ///< Empty: nobody meets the condition.
   protocol::ErrorCode refusal;  ///< The error for a client that does not meet it.
   For needed_for = For::kAnyAnswer;
+  bool only_if_strict = false;  ///< A cluster with taffrail.strict=false must not demand it.
 };
 
 /// What is allowed or refused as a whole, such as one topic of a request.

@@ -8,6 +8,13 @@
 namespace taffrail::sim {
 namespace {
 
+// The state does not rely on the records that remove these tokens.
+void end_tokens_of(AccessState& state, const std::string& principal) {
+  std::erase_if(state.tokens, [&](const auto& token) {
+    return token.second.owner == principal || token.second.requester == principal;
+  });
+}
+
 // Returns whether the record is of a kind that the state follows.
 bool follow_access_record(AccessState& state, const MetadataRecord& record) {
   if (const auto* added = std::get_if<AddRule>(&record)) {
@@ -18,11 +25,22 @@ bool follow_access_record(AccessState& state, const MetadataRecord& record) {
     auto& salts = state.users[set->user];
     salts.erase(set->hash);
     if (set->keys) salts[set->hash] = set->keys->salt;
+    if (salts.empty()) end_tokens_of(state, "User:" + set->user);
     if (salts.empty()) state.users.erase(set->user);
   } else if (const auto* issued = std::get_if<SetToken>(&record)) {
     state.tokens[issued->token.id] = issued->token;
   } else if (const auto* ended = std::get_if<RemoveToken>(&record)) {
     state.tokens.erase(ended->id);
+  } else if (const auto* logout = std::get_if<SetLogout>(&record);
+             logout != nullptr && logout->time) {
+    state.logouts[logout->principal] = *logout->time;
+    end_tokens_of(state, logout->principal);
+  } else if (const auto* feature = std::get_if<SetFeature>(&record)) {
+    if (feature->name == "taffrail.version") state.has_level_5 = feature->level >= 5;
+  } else if (const auto* all = std::get_if<SetConfigs>(&record);
+             all != nullptr && all->topic.is_zero()) {
+    const auto strict = all->configs.find("taffrail.strict");
+    state.is_lenient = strict != all->configs.end() && strict->second == "false";
   } else {
     return false;
   }

@@ -27,6 +27,15 @@ struct AccessState {
   /// What suspends the use of resources without rules: the nodes that have registered a loss, and
   /// kNoBroker for a reported loss that the operator has not confirmed.
   std::set<BrokerId> losses;
+  std::map<std::string, WallTime> logouts;  ///< By principal.
+  bool has_level_5 = false;  ///< Below that level, a cluster may or may not be strict.
+  bool is_lenient = false;   ///< taffrail.strict is false.
+
+  bool is_strict() const { return has_level_5 && !is_lenient; }
+  /// Zero if the principal has never been logged out.
+  WallTime logout_of(const std::string& principal) const {
+    return logouts.contains(principal) ? logouts.at(principal) : WallTime{};
+  }
 };
 
 /// What a broker may have known while it handled a request.

@@ -9,6 +9,7 @@
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "sim/kafka/access/probes.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_activity.h"
@@ -103,6 +104,8 @@ class AccessWorkload final : public ClientActivity {
   void change_rules(Prober& root);
   void set_password(Prober& root, const std::string& user);
   void delete_user(Prober& root, const std::string& user);
+  void log_out(Prober& root);
+  void switch_strictness(Prober& root);
   void expect(Prober& root, const std::function<bool(const AccessState&)>& has_effect);
   Proof drawn_proof(Client& c, bool may_be_certificate);
   void use(Client& c);
@@ -161,6 +164,10 @@ void AccessWorkload::administrate(Client& c) {
       probe_create_token(root);
     } else if (step == 3) {
       probe_change_token(root);
+    } else if (step == 12) {
+      log_out(root);
+    } else if (step == 13 && (present().is_lenient || root.one_in(2))) {
+      switch_strictness(root);
     } else {
       change_rules(root);
     }
@@ -265,6 +272,24 @@ void AccessWorkload::delete_user(Prober& root, const std::string& user) {
   }
 }
 
+void AccessWorkload::log_out(Prober& root) {
+  const std::string user = root.one_of(kZoneUsers);
+  const auto response = root.ask(protocol::AlterUserScramCredentialsRequest{.logout = user}, {});
+  if (!response || response->results.at(0).error_code != protocol::ErrorCode::kNone) return;
+  ++reached_["users logged out"];
+  expect(root, [&](const AccessState& state) {
+    return state.logout_of("User:" + user).ms == response->logout_ms;
+  });
+}
+
+void AccessWorkload::switch_strictness(Prober& root) {
+  protocol::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({protocol::ConfigResourceType::kBroker, ""});
+  request.resources[0].configs.push_back(
+      {"taffrail.strict", protocol::AlterConfigOp::kSet, present().is_lenient ? "true" : "false"});
+  root.ask(request, {});
+}
+
 // Half of the tokens and certificates expire within seconds by one broker's clock, or just have.
 Proof AccessWorkload::drawn_proof(Client& c, bool may_be_certificate) {
   const auto recent = [&](const std::vector<Proof>& proofs) {
@@ -291,7 +316,8 @@ Proof AccessWorkload::drawn_proof(Client& c, bool may_be_certificate) {
     return {.kind = Proof::Kind::kBearer,
             .user = user,
             .mechanism = security::Mechanism::kOauthBearer,
-            .expires = {expires.ms + kBearerSkew.ms()}};
+            .expires = {expires.ms + kBearerSkew.ms()},
+            .issued_s = std::max<int64_t>(now.ms / 1000, 1) + c.draws.draw_between(0, 2, "issued")};
   return {.user = std::string(kFileUser), .password = Keyring::password_of(kFileUser)};
 }
 

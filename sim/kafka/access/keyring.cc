@@ -90,7 +90,8 @@ void configure_security(const SecurityOptions& options, NodeConfig& config) {
   if (!options.has_logins()) return;
   if (options.login == ClientLogin::kCertificate) config.gateway.listener = kSecondListener;
   config.security.acls = security::AclMode::kEnforce;
-  config.security.super_users = {fmt::format("User:{}", kRootUser)};
+  config.security.super_users = {fmt::format("User:{}", kRootUser),
+                                 fmt::format("User:{}", kIssuedRootUser)};
   config.security.allow_without_rules = options.allow_without_rules;
   config.security.internal_plaintext = !options.secret;
   config.security.oauth.issuer = kIssuer;
@@ -120,6 +121,7 @@ void Keyring::add_users() {
     common_.users[std::string(kAppUser)] = {
         {hash, security::keys_of_salted_password(hash, app_salted_, kFileSalt, iterations)}};
   }
+  if (options_.login == ClientLogin::kOauth) common_.users.erase(std::string(kAppUser));
   common_.token_key = password_of("tokens");
   common_.oauth_keys =
       fmt::format(R"({{"keys":[{{"kty":"OKP","crv":"Ed25519","kid":"k","x":"{}"}}]}})",
@@ -178,12 +180,13 @@ std::string Keyring::password_of(std::string_view file_user) {
 
 std::string Keyring::bearer_mark() { return url_base64(R"({"alg":"EdDSA","kid":"k"})"); }
 
-std::string Keyring::bearer(std::string_view subject, int64_t expires_s, Forgery forgery) {
+std::string Keyring::bearer(std::string_view subject, int64_t expires_s, Forgery forgery,
+                            int64_t issued_s) {
   const auto claims = [&](std::string_view name) {
-    return url_base64(fmt::format(R"({{"iss":"{}{}","aud":"{}","sub":"{}","exp":{}}})", kIssuer,
-                                  forgery == Forgery::kIssuer ? "/other" : "",
+    return url_base64(fmt::format(R"({{"iss":"{}{}","aud":"{}","sub":"{}","exp":{},"iat":{}}})",
+                                  kIssuer, forgery == Forgery::kIssuer ? "/other" : "",
                                   forgery == Forgery::kAudience ? "other" : "kafka", name,
-                                  expires_s));
+                                  expires_s, issued_s));
   };
   if (forgery == Forgery::kUnsigned)
     return fmt::format("{}.{}.", url_base64(R"({"alg":"none"})"), claims(subject));

@@ -23,6 +23,8 @@ inline constexpr std::string_view kSecretMark = "s3cr3t-";
 inline constexpr std::string_view kRootUser = "root";
 inline constexpr std::string_view kAppUser = "app";
 inline constexpr std::string_view kFileUser = "cid";
+/// A super user of the issuer, whose tokens may not name a user of the files.
+inline constexpr std::string_view kIssuedRootUser = "ops";
 inline constexpr Duration kBearerSkew = 200_ms;
 
 /// Sets the listeners and the security settings of all brokers.
@@ -70,7 +72,8 @@ class Keyring {
   crypto::TlsContextPtr holder_of(uint32_t secret);
   static std::string password_of(std::string_view file_user);
   /// Tokens count in whole seconds.
-  static std::string bearer(std::string_view subject, int64_t expires_s, Forgery forgery = {});
+  static std::string bearer(std::string_view subject, int64_t expires_s, Forgery forgery = {},
+                            int64_t issued_s = 0);
   /// The text with which all signed tokens begin.
   static std::string bearer_mark();
   /// A time that no clock of the run reaches.

@@ -77,9 +77,17 @@ bool Prober::is_valid(const Proof& proof, const AccessState& state, WallTime now
              return keys.second == proof.salt;
            });
   }
+  if (const WallTime logout = state.logout_of("User:" + proof.user);
+      proof.kind == Proof::Kind::kBearer && logout.ms > 0 &&
+      proof.issued_s * 1000 <= logout.ms + kBearerSkew.ms())
+    return false;
   if (proof.kind != Proof::Kind::kToken) return now <= proof.expires;
   const auto token = state.tokens.find(proof.token_id);
   return token != state.tokens.end() && now <= token->second.expires;
+}
+
+bool Prober::has_reserved_name() const {
+  return proof_.kind == Proof::Kind::kBearer && proof_.user == kFileUser;
 }
 
 bool Prober::log_in(Session& session) {
@@ -89,12 +97,13 @@ bool Prober::log_in(Session& session) {
   const auto states = zone.log.states(call.window);
   if (verdict) {
     const auto holds = [&](const AccessState& state) {
-      return is_valid(proof_, state, call.window.earliest);
+      return is_valid(proof_, state, call.window.earliest) &&
+             !(has_reserved_name() && state.is_strict());
     };
     if (std::ranges::none_of(states, holds))
       zone.judge.wrongly_served(call, "is accepted", "its password or token is not valid");
     session = {session.connection, call.window.last, zone.cluster.world().now(),
-               *verdict > Duration{}};
+               *verdict > Duration{}, call.window.first};
     ++zone.reached["logins accepted"];
     if (proof_.kind == Proof::Kind::kToken) ++zone.reached["logins with a delegation token"];
     return true;
@@ -109,7 +118,8 @@ bool Prober::log_in(Session& session) {
     const bool has_other_keys = proof_.kind == Proof::Kind::kStored && !is_scram(proof_) &&
                                 state.users.contains(proof_.user) &&
                                 state.users.at(proof_.user).size() > 1;
-    return !is_valid(proof_, state, late) || has_other_keys;
+    return !is_valid(proof_, state, late) || has_other_keys ||
+           (has_reserved_name() && !state.is_lenient);
   };
   if (std::ranges::none_of(states, fails))
     zone.judge.wrongly_refused(call, "is refused", "its password or token is valid");
@@ -147,8 +157,8 @@ Prober::Verdict Prober::exchange(client::KafkaConnection& connection, const Proo
             lifetime));
     return lifetime;
   }
-  const std::string token =
-      Keyring::bearer(proof.user, (proof.expires.ms - kBearerSkew.ms()) / 1000, forgery);
+  const std::string token = Keyring::bearer(
+      proof.user, (proof.expires.ms - kBearerSkew.ms()) / 1000, forgery, proof.issued_s);
   const std::string message = fmt::format("n,{1}{2},{0}auth=Bearer {3}{0}{0}", '\1',
                                           acts_for.empty() ? "" : "a=", acts_for, token);
   if (!TRY(say(connection, message, lifetime)).empty()) return fail(Errc::kRefused);
@@ -198,7 +208,7 @@ void Prober::renew_session() {
   if (open == nullptr || !open->renewable) return;
   Proof other = proof_;
   if (proof_.kind == Proof::Kind::kFile || proof_.kind == Proof::Kind::kBearer) {
-    other.user = kRootUser;
+    other.user = proof_.kind == Proof::Kind::kBearer ? kIssuedRootUser : kRootUser;
     other.password = Keyring::password_of(kRootUser);
   }
   for (const Proof& stored : zone.passwords)

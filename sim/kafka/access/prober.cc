@@ -44,6 +44,22 @@ void Prober::end(std::optional<Errc> failure) {
   if (failure == Errc::kClosed) ++zone.reached["sessions ended"];
 }
 
+bool Prober::is_revoked_by(LogIndex last) const {
+  return is_revoked_between(sessions_.at(broker).since_entry, last);
+}
+
+bool Prober::may_be_revoked() const {
+  return is_revoked_between(sessions_.at(broker).from_entry, zone.log.newest_index());
+}
+
+bool Prober::is_revoked_between(LogIndex first, LogIndex last) const {
+  const auto states = zone.log.states(first, last);
+  return std::ranges::any_of(states.subspan(1), [&](const AccessState& state) {
+    return state.logout_of(principal()) != states.front().logout_of(principal()) ||
+           (proof_.kind == Proof::Kind::kStored && !state.users.contains(proof_.user));
+  });
+}
+
 // Empty unless the session was certainly over when the last request was sent.
 std::string Prober::why_ended(const Session& session) const {
   const Duration limit = zone.keyring.options().session_max;
@@ -51,14 +67,8 @@ std::string Prober::why_ended(const Session& session) const {
   if (limit > Duration{} && proof_.kind != Proof::Kind::kCertificate &&
       call.window.sent - session.since > limit * 11 / 10)
     return "its session is older than the listener's limit";
-  if (proof_.kind == Proof::Kind::kStored) {
-    if (call.window.first < session.since_entry) return {};
-    const auto lacks_user = [&](const AccessState& state) {
-      return state.index > session.since_entry && !state.users.contains(proof_.user);
-    };
-    const auto since_login = zone.log.states(session.since_entry, call.window.first);
-    return std::ranges::any_of(since_login, lacks_user) ? "its user was deleted" : "";
-  }
+  if (is_revoked_by(call.window.first)) return "its user was deleted or logged out";
+  if (proof_.kind == Proof::Kind::kStored) return {};
   const auto holds = [&](const AccessState& state) {
     return is_valid(proof_, state, call.window.earliest);
   };

@@ -30,6 +30,7 @@ struct Proof {
   std::string renewer = {};             ///< For kToken.
   WallTime expires{INT64_MAX};          ///< For kBearer and kCertificate.
   crypto::TlsContextPtr tls = nullptr;  ///< For kCertificate.
+  int64_t issued_s = 0;                 ///< For kBearer.
 };
 
 /// What all users of a run share. They pass on what they learn, as accomplices would.
@@ -87,6 +88,11 @@ class Prober {
   const std::string& host() const { return zone.cluster.world().name(zone.cluster.client(0)); }
   /// Whether a broker has refused a login of this user.
   bool was_refused() const { return was_refused_; }
+  /// Whether an entry up to `last` has deleted the user of the session at `broker`, or logged it
+  /// out.
+  bool is_revoked_by(LogIndex last) const;
+  /// Whether any entry may have done so.
+  bool may_be_revoked() const;
   template <class T, size_t kCount>
   const T& one_of(const T (&choices)[kCount]) {
     return choices[draws.draw(kCount, "which of them")];
@@ -166,6 +172,7 @@ class Prober {
     LogIndex since_entry;  ///< The login has ended by this entry, and by this time.
     Instant since;
     bool renewable = false;
+    LogIndex from_entry = {};  ///< The broker had applied this entry before the login.
   };
   /// The ways in which an exchange can be dishonest.
   enum class Trick : uint8_t { kNone, kPassword, kOtherName, kNonce, kReplay, kRequest };
@@ -177,6 +184,7 @@ class Prober {
   client::KafkaConnection* begin(protocol::ApiKey key, int16_t version,
                                  const std::vector<AccessItem>& items);
   void end(std::optional<Errc> failure);
+  bool is_revoked_between(LogIndex first, LogIndex last) const;
   std::string why_ended(const Session& session) const;
 
   // logins.cc
@@ -184,6 +192,7 @@ class Prober {
   Session* session();
   bool log_in(Session& session);
   bool is_valid(const Proof& proof, const AccessState& state, WallTime now) const;
+  bool has_reserved_name() const;
   Verdict exchange(client::KafkaConnection& connection, const Proof& proof, Trick trick = {},
                    Forgery forgery = {});
   Result<std::string> say(client::KafkaConnection& connection, std::string_view message,

@@ -131,6 +131,7 @@ void probe_alter_user(Prober& p) {
   protocol::AlterUserScramCredentialsRequest request;
   request.upsertions.push_back(
       {mark, 1, security::kIterationsMin, Slice(mark), Slice(std::string(32, 'k'))});
+  if (p.one_in(2)) request = {.logout = mark};
   ask_marked(p, request, kAlter, mark);
 }
 
@@ -140,6 +141,19 @@ std::vector<Need> token_needs(const Prober& p, std::optional<Need> other = {}) {
     return {impossible(ErrorCode::kDelegationTokenRequestNotAllowed)};
   if (other) return {*other};
   return {};
+}
+
+// A token gives no access beyond the login that has requested it.
+void check_source_of_token(Prober& p, const protocol::CreateDelegationTokenResponse& made) {
+  const auto states = p.zone.log.states(p.call.window);
+  // A certificate is valid throughout its last second.
+  if (std::ranges::all_of(states, &AccessState::is_strict) &&
+      made.max_timestamp_ms - 1000 > p.proof().expires.ms)
+    p.zone.judge.wrongly_served(p.call, "gets a token", "its own login ends before that token");
+  const auto first = std::ranges::find_if(
+      states, [&](const AccessState& state) { return state.tokens.contains(made.token_id); });
+  if (states.front().has_level_5 && first != states.end() && p.is_revoked_by(first->index))
+    p.zone.judge.wrongly_served(p.call, "gets a token", "its user was deleted or logged out");
 }
 
 void probe_describe_tokens(Prober& p) {
@@ -177,8 +191,16 @@ void probe_create_token(Prober& p) {
   if (owner != p.proof().user)
     need = Need{{{kCreateTokens, ResourceType::kUser, "User:" + owner}},
                 ErrorCode::kDelegationTokenAuthorizationFailed};
-  const auto response = p.ask(request, token_needs(p, need), for_other ? 3 : 0);
-  if (!response || response->error_code != ErrorCode::kNone) return;
+  std::vector<AccessItem> items{{"", token_needs(p, need)}};
+  const auto response = p.send(request, p.version<decltype(request)>(for_other ? 3 : 0), items);
+  if (!response) return;
+  // The controller may know of the session's end before the broker does.
+  if (p.may_be_revoked())
+    items[0].needs.push_back(
+        impossible(ErrorCode::kDelegationTokenRequestNotAllowed, For::kNothing));
+  p.judge(*response, items);
+  if (response->error_code != ErrorCode::kNone) return;
+  check_source_of_token(p, *response);
   const std::string hmac(as_text(response->hmac));
   p.zone.secrets.watch_for(hmac);
   p.zone.secrets.watch_for(to_base64(hmac));
@@ -200,7 +222,9 @@ void probe_change_token(Prober& p) {
     need = impossible(ErrorCode::kDelegationTokenOwnerMismatch, For::kSuccess);
   const int64_t period_ms = p.one_of<int64_t, 3>({-1, 300, 60'000});
   const Slice hmac(token.password);
-  if (p.one_in(2))
+  const bool expires = p.one_in(2);
+  if (expires && need) need->any_of = {cluster_right(kAlter)};
+  if (expires)
     p.ask(protocol::ExpireDelegationTokenRequest{hmac, period_ms}, token_needs(p, need));
   else
     p.ask(protocol::RenewDelegationTokenRequest{hmac, period_ms}, token_needs(p, need));

@@ -1,5 +1,6 @@
 // Requests about share groups and streams groups.
 #include "base/internal_topics.h"
+#include "protocol/messages/alter_configs.h"
 #include "protocol/messages/alter_share_group_offsets.h"
 #include "protocol/messages/delete_share_group_offsets.h"
 #include "protocol/messages/describe_share_group_offsets.h"
@@ -32,7 +33,10 @@ void probe_share_heartbeat(Prober& p) {
   protocol::ShareGroupHeartbeatRequest request{kZoneShareGroups[0], "member-" + mark};
   request.subscribed_topic_names = {{name}};
   p.aim_at(kOffsetsTopic);
-  ask_about(p, request, {{"", {group(kRead, request.group_id), topic(kDescribe, name)}, mark}});
+  Need to_open = topic(kRead, name);
+  to_open.only_if_strict = true;
+  ask_about(p, request,
+            {{"", {group(kRead, request.group_id), topic(kDescribe, name), to_open}, mark}});
 }
 
 void probe_describe_share_groups(Prober& p) {
@@ -125,6 +129,23 @@ void probe_delete_share_offsets(Prober& p) {
   ask_about(p, request, items);
 }
 
+void probe_copied_topics(Prober& p) {
+  const std::string id = p.one_of(kZoneGroups);
+  std::vector<Need> all{group(kAlterConfigs, id)};
+  std::string listed;
+  for (const std::string& name : p.some_of(kZoneTopics)) {
+    listed += (listed.empty() ? "" : ",") + name;
+    all.push_back(topic(kRead, name));
+  }
+  protocol::AlterConfigsRequest request;
+  request.resources.push_back({protocol::ConfigResourceType::kGroup,
+                               id,
+                               {{"errors.deadletterqueue.copy.record.enable", "true"},
+                                {"taffrail.share.copy.topics", listed}}});
+  request.validate_only = true;
+  p.ask(request, all);
+}
+
 // A group keeps its first topology, so all members send the same one.
 void probe_streams_heartbeat(Prober& p) {
   const std::string mark = p.zone.judge.new_mark();
@@ -161,6 +182,7 @@ std::vector<AccessProbe> queue_probes() {
           {{ApiKey::kDescribeShareGroupOffsets}, probe_describe_share_offsets},
           {{ApiKey::kAlterShareGroupOffsets}, probe_alter_share_offsets},
           {{ApiKey::kDeleteShareGroupOffsets}, probe_delete_share_offsets},
+          {{ApiKey::kAlterConfigs}, probe_copied_topics},
           {{ApiKey::kStreamsGroupHeartbeat}, probe_streams_heartbeat},
           {{ApiKey::kStreamsGroupDescribe}, probe_describe_streams_group}};
 }

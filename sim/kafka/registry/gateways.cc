@@ -43,7 +43,7 @@ Gateways::Gateways(SimCluster& cluster, std::vector<NodeId> machines, Keyring* k
     options_.mechanisms = {"PLAIN", "OAUTHBEARER"};
     client_options_.authorization =
         keyring->options().login == ClientLogin::kOauth
-            ? "Bearer " + Keyring::bearer(kRootUser, keyring->never().ms / 1000)
+            ? "Bearer " + Keyring::bearer(kIssuedRootUser, keyring->never().ms / 1000)
             : "Basic " +
                   to_base64(fmt::format("{}:{}", kRootUser, Keyring::password_of(kRootUser)));
   }

@@ -25,9 +25,14 @@ const UserKeys* keys_of_listener(const Directory& directory, std::string_view na
   return users == directory.credentials.plain_users.end() ? nullptr : keys_in(users->second, name);
 }
 
-const UserKeys* keys_of_user(const Directory& directory, std::string_view name) {
+/// `hash` is that of a SCRAM exchange.
+const UserKeys* keys_of_user(const Directory& directory, std::string_view name,
+                             std::optional<ScramHash> hash = {}) {
   const UserKeys* from_file = keys_in(directory.credentials.users, name);
-  return from_file != nullptr ? from_file : keys_in(directory.accounts.users, name);
+  const UserKeys* stored = keys_in(directory.accounts.users, name);
+  const bool is_replaced = stored != nullptr && (!hash || stored->contains(*hash)) &&
+                           directory.credentials.changeable_users.contains(name);
+  return from_file == nullptr || is_replaced ? stored : from_file;
 }
 
 const DelegationToken* usable_token(const Directory& directory, std::string_view id) {
@@ -132,7 +137,7 @@ Result<> admit(const Directory& directory, const Identity& identity) {
     return fail(Errc::kRefused, fmt::format("the token of {} {}", printable(identity.name()), why));
   };
   if (directory.is_strict && takes_reserved_name(directory.credentials, identity))
-    return refuse("names a user of security.users_file");
+    return refuse("names a user of " + directory.credentials.users_setting);
   const std::optional<WallTime> logout = directory.accounts.logout_of(identity.principal);
   if (!logout) return {};
   if (!identity.issued) return refuse("has no iat claim, and the user has been logged out");
@@ -160,13 +165,13 @@ ScramSecret find_scram_secret(const Directory& directory, ScramHash hash, std::s
     secret.identity = identity_of_token(*token, mechanism_of(hash));
     return secret;
   }
-  const UserKeys* all = keys_of_user(directory, name);
+  const UserKeys* all = keys_of_user(directory, name, hash);
   const auto password = credentials.passwords.find(name);
   if (all == nullptr)
     secret.identity = fail(Errc::kRefused, "the user does not exist");
   else if (!all->contains(hash))
     secret.identity = fail(Errc::kRefused, "the user has no password for this mechanism");
-  else if (password != credentials.passwords.end() && credentials.users.contains(name))
+  else if (password != credentials.passwords.end() && all == keys_in(credentials.users, name))
     secret.password = password->second;
   else
     secret.keys = all->at(hash);

@@ -29,19 +29,28 @@ using UserRefusals = std::map<std::string, AlterUsersResponse::Result>;
 UserRefusals refuse_users_here(BrokerContext& broker, const AlterUsersRequest& message,
                                Pace& pace) {
   UserRefusals refused;
-  const auto check_file = [&](const std::string& name) {
+  const security::CredentialsPtr files = broker.credentials();
+  const auto check_file = [&](const std::string& name, bool deletes) {
     pace.step();
-    if (broker.credentials()->users.contains(name))
-      refused[name] = {name, protocol::ErrorCode::kPolicyViolation,
-                       "This user is defined in security.users_file, so the change would have no "
-                       "effect. Edit that file on every broker."};
+    if (!files->users.contains(name)) return;
+    const auto variable = files->changeable_users.find(name);
+    const bool is_changeable = variable != files->changeable_users.end();
+    if (is_changeable && !deletes) return;
+    refused[name] = {
+        name, protocol::ErrorCode::kPolicyViolation,
+        is_changeable
+            ? fmt::format("This user is defined in {}. Remove it there on every broker first.",
+                          variable->second)
+            : fmt::format("This user is defined in {}, so the change would have no "
+                          "effect. Edit that file on every broker.",
+                          files->users_setting)};
   };
-  for (const auto& deletion : message.deletions) check_file(deletion.name);
+  for (const auto& deletion : message.deletions) check_file(deletion.name, /*deletes=*/true);
   for (const auto& upsertion : message.upsertions) {
     if (upsertion.salt.empty() || upsertion.salted_password.empty())
       refused[upsertion.name] = {upsertion.name, protocol::ErrorCode::kUnacceptableCredential,
                                  "The salt and the salted password must not be empty."};
-    check_file(upsertion.name);
+    check_file(upsertion.name, /*deletes=*/false);
   }
   return refused;
 }

@@ -76,6 +76,12 @@ class AccessWorkload final : public ClientActivity {
               judge_,  reached_, options.replicas, options.may_auto_create ? 1 : 0} {
     for (const AccessProbe& probe : all_access_probes())
       probes_.insert(probes_.end(), probe.weight, probe);
+    if (!keyring.options().tls)
+      zone_.passwords.push_back({.kind = Proof::Kind::kStored,
+                                 .user = kFirstUser,
+                                 .mechanism = security::Mechanism::kScramSha256,
+                                 .salt = kFirstUserSalt,
+                                 .salted = kFirstUserSalted});
   }
 
   void start() override;
@@ -111,6 +117,7 @@ class AccessWorkload final : public ClientActivity {
   void use(Client& c);
   void race_for_new_topic(Prober& user);
   void cheat(Client& c);
+  void check_first_user();
 
   const AppliedLogs& applied_;
   const Duration pause_;  ///< Between two requests of a user, on average.
@@ -358,7 +365,26 @@ void AccessWorkload::cheat(Client& c) {
   }
 }
 
+// A restart must not bring back a first password that was deleted or changed.
+void AccessWorkload::check_first_user() {
+  bool was_stored = false;
+  bool was_withdrawn = false;
+  for (const AccessState& state : log_.states(LogIndex(0), log_.newest_index())) {
+    const auto user = state.users.find(kFirstUser);
+    const bool is_stored =
+        user != state.users.end() && user->second.begin()->second == kFirstUserSalt;
+    if (is_stored && was_withdrawn)
+      judge_.wrongly_served({{"a node", "a node"},
+                             "the first users",
+                             {.sent = state.since, .first = state.index, .last = state.index}},
+                            "stores them again", "their password was withdrawn");
+    was_withdrawn = was_withdrawn || (was_stored && !is_stored);
+    was_stored = is_stored;
+  }
+}
+
 std::vector<Violation> AccessWorkload::judge() {
+  check_first_user();
   judge_.check_effects(applied_);
   return ClientActivity::judge();
 }

@@ -122,6 +122,9 @@ void Keyring::add_users() {
         {hash, security::keys_of_salted_password(hash, app_salted_, kFileSalt, iterations)}};
   }
   if (options_.login == ClientLogin::kOauth) common_.users.erase(std::string(kAppUser));
+  if (!options_.tls)
+    common_.first_users[kFirstUser][ScramHash::kSha256] = security::keys_of_salted_password(
+        ScramHash::kSha256, kFirstUserSalted, kFirstUserSalt, security::kIterationsMin);
   common_.token_key = password_of("tokens");
   common_.oauth_keys =
       fmt::format(R"({{"keys":[{{"kty":"OKP","crv":"Ed25519","kid":"k","x":"{}"}}]}})",

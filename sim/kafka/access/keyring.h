@@ -25,6 +25,10 @@ inline constexpr std::string_view kAppUser = "app";
 inline constexpr std::string_view kFileUser = "cid";
 /// A super user of the issuer, whose tokens may not name a user of the files.
 inline constexpr std::string_view kIssuedRootUser = "ops";
+/// A user that the nodes of runs without TLS store at their first start, and its salted password.
+inline constexpr const char* kFirstUser = "bob";
+inline constexpr const char* kFirstUserSalt = "salt-first";
+inline constexpr const char* kFirstUserSalted = "s3cr3t-first....................";
 inline constexpr Duration kBearerSkew = 200_ms;
 
 /// Sets the listeners and the security settings of all brokers.

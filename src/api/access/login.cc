@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "api/access/audit.h"
+#include "api/access/connections.h"
 #include "api/access/logins.h"
 #include "api/access/strictness.h"
 #include "api/request_meter.h"
@@ -89,7 +90,7 @@ void report_failed_login(BrokerContext& broker, const Attempt& attempt, std::str
 }
 
 /// Runs before the first request of a connection.
-Result<> identify_peer(BrokerContext& broker, ConnectionInfo& connection) {
+Result<> identify_peer(Task& task, BrokerContext& broker, ConnectionInfo& connection) {
   const security::ListenerSecurity& listener =
       broker.config().listeners.at(connection.listener).security;
   const bool sasl = security::has_sasl(listener.protocol);
@@ -114,7 +115,7 @@ Result<> identify_peer(BrokerContext& broker, ConnectionInfo& connection) {
   connection.login = std::make_shared<security::Login>(
       listener, peer, broker.controller().image().accounts().logout_of(peer.principal));
   connection.identity = connection.login->identity();
-  return {};
+  return sasl ? Result<>() : broker.connections().admit_user(task, connection);
 }
 
 /// For a connection that needs no login. A node without keys leaves the handshake to its handler.
@@ -266,6 +267,7 @@ class LoginStep {
     if (!turn.reason.empty()) refuse(task, turn.reason);
     if (turn.kind == Turn::kAccepted) {
       connection_.identity = login_.identity();
+      TRY(broker_.connections().admit_user(task, connection_));
       connection_.admitted = true;
       connection_.rights = {};
       report_login(broker_, attempt(), *connection_.identity);
@@ -305,7 +307,7 @@ Result<security::Identity> run_http_check(Task& task, BrokerContext& broker, con
 std::optional<Begun> screen_request(Task& task, BrokerContext& broker, ConnectionInfo& connection,
                                     const Slice& frame) {
   if (!connection.login && !connection.identity)
-    if (const Result<> known = identify_peer(broker, connection); !known)
+    if (const Result<> known = identify_peer(task, broker, connection); !known)
       return Begun::close(known.error().message);
   if (!connection.login) {
     if (!begins_gateway_login(broker, frame)) return std::nullopt;

@@ -1,7 +1,5 @@
 #include "partition/heavy_work.h"
 
-#include "runtime/limit.h"
-
 namespace taffrail {
 
 CodecLimits while_others_run(Task& task, CodecLimits limits) {
@@ -19,17 +17,17 @@ Result<FairTurns::Held> HeavyWork::take_long_turn(Task& task, std::string_view u
 Result<> HeavyWork::run(Task& task, std::string_view user, CodecLimits limits, const Job& job) {
   // A job pauses after each kCodecPiece that it makes, so this bounds its memory too.
   constexpr size_t kShortPauses = 4_MiB / kCodecPiece;
-  const size_t pauses_max = drawn_limit(runtime_, "records.short_job", kShortPauses, 0);
   const CodecLimits pausing = while_others_run(task, limits);
   FairTurns::Held turn = TRY(short_.take(task, std::string(user), Instant::never()));
   size_t pauses = 0;
   bool must_wait = false;
   limits.keep_going = [&] {
-    if (pauses++ == pauses_max) {
+    if (pauses++ == kShortPauses) {
       Result<FairTurns::Held> longer = long_.take(task, std::string(user), runtime_.now());
       must_wait = !longer;
       if (longer) turn = *std::move(longer);
     }
+    must_wait = must_wait || runtime_.fault_point("records.job_waits");
     return !must_wait && pausing.keep_going();
   };
   job(limits);

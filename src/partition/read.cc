@@ -34,8 +34,10 @@ Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionStat
   const Result<BatchView> batch = BatchView::parse((*found)->batch);
   if (!batch) return std::unexpected(storage_fault(batch.error()));
   const LowPriority low_priority(task);
-  const auto record = s.unpack(task, principal, *batch,
-                               [&](const CodecLimits& limits) { return find(*batch, limits); });
+  const auto record = s.unpack(task, principal, *batch, [&](CodecLimits limits) {
+    limits.max_bytes = INT32_MAX;  // A topic whose configs need no records accepts such a batch.
+    return find(*batch, limits);
+  });
   if (!record) return std::unexpected(storage_fault(record.error()));
   TimedBatch seen{.next = meta.next_offset(), .record = {}};
   if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};

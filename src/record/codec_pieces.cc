@@ -211,7 +211,7 @@ Result<Decompressed> decompress_or_measure(Codec codec, ByteView input, const Co
   if (whole) return Decompressed{whole->size(), *std::move(whole)};
   if (whole.error().code != Errc::kTooLarge || small.max_bytes == limits.max_bytes)
     return std::unexpected(whole.error());
-  TRY(check_stream_start(codec, input));
+  if (limits.keep_going && !limits.keep_going()) return fail(Errc::kCancelled);
   CodecPieces pieces;
   pieces.begin(codec, input, limits);
   size_t size = 0;

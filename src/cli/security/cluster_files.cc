@@ -92,7 +92,6 @@ void add_security_settings(NodeConfig& config) {
   settings.tls.certificate = kNodeCertificate;
   settings.secret_file = "secret";
   settings.users_file = "users";
-  settings.token_key_file = "token.key";
   settings.super_users = {"User:admin"};
   resolve_security_defaults(config, {"tls.certificate"});
   // They are left to their default, so that settings for OAuth add their mechanism.
@@ -151,8 +150,9 @@ Result<> write_secure_cluster(Task& task, Session& session, const std::string& d
     files.insert(files.end(), {{in + kNodeCertificate, pem},
                                {in + names.secret_file, secret + "\n"},
                                {in + names.users_file, "admin=" + password + "\n"},
-                               {in + names.token_key_file, token_key + "\n"},
                                {in + "node.toml", write_node_file(node.config), false}});
+    if (!names.token_key_file.empty())
+      files.push_back({in + names.token_key_file, token_key + "\n"});
   }
   for (const File& file : files)
     if (TRY(host.path_exists(task, file.path)))

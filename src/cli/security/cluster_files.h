@@ -3,9 +3,10 @@
 //   DIR/ca.pem, ca.key        the certificate authority
 //   DIR/client.properties     the login of the user "admin", for this program and Java clients
 //   DIR/kcat.conf             the same for librdkafka
-//   DIR/NODE/node.toml        the settings of a node, which name the four files below
+//   DIR/NODE/node.toml        the settings of a node, which name the files below
 //   DIR/NODE/node.pem         its key, its certificate and the authority's, which change together
-//   DIR/NODE/secret, users, token.key     the same on every node
+//   DIR/NODE/secret, users    the same on every node, as is the key for delegation tokens if the
+//                             config names a file for it
 #pragma once
 
 #include <string>

@@ -19,6 +19,7 @@ struct Secure {
   int64_t port = 9092;
   int64_t gateway_port = kGatewayPort;
   bool no_gateway = false;
+  bool delegation_tokens = false;
   std::string data = "/var/lib/taffrail";
 };
 
@@ -68,6 +69,7 @@ Result<ExitCode> secure_init(Task& task, Session& session, const Secure& options
     node.config.data_dirs = {options.data};
     node.config.shards = 0;  // As many as the machine has cores.
     node.config.seeds = seeds;
+    if (options.delegation_tokens) node.config.security.token_key_file = "token.key";
     node.config.internal = listener_on(host, options.port + kInternalPortAbove);
     node.config.listeners[kSecureListener] = listener_on(host, options.port);
     if (!options.no_gateway)
@@ -132,6 +134,7 @@ void add_secure(Subcommand root) {
       .range(1, 65'535)
       .shows_default();
   init.flag("--no-gateway", o.no_gateway, "Run no gateway on the nodes").excludes("--gateway-port");
+  init.flag("--delegation-tokens", o.delegation_tokens, "Let users create delegation tokens");
   init.option("--data", o.data, "Data directory on each machine")
       .shows_default()
       .not_empty("--data needs a directory");

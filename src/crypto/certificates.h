@@ -19,11 +19,12 @@ struct KeyPair {
   bool operator==(const KeyPair&) const = default;
 };
 
-/// Reads a key and its chain from PEM, PKCS#12 or JKS, which are told apart by their content. An
-/// empty `key_password` stands for `store_password`. Errors: kInvalid, with what is wrong and never
-/// a password.
-Result<KeyPair> read_key_store(Entropy& entropy, std::string_view bytes,
-                               std::string_view store_password, std::string_view key_password);
+/// Reads one key or more, each with its chain, from PEM, PKCS#12 or JKS, which are told apart by
+/// their content. PEM holds one key. An empty `key_password` stands for `store_password`. Errors:
+/// kInvalid, with what is wrong and never a password.
+Result<std::vector<KeyPair>> read_key_store(Entropy& entropy, std::string_view bytes,
+                                            std::string_view store_password,
+                                            std::string_view key_password);
 /// Reads the certificates of a store of the same three kinds, as PEM. Errors: kInvalid, also if
 /// there is none.
 Result<std::string> read_trust_store(Entropy& entropy, std::string_view bytes,

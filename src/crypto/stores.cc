@@ -22,10 +22,11 @@ struct StorePasswords {
 // The contents of a store, as PEM, so that they do not depend on the library that read them.
 struct StoreContents {
   size_t key_count = 0;
-  std::string keys;
-  std::string certificates;  // All of them.
+  std::vector<KeyPair> keys;  // Each with the certificates of its own entry, in any order.
+  std::string certificates;   // All of them.
   // The certificates that Java trusts: the trusted entries, and the first of each key's chain.
   std::string trusted;
+  std::string chains;  // PKCS#12 does not say to which key these certificates belong.
 };
 
 using KeyInfo = Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free>;
@@ -112,13 +113,15 @@ Result<StoreContents> read_jks(std::string_view bytes, const StorePasswords& pas
     const uint32_t count = kind == kKeyEntry ? in.u32() : 1;
     if (!in.ok() || (kind != kKeyEntry && kind != kTrustedEntry)) return malformed();
     if (kind == kKeyEntry) ++contents.key_count;
-    if (kind == kKeyEntry && passwords.key) contents.keys += TRY(read_jks_key(key, *passwords.key));
+    const bool reads_key = kind == kKeyEntry && passwords.key;
+    if (reads_key) contents.keys.push_back({"", TRY(read_jks_key(key, *passwords.key))});
     for (uint32_t i = 0; i < count; ++i) {
       if (version == 2) in.bytes(in.u16());  // "X.509".
       const ByteView der = in.sized();
       if (!in.ok()) return malformed();
       const Certificate certificate = TRY(certificate_from_der(as_text(der)));
       contents.certificates += to_pem(*certificate);
+      if (reads_key) contents.keys.back().chain_pem += to_pem(*certificate);
       if (i == 0) contents.trusted += to_pem(*certificate);
     }
   }
@@ -133,10 +136,9 @@ void free_bags(STACK_OF(PKCS12_SAFEBAG) * bags) {
 }
 void free_safes(STACK_OF(PKCS7) * safes) { sk_PKCS7_pop_free(safes, PKCS7_free); }
 
-bool is_trusted_by_java(const PKCS12_SAFEBAG* bag) {
+bool is_trusted_entry(const PKCS12_SAFEBAG* bag) {
   const Owned<ASN1_OBJECT, ASN1_OBJECT_free> mark(OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1));
-  return PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr ||
-         X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0;
+  return X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0;
 }
 
 // `key_password` may be null, which PKCS#12 tells from an empty password.
@@ -147,7 +149,9 @@ Result<> read_bag(const PKCS12_SAFEBAG* bag, bool with_keys, const char* key_pas
     const Certificate certificate(PKCS12_SAFEBAG_get1_cert(bag));
     if (certificate == nullptr) return openssl_failure("a certificate is malformed");
     contents.certificates += to_pem(*certificate);
-    if (is_trusted_by_java(bag)) contents.trusted += to_pem(*certificate);
+    if (!is_trusted_entry(bag)) contents.chains += to_pem(*certificate);
+    if (is_trusted_entry(bag) || PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr)
+      contents.trusted += to_pem(*certificate);
   }
   if (kind != NID_keyBag && kind != NID_pkcs8ShroudedKeyBag) return {};
   ++contents.key_count;
@@ -156,8 +160,9 @@ Result<> read_bag(const PKCS12_SAFEBAG* bag, bool with_keys, const char* key_pas
                                              : PKCS12_decrypt_skey(bag, key_password, -1));
   if (kind != NID_keyBag && decrypted == nullptr)
     return fail(Errc::kInvalid, "the password of the private key is wrong");
-  contents.keys +=
-      TRY(key_info_to_pem(kind == NID_keyBag ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted.get()));
+  contents.keys.push_back(
+      {"", TRY(key_info_to_pem(kind == NID_keyBag ? PKCS12_SAFEBAG_get0_p8inf(bag)
+                                                  : decrypted.get()))});
   return {};
 }
 
@@ -187,6 +192,7 @@ Result<StoreContents> read_pkcs12(std::string_view bytes, const StorePasswords& 
       TRY(read_bag(sk_PKCS12_SAFEBAG_value(bags.get(), k), passwords.key.has_value(), key_password,
                    contents));
   }
+  for (KeyPair& entry : contents.keys) entry.chain_pem = contents.chains;
   // Other tools than Java's mark no certificate as trusted.
   if (contents.key_count == 0) contents.trusted = contents.certificates;
   return contents;
@@ -199,7 +205,7 @@ Result<StoreContents> read_pem(std::string_view text, const StorePasswords& pass
   contents.trusted = contents.certificates;
   if (passwords.key) {
     const PrivateKey key = TRY(key_from_pem(text, *passwords.key));
-    contents.keys = TRY(to_pem(*key));
+    contents.keys.push_back({contents.certificates, TRY(to_pem(*key))});
   }
   return contents;
 }
@@ -232,23 +238,25 @@ Result<StoreContents> read_store(Entropy& entropy, std::string_view bytes,
   return contents;
 }
 
-}  // namespace
-
-Result<KeyPair> read_key_store(Entropy& entropy, std::string_view bytes,
-                               std::string_view store_password, std::string_view key_password) {
-  const UseLibrary use(entropy);
-  const StorePasswords passwords{std::string(store_password),
-                                 std::string(key_password.empty() ? store_password : key_password)};
-  const StoreContents contents = TRY(read_store(entropy, bytes, passwords));
-  const PrivateKey key = TRY(key_from_pem(contents.keys));
-  std::vector<Certificate> rest = TRY(certificates_from_pem(contents.certificates));
+// The entry's own certificates come first, because the store may keep their predecessors under
+// other names. Of the others, which only complete a chain, the last to expire is preferred.
+Result<KeyPair> complete_entry(const KeyPair& entry, const std::string& all_pem) {
+  const PrivateKey key = TRY(key_from_pem(entry.key_pem));
+  std::vector<Certificate> others = TRY(certificates_from_pem(all_pem));
+  std::ranges::stable_sort(others, [](const Certificate& a, const Certificate& b) {
+    return ASN1_TIME_compare(X509_get0_notAfter(a.get()), X509_get0_notAfter(b.get())) > 0;
+  });
+  std::vector<Certificate> rest;
+  if (!entry.chain_pem.empty()) rest = TRY(certificates_from_pem(entry.chain_pem));
+  for (Certificate& other : others)
+    if (!entry.chain_pem.contains(to_pem(*other))) rest.push_back(std::move(other));
   auto next = std::ranges::find_if(rest, [&](const Certificate& certificate) {
     return X509_check_private_key(certificate.get(), key.get()) == 1;
   });
   if (next == rest.end())
     return fail(Errc::kInvalid, "the private key does not belong to any of the certificates");
   // A store may hold unrelated certificates too, and in any order.
-  KeyPair pair{.chain_pem = {}, .key_pem = contents.keys};
+  KeyPair pair{.chain_pem = {}, .key_pem = entry.key_pem};
   while (next != rest.end()) {
     const Certificate last = std::move(*next);
     rest.erase(next);
@@ -259,6 +267,20 @@ Result<KeyPair> read_key_store(Entropy& entropy, std::string_view bytes,
     });
   }
   return pair;
+}
+
+}  // namespace
+
+Result<std::vector<KeyPair>> read_key_store(Entropy& entropy, std::string_view bytes,
+                                            std::string_view store_password,
+                                            std::string_view key_password) {
+  const UseLibrary use(entropy);
+  const StorePasswords passwords{std::string(store_password),
+                                 std::string(key_password.empty() ? store_password : key_password)};
+  StoreContents contents = TRY(read_store(entropy, bytes, passwords));
+  if (contents.keys.empty()) return fail(Errc::kInvalid, "no private key was found");
+  for (KeyPair& entry : contents.keys) entry = TRY(complete_entry(entry, contents.certificates));
+  return std::move(contents.keys);
 }
 
 Result<std::string> read_trust_store(Entropy& entropy, std::string_view bytes,

@@ -105,7 +105,7 @@ struct Stores : testing::Test {
   }
 
   std::string refusal(std::string_view bytes, std::string_view store, std::string_view key = {}) {
-    const Result<KeyPair> pair = read_key_store(entropy, bytes, store, key);
+    const auto pair = read_key_store(entropy, bytes, store, key);
     return pair ? "accepted" : pair.error().message;
   }
 
@@ -118,9 +118,9 @@ struct Stores : testing::Test {
 
 TEST_F(Stores, PemMayBeInAnyOrderAndWithoutLineBreaks) {
   std::string text = authority.chain_pem + unrelated.chain_pem + node.key_pem + node.chain_pem;
-  EXPECT_EQ(read_key_store(entropy, text, "", "").value(), whole);
+  EXPECT_EQ(read_key_store(entropy, text, "", "").value(), std::vector{whole});
   std::ranges::replace(text, '\n', ' ');
-  EXPECT_EQ(read_key_store(entropy, text, "", "").value(), whole);
+  EXPECT_EQ(read_key_store(entropy, text, "", "").value(), std::vector{whole});
   EXPECT_THAT(refusal(node.chain_pem, ""), HasSubstr("no private key"));
   EXPECT_THAT(refusal(authority.chain_pem + node.key_pem, ""), HasSubstr("does not belong"));
   EXPECT_THAT(refusal(text + authority.key_pem, ""), HasSubstr("2 private keys"));
@@ -135,7 +135,7 @@ TEST_F(Stores, AnEncryptedPemKeyNeedsItsPassword) {
   char* bytes = nullptr;
   const auto size = static_cast<size_t>(BIO_get_mem_data(out.get(), &bytes));
   const std::string text = std::string(bytes, size) + whole.chain_pem;
-  EXPECT_EQ(read_key_store(entropy, text, "", "secret").value(), whole);
+  EXPECT_EQ(read_key_store(entropy, text, "", "secret").value(), std::vector{whole});
   EXPECT_THAT(refusal(text, ""), HasSubstr("no password is set"));
   EXPECT_THAT(refusal(text, "secret", "other"), HasSubstr("is wrong"));
 }
@@ -143,22 +143,39 @@ TEST_F(Stores, AnEncryptedPemKeyNeedsItsPassword) {
 TEST_F(Stores, Pkcs12IsReadWithNewAndOldCiphers) {
   for (const int cipher : {NID_aes_256_cbc, NID_pbe_WithSHA1And40BitRC2_CBC}) {
     const std::string store = pkcs12("secret", cipher);
-    EXPECT_EQ(read_key_store(entropy, store, "secret", "").value(), whole);
+    EXPECT_EQ(read_key_store(entropy, store, "secret", "").value(), std::vector{whole});
     EXPECT_THAT(refusal(store, "other"), HasSubstr("password of the store is wrong"));
     EXPECT_THAT(refusal(store, ""), HasSubstr("needs a password"));
     EXPECT_EQ(read_trust_store(entropy, store, "secret").value(), node.chain_pem)
         << "Java does not trust the rest of a key's chain";
   }
-  EXPECT_EQ(read_key_store(entropy, pkcs12("", NID_aes_256_cbc), "", "").value(), whole);
+  EXPECT_EQ(read_key_store(entropy, pkcs12("", NID_aes_256_cbc), "", "").value(),
+            std::vector{whole});
 }
 
 TEST_F(Stores, JksHasAPasswordForTheStoreAndOneForTheKey) {
   const std::string store = jks("secret", "inner");
-  EXPECT_EQ(read_key_store(entropy, store, "secret", "inner").value(), whole);
+  EXPECT_EQ(read_key_store(entropy, store, "secret", "inner").value(), std::vector{whole});
   EXPECT_THAT(refusal(store, "secret"), HasSubstr("password of the private key is wrong"));
   EXPECT_THAT(refusal(store, "other", "inner"), HasSubstr("password of the store is wrong"));
-  EXPECT_THAT(refusal(jks("secret", "secret", 2), "secret"), HasSubstr("2 private keys"));
   EXPECT_EQ(read_trust_store(entropy, store, "").value(), unrelated.chain_pem + node.chain_pem);
+}
+
+TEST_F(Stores, EveryKeyIsRead) {
+  EXPECT_EQ(read_key_store(entropy, jks("secret", "secret", 2), "secret", "").value(),
+            std::vector(2, whole));
+}
+
+TEST_F(Stores, TheChainOfTheKeysEntryIsPreferred) {
+  for (const time_t expiry : {1'700'000'001L, 2'700'000'000L}) {
+    const UseLibrary use(entropy);
+    const Certificate twin = parsed(authority);
+    ASN1_TIME_set(X509_getm_notAfter(twin.get()), expiry);
+    ASSERT_GT(X509_sign(twin.get(), key_from_pem(authority.key_pem)->get(), EVP_sha256()), 0);
+    unrelated.chain_pem = to_pem(*twin);
+    EXPECT_EQ(read_key_store(entropy, jks("secret", "secret"), "secret", "").value(),
+              std::vector{whole});
+  }
 }
 
 TEST_F(Stores, ATruncatedStoreIsRefused) {

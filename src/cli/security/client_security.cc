@@ -76,9 +76,11 @@ class ClientSecurityReader {
       sources.trusted = {
           TRY(find_system_authorities(task, session.host, "ssl.truststore.location"))};
     Entropy& entropy = session.runtime.entropy();
-    crypto::TlsOptions options = TRY(read_tls_options(entropy, sources, [&](const Source& source) {
-      return read_source(task, session.host, source);
-    }));
+    std::vector<std::string> warnings;
+    crypto::TlsOptions options = TRY(read_tls_options(
+        entropy, sources,
+        [&](const Source& source) { return read_source(task, session.host, source); }, &warnings));
+    for (const std::string& warning : warnings) TRY(session.out.note(task, printable(warning)));
     if (!options.tls_1_2 && !options.tls_1_3)
       return refuse("ssl.enabled.protocols", "only TLSv1.2 and TLSv1.3 are supported");
     if (constexpr const char* kCheck = "ssl.endpoint.identification.algorithm";

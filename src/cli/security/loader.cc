@@ -67,7 +67,7 @@ struct KeyLoader {
   const security::Credentials* previous;  ///< Null at the start.
   security::Credentials& out;
   std::map<std::string, std::string> chains;  ///< By listener. run() replaces the previous chains.
-  std::vector<std::string> new_authorities = {};  ///< A warning for each.
+  std::vector<std::string> warnings = {};
   std::vector<std::string> unused_keys = {};
   std::map<std::string, std::string> wrong_hosts = {};  ///< A message for each such listener.
 
@@ -101,7 +101,7 @@ struct KeyLoader {
 
   Result<crypto::TlsContextPtr> server_context(const TlsSources& tls, const std::string& user,
                                                crypto::TlsOptions& options) {
-    options = TRY(read_tls_options(entropy, tls, read));
+    options = TRY(read_tls_options(entropy, tls, read, &warnings));
     TRY(naming(name_of_source(tls.certificate), add_expiries(options, user)));
     const crypto::CertificateInfo own =
         TRY(crypto::describe_certificates(entropy, options.own->chain_pem)).at(0);
@@ -130,7 +130,7 @@ struct KeyLoader {
       return fail(Errc::kInvalid, change +
                                       ", so clients would refuse it. Once they trust the new "
                                       "authority, add it to the file of gateway.trusted");
-    new_authorities.push_back(change + "; clients that do not trust it will refuse this node");
+    warnings.push_back(change + "; clients that do not trust it will refuse this node");
     return {};
   }
 
@@ -273,7 +273,7 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
   next.passwords.insert(passwords.begin(), passwords.end());
   for (const auto& [listener, users] : sources_.plain_users)
     next.plain_users[listener] = TRY(hash_users(task, users, hashed));
-  for (const std::string& warning : keys.new_authorities)
+  for (const std::string& warning : keys.warnings)
     runtime_.log().warn("config", "{}", printable(warning));
   chains_ = std::move(keys.chains);
   hashed_ = std::move(hashed);

@@ -3,6 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <tuple>
+
+#include "cli/security/own_certificate.h"
 
 namespace taffrail::cli {
 namespace {
@@ -20,6 +23,27 @@ std::vector<TlsSources> all_tls_of(const CredentialSources& sources) {
   for (const auto& [name, trusted] : sources.broker_authorities)
     all.push_back({.trusted = trusted});
   return all;
+}
+
+/// Java takes any key that suits the peer's algorithms. This is the key that peers are most likely
+/// to accept, and the first of equals.
+Result<crypto::KeyPair> choose_key(Entropy& entropy, const std::vector<crypto::KeyPair>& keys,
+                                   const TlsSources& sources, std::vector<std::string>* warnings) {
+  if (keys.size() == 1) return keys.front();
+  std::vector<crypto::CertificateInfo> owners;
+  for (const crypto::KeyPair& key : keys)
+    owners.push_back(TRY(crypto::describe_certificates(entropy, key.chain_pem)).front());
+  const auto best = std::ranges::max_element(owners, {}, [&](const crypto::CertificateInfo& own) {
+    const bool names_host = own.hosts.empty()
+                                ? (own.subject + ",").contains("CN=" + sources.host + ",")
+                                : is_valid_for(own, sources.host);
+    return std::tuple(names_host, !own.is_authority, own.issuer != own.subject, own.not_after.ms);
+  });
+  if (warnings != nullptr)
+    warnings->push_back(fmt::format("{}: {} has {} keys, and only the key of {} is used",
+                                    sources.certificate.setting, sources.certificate.path,
+                                    keys.size(), best->subject));
+  return keys[static_cast<size_t>(best - owners.begin())];
 }
 
 }  // namespace
@@ -48,16 +72,17 @@ Result<Source> find_system_authorities(Task& task, Host& host, std::string_view 
 }
 
 Result<crypto::TlsOptions> read_tls_options(Entropy& entropy, const TlsSources& sources,
-                                            const ReadSource& read) {
+                                            const ReadSource& read,
+                                            std::vector<std::string>* warnings) {
   crypto::TlsOptions options;
   if (sources.certificate.is_set()) {
     std::string store = TRY(read(sources.certificate));
     if (sources.key.is_set()) store += "\n" + TRY(read(sources.key));
     const std::string store_password = TRY(read_one_line(read, sources.store_password));
     const std::string key_password = TRY(read_one_line(read, sources.key_password));
-    auto own = crypto::read_key_store(entropy, store, store_password, key_password);
+    const auto own = crypto::read_key_store(entropy, store, store_password, key_password);
     if (!own) return refuse_source(sources.certificate, own.error());
-    options.own = *std::move(own);
+    options.own = TRY(choose_key(entropy, *own, sources, warnings));
   }
   if (sources.trusted.store.is_set()) {
     const std::string store = TRY(read(sources.trusted.store));

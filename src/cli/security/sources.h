@@ -49,9 +49,11 @@ struct TlsSources {
   std::vector<std::string> suites = {};
   std::string host = {};  ///< The name or address by which clients reach a listener.
 };
-/// Errors: kInvalid, with the name of the setting; those of `read`.
+/// If the store has several keys, `warnings` is told which of them is used. Errors: kInvalid, with
+/// the name of the setting; those of `read`.
 Result<crypto::TlsOptions> read_tls_options(Entropy& entropy, const TlsSources& sources,
-                                            const ReadSource& read);
+                                            const ReadSource& read,
+                                            std::vector<std::string>* warnings = nullptr);
 /// "none", "requested" or "required".
 std::optional<crypto::ClientAuth> parse_client_auth(std::string_view word);
 

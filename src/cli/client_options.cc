@@ -4,6 +4,7 @@
 
 #include "base/text/strings.h"
 #include "cli/kafka/client_properties.h"
+#include "cli/kafka/config_providers.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/security/client_security.h"
@@ -14,7 +15,9 @@ namespace taffrail::cli {
 
 Result<Properties> read_client_file(Task& task, Host& host, const std::string& path) {
   const Source file{fmt::format("--command-config or {}", kCommandConfigVariable), path};
-  return read_java_properties(TRY(read_source(task, host, file)), path);
+  Properties properties = TRY(read_java_properties(TRY(read_source(task, host, file)), path));
+  TRY(resolve_client_references(task, host, properties));
+  return properties;
 }
 
 Result<client::ClusterOptions> cluster_options(Task& task, Session& session,

@@ -240,9 +240,11 @@ constexpr std::array kClientProperties{
     ClientProperty{"share.", kConsumerClient, Treatment::kHarmless},
     ClientProperty{"value.deserializer", kConsumerClient, Treatment::kHarmless},
 
+    // A list that is not empty has been used and removed by resolve_client_references().
+    ClientProperty{"config.providers", kEveryClient, Treatment::kHarmless},
+
     refused_property("bootstrap.controllers", kAdminClient, "",
                      "Brokers answer for the controllers: use --bootstrap-server."),
-    refused_property("config.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("interceptor.classes", kProducerClient | kConsumerClient, "", kNoJavaClasses),
     refused_property("security.providers", kEveryClient, "", kNoJavaClasses),
     refused_property("transaction.two.phase.commit.enable", kProducerClient, "false",

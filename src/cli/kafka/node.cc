@@ -7,6 +7,7 @@
 
 #include "api/broker_properties.h"
 #include "base/text/strings.h"
+#include "cli/kafka/config_providers.h"
 #include "cli/kafka/directories.h"
 #include "controller/configs/config_layers.h"
 
@@ -102,6 +103,16 @@ Result<KafkaSettings> tune_by_variables(const KafkaProperties& variables) {
   return settings;
 }
 
+/// Earlier versions took a reference for the name of a data directory.
+void resolve_for_node(Task& task, Host& host, KafkaProperties& properties,
+                      PropertiesSyntax syntax) {
+  const KafkaProperties written = properties;
+  resolve_references(task, host, properties);
+  for (const char* key : {"log.dirs", "log.dir"})
+    if (syntax == PropertiesSyntax::kLegacy && written.contains(key))
+      properties[key] = written.at(key);
+}
+
 /// The host's name is looked up once at most.
 Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties,
                                         const ImageFiles& mounted) {
@@ -139,6 +150,7 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
   const auto read = [&](PropertiesSyntax syntax) -> Result<KafkaProperties> {
     KafkaProperties properties = top.properties;
     properties.merge(TRY(parse_kafka_properties(text, file, syntax)));
+    resolve_for_node(task, host, properties, syntax);
     if (!mounted.properties.empty() && top.properties.contains("advertised.listeners"))
       listen_where_advertised(properties);
     top.names_directories |= names_log_directories(properties);
@@ -174,6 +186,7 @@ Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
   if (!script_overrides) top = read_kafka_variables(host, mounted);
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
     top.properties[key] = {std::string(trimmed(value)), "--override"};
+  if (file.empty()) resolve_for_node(task, host, top.properties, PropertiesSyntax::kJava);
   KafkaNode node{
       .is_whole = !file.empty() || top.name_broker,
       .settings = TRY(!file.empty()     ? translate_file(task, host, file, top, mounted)

@@ -14,8 +14,10 @@
 namespace taffrail::cli {
 
 struct KafkaValue {
-  std::string text;    ///< Trimmed, as Kafka trims every value.
-  std::string origin;  ///< "server.properties:3", or the name of a variable.
+  std::string text;           ///< Trimmed, as Kafka trims every value.
+  std::string origin;         ///< "server.properties:3", or the name of a variable.
+  std::string flaw = {};      ///< Why the text is not the value that was meant; empty if it is.
+  bool is_reference = false;  ///< The text came from a config provider.
 };
 /// By Kafka's names: "log.dirs".
 using KafkaProperties = std::map<std::string, KafkaValue, std::less<>>;

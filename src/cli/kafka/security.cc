@@ -21,6 +21,15 @@ class SecurityTranslation {
       : t_(translation), machine_(machine), sources_(translation.out.security.sources) {}
 
   Result<> run() {
+    const Result<> done = read_all();
+    // A flaw explains any error, and a reference would otherwise become a password.
+    for (const auto& [property, value] : t_.properties())
+      if (!value.flaw.empty() && t_.used.contains(property)) TRY(reject(property, value.flaw));
+    return done;
+  }
+
+ private:
+  Result<> read_all() {
     TRY(read_links());
     for (const auto& [name, protocol] : t_.listeners.of_clients) {
       listener_ = name;
@@ -29,16 +38,9 @@ class SecurityTranslation {
     }
     listener_.clear();
     if (has_logins_) TRY(read_users_and_tokens());
-    TRY(read_rules());
-    if (t_.get("config.providers").empty()) return {};
-    // The reference itself would otherwise become a password.
-    for (const std::string& property : t_.used)
-      if (t_.get(property).contains("${"))
-        TRY(reject(property, "config providers are not supported, so write the value itself"));
-    return {};
+    return read_rules();
   }
 
- private:
   /// Earlier versions ran without the security that such a property asks for, unless a listener was
   /// protected. So only then does it stop a node that has data.
   Result<> reject(std::string_view property, std::string_view why) {
@@ -65,7 +67,7 @@ class SecurityTranslation {
 
   void remember_file_of(const std::string& property) {
     const std::string& origin = t_.properties().at(property).origin;
-    if (origin.contains(':'))
+    if (origin.contains(':') && !t_.properties().at(property).is_reference)
       sources_.files_with_secrets.insert(origin.substr(0, origin.rfind(':')));
   }
   Source value_in(std::string_view name, bool is_secret = true) {

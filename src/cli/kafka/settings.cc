@@ -250,9 +250,8 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     if (t.used.contains(property)) continue;
     const PropertyClass kind = classify_broker_property(property);
     const bool acts = kind == PropertyClass::kActs;
-    if ((acts || kind == PropertyClass::kPlaces) && value.text.contains("${") &&
-        !t.get("config.providers").empty())
-      t.object(property, "config providers are not supported, so write the value itself");
+    if ((acts || kind == PropertyClass::kPlaces) && !value.flaw.empty())
+      t.object(property, value.flaw);
     const bool is_protected = t.listeners.some_are_protected;
     const std::string missed = is_protected ? find_missed_restriction(t, property, value.text) : "";
     // Such a name may be a piece of a key or a password that was wrapped onto its own line.

@@ -30,6 +30,8 @@ bool is_anonymous_volume(std::string_view source) {
   return name.size() == 64 && name.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
+}  // namespace
+
 std::string without_dots(const std::string& absolute_path) {
   std::string path;
   for (const std::string& part : pieces_of(absolute_path, "/"))
@@ -39,8 +41,6 @@ std::string without_dots(const std::string& absolute_path) {
       path += "/" + part;
   return path;
 }
-
-}  // namespace
 
 Volumes::Volumes(Task& task, Host& host)
     : host_(host), is_image_(host.path_exists(task, "/usr/share/taffrail/image").value_or(false)) {

@@ -43,6 +43,9 @@ class Volumes {
   std::vector<Mount> mounts_;
 };
 
+/// Resolves "." and ".." without following links. The root becomes an empty text.
+std::string without_dots(const std::string& absolute_path);
+
 /// The data directory of the image's own node.toml, for which the image declares a volume.
 inline constexpr const char* kImageData = "/var/lib/taffrail";
 

@@ -8,6 +8,7 @@
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "cli/client_options.h"
+#include "cli/kafka/config_providers.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
 #include "cli/security/client_security.h"
@@ -275,6 +276,7 @@ Result<RegistryLocation> locate_import_source(Task& task, Session& session, cons
   if (!config_path.empty())
     all = TRY(read_java_properties(
         TRY(read_source(task, session.host, {"--source-config", config_path})), config_path));
+  TRY(resolve_client_references(task, session.host, all));
   const RegistryProperties properties(session, std::move(all), "--source-config");
   TRY(properties.report_unused(task, config_path));
   return RegistryLocation{.addresses = TRY(properties.addresses(task, urls)),

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/kafka/formatted_users.h"
 #include "cli/kafka/properties.h"
 #include "node/startup/identity.h"
 
@@ -41,7 +42,8 @@ Result<std::optional<DirectoryFormat>> read_format(Task& task, Host& host,
       .cluster = text_of_property(read, "cluster.id"),
       .node = text_of_property(read, "node.id", text_of_property(read, "broker.id")),
       .standalone = text_of_property(read, "standalone") == "true",
-      .by_kafka = text_of_property(read, "version") != kOwnFormatVersion};
+      .by_kafka = text_of_property(read, "version") != kOwnFormatVersion,
+      .users = text_of_property(read, "users")};
 }
 
 Result<> write_format(Task& task, Host& host, const std::string& directory,
@@ -49,12 +51,14 @@ Result<> write_format(Task& task, Host& host, const std::string& directory,
   std::string cluster;
   for (const char c : format.cluster) cluster.append(c == '\\' ? 2 : 1, c);
   TRY(host.make_private_directory(task, directory));
-  return host.write_file_atomically(
-      task, format_file_of(directory),
-      fmt::format("# A data directory of Taffrail. Apache Kafka cannot use it.\n"
-                  "version={}\ncluster.id={}\nnode.id={}\n{}",
-                  kOwnFormatVersion, cluster, format.node,
-                  format.standalone ? "standalone=true\n" : ""));
+  const std::string text = fmt::format(
+      "# A data directory of Taffrail. Apache Kafka cannot use it.\n"
+      "version={}\ncluster.id={}\nnode.id={}\n{}",
+      kOwnFormatVersion, cluster, format.node, format.standalone ? "standalone=true\n" : "");
+  const std::string file = format_file_of(directory);
+  if (format.users.empty()) return host.write_file_atomically(task, file, text);
+  return host.write_private_file(task, file, text + "users=" + format.users + "\n",
+                                 IfExists::kReplace);
 }
 
 bool has_run(Task& task, Host& host, const std::vector<std::string>& directories) {
@@ -106,6 +110,18 @@ Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
     if (format->standalone && std::ranges::count(config.seeds, self) == 0) config.seeds = {self};
   }
   return {};
+}
+
+Result<security::Users> read_formatted_users(Task& task, Host& host,
+                                             const std::vector<std::string>& directories) {
+  security::Users all;
+  for (const std::string& directory : directories) {
+    const auto format = read_format(task, host, directory).value_or(std::nullopt);
+    Result<security::Users> users = decode_formatted_users(format ? format->users : "");
+    if (!users) return fail(users.error(), format_file_of(directory) + ": users");
+    all.merge(*users);
+  }
+  return all;
 }
 
 Result<> take_over_formats(Task& task, Host& host, const std::vector<std::string>& directories) {

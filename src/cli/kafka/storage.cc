@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/strings.h"
 #include "cli/kafka/directories.h"
+#include "cli/kafka/formatted_users.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/scripts.h"
 #include "cli/node/serve.h"
@@ -16,7 +18,8 @@ constexpr const char* kStorageUsage =
     "usage: kafka-storage random-uuid\n"
     "       kafka-storage info -c|--config FILE\n"
     "       kafka-storage format -c|--config FILE -t|--cluster-id ID [--ignore-formatted]\n"
-    "                     [--standalone | --no-initial-controllers | --initial-controllers LIST]\n";
+    "                     [--standalone | --no-initial-controllers | --initial-controllers LIST]\n"
+    "                     [--add-scram MECHANISM=[name=NAME,password=TEXT]]...\n";
 
 struct StorageOption {
   std::string_view name;
@@ -33,9 +36,7 @@ constexpr auto kStorageOptions = std::to_array<StorageOption>({
     {"no-initial-controllers", 'N', false},
     {"initial-controllers", 'I', true},
     {"release-version", 'r', true},
-    {"add-scram", 'S', true,
-     "the first users are not stored when formatting. Write a line NAME=PASSWORD for each into a "
-     "file, and name that file in the property security.users.file on every node"},
+    {"add-scram", 'S', true},
     {"feature", 'f', true, "a Taffrail cluster enables its features automatically"},
 });
 
@@ -52,7 +53,7 @@ const StorageOption* find_storage_option(std::span<const StorageOption> known,
                                                     : nullptr;
 }
 
-/// The options by their long names.
+/// The options by their long names. Each --add-scram adds a piece to its value, behind a zero byte.
 Result<Texts> read_storage_options(std::span<const StorageOption> known,
                                    std::span<const std::string> words) {
   Texts given;
@@ -68,13 +69,15 @@ Result<Texts> read_storage_options(std::span<const StorageOption> known,
                   fmt::format("argument --{}/-{}: {}", option->name, option->letter, why));
     };
     if (!option->refusal.empty()) return wrong(option->refusal);
-    std::string& value = given[std::string(option->name)];
+    std::string& all = given[std::string(option->name)];
     if (!option->takes_value) continue;
+    std::string value;
     if (end < word.size())
       value = word.substr(end + (word[end] == '=' ? 1 : 0));
     else if (i + 1 < words.size() && find_storage_option(known, words[i + 1]) == nullptr)
       value = words[++i];
     if (value.empty()) return wrong("expected one argument");
+    all = option->letter == 'S' && !all.empty() ? all + '\0' + value : value;
   }
   for (const StorageOption& option : known.first(std::min<size_t>(known.size(), 2)))
     if (!given.contains(std::string(option.name)))
@@ -140,11 +143,23 @@ Result<KafkaProperties> read_storage_config(Task& task, Session& session, const 
   return parse_kafka_properties(TRY(session.host.read_whole_file(task, file, 1_MiB)), file);
 }
 
+Result<std::string> read_scram_options(Entropy& entropy, const Texts& given) {
+  security::Users users;
+  if (given.contains("add-scram"))
+    for (const std::string_view one : split_at(given.at("add-scram"), std::string(1, '\0')))
+      TRY(add_scram_argument(entropy, one, users));
+  return encode_formatted_users(users);
+}
+
 Result<ExitCode> format_directories(Task& task, Session& session, const Texts& given) {
   const Serve serve{.config_file = given.at("config"), .script_overrides = Texts()};
   const NodeConfig node = TRY(serve_config(task, session, serve)).config;
-  const DirectoryFormat format{given.at("cluster-id"), std::to_string(node.id.value),
-                               given.contains("standalone")};
+  const Result<std::string> users = read_scram_options(session.runtime.entropy(), given);
+  if (!users) return refuse_format(task, session, "--add-scram: " + users.error().message);
+  const DirectoryFormat format{.cluster = given.at("cluster-id"),
+                               .node = std::to_string(node.id.value),
+                               .standalone = given.contains("standalone"),
+                               .users = *users};
   if (!is_cluster_alias(format.cluster))
     return refuse_format(task, session,
                          "A cluster id must be up to 255 ASCII characters without blanks.");

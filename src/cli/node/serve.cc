@@ -131,6 +131,8 @@ Result<> add_security(Task& task, Session& session, const std::string& directory
   NodeSecurity planned = TRY(
       plan_security(task, session.host, session.runtime.entropy(), plan.config, directory, kafka));
   TRY(plan_gateway(session.runtime.entropy(), directory, kafka, plan.config, planned));
+  planned.sources.first_users =
+      TRY(read_formatted_users(task, session.host, plan.config.data_dirs));
   for (const std::string& warning : planned.warnings)
     session.runtime.log().warn("config", "{}", printable(warning));
   if (!planned.sources.is_empty())

@@ -269,6 +269,7 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
   passwords.insert(sources_.users.begin(), sources_.users.end());
   Hashed hashed;
   next.users = TRY(hash_users(task, passwords, hashed));
+  next.first_users = sources_.first_users;
   // SCRAM derives keys from these, with a salt that every node computes alike.
   next.passwords.insert(passwords.begin(), passwords.end());
   for (const auto& [listener, users] : sources_.plain_users)

@@ -12,6 +12,7 @@
 
 #include "crypto/tls_context.h"
 #include "runtime/host.h"
+#include "security/users.h"
 
 namespace taffrail::cli {
 
@@ -73,6 +74,7 @@ struct CredentialSources {
   std::string own_secret;
   Source users_file;
   Passwords users;
+  security::Users first_users;
   std::map<std::string, Passwords> plain_users;  ///< By listener.
   Source token_key;
   Source oauth_keys;
@@ -81,8 +83,8 @@ struct CredentialSources {
   std::set<std::string> files_with_secrets;
 
   bool is_empty() const {
-    return own_secret.empty() && users.empty() && plain_users.empty() && secret_sources().empty() &&
-           public_sources().empty();
+    return own_secret.empty() && users.empty() && first_users.empty() && plain_users.empty() &&
+           secret_sources().empty() && public_sources().empty();
   }
   /// Those that hold a secret, and those that do not.
   std::vector<Source> secret_sources() const;

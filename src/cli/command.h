@@ -27,7 +27,7 @@ struct NodePlan {
   std::function<void(Task&, BrokerContext&)> once_serving = {};
   /// Null for a node without keys, users and secrets.
   std::shared_ptr<const CredentialSources> credential_sources = nullptr;
-  bool follows_image_files = false;       ///< See cli/kafka/image_files.h.
+  std::vector<std::string> marks = {};    ///< For its directories; see cli/kafka/directories.h.
   std::set<std::string> safeguards = {};  ///< See cli/node/safeguards.h.
 };
 

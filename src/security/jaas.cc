@@ -13,7 +13,9 @@ namespace {
 /// Words, quoted strings and comments are those of Java's StreamTokenizer.
 class JaasReader {
  public:
-  JaasReader(std::string_view text, bool is_file) : text_(text), is_file_(is_file) {}
+  /// `system` is null for a text that is no file.
+  JaasReader(std::string_view text, const SystemProperties* system)
+      : text_(text), system_(system) {}
 
   bool at_end() {
     skip_blanks();
@@ -51,7 +53,7 @@ class JaasReader {
       std::string name = TRY(read_text("an option or a semicolon"));
       if (!take('=')) return expected("an equals sign");
       std::string value = TRY(read_text("a value in quotes"));
-      if (is_file_ && value.contains("${")) return refuse("system properties are not expanded");
+      if (system_ != nullptr) TRY(expand(value));
       module.options[std::move(name)] = std::move(value);
     }
     return module;
@@ -69,6 +71,19 @@ class JaasReader {
   }
 
  private:
+  Result<> expand(std::string& value) const {
+    for (size_t at = value.find("${"); at != std::string::npos; at = value.find("${", at)) {
+      const size_t end = value.find('}', at);
+      if (end == std::string::npos) break;
+      const auto found = system_->find(value.substr(at + 2, end - at - 2));
+      if (found == system_->end())
+        return refuse("${NAME} stands for a system property, so add -DNAME=VALUE to KAFKA_OPTS");
+      value.replace(at, end + 1 - at, found->second);
+      at += found->second.size();
+    }
+    return {};
+  }
+
   static bool is_in_word(char c) {
     return is_alphanumeric(c) || static_cast<unsigned char>(c) > 127 ||
            std::string_view("._-$*").contains(c);
@@ -120,14 +135,14 @@ class JaasReader {
   }
 
   const std::string_view text_;
-  const bool is_file_;
+  const SystemProperties* const system_;
   size_t at_ = 0;
 };
 
 }  // namespace
 
 Result<std::vector<JaasModule>> parse_jaas_config(std::string_view text) {
-  JaasReader reader(text, false);
+  JaasReader reader(text, nullptr);
   std::vector<JaasModule> modules;
   do {
     modules.push_back(TRY(reader.read_module()));
@@ -135,8 +150,8 @@ Result<std::vector<JaasModule>> parse_jaas_config(std::string_view text) {
   return modules;
 }
 
-Result<JaasFile> parse_jaas_file(std::string_view text) {
-  JaasReader reader(text, true);
+Result<JaasFile> parse_jaas_file(std::string_view text, const SystemProperties& system) {
+  JaasReader reader(text, &system);
   JaasFile file;
   while (!reader.at_end()) {
     const auto [section, is_new] = file.try_emplace(TRY(reader.read_text("the name of a section")));

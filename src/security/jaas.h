@@ -21,9 +21,10 @@ struct JaasModule {
 /// Reads a value of sasl.jaas.config: one module or more. Errors: kInvalid, with line and column.
 Result<std::vector<JaasModule>> parse_jaas_config(std::string_view text);
 
+using SystemProperties = std::map<std::string, std::string>;
 using JaasFile = std::map<std::string, std::vector<JaasModule>, std::less<>>;
-/// Reads sections such as `KafkaServer { MODULE... };`, by name. Java replaces "${...}" in such a
-/// file by a system property, so a value with it is refused. Errors: as parse_jaas_config().
-Result<JaasFile> parse_jaas_file(std::string_view text);
+/// Reads sections such as `KafkaServer { MODULE... };`, by name. As in Java, "${NAME}" in a value
+/// stands for a system property, which must exist. Errors: as parse_jaas_config().
+Result<JaasFile> parse_jaas_file(std::string_view text, const SystemProperties& system = {});
 
 }  // namespace taffrail::security

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cli/kafka/image_variables.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/settings.h"
 #include "cli/node/node_file.h"
@@ -144,8 +145,8 @@ TEST(KafkaVariables, ContainerVariablesBecomeProperties) {
                                                     {"PATH", "/bin"}});
   Pairs pairs;
   for (const auto& [key, value] : read) pairs.emplace_back(key, value.text);
-  EXPECT_EQ(pairs, (Pairs{{"a_b-c", "x"}, {"log.dirs", "/data"}, {"node.id", "3"}}));
-  EXPECT_EQ(read.at("node.id").origin, "KAFKA_CFG_NODE_ID");
+  EXPECT_EQ(pairs, (Pairs{{"a_b-c", "x"}, {"log.dirs", "/data"}, {"node.id", "2"}}));
+  EXPECT_EQ(read.at("node.id").origin, "KAFKA_NODE_ID");
 }
 
 TEST(KafkaSettings, ThreeNodesFindEachOther) {

@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "cli/kafka/image_files.h"
+#include "cli/kafka/image_variables.h"
 #include "cli/node/disk_path.h"
 #include "cli/node/safeguards.h"
 #include "posix/output_path.h"
@@ -104,7 +105,7 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
          name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
-         name == kFollowsFilesMark || name == kSafeguardsFile;
+         name == kFollowsFilesMark || name == kFollowsVariablesMark || name == kSafeguardsFile;
 }
 
 bool has_protected_listener(const NodeConfig& config) {

@@ -74,6 +74,18 @@ bool has_run(Task& task, Host& host, const std::vector<std::string>& directories
   return false;
 }
 
+bool has_mark(Task& task, Host& host, const std::vector<std::string>& directories,
+              const std::string& mark) {
+  return std::ranges::any_of(directories, [&](const std::string& directory) {
+    return host.path_exists(task, directory + "/" + mark).value_or(false);
+  });
+}
+
+Result<> write_mark(Task& task, Host& host, const std::string& directory, const std::string& mark) {
+  if (has_mark(task, host, {directory}, mark)) return {};
+  return host.write_private_file(task, directory + "/" + mark, "", IfExists::kReplace);
+}
+
 Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
   const bool is_new = !has_run(task, host, config.data_dirs);
   for (const std::string& directory : config.data_dirs) {

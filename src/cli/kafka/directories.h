@@ -33,6 +33,12 @@ Result<> write_format(Task& task, Host& host, const std::string& directory,
 /// Whether one of the directories belongs to a node that has been in a cluster.
 bool has_run(Task& task, Host& host, const std::vector<std::string>& directories);
 
+/// A mark is an empty file, which tells how the node reads its configuration.
+bool has_mark(Task& task, Host& host, const std::vector<std::string>& directories,
+              const std::string& mark);
+/// Marks a directory that exists, durably. Errors: kIo, kNoSpace.
+Result<> write_mark(Task& task, Host& host, const std::string& directory, const std::string& mark);
+
 /// Gives a new node what its directories were formatted with. Writes nothing. Errors: kInvalid if
 /// one of them holds data of Apache Kafka, or was formatted for another node or cluster.
 Result<> apply_formats(Task& task, Host& host, NodeConfig& config);

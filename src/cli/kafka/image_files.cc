@@ -24,7 +24,7 @@ class ImageSearch {
         out_.variables.contains(kDirectory) ? out_.variables[kDirectory] : variable(kDirectory);
     if (!directory.empty()) out_.bitnami_directory = directory;
     find_properties(variables_name_broker);
-    out_.jaas = first_of_bitnami("/kafka_jaas.conf");
+    out_.jaas = first_present(paths(ImagePath::kJaas));
     if (!variable("KAFKA_OPTS").contains(out_.jaas)) out_.paths.push_back(out_.jaas);
     find_scripts();
     return std::move(out_);
@@ -35,8 +35,16 @@ class ImageSearch {
     return host_.environment(name).value_or("");
   }
 
-  std::string first_present(std::initializer_list<std::string> paths) const {
-    for (const std::string& path : paths)
+  std::vector<std::string> paths(ImagePath::Kind kind) const {
+    return paths_of_images(kind, out_.bitnami_directory);
+  }
+
+  std::string text_in(const std::string& path) const {
+    return host_.read_whole_file(task_, path, 1_MiB).value_or("");
+  }
+
+  std::string first_present(const std::vector<std::string>& candidates) const {
+    for (const std::string& path : candidates)
       if (const auto text = host_.read_whole_file(task_, path, 1_MiB);
           text || (text.error().code != Errc::kNotFound &&
                    (volumes_.is_mounted(path) || host_.path_exists(task_, path).value_or(false))))
@@ -44,42 +52,36 @@ class ImageSearch {
     return {};
   }
 
-  /// Early versions of that image called the directories "conf".
-  std::string first_of_bitnami(const std::string& name) const {
-    return first_present({out_.bitnami_directory + name, "/bitnami/kafka/conf" + name,
-                          std::string(kBitnamiConfig) + name, "/opt/bitnami/kafka/conf" + name});
+  /// Whether the file is the sample that comes with the image, unchanged.
+  bool is_sample(const std::string& path) const {
+    const std::string sample = text_in("/usr/share/taffrail/server.properties");
+    return !sample.empty() && !volumes_.is_mounted(path) && text_in(path) == sample;
   }
 
   void read_variables() {
-    for (const char* suffix :
-         {"MOUNTED_CONF_DIR", "CLUSTER_ID", "KRAFT_CLUSTER_ID", "CFG_SASL_ENABLED_MECHANISMS",
-          "CERTIFICATE_PASSWORD", "TLS_TRUSTSTORE_FILE", "TLS_TYPE", "TLS_CLIENT_AUTH",
-          "CLIENT_USERS", "CLIENT_PASSWORDS"}) {
-      const std::string name = std::string("KAFKA_") + suffix;
+    for (const ImageVariable& row : image_variables()) {
+      const std::string name(row.name);
       const std::string path = variable(name + "_FILE");
-      if (path.empty()) continue;
+      if (!row.has_file || path.empty()) continue;
       out_.paths.push_back(path);
       if (const auto text = host_.read_whole_file(task_, path, 1_MiB))
         out_.variables[name] = trimmed(*text);
       else
         out_.objections.push_back(fmt::format("{}_FILE: {}", name, text.error().text()));
     }
-    if (!variable("KAFKA_OPTS_FILE").empty())
-      out_.objections.emplace_back("KAFKA_OPTS_FILE is not supported: set KAFKA_OPTS instead");
   }
 
   void find_properties(bool variables_name_broker) {
-    const std::string of_bitnami = first_of_bitnami("/server.properties");
-    // Apache's image writes the second file from the first. Wurstmeister's edits it in place.
-    const std::string of_apache = first_present(
-        {"/mnt/shared/config/server.properties", "/opt/kafka/config/server.properties"});
+    std::string of_bitnami = first_present(paths(ImagePath::kReplacesVariables));
+    out_.hides_variables = !of_bitnami.empty() && !of_bitnami.starts_with(kBitnamiConfig);
+    if (of_bitnami.empty()) of_bitnami = first_present(paths(ImagePath::kBitnamiDefaults));
+    const std::string of_apache = first_present(paths(ImagePath::kApacheDefaults));
     std::vector<std::string> files;
     for (const std::string& path : {of_bitnami, of_apache})
-      if (!path.empty()) files.push_back(path);
+      if (!path.empty() && !is_sample(path)) files.push_back(path);
     // The images of Apache and Confluent do not read these if they have another configuration.
     const bool is_configured = variables_name_broker || !files.empty();
-    for (const char* path : {"/etc/kafka/docker/server.properties", "/etc/kafka/kafka.properties",
-                             "/etc/kafka/server.properties"}) {
+    for (const std::string& path : paths(ImagePath::kLastResort)) {
       if (first_present({path}).empty()) continue;
       if (is_configured)
         out_.notes.push_back(
@@ -91,8 +93,6 @@ class ImageSearch {
     }
     if (files.empty()) return;
     out_.properties = files.front();
-    out_.hides_variables =
-        !of_bitnami.empty() && !of_bitnami.starts_with("/opt/bitnami/kafka/conf");
     out_.paths.insert(out_.paths.end(), files.begin(), files.end());
     if (volumes_.is_mounted(kInstalledFile) && !first_present({kInstalledFile}).empty())
       files.emplace_back(kInstalledFile);
@@ -102,19 +102,19 @@ class ImageSearch {
   }
 
   void find_scripts() {
-    const std::string directory = "/docker-entrypoint-initdb.d";
-    std::vector<std::string> scripts{first_present(
-        {"/etc/confluent/docker/kafka.properties.template", "/etc/confluent/docker/configure",
-         "/etc/confluent/docker/run", "/etc/kafka/docker/configure", "/etc/kafka/docker/run"})};
-    for (const std::string& name :
-         host_.list_directory(task_, directory).value_or(std::vector<std::string>()))
-      if (name.ends_with(".sh")) scripts.push_back(directory + "/" + name);
+    std::vector<std::string> scripts = paths(ImagePath::kScript);
+    std::erase_if(scripts, [&](const std::string& path) {
+      return first_present({path}).empty() || text_in(path).contains("Taffrail");
+    });
+    for (const std::string& directory : paths(ImagePath::kScripts))
+      for (const std::string& name :
+           host_.list_directory(task_, directory).value_or(std::vector<std::string>()))
+        if (name.ends_with(".sh")) scripts.push_back(directory + "/" + name);
     for (const std::string& script : scripts)
-      if (!script.empty())
-        out_.objections.push_back(
-            fmt::format("{} has no effect, because this image runs no scripts or templates: put "
-                        "its settings into variables or a server.properties, and remove it",
-                        script));
+      out_.objections.push_back(
+          fmt::format("{} has no effect, because mounted scripts and templates are not run: put "
+                      "its settings into variables or a server.properties, and remove it",
+                      script));
   }
 
   Task& task_;
@@ -130,15 +130,18 @@ ImageFiles find_image_files(Task& task, Host& host, const Volumes& volumes,
   return ImageSearch(task, host, volumes).run(variables_name_broker);
 }
 
-bool follows_image_files(Task& task, Host& host, const std::vector<std::string>& directories) {
-  return std::ranges::any_of(directories, [&](const std::string& directory) {
-    return host.path_exists(task, directory + "/" + kFollowsFilesMark).value_or(false);
-  });
-}
-
-Result<> mark_as_following_image_files(Task& task, Host& host, const std::string& directory) {
-  if (follows_image_files(task, host, {directory})) return {};
-  return host.write_private_file(task, directory + "/" + kFollowsFilesMark, "", IfExists::kReplace);
+std::string mounted_path_of(Task& task, Host& host, const ImageFiles& files,
+                            const std::string& path) {
+  const auto exists = [&](const std::string& one) {
+    return host.path_exists(task, one).value_or(false);
+  };
+  using Copy = std::pair<std::string, std::string_view>;
+  for (const auto& [from, to] : {Copy{files.bitnami_directory, kBitnamiConfig},
+                                 Copy{"/opt/bitnami/kafka/conf", kBitnamiConfig},
+                                 Copy{"/mnt/shared/config", "/opt/kafka/config"}})
+    if (path.starts_with(to) && !exists(path) && exists(from + path.substr(to.size())))
+      return from + path.substr(to.size());
+  return path;
 }
 
 }  // namespace taffrail::cli

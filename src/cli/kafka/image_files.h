@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/kafka/image_table.h"
 #include "cli/kafka/volumes.h"
 
 namespace taffrail::cli {
@@ -17,14 +18,12 @@ namespace taffrail::cli {
 inline constexpr const char* kMountedFilesVariable = "TAFFRAIL_MOUNTED_FILES";
 /// The name of the mark in a data directory.
 inline constexpr const char* kFollowsFilesMark = "follows_mounted_files";
-/// Bitnami's image copies its mounted directory to this one.
-inline constexpr std::string_view kBitnamiConfig = "/opt/bitnami/kafka/config";
 
 struct ImageFiles {
   std::string properties;        ///< The path of a server.properties; empty if there is none.
   bool hides_variables = false;  ///< Otherwise the variables override that file.
   std::string jaas;              ///< The path of a JAAS file that replaces the file of KAFKA_OPTS.
-  std::string bitnami_directory = "/bitnami/kafka/config";
+  std::string bitnami_directory{kBitnamiMounted};
   /// The value of each variable NAME of Bitnami's image for which NAME_FILE is set.
   std::map<std::string, std::string> variables;
   std::vector<std::string> paths;  ///< Every file that an image would use.
@@ -36,8 +35,9 @@ struct ImageFiles {
 ImageFiles find_image_files(Task& task, Host& host, const Volumes& volumes,
                             bool variables_name_broker);
 
-bool follows_image_files(Task& task, Host& host, const std::vector<std::string>& directories);
-/// Marks a directory that exists, durably. Errors: kIo, kNoSpace.
-Result<> mark_as_following_image_files(Task& task, Host& host, const std::string& directory);
+/// Where the file is that a property names as `path`. The images copy a mounted directory into
+/// Kafka's own.
+std::string mounted_path_of(Task& task, Host& host, const ImageFiles& files,
+                            const std::string& path);
 
 }  // namespace taffrail::cli

@@ -9,6 +9,7 @@
 #include "base/text/strings.h"
 #include "cli/kafka/config_providers.h"
 #include "cli/kafka/directories.h"
+#include "cli/kafka/image_variables.h"
 #include "controller/configs/config_layers.h"
 
 namespace taffrail::cli {
@@ -43,6 +44,7 @@ struct PropertiesOnTop {
   bool name_broker = false;
   std::vector<std::string> notes;
   bool names_directories = false;  ///< Here or in the file.
+  bool are_for_bitnami = false;
 };
 
 bool names_log_directories(const KafkaProperties& properties) {
@@ -54,8 +56,8 @@ void hide_variables(const std::string& file, PropertiesOnTop& top) {
   std::vector<std::string> hidden;
   std::erase_if(top.properties, [&](const auto& property) {
     const std::string& key = property.first;
-    if (key == "cluster.id" || key.starts_with("internal.") || key == "security.acls" ||
-        key == "security.users.file")
+    if (key == "cluster.id" || key.starts_with("internal.") || key.starts_with("oauth.") ||
+        key == "security.acls" || key == "security.users.file")
       return false;
     hidden.push_back(property.second.origin);
     return true;
@@ -66,7 +68,8 @@ void hide_variables(const std::string& file, PropertiesOnTop& top) {
                     file, fmt::join(hidden, ", ")));
 }
 
-PropertiesOnTop read_kafka_variables(Host& host, const ImageFiles& mounted) {
+PropertiesOnTop read_kafka_variables(Host& host, const ImageFiles& mounted,
+                                     PropertiesSyntax syntax) {
   PropertiesOnTop top;
   auto variables = host.variables("KAFKA_");
   for (const auto& from_file : mounted.variables) {
@@ -74,7 +77,8 @@ PropertiesOnTop read_kafka_variables(Host& host, const ImageFiles& mounted) {
                   [&](const auto& one) { return one.first == from_file.first + "_FILE"; });
     variables.emplace_back(from_file);
   }
-  top.properties = kafka_properties_of(variables);
+  top.properties = kafka_properties_of(variables, syntax);
+  top.are_for_bitnami = !mounted.hides_variables && are_for_bitnami(variables, syntax);
   top.name_broker = is_about_broker(top.properties) || !mounted.properties.empty();
   if (mounted.hides_variables) hide_variables(mounted.properties, top);
   if (const auto id = host.environment("CLUSTER_ID"); id && top.name_broker)
@@ -115,23 +119,24 @@ void resolve_for_node(Task& task, Host& host, KafkaProperties& properties,
 
 /// The host's name is looked up once at most.
 Result<KafkaSettings> translate_on_host(Task& task, Host& host, const KafkaProperties& properties,
-                                        const ImageFiles& mounted) {
+                                        const PropertiesOnTop& top, const ImageFiles& mounted) {
   std::string name;
   return settings_of_kafka(properties,
                            [&] {
                              if (name.empty()) name = host.host_name(task);
                              return name;
                            },
-                           {&task, &host, mounted});
+                           {&task, &host, mounted, top.are_for_bitnami});
 }
 
-Result<KafkaSettings> translate_variables(Task& task, Host& host, KafkaProperties properties,
+Result<KafkaSettings> translate_variables(Task& task, Host& host, const PropertiesOnTop& top,
                                           const ImageFiles& mounted) {
+  KafkaProperties properties = top.properties;
   listen_where_advertised(properties);
   const std::string volume = volume_of_images(task, host);
   if (!volume.empty() && !properties.contains("log.dir"))
     properties.emplace("log.dirs", KafkaValue{volume, "the mounted volume"});
-  return translate_on_host(task, host, properties, mounted);
+  return translate_on_host(task, host, properties, top, mounted);
 }
 
 /// Names each variable that replaces a value of the file. The values may be secrets.
@@ -166,9 +171,9 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
   const bool is_stranded =
       has_run(task, host, old_places) && !(java && has_run(task, host, data_directories_of(*java)));
   Result<KafkaSettings> settings =
-      is_stranded ? translate_on_host(task, host, legacy, mounted) : fail(Errc::kNotFound);
+      is_stranded ? translate_on_host(task, host, legacy, top, mounted) : fail(Errc::kNotFound);
   if (!settings && !java) return std::unexpected(java.error());
-  if (!settings) return translate_on_host(task, host, *java, mounted);
+  if (!settings) return translate_on_host(task, host, *java, top, mounted);
   settings->objections.push_back(
       fmt::format("{}: an earlier version parsed this file differently from Java, and put the data "
                   "in {}. The node keeps parsing it that way. Set log.dirs to that directory, end "
@@ -181,18 +186,22 @@ Result<KafkaSettings> translate_file(Task& task, Host& host, const std::string& 
 
 Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
                                 const std::optional<Texts>& script_overrides,
-                                const ImageFiles& mounted) {
+                                const ImageFiles& mounted, PropertiesSyntax of_variables) {
   PropertiesOnTop top;
-  if (!script_overrides) top = read_kafka_variables(host, mounted);
+  if (!script_overrides) top = read_kafka_variables(host, mounted, of_variables);
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
     top.properties[key] = {std::string(trimmed(value)), "--override"};
-  if (file.empty()) resolve_for_node(task, host, top.properties, PropertiesSyntax::kJava);
-  KafkaNode node{
-      .is_whole = !file.empty() || top.name_broker,
-      .settings = TRY(!file.empty()     ? translate_file(task, host, file, top, mounted)
-                      : top.name_broker ? translate_variables(task, host, top.properties, mounted)
-                                        : tune_by_variables(top.properties))};
+  if (file.empty()) resolve_for_node(task, host, top.properties, of_variables);
+  KafkaNode node{.is_whole = !file.empty() || top.name_broker,
+                 .settings = TRY(!file.empty()     ? translate_file(task, host, file, top, mounted)
+                                 : top.name_broker ? translate_variables(task, host, top, mounted)
+                                                   : tune_by_variables(top.properties))};
   node.settings.notes.insert(node.settings.notes.end(), top.notes.begin(), top.notes.end());
+  for (const ImageVariable& row : image_variables())
+    if (row.kind == ImageVariable::kRefused && top.name_broker &&
+        !host.environment(std::string(row.name)).value_or("").empty())
+      node.settings.objections.push_back(
+          fmt::format("{} is not supported: remove it, and {}", row.name, row.detail));
   node.names_directories = top.names_directories || names_log_directories(top.properties);
   node.reads_variables =
       !script_overrides && !mounted.hides_variables &&

@@ -180,10 +180,12 @@ class Placement {
     // has the controllers' protocol only in the map.
     found.links_are_protected = !controller_only_ && (!found.of_clients.contains(between) ||
                                                       found.of_clients[between] != kPlain);
-    for (const std::string& name : controllers)
-      found.links_are_protected |=
-          security::parse_protocol(mapped.contains(name) ? mapped[name] : name).value_or(kPlain) !=
-          kPlain;
+    for (const std::string& name : controllers) {
+      found.of_controllers[name] =
+          security::parse_protocol(mapped.contains(name) ? mapped[name] : name).value_or(kPlain);
+      found.links_are_protected |= found.of_controllers[name] != kPlain;
+    }
+    found.between = between;
     found.links_are_protected &= found.some_are_protected;
     for (const auto& [name, protocol] : found.of_clients)
       TRY(t_.set(fmt::format("listen.{}.protocol", name), std::string(name_of(protocol)), kMap));

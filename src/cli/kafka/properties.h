@@ -1,11 +1,10 @@
-// Collects the properties of a broker from Kafka's own sources: a server.properties, and the
-// variables of the usual container images. Each value remembers where it was written. Pure.
+// The properties of a broker, from a server.properties or from variables (image_variables.h). Each
+// value remembers where it was written. Pure.
 #pragma once
 
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -26,11 +25,6 @@ using KafkaProperties = std::map<std::string, KafkaValue, std::less<>>;
 Result<KafkaProperties> parse_kafka_properties(std::string_view text, std::string_view name,
                                                PropertiesSyntax syntax = PropertiesSyntax::kJava);
 
-/// KAFKA_LOG_DIRS and KAFKA_CFG_LOG_DIRS as log.dirs, the latter first; in both, "__" stands for
-/// '_' and "___" for '-'. What start scripts, images and Kubernetes put there for themselves is
-/// left out.
-KafkaProperties kafka_properties_of(
-    const std::vector<std::pair<std::string, std::string>>& variables);
 /// If `listeners` is unset, binds the advertised ones on all addresses, as container start scripts
 /// do. Kafka itself does not.
 void listen_where_advertised(KafkaProperties& properties);

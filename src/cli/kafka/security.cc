@@ -6,6 +6,7 @@
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
+#include "cli/kafka/bitnami.h"
 #include "cli/kafka/translation.h"
 #include "cli/security/login_modules.h"
 
@@ -78,16 +79,28 @@ class SecurityTranslation {
   Source file_in(std::string_view name) {
     const std::string property = find(name);
     const std::string path = t_.get(property);
-    if (machine_.host == nullptr || !path.starts_with(kBitnamiConfig) ||
-        machine_.host->path_exists(*machine_.task, path).value_or(false))
-      return {property, path};
-    return {property, machine_.files.bitnami_directory + path.substr(kBitnamiConfig.size())};
+    return {property, mounted(path)};
+  }
+  std::string mounted(const std::string& path) const {
+    return machine_.host == nullptr
+               ? path
+               : mounted_path_of(*machine_.task, *machine_.host, machine_.files, path);
+  }
+  bool exists(const std::string& path) const {
+    return machine_.host == nullptr ||
+           machine_.host->path_exists(*machine_.task, path).value_or(true);
   }
   /// The images of Apache and Confluent replace the common property by a file that `variable`
   /// names.
   Source or_of_image(Source source, const char* variable) {
     const std::string file = get(variable);
     if (file.empty() || source.setting.starts_with("listener.name.")) return source;
+    // The scripts look at these variables only if a listener's name ends in SSL.
+    if (source.is_set() && !exists(kImageSecrets + file)) {
+      t_.note(variable, fmt::format("there is no such file in {}, so {} applies", kImageSecrets,
+                                    source.setting));
+      return source;
+    }
     return {t_.properties().at(find(variable)).origin, kImageSecrets + file};
   }
   Result<Source> either(const Source& one, const Source& other) const {
@@ -123,41 +136,9 @@ class SecurityTranslation {
                               t_.get(property)));
   }
 
-  /// Bitnami's image, whose variables begin with KAFKA_CFG_, has defaults and variables of its own.
-  bool is_bitnami() const {
-    const auto listeners = t_.properties().find("listeners");
-    return machine_.host != nullptr && listeners != t_.properties().end() &&
-           listeners->second.origin.starts_with("KAFKA_CFG_");
-  }
-  std::string of_bitnami(const std::string& variable, const std::string& otherwise = {}) const {
-    if (!is_bitnami()) return "";
-    const auto& from_files = machine_.files.variables;
-    const std::string value = from_files.contains(variable)
-                                  ? from_files.at(variable)
-                                  : machine_.host->environment(variable).value_or("");
-    return value.empty() ? otherwise : value;
-  }
-  Source file_of_bitnami(const std::string& name) const {
-    for (const std::string& directory :
-         {machine_.files.bitnami_directory + "/certs/", std::string(kBitnamiConfig) + "/certs/"})
-      if (machine_.host->path_exists(*machine_.task, directory + name).value_or(false))
-        return {"the certificates of Bitnami's image", directory + name};
-    return {};
-  }
-  void add_stores_of_bitnami(TlsSources& tls) const {
-    const std::string type = lower_case(of_bitnami("KAFKA_TLS_TYPE", "JKS"));
-    const Source password{.setting = "KAFKA_CERTIFICATE_PASSWORD",
-                          .text = of_bitnami("KAFKA_CERTIFICATE_PASSWORD")};
-    if (!tls.certificate.is_set()) {
-      tls.certificate = file_of_bitnami("kafka.keystore." + type);
-      if (type == "pem") tls.key = file_of_bitnami("kafka.keystore.key");
-    }
-    if (!tls.trusted.store.is_set())
-      tls.trusted.store = {"KAFKA_TLS_TRUSTSTORE_FILE", of_bitnami("KAFKA_TLS_TRUSTSTORE_FILE")};
-    if (!tls.trusted.store.is_set())
-      tls.trusted.store = file_of_bitnami("kafka.truststore." + type);
-    if (!tls.store_password.is_set()) tls.store_password = password;
-    if (!tls.trusted.password.is_set()) tls.trusted.password = password;
+  std::string of_bitnami(std::string key, const std::string& otherwise = {}) {
+    std::ranges::replace(key, '_', '.');
+    return machine_.is_bitnami ? t_.use(key, otherwise) : "";
   }
 
   Result<> read_links() {
@@ -174,11 +155,11 @@ class SecurityTranslation {
   Result<> read_client_auth(security::Protocol protocol, TlsSources& tls) {
     std::string property = fmt::format("listener.name.{}.ssl.client.auth", lower_case(listener_));
     std::string word =
-        t_.get(property, of_bitnami(fmt::format("KAFKA_TLS_{}_CLIENT_AUTH", listener_)));
+        t_.get(property, of_bitnami(fmt::format("tls.{}.client.auth", lower_case(listener_))));
     // As in Kafka, the common property does not apply to a listener with SASL.
     if (word.empty() && !has_sasl(protocol)) {
       property = "ssl.client.auth";
-      word = t_.get(property, of_bitnami("KAFKA_TLS_CLIENT_AUTH", "required"));
+      word = t_.get(property, of_bitnami("tls.client.auth", "required"));
     }
     t_.used.insert(property);
     const auto client_auth = parse_client_auth(word.empty() ? "none" : lower_case(word));
@@ -231,13 +212,24 @@ class SecurityTranslation {
         TRY(either(or_of_image(file_in("ssl.truststore.location"), "ssl.truststore.filename"),
                    value_in("ssl.truststore.certificates", false))),
         or_of_image(value_in("ssl.truststore.password", false), "ssl.truststore.credentials")};
-    if (is_bitnami()) add_stores_of_bitnami(tls);
+    if (machine_.is_bitnami) add_stores_of_bitnami(t_, machine_, tls);
     tls.suites = kafka_list(get("ssl.cipher.suites"));
     TRY(read_versions(tls));
     TRY(read_name_check());
     TRY(read_client_auth(protocol, tls));
     return set_text(fmt::format("listen.{}.principal_rules", listener_),
                     find("ssl.principal.mapping.rules"));
+  }
+
+  Source jaas_file() const {
+    if (!machine_.files.jaas.empty()) return {"the mounted JAAS file", machine_.files.jaas};
+    Source file = jaas_file_of_java(*machine_.host);
+    file.path = mounted(file.path);
+    // Earlier versions of Bitnami's image wrote this file from their variables.
+    const bool is_generated =
+        machine_.is_bitnami && !exists(file.path) &&
+        std::ranges::count(paths_of_images(ImagePath::kJaas, ""), file.path) > 0;
+    return is_generated ? Source() : file;
   }
 
   /// The login modules of the current listener for `mechanism`, from where Kafka takes them.
@@ -251,10 +243,7 @@ class SecurityTranslation {
       remember_file_of(property);
       modules = security::parse_jaas_config(t_.get(property));
     } else if (machine_.host != nullptr) {
-      const Source mounted{"the mounted JAAS file", machine_.files.jaas};
-      NamedJaasFile file =
-          TRY(mounted.is_set() ? read_jaas_file(*machine_.task, *machine_.host, mounted)
-                               : read_jaas_file_of_java(*machine_.task, *machine_.host));
+      NamedJaasFile file = TRY(read_jaas_file(*machine_.task, *machine_.host, jaas_file()));
       const std::string own = lower_case(listener_) + ".KafkaServer";
       modules = file.sections[file.sections.contains(own) ? own : "KafkaServer"];
       origin = file.path;
@@ -278,6 +267,20 @@ class SecurityTranslation {
       sources_.plain_users[listener_].emplace(option.substr(kUser.size()), password);
     }
     return {};
+  }
+
+  /// Kafka's brokers could log in to each other only if this user had been written to ZooKeeper.
+  void read_user_of_zookeeper(const std::string& mechanism, security::JaasModule& module) {
+    const std::string& user = module.options["username"];
+    const std::string& password = module.options["password"];
+    if (t_.get("zookeeper.connect").empty() || listener_ != t_.listeners.between || user.empty() ||
+        password.empty() || mechanism != t_.get("sasl.mechanism.inter.broker.protocol"))
+      return;
+    sources_.first_passwords[user] = password;
+    t_.note("zookeeper.connect",
+            fmt::format("a new cluster has only the brokers' own SCRAM user, {}. Create "
+                        "the others with kafka-configs --bootstrap-server",
+                        user));
   }
 
   Result<> read_oauth() {
@@ -311,7 +314,13 @@ class SecurityTranslation {
 
   Result<> read_mechanism(const std::string& name, security::Mechanism mechanism) {
     TRY(check_class(find("sasl.server.callback.handler.class", name)));
-    for (security::JaasModule& module : TRY(login_modules(name))) {
+    std::vector<security::JaasModule> modules = TRY(login_modules(name));
+    has_login_sources_ |= !modules.empty() || mechanism == security::Mechanism::kOauthBearer;
+    if (modules.empty() && mechanism == security::Mechanism::kPlain)
+      plain_listeners_.push_back(listener_);
+    for (security::JaasModule& module : modules) {
+      if (module.class_name == kScramModule && name.starts_with("SCRAM"))
+        read_user_of_zookeeper(name, module);
       if (mechanism == security::Mechanism::kPlain && module.class_name == kPlainModule)
         TRY(read_plain_users(module));
       if (mechanism != security::Mechanism::kOauthBearer || module.class_name != kOauthModule)
@@ -328,7 +337,7 @@ class SecurityTranslation {
     TRY(check_class(find("principal.builder.class")));
     const std::string property = find("sasl.enabled.mechanisms");
     const std::vector<std::string> names = kafka_list(upper_case(
-        t_.get(property, is_bitnami() ? "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512" : "GSSAPI")));
+        t_.get(property, machine_.is_bitnami ? "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512" : "GSSAPI")));
     for (const std::string& name : names) {
       const auto mechanism = security::parse_mechanism(name);
       if (!mechanism)
@@ -355,19 +364,20 @@ class SecurityTranslation {
     if (!sources_.token_key.is_set()) sources_.token_key = value_in("delegation.token.master.key");
     TRY(set_time("tokens.lifetime_ms", find("delegation.token.max.lifetime.ms")));
     TRY(set_time("tokens.renew_ms", find("delegation.token.expiry.time.ms")));
-    if (!is_bitnami()) return {};
-    // The image's default user is left out, because everyone knows its password.
-    const auto list_in = [&](const char* name) {
-      std::string text = get(name);
-      std::ranges::replace(text, ';', ',');
-      return kafka_list(text);
-    };
-    const std::vector<std::string> users = list_in("client.users");
-    const std::vector<std::string> passwords = list_in("client.passwords");
-    if (users.size() != passwords.size())
-      return fail(Errc::kInvalid,
-                  "KAFKA_CLIENT_PASSWORDS must have a password for each of KAFKA_CLIENT_USERS");
-    for (size_t i = 0; i < users.size(); ++i) sources_.users[users[i]] = passwords[i];
+    if (!machine_.is_bitnami) return {};
+    TRY(add_users_of_bitnami(t_, plain_listeners_));
+    if (has_login_sources_ || !sources_.users.empty() || !sources_.plain_users.empty() ||
+        sources_.users_file.is_set())
+      return {};
+    // Users can be stored through another listener or another node.
+    const bool is_locked = !t_.get("controller.quorum.voters").contains(',') &&
+                           std::ranges::all_of(t_.listeners.of_clients, [](const auto& one) {
+                             return has_sasl(one.second);
+                           });
+    (is_locked ? t_.out.objections : t_.out.notes)
+        .emplace_back(
+            "Bitnami's default user is not created, because everyone knows its password: set "
+            "KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS");
     return {};
   }
 
@@ -423,6 +433,8 @@ class SecurityTranslation {
   CredentialSources& sources_;
   std::string listener_;  ///< The listener that is being read; empty for common properties.
   bool has_logins_ = false;
+  bool has_login_sources_ = false;  ///< A listener has a JAAS configuration, or takes tokens.
+  std::vector<std::string> plain_listeners_;  ///< They offer PLAIN without a JAAS configuration.
   std::vector<std::string> oauth_values_;
 };
 

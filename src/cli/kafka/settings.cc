@@ -237,6 +237,8 @@ std::string find_missed_restriction(const KafkaTranslation& t, std::string_view 
   if (!property.ends_with(meant))  // A mechanism may stand before the name.
     return fmt::format("Kafka 4.3 has no such property. Did you mean {}?", meant);
   if (!listener || is_listener_of_cluster(t, *listener)) return {};
+  // The common property has the same effect, except for certificates on a listener with SASL.
+  if (value == t.get(meant) && meant != "ssl.client.auth") return {};
   return "it names no listener, so it would restrict nobody. Write the listener's name in lower "
          "case, and in a variable write each _ of the name as __";
 }
@@ -250,6 +252,11 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     if (t.used.contains(property)) continue;
     const PropertyClass kind = classify_broker_property(property);
     const bool acts = kind == PropertyClass::kActs;
+    if (const ImageVariable* row = find_image_variable(value.origin);
+        row != nullptr && kind == PropertyClass::kUnknown) {
+      tuning.push_back(value.origin);
+      continue;
+    }
     if ((acts || kind == PropertyClass::kPlaces) && !value.flaw.empty())
       t.object(property, value.flaw);
     const bool is_protected = t.listeners.some_are_protected;

@@ -44,6 +44,7 @@ struct KafkaMachine {
   Task* task = nullptr;
   Host* host = nullptr;  ///< Null: nowhere.
   ImageFiles files = {};
+  bool is_bitnami = false;  ///< Whether the variables and defaults of that image apply.
 };
 
 /// `host_name` gives what clients and other nodes are told where no address is advertised. It is

@@ -152,7 +152,7 @@ Result<std::string> read_scram_options(Entropy& entropy, const Texts& given) {
 }
 
 Result<ExitCode> format_directories(Task& task, Session& session, const Texts& given) {
-  const Serve serve{.config_file = given.at("config"), .script_overrides = Texts()};
+  const Serve serve = serve_of_script(task, session.host, given.at("config"));
   const NodeConfig node = TRY(serve_config(task, session, serve)).config;
   const Result<std::string> users = read_scram_options(session.runtime.entropy(), given);
   if (!users) return refuse_format(task, session, "--add-scram: " + users.error().message);
@@ -181,9 +181,11 @@ Result<ExitCode> format_directories(Task& task, Session& session, const Texts& g
                                        "others.",
                                        directory));
   }
-  const KafkaProperties properties = TRY(read_storage_config(task, session, given));
-  if (const std::string why = check_first_controllers(given, properties, node); !why.empty())
-    return refuse_format(task, session, why);
+  if (!serve.config_file.empty()) {
+    const KafkaProperties properties = TRY(read_storage_config(task, session, given));
+    if (const std::string why = check_first_controllers(given, properties, node); !why.empty())
+      return refuse_format(task, session, why);
+  }
   if (given.contains("release-version"))
     TRY(session.out.note(
         task, "--release-version has no effect: Taffrail does not use Kafka's metadata format."));
@@ -199,7 +201,7 @@ Result<ExitCode> format_directories(Task& task, Session& session, const Texts& g
 }
 
 Result<ExitCode> print_directory_info(Task& task, Session& session, const Texts& given) {
-  const Serve serve{.config_file = given.at("config"), .script_overrides = Texts()};
+  const Serve serve = serve_of_script(task, session.host, given.at("config"));
   const NodeConfig node = TRY(serve_config(task, session, serve)).config;
   std::vector<std::string> found;
   std::string metadata;

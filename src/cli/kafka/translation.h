@@ -15,6 +15,11 @@ class KafkaTranslation {
   std::string get(std::string_view property, std::string otherwise = {}) const {
     return text_of_property(properties_, property, std::move(otherwise));
   }
+  /// As get(), and adds the property to `used`.
+  std::string use(std::string_view property, std::string otherwise = {}) {
+    used.emplace(property);
+    return get(property, std::move(otherwise));
+  }
   /// The setting that has `property` as its name in Kafka; null if there is none.
   const NodeSetting* setting_for(std::string_view property) const;
   /// Gives the node's setting `key` a value that comes from `property`. Errors: kInvalid, in terms
@@ -37,6 +42,8 @@ class KafkaTranslation {
   /// What place_broker() has found, for secure_broker().
   struct {
     std::map<std::string, security::Protocol> of_clients;
+    std::map<std::string, security::Protocol> of_controllers;
+    std::string between;               ///< The name of the listener between brokers.
     bool some_are_protected = false;   ///< The listener for controllers counts too.
     bool links_are_protected = false;  ///< The listener for controllers, or that between brokers.
   } listeners;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cli/kafka/directories.h"
+#include "cli/kafka/image_variables.h"
 #include "cli/node/node_file.h"
 #include "cli/security/gateway_plan.h"
 
@@ -22,14 +23,14 @@ Error explain_node_file_error(Error error, std::string_view text) {
 }
 
 Result<NodeDraft> merge_node_sources(Task& task, Host& host, const Serve& options,
-                                     const ImageFiles& mounted) {
+                                     const ImageFiles& mounted, PropertiesSyntax syntax) {
   NodeDraft draft;
   std::string& file = draft.file;
   KafkaNode& kafka = draft.kafka;
   file = options.config_file.empty() ? mounted.properties : options.config_file;
   bool as_kafka = file.empty() || file.ends_with(".properties") || options.script_overrides;
   if (as_kafka)
-    kafka = TRY(node_of_kafka(task, host, file, options.script_overrides, mounted));
+    kafka = TRY(node_of_kafka(task, host, file, options.script_overrides, mounted, syntax));
   else if (std::string note = note_on_unread_variables(host); !note.empty())
     kafka.settings.notes.push_back(std::move(note));
   if (as_kafka && !kafka.is_whole && options.set.empty()) {
@@ -65,8 +66,9 @@ Result<NodeDraft> merge_node_sources(Task& task, Host& host, const Serve& option
 }
 
 Result<NodeDraft> draft_on_volumes(Task& task, Host& host, const Serve& options,
-                                   const Volumes& volumes, const ImageFiles& mounted) {
-  NodeDraft draft = TRY(merge_node_sources(task, host, options, mounted));
+                                   const Volumes& volumes, const ImageFiles& mounted,
+                                   PropertiesSyntax syntax) {
+  NodeDraft draft = TRY(merge_node_sources(task, host, options, mounted, syntax));
   // Kafka's variables suggest a container too, although its image is not ours.
   if (!volumes.is_image() && !(draft.has_default_data && draft.file.empty())) return draft;
   std::vector<std::string>& directories = draft.config.data_dirs;
@@ -78,6 +80,36 @@ Result<NodeDraft> draft_on_volumes(Task& task, Host& host, const Serve& options,
       said.notes.push_back(directory + " is on no volume, so its data ends with the container");
   if (directories != data_directories_of({})) std::erase(said.notes, kDataInTmp);
   return draft;
+}
+
+/// Chooses how Kafka's variables are read (cli/kafka/image_variables.h).
+Result<NodeDraft> draft_by_variables(Task& task, Host& host, const Serve& options,
+                                     const Volumes& volumes, const ImageFiles& mounted) {
+  const auto read = [&](PropertiesSyntax syntax) {
+    return draft_on_volumes(task, host, options, volumes, mounted, syntax);
+  };
+  const std::string choice = host.environment(kVariablesSyntaxVariable).value_or("");
+  if (choice == "literal") return read(PropertiesSyntax::kLegacy);
+  if (!choice.empty() && choice != "image")
+    return fail(Errc::kInvalid,
+                fmt::format("{} must be image or literal", kVariablesSyntaxVariable));
+  Result<NodeDraft> draft = read(PropertiesSyntax::kJava);
+  if (draft && !draft->kafka.reads_variables) return draft;
+  if (draft) draft->marks.emplace_back(kFollowsVariablesMark);
+  const std::vector<std::string> ambiguous = find_ambiguous_variables(host.variables("KAFKA_"));
+  if (ambiguous.empty()) return draft;
+  Result<NodeDraft> old = read(PropertiesSyntax::kLegacy);
+  if (!old || !has_run(task, host, old->config.data_dirs)) return draft;
+  const std::vector<std::string>& directories = old->config.data_dirs;
+  const bool is_stranded = draft && !has_run(task, host, draft->config.data_dirs);
+  if (!is_stranded &&
+      (choice == "image" || has_mark(task, host, directories, kFollowsVariablesMark)))
+    return draft;
+  old->kafka.settings.objections.push_back(fmt::format(
+      "Kafka's images read {} differently from the version that created the data in {}. The node "
+      "keeps its reading. Check its directories and passwords, and then set {} to image or literal",
+      fmt::join(ambiguous, ", "), fmt::join(directories, ", "), kVariablesSyntaxVariable));
+  return old;
 }
 
 /// `plain` is the node without the mounted files.
@@ -95,20 +127,20 @@ Result<NodeDraft> draft_with_image_files(Task& task, Host& host, const Serve& op
                       "or set {}=ignore",
                       mounted.properties, kMountedFilesVariable));
     else if (plain)
-      plain->follows_image_files = true;
+      plain->marks.emplace_back(kFollowsFilesMark);
     return plain;
   }
   const bool has_data = plain && has_run(task, host, plain->config.data_dirs);
   if (has_data && !is_forced && !mounted.paths.empty() &&
-      !follows_image_files(task, host, plain->config.data_dirs)) {
+      !has_mark(task, host, plain->config.data_dirs, kFollowsFilesMark)) {
     plain->kafka.settings.objections.push_back(
         fmt::format("the settings in {} have no effect, because this node has so far run without "
                     "them. Check their retention, listeners and logins, and then set {}=use",
                     fmt::join(mounted.paths, ", "), kMountedFilesVariable));
     return plain;
   }
-  NodeDraft draft = TRY(draft_on_volumes(task, host, options, volumes, mounted));
-  draft.follows_image_files = true;
+  NodeDraft draft = TRY(draft_by_variables(task, host, options, volumes, mounted));
+  draft.marks.emplace_back(kFollowsFilesMark);
   KafkaSettings& said = draft.kafka.settings;
   said.notes.insert(said.notes.end(), mounted.notes.begin(), mounted.notes.end());
   said.objections.insert(said.objections.end(), mounted.objections.begin(),
@@ -131,7 +163,7 @@ Result<NodeDraft> draft_node(Task& task, Host& host, const Serve& options) {
   const std::string choice = host.environment(kMountedFilesVariable).value_or("");
   if (!choice.empty() && choice != "use" && choice != "ignore")
     return fail(Errc::kInvalid, fmt::format("{} must be use or ignore", kMountedFilesVariable));
-  Result<NodeDraft> plain = draft_on_volumes(task, host, options, volumes, {});
+  Result<NodeDraft> plain = draft_by_variables(task, host, options, volumes, {});
   // Kafka's own scripts read only the file that they are given, in its images too.
   if (options.script_overrides || choice == "ignore" || (choice.empty() && !volumes.is_image()))
     return plain;

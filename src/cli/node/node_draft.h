@@ -13,12 +13,12 @@ namespace taffrail::cli {
 /// A configuration whose security and sizes are not planned yet.
 struct NodeDraft {
   NodeConfig config;
-  KafkaNode kafka;                   ///< It has the notes and objections of all sources.
-  std::set<std::string> given;       ///< The keys that were set.
-  std::string file;                  ///< Empty if none was read.
-  std::string directory;             ///< Where relative paths begin.
-  bool has_default_data = false;     ///< The user did not name the data directory.
-  bool follows_image_files = false;  ///< See cli/kafka/image_files.h.
+  KafkaNode kafka;                 ///< It has the notes and objections of all sources.
+  std::set<std::string> given;     ///< The keys that were set.
+  std::string file;                ///< Empty if none was read.
+  std::string directory;           ///< Where relative paths begin.
+  bool has_default_data = false;   ///< The user did not name the data directory.
+  std::vector<std::string> marks;  ///< See NodePlan.
 };
 
 /// Writes and logs nothing. Errors: kInvalid with the source; those of reading a file.

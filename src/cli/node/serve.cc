@@ -199,8 +199,8 @@ Result<> mark_directories(Task& task, Session& session, const NodePlan& plan) {
   if (!find_other_owner(task, session.host, plan.config).empty()) return {};
   for (const std::string& directory : plan.config.data_dirs) {
     Result<> marked = save_safeguards(task, session.host, plan, directory);
-    if (marked && plan.follows_image_files)
-      marked = mark_as_following_image_files(task, session.host, directory);
+    for (const std::string& mark : plan.marks)
+      if (marked) marked = write_mark(task, session.host, directory, mark);
     if (marked) continue;
     if (!has_run(task, session.host, plan.config.data_dirs)) return marked;
     session.runtime.log().warn("config", "{}", marked.error().text());
@@ -248,7 +248,7 @@ Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options
   for (const std::string& note : theirs.notes)
     session.runtime.log().warn("config", "{}", printable(note));
   NodePlan plan{std::move(draft.config), draft.kafka.is_whole || !theirs.static_configs.empty()};
-  plan.follows_image_files = draft.follows_image_files;
+  plan.marks = std::move(draft.marks);
   plan.config.static_configs = std::move(theirs.static_configs);
   if (draft.given.contains("topics.replicas"))
     plan.config.static_configs.emplace(kStatedFactorConfig,

@@ -144,7 +144,7 @@ class ClientSecurityReader {
     if (!get(origin).empty()) {
       modules = security::parse_jaas_config(get(origin));
     } else if (get("sasl.username").empty()) {
-      NamedJaasFile file = TRY(read_jaas_file_of_java(task, host));
+      NamedJaasFile file = TRY(read_jaas_file(task, host, jaas_file_of_java(host)));
       origin = file.path;
       modules = file.sections["KafkaClient"];
     }

@@ -266,10 +266,14 @@ Result<> CredentialLoader::load_from(Task& task, Contents contents) {
 
   Passwords passwords = TRY(naming(name_of_source(sources_.users_file),
                                    parse_users_file(TRY(read(sources_.users_file)))));
+  if (sources_.users_file.is_set()) next.users_setting = sources_.users_file.setting;
+  for (const auto& user : sources_.user_variables)
+    if (!passwords.contains(user.first)) next.changeable_users.insert(user);
   passwords.insert(sources_.users.begin(), sources_.users.end());
   Hashed hashed;
   next.users = TRY(hash_users(task, passwords, hashed));
   next.first_users = sources_.first_users;
+  next.first_users.merge(TRY(hash_users(task, sources_.first_passwords, hashed)));
   // SCRAM derives keys from these, with a salt that every node computes alike.
   next.passwords.insert(passwords.begin(), passwords.end());
   for (const auto& [listener, users] : sources_.plain_users)

@@ -2,7 +2,33 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "base/text/strings.h"
+#include "cli/kafka/image_table.h"
+
 namespace taffrail::cli {
+namespace {
+
+/// The options -DNAME=VALUE by name, each with its variable.
+std::map<std::string, Source> find_system_properties(const Host& host) {
+  std::map<std::string, Source> found;
+  for (const ImageVariable& row : image_variables()) {
+    if (row.kind != ImageVariable::kJava) continue;
+    const std::string variable(row.name);
+    std::string options = host.environment(variable).value_or("");
+    std::erase_if(options, [](char c) { return c == '"' || c == '\''; });
+    std::ranges::replace_if(
+        options, [](char c) { return c == '\t' || c == '\r' || c == '\n'; }, ' ');
+    for (const std::string_view word : split_at(options, " "))
+      if (const size_t equals = word.find('='); word.starts_with("-D") && equals != word.npos)
+        found[std::string(word.substr(2, equals - 2))] = {
+            .setting = variable, .text = std::string(word.substr(equals + 1))};
+  }
+  return found;
+}
+
+}  // namespace
 
 Result<> check_login_modules(const std::vector<security::JaasModule>& modules) {
   for (const security::JaasModule& module : modules) {
@@ -20,21 +46,17 @@ bool is_built_in_class(std::string_view name) {
   return name.starts_with("org.apache.kafka.common.security.") && !name.contains("Unsecured");
 }
 
-Result<NamedJaasFile> read_jaas_file_of_java(Task& task, Host& host) {
-  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
-  const std::string options = host.environment("KAFKA_OPTS").value_or("");
-  const size_t at = options.rfind(kOption);
-  if (at == std::string::npos) return NamedJaasFile();
-  std::string path = options.substr(at + kOption.size());
-  path.erase(0, path.find_first_not_of("=\"'"));
-  path = path.substr(0, path.find_first_of(" \t\r\n\"'"));
-  if (path.starts_with("file:")) path = path_of_file_url(path);
-  return read_jaas_file(task, host, {"KAFKA_OPTS", path});
+Source jaas_file_of_java(const Host& host) {
+  const Source option = find_system_properties(host)["java.security.auth.login.config"];
+  const std::string path = option.text.substr(option.text.starts_with('=') ? 1 : 0);
+  return {option.setting, path.starts_with("file:") ? path_of_file_url(path) : path};
 }
 
 Result<NamedJaasFile> read_jaas_file(Task& task, Host& host, const Source& source) {
   const std::string& path = source.path;
-  auto sections = security::parse_jaas_file(TRY(read_source(task, host, source)));
+  security::SystemProperties system;
+  for (const auto& [name, option] : find_system_properties(host)) system[name] = option.text;
+  auto sections = security::parse_jaas_file(TRY(read_source(task, host, source)), system);
   if (!sections) return fail(Errc::kInvalid, fmt::format("{}: {}", path, sections.error().message));
   return NamedJaasFile{path, *std::move(sections)};
 }

@@ -27,9 +27,9 @@ struct NamedJaasFile {
   std::string path;  ///< Empty: none is named.
   security::JaasFile sections;
 };
-/// Reads the file that -Djava.security.auth.login.config names in KAFKA_OPTS. Errors: kInvalid.
-Result<NamedJaasFile> read_jaas_file_of_java(Task& task, Host& host);
-/// The same for a file that is named otherwise.
+/// The file that -Djava.security.auth.login.config names in KAFKA_OPTS or a similar variable.
+Source jaas_file_of_java(const Host& host);
+/// A source that is not set has no sections. Errors: kInvalid.
 Result<NamedJaasFile> read_jaas_file(Task& task, Host& host, const Source& source);
 
 /// The path of "file:/a" or "file:///a"; empty for any other text.

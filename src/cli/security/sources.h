@@ -74,7 +74,9 @@ struct CredentialSources {
   std::string own_secret;
   Source users_file;
   Passwords users;
+  std::map<std::string, std::string> user_variables;  ///< The variable of each of `users`.
   security::Users first_users;
+  Passwords first_passwords;                     ///< More first users.
   std::map<std::string, Passwords> plain_users;  ///< By listener.
   Source token_key;
   Source oauth_keys;
@@ -83,8 +85,8 @@ struct CredentialSources {
   std::set<std::string> files_with_secrets;
 
   bool is_empty() const {
-    return own_secret.empty() && users.empty() && first_users.empty() && plain_users.empty() &&
-           secret_sources().empty() && public_sources().empty();
+    return own_secret.empty() && users.empty() && first_users.empty() && first_passwords.empty() &&
+           plain_users.empty() && secret_sources().empty() && public_sources().empty();
   }
   /// Those that hold a secret, and those that do not.
   std::vector<Source> secret_sources() const;

@@ -62,6 +62,13 @@ constexpr auto kSecuringProperties = std::to_array<std::string_view>({
     "internal.plaintext",
     "internal.secret",
     "internal.secret.file",
+    "oauth.any.audience",
+    "oauth.any.issuer",
+    "oauth.groups.claim",
+    "oauth.keys.token.file",
+    "oauth.plaintext",
+    "oauth.proxy",
+    "oauth.trusted",
     "security.acls",
     "security.users.file",
 });

@@ -283,6 +283,20 @@ class SecurityTranslation {
                         user));
   }
 
+  /// Kafka has no such properties. They are named as the settings, with a dot for each '_'.
+  Result<> read_own_oauth() {
+    const auto property_of = [&](std::string key) {
+      std::ranges::replace(key, '_', '.');
+      return *t_.used.insert(key).first;
+    };
+    for (const char* key : {"oauth.plaintext", "oauth.any_issuer", "oauth.any_audience"})
+      TRY(set_flag(key, property_of(key)));
+    for (const char* key :
+         {"oauth.keys_token_file", "oauth.proxy", "oauth.groups_claim", "oauth.trusted"})
+      TRY(set_text(key, property_of(key)));
+    return {};
+  }
+
   Result<> read_oauth() {
     std::vector<std::string> values;
     const auto in_effect = [&](std::string_view name) {
@@ -293,10 +307,12 @@ class SecurityTranslation {
     TRY(check_class(in_effect("jwt.validator.class")));
     if (const std::string url = in_effect("jwks.endpoint.url"); !t_.get(url).empty()) {
       const std::string path = path_of_file_url(t_.get(url));
-      if (path.empty() && !t_.get(url).starts_with("https://"))
-        return t_.refuse(url, "it must begin with https:// or file:");
+      if (path.empty() && !t_.get(url).starts_with("https://") &&
+          !t_.get(url).starts_with("http://"))
+        return t_.refuse(url, "it must begin with https://, http:// or file:");
       TRY(t_.set("oauth.keys", path.empty() ? t_.get(url) : path, url));
     }
+    TRY(read_own_oauth());
     TRY(set_text("oauth.issuer", in_effect("expected.issuer")));
     TRY(set_text("oauth.subject_claim", in_effect("sub.claim.name")));
     const std::string audience = in_effect("expected.audience");

@@ -29,6 +29,7 @@ struct NodePlan {
   std::shared_ptr<const CredentialSources> credential_sources = nullptr;
   std::vector<std::string> marks = {};    ///< For its directories; see cli/kafka/directories.h.
   std::set<std::string> safeguards = {};  ///< See cli/node/safeguards.h.
+  bool lacks_link_secret = false;         ///< See NodeSecurity.
 };
 
 struct Invocation : Command {

@@ -141,6 +141,27 @@ class SecurityTranslation {
     return machine_.is_bitnami ? t_.use(key, otherwise) : "";
   }
 
+  /// Finds what may stand in for internal.secret. Without a find, that secret is asked for.
+  void read_controller_listener() {
+    const auto& [name, protocol] = *t_.listeners.of_controllers.begin();
+    KafkaSecurity& out = t_.out.security;
+    const auto between = t_.listeners.of_clients.find(t_.listeners.between);
+    if (protocol == security::Protocol::kPlaintext && between != t_.listeners.of_clients.end() &&
+        t_.get("internal.plaintext").empty())
+      out.beside_open_controllers = between->second;
+    if (!has_sasl(protocol)) return;
+    listener_ = name;
+    TlsSources tls;
+    const bool needs_certificate =
+        has_tls(protocol) &&
+        (!read_client_auth(protocol, tls) || tls.client_auth == crypto::ClientAuth::kRequired);
+    auto modules = login_modules(t_.use("sasl.mechanism.controller.protocol"));
+    if (modules && !needs_certificate)
+      out.controller_password = modules->empty() ? of_bitnami("controller.password")
+                                                 : modules->front().options["password"];
+    listener_.clear();
+  }
+
   Result<> read_links() {
     t_.out.security.has_plain_links = !t_.listeners.links_are_protected;
     sources_.secret = TRY(either(file_in("internal.secret.file"), value_in("internal.secret")));
@@ -149,6 +170,8 @@ class SecurityTranslation {
     const std::string between = find("security.inter.broker.protocol");
     if (!t_.listeners.some_are_protected && upper_case(t_.get(between, "PLAINTEXT")) != "PLAINTEXT")
       TRY(reject(between, "no listener has this protocol"));
+    if (!sources_.secret.is_set() && t_.listeners.of_controllers.size() == 1)
+      read_controller_listener();
     return set_flag("internal.plaintext", find("internal.plaintext"));
   }
 

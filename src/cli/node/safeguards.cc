@@ -26,8 +26,9 @@ constexpr Safeguard kLoginsSafeguard{"logins", "logins", true};
 constexpr Safeguard kRulesSafeguard{"acls", "access rules", true};
 constexpr Safeguard kFileSafeguard{"kafka-file", "a server.properties", false};
 constexpr Safeguard kVariablesSafeguard{"kafka-variables", "KAFKA_ variables", false};
-constexpr std::array kSafeguards{kTlsSafeguard, kLoginsSafeguard, kRulesSafeguard, kFileSafeguard,
-                                 kVariablesSafeguard};
+constexpr Safeguard kSecretSafeguard{"secret", "internal.secret", false};
+constexpr std::array kSafeguards{kTlsSafeguard,  kLoginsSafeguard,    kRulesSafeguard,
+                                 kFileSafeguard, kVariablesSafeguard, kSecretSafeguard};
 
 /// A controller serves no clients, and keeps their safeguards for a later start as a broker.
 bool applies(const Safeguard& safeguard, const NodePlan& plan) {
@@ -52,6 +53,8 @@ std::set<std::string> safeguards_of(const NodePlan& plan, bool reads_kafka_file,
     for (const auto& [name, tls] : plan.credential_sources->listeners)
       if (tls.client_auth == crypto::ClientAuth::kRequired) names.insert(kLoginsSafeguard.name);
   if (plan.config.security.acls != security::AclMode::kOff) names.insert(kRulesSafeguard.name);
+  if (plan.from_kafka && plan.credential_sources && plan.credential_sources->secret.is_set())
+    names.insert(kSecretSafeguard.name);
   if (reads_kafka_file) names.insert(kFileSafeguard.name);
   if (reads_kafka_variables) names.insert(kVariablesSafeguard.name);
   return names;
@@ -71,6 +74,8 @@ Result<> check_safeguards(Task& task, Host& host, const NodePlan& plan) {
   for (const Safeguard& each : kSafeguards) {
     if (!stored.contains(each.name) || plan.safeguards.contains(each.name)) continue;
     if (!applies(each, plan)) continue;
+    // In the other cases, the configuration itself says that links need no secret.
+    if (std::string_view(each.name) == kSecretSafeguard.name && !plan.lacks_link_secret) continue;
     names.emplace_back(each.name);
     meanings.emplace_back(each.meaning);
     has_consent = has_consent && std::ranges::count(consent, names.back()) > 0;

@@ -131,6 +131,8 @@ Result<> add_security(Task& task, Session& session, const std::string& directory
   NodeSecurity planned = TRY(
       plan_security(task, session.host, session.runtime.entropy(), plan.config, directory, kafka));
   TRY(plan_gateway(session.runtime.entropy(), directory, kafka, plan.config, planned));
+  plan.config.security.internal_plaintext |= planned.allows_plain_links;
+  plan.lacks_link_secret = planned.lacks_link_secret;
   planned.sources.first_users =
       TRY(read_formatted_users(task, session.host, plan.config.data_dirs));
   for (const std::string& warning : planned.warnings)
@@ -399,9 +401,12 @@ void add_security_fields(const NodePlan& plan, Fields& fields) {
   }
   if (!is_protected) return;
   fields.emplace_back("protocols", fmt::format("{}", fmt::join(protocols, ", ")));
-  fields.emplace_back("links", std::string(!sources.secret.is_set()      ? "plain text"
-                                           : settings.internal_plaintext ? "secret or plain text"
-                                                                         : "secret"));
+  const bool is_open = settings.internal_plaintext;
+  fields.emplace_back(
+      "links", std::string(sources.secret.is_set() ? (is_open ? "secret or plain text" : "secret")
+                           : sources.link_secret.empty() ? "plain text"
+                           : is_open                     ? "encrypted, but open to all"
+                                                         : "password"));
   fields.emplace_back("access rules",
                       std::string(settings.acls == security::AclMode::kOff    ? "off"
                                   : settings.acls == security::AclMode::kWarn ? "warn"

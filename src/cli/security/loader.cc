@@ -169,6 +169,8 @@ struct KeyLoader {
       TRY(server_context(*sources.gateway, "the gateway", out.gateway_tls.emplace()));
     if (!sources.own_secret.empty())
       out.gateway_keys = {security::gateway_key_of(sources.own_secret)};
+    if (!sources.link_secret.empty())
+      out.internal = TRY(crypto::make_secret_context(entropy, {sources.link_secret}));
     if (sources.secret.is_set()) {
       const std::string name = name_of_source(sources.secret);
       const std::vector<std::string> secrets =

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/text/strings.h"
+#include "crypto/digest.h"
 #include "security/exposure.h"
 #include "security/principal_rules.h"
 
@@ -262,6 +263,34 @@ class SecurityPlanner {
     return {};
   }
 
+  /// Admits to the internal port those whom Kafka's controllers would admit, if that can be done.
+  bool protect_links_as_controllers() {
+    constexpr uint32_t kIterations = 200'000;
+    std::string risk;
+    if (!kafka_->controller_password.empty()) {
+      out_.sources.link_secret = crypto::pbkdf2(crypto::Hash::kSha256, kafka_->controller_password,
+                                                "taffrail controllers", kIterations);
+      risk =
+          "nodes prove the password of the listener for controllers to each other. It must be the "
+          "same on all nodes, and an eavesdropper can try to guess it";
+    } else if (kafka_->beside_open_controllers) {
+      // Each link has a fresh key exchange, so even a public secret keeps mere listeners out. A
+      // node that is only a controller knows nothing of the brokers' TLS, and gets no records.
+      out_.allows_plain_links = has_tls(*kafka_->beside_open_controllers);
+      if (out_.allows_plain_links)
+        out_.sources.link_secret = "This public text encrypts, and proves nothing.";
+      risk = fmt::format(
+          "the listener for controllers is PLAINTEXT, so whoever reaches {} bypasses "
+          "TLS, logins and access rules",
+          config_.internal.bind.text());
+    } else {
+      return false;
+    }
+    out_.warnings.push_back(risk +
+                            ". Give every node the same internal.secret (KAFKA_INTERNAL_SECRET)");
+    return true;
+  }
+
   Result<> plan_links(Entropy& entropy) {
     const bool is_protected =
         security_.acls != security::AclMode::kOff || any_listener([](const auto& listener) {
@@ -288,8 +317,13 @@ class SecurityPlanner {
           "internal.secret_file. If that port is protected in another way, set internal.plaintext "
           "= true",
           internal.bind.text());
-    if (config_.seeds !=
-        std::vector{internal.advertised.host.empty() ? internal.bind : internal.advertised})
+    const bool is_only_seed =
+        config_.seeds ==
+        std::vector{internal.advertised.host.empty() ? internal.bind : internal.advertised};
+    out_.lacks_link_secret =
+        (!is_only_seed || config_.controller_only) && protect_links_as_controllers();
+    if (out_.lacks_link_secret) return {};
+    if (!is_only_seed)
       return refuse(
           "the listener for controllers or between brokers is protected, and nodes prove a shared "
           "secret to each other in its place: set internal.secret (KAFKA_INTERNAL_SECRET) on every "

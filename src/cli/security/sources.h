@@ -72,6 +72,9 @@ struct CredentialSources {
   /// For a node without `secret` that checks its clients: the source of the gateway's key, which
   /// no other node accepts.
   std::string own_secret;
+  /// Stands in for `secret` on links. It may be guessed, so the gateway's key does not come from
+  /// it.
+  std::string link_secret;
   Source users_file;
   Passwords users;
   std::map<std::string, std::string> user_variables;  ///< The variable of each of `users`.
@@ -85,8 +88,9 @@ struct CredentialSources {
   std::set<std::string> files_with_secrets;
 
   bool is_empty() const {
-    return own_secret.empty() && users.empty() && first_users.empty() && first_passwords.empty() &&
-           plain_users.empty() && secret_sources().empty() && public_sources().empty();
+    return own_secret.empty() && link_secret.empty() && users.empty() && first_users.empty() &&
+           first_passwords.empty() && plain_users.empty() && secret_sources().empty() &&
+           public_sources().empty();
   }
   /// Those that hold a secret, and those that do not.
   std::vector<Source> secret_sources() const;

@@ -91,6 +91,14 @@ std::vector<std::string> Volumes::best_places() const {
   return places;
 }
 
+bool Volumes::misses_volume(const std::vector<std::string>& directories) const {
+  const std::vector<std::string> best = best_places();
+  return directories.size() == 1 &&
+         std::ranges::count(kDefaultDataPlaces, directories.front()) > 0 &&
+         !is_mounted(directories.front()) && !best.empty() &&
+         intent_for(best.front()) == Intent::kKafka;
+}
+
 std::string Volumes::place_data(Task& task, std::vector<std::string>& directories,
                                 bool is_default) const {
   const std::vector<std::string> best = best_places();

@@ -18,6 +18,10 @@ class Volumes {
   /// Whether an absolute path lies on another mount than the root.
   bool is_mounted(const std::string& path) const { return find(path) != nullptr; }
 
+  /// Whether `directories` name only a default of Kafka that is on no volume, while a volume is
+  /// mounted at another such default. Many compose files copy the two from different examples.
+  bool misses_volume(const std::vector<std::string>& directories) const;
+
   /// Replaces `directories` by the directory on a volume if they are only a default. A directory
   /// that holds a node is always kept. Returns an objection if the choice is ambiguous, or a volume
   /// stays unused while the data may be lost with the container; otherwise an empty text.

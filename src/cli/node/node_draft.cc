@@ -73,8 +73,13 @@ Result<NodeDraft> draft_on_volumes(Task& task, Host& host, const Serve& options,
   if (!volumes.is_image() && !(draft.has_default_data && draft.file.empty())) return draft;
   std::vector<std::string>& directories = draft.config.data_dirs;
   KafkaSettings& said = draft.kafka.settings;
-  if (std::string why = volumes.place_data(task, directories, draft.has_default_data); !why.empty())
+  const std::vector<std::string> named = directories;
+  const bool may_move = draft.has_default_data || volumes.misses_volume(named);
+  if (std::string why = volumes.place_data(task, directories, may_move); !why.empty())
     said.objections.push_back(std::move(why));
+  if (!draft.has_default_data && directories != named)
+    said.notes.push_back(fmt::format("{} is on no volume, so the data is kept in {}", named.front(),
+                                     directories.front()));
   for (const std::string& directory : directories)
     if (volumes.is_image() && directory.starts_with('/') && !volumes.is_mounted(directory))
       said.notes.push_back(directory + " is on no volume, so its data ends with the container");

@@ -290,11 +290,18 @@ void log_certificate_flaw(Task& task, Session& session, const NodeConfig& config
   if (!flaw.empty()) session.runtime.log().error("config", "{}", printable(flaw));
 }
 
-void finish_start_of_node(Task& task, BrokerContext& broker, const NodePlan& plan) {
+void finish_start_of_node(Task& task, Host& host, BrokerContext& broker, const NodePlan& plan) {
   if (plan.from_kafka)
     for (const std::string& warning :
          find_overridden_configs(broker.controller().image(), plan.config))
       broker.runtime().log().warn("config", "{}", warning);
+  // Testcontainers and many scripts wait for one of these phrases of Kafka's log.
+  if (plan.from_kafka || Volumes(task, host).is_image())
+    broker.runtime().log().info(
+        "node",
+        "ready; in Kafka's words: Transitioning from RECOVERY to RUNNING, Kafka Server started, "
+        "[KafkaServer id={}] started (kafka.server.KafkaServer)",
+        plan.config.id.value);
   if (plan.once_serving) plan.once_serving(task, broker);
 }
 
@@ -355,7 +362,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
         if (!started) stopping = true;
         changed.notify_all();
       });
-    finish_start_of_node(t, node.context(), plan);
+    finish_start_of_node(t, session.host, node.context(), plan);
   });
   runtime.spawn(watchers, "serve/stop", [&](Task& t) {
     if (!session.stop.wait(t)) return;

@@ -24,7 +24,8 @@ struct KafkaNode {
 /// as settings_of_kafka, and as Host::read_whole_file.
 Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
                                 const std::optional<Texts>& script_overrides,
-                                const ImageFiles& mounted, PropertiesSyntax of_variables);
+                                const ImageFiles& mounted,
+                                PropertiesSyntax of_variables = PropertiesSyntax::kJava);
 /// Whether the variables KAFKA_... define a broker, and do not only tune one.
 bool variables_define_broker(const Host& host);
 

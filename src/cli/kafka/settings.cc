@@ -14,6 +14,7 @@
 #include "cli/kafka/translation.h"
 #include "cli/words.h"
 #include "controller/configs/config_layers.h"
+#include "controller/configs/connection_limits.h"
 #include "controller/configs/setting_keys.h"
 
 namespace taffrail::cli {
@@ -285,6 +286,8 @@ Result<KafkaSettings> translate_all(KafkaTranslation& t) {
     }
   }
   TRY(check_session_timeouts(t));
+  if (const auto limits = read_connection_limits(t.out.static_configs); !limits)
+    t.out.objections.push_back(limits.error().message);
   if (!tuning.empty())
     t.out.notes.insert(t.out.notes.begin(),
                        fmt::format("these properties are not needed and have no effect: {}",

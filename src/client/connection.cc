@@ -65,8 +65,9 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
     return fail(Errc::kTimedOut, to.text() + " accepts connections, but does not respond");
   };
   if (options.security && options.security->tls) {
-    stream = connect_tls(task, runtime, *std::move(stream), options.security->tls, to.host,
-                         connected_by);
+    const ClientSecurity& own = *options.security;
+    stream = connect_tls(task, runtime, *std::move(stream),
+                         own.latest_tls ? own.latest_tls() : own.tls, to.host, connected_by);
     if (!stream && stream.error().cause == Cause::kUnknownAuthority)
       stream.error().message += "; name its authority in ssl.truststore.location";
     if (!stream) return explain(stream.error());
@@ -87,6 +88,7 @@ Result<std::shared_ptr<KafkaConnection>> KafkaConnection::dial(Task& task, Runti
 }
 
 Result<> KafkaConnection::authenticate(Task& task, Instant deadline) {
+  if (options_.latest_security) options_.security = *options_.latest_security;
   if (!options_.security || (!options_.security->mechanism && !options_.security->gateway_key))
     return {};
   const Instant began = runtime_.now();
@@ -194,7 +196,8 @@ Result<std::shared_ptr<PendingAnswer>> KafkaConnection::submit_any(AnyRequest re
   // A broker accepts a re-authentication even after the session's end, so an idle connection waits
   // until it is used.
   if (!reauthenticating_ && reauthenticate_at_ != Instant::never() &&
-      runtime_.now() >= reauthenticate_at_) {
+      (runtime_.now() >= reauthenticate_at_ ||
+       (options_.latest_security && *options_.latest_security != options_.security))) {
     reauthenticating_ = true;
     runtime_.spawn(scope_, "client/login " + peer_.text(),
                    [this](Task& t) { run_reauthentication(t); });

@@ -80,6 +80,9 @@ struct ConnectionOptions {
   /// If set, large responses with records are charged to it. A response that does not fit is
   /// dropped, and its request fails as MemoryCharge::resize() does.
   std::shared_ptr<MemoryAccount> memory = nullptr;
+  /// If set, each login uses its present value in place of `security`. After a change of the value,
+  /// a connection whose session has a lifetime re-authenticates before its next request.
+  std::shared_ptr<const std::shared_ptr<const ClientSecurity>> latest_security = nullptr;
 };
 
 /// A pending response, shared by the connection and the waiter. Either may be destroyed first.

@@ -22,6 +22,8 @@ struct ClientSecurity {
   std::function<Result<std::string>(Task&)> bearer_token = nullptr;
   /// If set, it gives the key for each login of security/gateway_login.h, and `mechanism` is unset.
   std::function<std::string()> gateway_key = nullptr;
+  /// If set, it gives the context of each connection in place of `tls`, since authorities change.
+  std::function<crypto::TlsContextPtr()> latest_tls = nullptr;
 };
 
 }  // namespace taffrail::client

@@ -4,6 +4,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "posix/entropy.h"
 
@@ -42,9 +44,23 @@ WallTime PosixRuntime::wall_now() const {
 Entropy& PosixRuntime::entropy() { return kernel_entropy(); }
 
 void PosixRuntime::compute(Task& task, const std::function<void()>& work) {
-  if (computations_ == nullptr)
-    computations_ = std::make_unique<ThreadDiskQueue>(loop_, 1, ThreadDiskQueue::Use::kComputing);
-  computations_->call(task, [&] {
+  compute_on(task, computations_, work);
+}
+
+// The first idle thread is chosen, since each thread keeps some of the memory that it has freed.
+void PosixRuntime::compute_apart(Task& task, const std::function<void()>& work) {
+  const auto idle = std::ranges::find(apart_, false, &Apart::is_busy);
+  Apart& chosen = idle != apart_.end() ? *idle : apart_.emplace_back();
+  chosen.is_busy = true;
+  compute_on(task, chosen.queue, work);
+  chosen.is_busy = false;
+}
+
+void PosixRuntime::compute_on(Task& task, std::unique_ptr<ThreadDiskQueue>& queue,
+                              const std::function<void()>& work) {
+  if (queue == nullptr)
+    queue = std::make_unique<ThreadDiskQueue>(loop_, 1, ThreadDiskQueue::Use::kComputing);
+  queue->call(task, [&] {
     work();
     return 0;
   });

@@ -1,6 +1,7 @@
 // The real world, as one shard of a node sees it.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -43,6 +44,7 @@ class PosixRuntime final : public Runtime {
   Random& random() override { return random_; }
   Entropy& entropy() override;
   void compute(Task& task, const std::function<void()>& work) override;
+  void compute_apart(Task& task, const std::function<void()>& work) override;
   Disk& disk() override { return disk_; }
   Net& net() override { return net_; }
   Logger& log() override { return log_; }
@@ -61,6 +63,13 @@ class PosixRuntime final : public Runtime {
   DiskQueue& blocking_calls() { return queue_; }
 
  private:
+  struct Apart {
+    std::unique_ptr<ThreadDiskQueue> queue;
+    bool is_busy = false;
+  };
+  void compute_on(Task& task, std::unique_ptr<ThreadDiskQueue>& queue,
+                  const std::function<void()>& work);
+
   Loop& loop_;
   NodeShared& node_;
   const Options options_;
@@ -69,6 +78,7 @@ class PosixRuntime final : public Runtime {
   ThreadDiskQueue queue_;
   /// Started on first use. It is a queue of its own, so that no sync waits behind a handshake.
   std::unique_ptr<ThreadDiskQueue> computations_;
+  std::deque<Apart> apart_;
   PosixDisk disk_;
   PosixNet net_;
 };

@@ -47,6 +47,9 @@ class Runtime {
   /// the shard. Returns when it has run, even if the task is cancelled. For work of milliseconds,
   /// such as a TLS handshake or a password hash.
   virtual void compute(Task& task, const std::function<void()>& work) = 0;
+  /// The same for work that may take seconds, and for which no other computation must wait. The
+  /// caller bounds the calls that run at a time, because each may take a thread.
+  virtual void compute_apart(Task& task, const std::function<void()>& work) { compute(task, work); }
   /// The data directory of this shard (NodeShape).
   virtual Disk& disk() = 0;
   virtual Net& net() = 0;

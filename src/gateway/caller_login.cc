@@ -6,9 +6,11 @@
 
 #include "client/login.h"
 #include "client/producer/producer.h"
+#include "client/security.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/metadata.h"
+#include "security/identity.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -57,12 +59,9 @@ std::string_view topic_of_subject(std::string_view subject) {
 }
 
 CallerLogin::CallerLogin(Runtime& runtime, KnownBrokers& brokers, client::ClusterOptions options,
-                         std::vector<Security> forms, std::string name)
-    : runtime_(runtime),
-      brokers_(brokers),
-      options_(std::move(options)),
-      forms_(std::move(forms)),
-      name_(std::move(name)) {
+                         std::vector<Security> forms, std::string principal)
+    : runtime_(runtime), brokers_(brokers), options_(std::move(options)), forms_(std::move(forms)) {
+  set_principal(std::move(principal));
   options_.connection.relayed = true;  // Brokers must not take our address for the caller's.
   options_.connection.salted_password = std::make_shared<client::SaltedPassword>();
   for (const Endpoint& at : options_.bootstrap)
@@ -70,6 +69,16 @@ CallerLogin::CallerLogin(Runtime& runtime, KnownBrokers& brokers, client::Cluste
 }
 
 CallerLogin::~CallerLogin() = default;
+
+void CallerLogin::set_principal(std::string principal) {
+  principal_ = std::move(principal);
+  const bool has_name = !is_anonymous() && principal_.starts_with(security::kUserPrefix);
+  name_ = has_name ? principal_.substr(security::kUserPrefix.size()) : "";
+}
+
+bool CallerLogin::is_token() const {
+  return !is_anonymous() && forms_.front()->mechanism == security::Mechanism::kOauthBearer;
+}
 
 void CallerLogin::close(Task& task) {
   scope_.cancel();
@@ -102,8 +111,9 @@ client::Producer& CallerLogin::producer() {
 
 Outcome<> CallerLogin::confirm(Task& task, bool is_reading) {
   if (ended_) return std::unexpected(*ended_);
-  if (forms_.empty() || is_within(confirmed_at_, kLoginTime)) return {};
-  const bool has_fallback = is_reading && is_within(confirmed_at_, kOutageTime);
+  if (is_anonymous()) return {};
+  // A broker closes the connection of a login that it has ended, but also when it stops.
+  const bool has_fallback = is_within(confirmed_at_, is_reading ? kOutageTime : kLoginTime);
   const Outcome<> connected = await_connection(task, has_fallback);
   return has_fallback && !ended_ ? Outcome<>() : connected;
 }
@@ -181,7 +191,7 @@ void CallerLogin::attempt(Task& task) {
     brokers_.warned_at = runtime_.now();
     runtime_.log().warn("gateway", "cannot check logins and rights at any broker: {}", why);
   }
-  // The brokers may have a new authority, which the next login of these credentials gets.
+  // Waiting does not mend a rejected certificate, so the requests fail at once.
   if (worst && worst->code == Errc::kRefused)
     ended_ = {rest::kRetriable,
               "The gateway cannot connect to the brokers. Its log has the reason."};
@@ -215,7 +225,9 @@ Result<> CallerLogin::greet(Task& task, client::KafkaConnection& connection, Ins
   protocol::DescribeClusterRequest request;
   request.include_cluster_authorized_operations = true;
   const auto cluster = TRY(connection.call(task, request, deadline));
-  on_cluster_ = {operations_in(cluster.cluster_authorized_operations), began};
+  on_cluster_ = {operations_in(cluster.cluster_authorized_operations), began,
+                 operations_in(cluster.warned_operations)};
+  if (!cluster.principal.empty()) set_principal(cluster.principal);
   std::vector<Endpoint> addresses{connection.peer()};
   const auto add = [&addresses](const Endpoint& at) {
     if (std::ranges::count(addresses, at) == 0) addresses.push_back(at);
@@ -274,7 +286,8 @@ Outcome<> CallerLogin::ask_for_topics(Task& task, TopicRights& topics, bool has_
     for (auto topic = first; topic != next; ++topic) topic->second = {0, asked_at};
     for (const auto& topic : answer.topics)
       if (const auto asked = topics.find(topic.name.value_or("")); asked != topics.end())
-        asked->second.operations = operations_in(topic.topic_authorized_operations);
+        asked->second = {operations_in(topic.topic_authorized_operations), asked_at,
+                         operations_in(topic.warned_operations)};
     for (auto topic = first; topic != next; ++topic) {
       const auto [known, is_new] = on_topics_.insert(*topic);
       if (is_new) rights_bytes_ += topic->first.size() + kRightsEntryBytes;
@@ -343,38 +356,26 @@ Outcome<std::vector<std::string>> CallerLogin::allowed(Task& task, security::Ope
   return subjects;
 }
 
-Outcome<> CallerLogin::require(Task& task, security::Operation operation,
-                               std::string_view subject) {
-  if (TRY(may(task, operation, subject))) return {};
-  return lacks({operation, security::ResourceType::kTopic, topic_of_subject(subject)});
-}
-
-Outcome<> CallerLogin::require_on_cluster(Task& task, security::Operation operation) {
+Outcome<bool> CallerLogin::may_on_cluster(Task& task, security::Operation operation) {
   TRY(confirm(task, only_reads(operation)));
-  if (grants(on_cluster_, operation, rights_time())) return {};
+  if (grants(on_cluster_, operation, rights_time())) return true;
   const bool has_fallback = only_reads(operation) && grants(on_cluster_, operation, kOutageTime);
   const Instant asked_at = runtime_.now();
   protocol::DescribeClusterRequest request;
   request.include_cluster_authorized_operations = true;
   const auto answer = ask(task, request, has_fallback);
-  if (!answer && has_fallback && !ended_) return {};
+  if (!answer && has_fallback && !ended_) return true;
   if (!answer) return std::unexpected(answer.error());
-  const Rights rights{operations_in(answer->cluster_authorized_operations), asked_at};
+  const Rights rights{operations_in(answer->cluster_authorized_operations), asked_at,
+                      operations_in(answer->warned_operations)};
   if (on_cluster_.at <= rights.at) on_cluster_ = rights;
-  if (grants(rights, operation, kOutageTime)) return {};
-  return lacks(security::on_cluster(operation));
+  return grants(rights, operation, kOutageTime);
 }
 
-Outcome<> CallerLogin::lacks(const security::Right& right) const {
-  using enum security::Operation;
-  const std::string who = forms_.empty()  ? "User:ANONYMOUS"
-                          : name_.empty() ? "The user of the token"
-                                          : "User:" + escaped(name_);
-  // Brokers report rights only to a user who may describe the resource, which these do not imply.
-  const bool needs_describe =
-      right.operation == kDescribeConfigs || right.operation == kAlterConfigs;
-  return refuse(rest::kForbidden, fmt::format("{} needs {}{}.", who,
-                                              needs_describe ? "Describe and " : "", right.text()));
+bool CallerLogin::is_only_warned(const security::Right& right) const {
+  const bool is_cluster = right.type == security::ResourceType::kCluster;
+  const Rights rights = is_cluster ? on_cluster_ : known_rights(right.name);
+  return (rights.warned & security::bit_of(right.operation)) != 0;
 }
 
 }  // namespace taffrail::gateway

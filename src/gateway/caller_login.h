@@ -38,33 +38,45 @@ struct KnownBrokers {
   std::optional<Instant> warned_at = {};
 };
 
-class CallerLogin final : public Caller {
+class CallerLogin {
  public:
   using Security = std::shared_ptr<const client::ClientSecurity>;
 
   /// The credentials are tried in each of `forms`, until a broker accepts one. With no form, the
-  /// caller is anonymous. `runtime` and `brokers` outlive it.
+  /// caller is anonymous. `principal` stands until a broker reports one. `runtime` and `brokers`
+  /// outlive it.
   CallerLogin(Runtime& runtime, KnownBrokers& brokers, client::ClusterOptions options,
-              std::vector<Security> forms, std::string name);
-  ~CallerLogin() override;
+              std::vector<Security> forms, std::string principal);
+  ~CallerLogin();
   /// Before it is destroyed, when nothing else uses it.
   void close(Task& task);
 
-  /// Returns at once if the login is recent. Errors: 401, 50003.
+  /// Returns at once if the login is recent and its connection is open. Errors: 401, 50003.
   Outcome<> confirm(Task& task, bool is_reading);
   /// Repeats a login that ceases to be recent `within` that time. It does not wait.
   void confirm_soon(Duration within);
 
-  const std::string& name() const override { return name_; }
-  bool has_ended() const override { return ended_.has_value(); }
-  client::Cluster& cluster() override;
-  client::Cluster& producer_cluster() override;
-  client::Producer& producer() override;
-  Outcome<bool> may(Task& task, security::Operation operation, std::string_view subject) override;
+  /// "User:ann", as the brokers report it. Kafka's brokers and those of earlier releases do not,
+  /// and each token is then a principal of its own, which begins with "Token:".
+  const std::string& principal() const { return principal_; }
+  /// The principal without "User:"; empty without a login, or if the user of a token is not known.
+  const std::string& name() const { return name_; }
+  bool is_anonymous() const { return forms_.empty(); }
+  bool is_token() const;
+  /// Whether the brokers have neither logins nor rules.
+  bool is_unchecked() const { return without_rules_at_.has_value(); }
+  /// Whether a right that was just granted rests only on `security.acls = "warn"`.
+  bool is_only_warned(const security::Right& right) const;
+
+  // These are as in Caller, and audit nothing.
+  bool has_ended() const { return ended_.has_value(); }
+  client::Cluster& cluster();
+  client::Cluster& producer_cluster();
+  client::Producer& producer();
+  Outcome<bool> may(Task& task, security::Operation operation, std::string_view subject);
+  Outcome<bool> may_on_cluster(Task& task, security::Operation operation);
   Outcome<std::vector<std::string>> allowed(Task& task, security::Operation operation,
-                                            std::vector<std::string> subjects) override;
-  Outcome<> require(Task& task, security::Operation operation, std::string_view subject) override;
-  Outcome<> require_on_cluster(Task& task, security::Operation operation) override;
+                                            std::vector<std::string> subjects);
 
  private:
   using Link = std::shared_ptr<client::KafkaConnection>;
@@ -72,6 +84,7 @@ class CallerLogin final : public Caller {
   struct Rights {
     security::Operations operations = 0;
     std::optional<Instant> at = {};
+    security::Operations warned = 0;
   };
   using TopicRights = std::map<std::string, Rights, std::less<>>;
 
@@ -93,13 +106,14 @@ class CallerLogin final : public Caller {
   template <class Request>
   Outcome<typename Request::Response> ask(Task& task, const Request& request, bool has_fallback);
   Outcome<> ask_for_topics(Task& task, TopicRights& topics, bool has_fallback);
-  Outcome<> lacks(const security::Right& right) const;
+  void set_principal(std::string principal);
 
   Runtime& runtime_;
   KnownBrokers& brokers_;
   client::ClusterOptions options_;
   std::vector<Security> forms_;
-  const std::string name_;
+  std::string principal_;
+  std::string name_;
 
   /// For logins and rights alone, so that they never wait behind a fetch.
   Link connection_;

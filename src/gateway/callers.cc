@@ -6,6 +6,7 @@
 #include "base/text/strings.h"
 #include "client/security.h"
 #include "crypto/digest.h"
+#include "security/identity.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -25,6 +26,11 @@ constexpr security::Mechanism kPasswordMechanisms[] = {security::Mechanism::kScr
                                                        security::Mechanism::kScramSha512,
                                                        security::Mechanism::kPlain};
 
+// Its id has 16 bytes and its HMAC 64, both in base64.
+bool may_be_delegation_token(std::string_view user, std::string_view password) {
+  return user.size() == 22 && password.size() == 88 && password.ends_with("==");
+}
+
 std::unexpected<Refusal> too_many_logins() {
   return refuse(503, "Too many logins are under way. Try again later.");
 }
@@ -37,7 +43,10 @@ Callers::Callers(Runtime& runtime, std::function<client::ClusterOptions()> conne
     : runtime_(runtime),
       connect_(std::move(connect)),
       needs_login_(!mechanisms.empty()),
-      hash_key_(needs_login_ ? runtime.entropy().bytes(32) : "") {
+      hash_key_(needs_login_ ? runtime.entropy().bytes(32) : ""),
+      audit_(runtime, [this](std::function<void(Task&)> body) {
+        runtime_.spawn(scope_, "gateway/audit", std::move(body));
+      }) {
   brokers_.in_contact = std::move(in_contact);
   for (const std::string& name : mechanisms)
     if (const auto mechanism = security::parse_mechanism(name)) mechanisms_.push_back(*mechanism);
@@ -96,28 +105,44 @@ Outcome<Callers::Credentials> Callers::credentials_of(std::string_view authoriza
 
 Callers::LoginPtr Callers::make_login(const Credentials* credentials) {
   client::ClusterOptions options = connect_();
+  client::ClientSecurity transport;
+  if (options.connection.security && options.connection.security->tls) {
+    transport.tls = options.connection.security->tls;
+    transport.latest_tls = [this] { return connect_().connection.security->tls; };
+    options.connection.security = std::make_shared<const client::ClientSecurity>(transport);
+  }
+  std::string principal(security::kAnonymous);
   std::vector<CallerLogin::Security> forms;
   const auto add = [&](security::Mechanism mechanism) -> client::ClientSecurity& {
-    const auto form = std::make_shared<client::ClientSecurity>();
-    if (options.connection.security) form->tls = options.connection.security->tls;
+    const auto form = std::make_shared<client::ClientSecurity>(transport);
     form->mechanism = mechanism;
     forms.push_back(form);
     return *form;
   };
   if (credentials != nullptr && credentials->is_token) {
+    const std::string hash = crypto::hmac(crypto::Hash::kSha256, hash_key_, credentials->secret);
+    principal = "Token:" + to_hex(as_bytes(hash).first(16));
     add(security::Mechanism::kOauthBearer).bearer_token = [token = credentials->secret](Task&) {
       return Result<std::string>(token);
     };
   } else if (credentials != nullptr) {
-    for (const security::Mechanism mechanism : kPasswordMechanisms) {
-      if (!offers(mechanism)) continue;
+    principal = std::string(security::kUserPrefix) + credentials->user;
+    const auto add_password = [&](security::Mechanism mechanism, bool is_delegation_token) {
       client::ClientSecurity& form = add(mechanism);
       form.user = credentials->user;
       form.password = credentials->secret;
+      form.is_delegation_token = is_delegation_token;
+    };
+    for (const security::Mechanism mechanism : kPasswordMechanisms) {
+      if (!offers(mechanism)) continue;
+      if (forms.empty() && mechanism != security::Mechanism::kPlain &&
+          may_be_delegation_token(credentials->user, credentials->secret))
+        add_password(mechanism, true);
+      add_password(mechanism, false);
     }
   }
   return std::make_shared<CallerLogin>(runtime_, brokers_, std::move(options), std::move(forms),
-                                       credentials == nullptr ? "" : credentials->user);
+                                       std::move(principal));
 }
 
 Callers::LoginPtr Callers::anonymous() {
@@ -139,8 +164,10 @@ Outcome<Callers::LoginPtr> Callers::identify(Task& task, const Endpoint& peer,
     if (!known->second.login->has_ended()) {
       known->second.used_at = runtime_.now();
       const LoginPtr login = known->second.login;
-      TRY(login->confirm(task, is_reading));
-      return login;
+      const Outcome<> confirmed = login->confirm(task, is_reading);
+      if (confirmed) return login;
+      audit_login(peer, credentials, std::unexpected(confirmed.error()));
+      return std::unexpected(confirmed.error());
     }
     retired_.push_back(std::move(known->second.login));
     kept_.erase(known);
@@ -153,12 +180,19 @@ Outcome<Callers::LoginPtr> Callers::identify(Task& task, const Endpoint& peer,
     --waiting_, --crowd->second.waiting;
   }
   if (crowd->second.waiting == 0) crowds_.erase(crowd);
+  audit_login(peer, credentials, login);
   return login;
 }
 
-Shares::User Callers::user_of(const http::Request& request, const Caller& caller) const {
-  if (!needs_login_) return {nullptr, request.peer.host};
-  return {caller.name().empty() ? &caller : nullptr, caller.name()};
+// The brokers audit the login too, but know only the gateway's address.
+void Callers::audit_login(const Endpoint& peer, const Credentials& credentials,
+                          const Outcome<LoginPtr>& login) {
+  const std::string_view method = credentials.is_token ? "Bearer" : "Basic";
+  if (login) return audit_.login({(*login)->principal(), peer.host}, "gateway", method);
+  if (login.error().code != 401) return;
+  const std::string claimed =
+      credentials.is_token ? "" : std::string(security::kUserPrefix) + credentials.user;
+  audit_.failed_login({claimed, peer.host}, "gateway", method, "the brokers have refused it");
 }
 
 // Requests with the same credentials share one attempt.
@@ -195,13 +229,18 @@ Outcome<Callers::LoginPtr> Callers::log_in(Task& task, const std::string& key,
   return login;
 }
 
-// False if every caller is in use.
+// The principal with the most logins loses its oldest. The result is false if all are in use.
 bool Callers::make_space() {
   if (kept_.size() < kCallersMax) return true;
+  std::map<std::string_view, int> counts;
+  for (const auto& [key, kept] : kept_) ++counts[kept.login->principal()];
+  const auto rank = [&counts](const Kept& kept) {
+    return std::pair(-counts[kept.login->principal()], kept.used_at);
+  };
   auto oldest = kept_.end();
   for (auto each = kept_.begin(); each != kept_.end(); ++each)
     if (each->second.login.use_count() == 1 &&
-        (oldest == kept_.end() || each->second.used_at < oldest->second.used_at))
+        (oldest == kept_.end() || rank(each->second) < rank(oldest->second)))
       oldest = each;
   if (oldest == kept_.end()) return false;
   retired_.push_back(std::move(oldest->second.login));

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gateway/caller_login.h"
-#include "gateway/shares.h"
+#include "security/audit_log.h"
 #include "security/config.h"
 
 namespace taffrail::gateway {
@@ -32,8 +32,7 @@ class Callers {
   /// Errors: 401; 503 if there are too many callers or logins; 50003.
   Outcome<LoginPtr> identify(Task& task, const Endpoint& peer, std::string_view authorization,
                              bool is_reading);
-  /// Whose share a request uses. `caller` is its result of identify().
-  Shares::User user_of(const http::Request& request, const Caller& caller) const;
+  security::AuditLog& audit() { return audit_; }
   /// The headers WWW-Authenticate of a response with status 401.
   std::vector<http::Header> challenges() const;
   bool takes_passwords() const;
@@ -61,6 +60,8 @@ class Callers {
   LoginPtr anonymous();
   Outcome<LoginPtr> log_in(Task& task, const std::string& key, const Credentials& credentials,
                            Crowd& crowd);
+  void audit_login(const Endpoint& peer, const Credentials& credentials,
+                   const Outcome<LoginPtr>& login);
   bool make_space();
   void sweep(Task& task);
 
@@ -70,6 +71,7 @@ class Callers {
   const bool needs_login_;
   const std::string hash_key_;
   KnownBrokers brokers_;
+  security::AuditLog audit_;
   /// By a keyed hash of the credentials, so that the time of a lookup reveals nothing. Only logins
   /// that have succeeded are here, so wrong passwords displace nobody.
   std::map<std::string, Kept> kept_;

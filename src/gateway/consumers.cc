@@ -35,12 +35,12 @@ Outcome<std::shared_ptr<Consumers::Slot>> Consumers::slot_of(const CallerPtr& ca
                                                              const std::string& name) const {
   for (const auto& slot : slots_) {
     const ConsumerSettings& settings = slot->instance->settings();
-    if (slot->instance->owner() == caller && settings.group == group && settings.name == name &&
-        !slot->ending.is_set())
+    if (slot->instance->owner()->principal() == caller->principal() && settings.group == group &&
+        settings.name == name && !slot->ending.is_set())
       return slot;
   }
   return refuse(rest::kConsumerNotFound,
-                fmt::format("this gateway has no consumer {} in group {} for these credentials; a "
+                fmt::format("this gateway has no consumer {} in group {} for this user; a "
                             "consumer expires after {} idle minutes",
                             name, group, kIdleTime.ms() / 60'000));
 }
@@ -50,8 +50,8 @@ Outcome<> Consumers::create(registry::Registry& registry, CallerPtr caller,
   if (slot_of(caller, settings.group, settings.name))
     return refuse(rest::kConsumerExists,
                   fmt::format("group {} already has a consumer {}", settings.group, settings.name));
-  const auto owned =
-      std::ranges::count_if(slots_, [&](const auto& s) { return s->instance->owner() == caller; });
+  const auto owned = std::ranges::count_if(
+      slots_, [&](const auto& s) { return s->instance->owner()->user() == caller->user(); });
   if (std::cmp_greater_equal(owned, kInstancesPerCallerMax) || slots_.size() >= kInstancesMax)
     return refuse(429, fmt::format("a gateway holds at most {} consumers, and {} for one caller; "
                                    "delete those that are not needed",
@@ -65,8 +65,8 @@ Outcome<> Consumers::create(registry::Registry& registry, CallerPtr caller,
 }
 
 void Consumers::run_slot(Task& task, const std::shared_ptr<Slot>& slot) {
-  // Nobody can reach an instance whose login has ended, so it must not keep its partitions.
-  while (!slot->ending.is_set() && !task.cancelled() && !slot->instance->owner()->has_ended() &&
+  // Connections may outlive their password, and must not keep the partitions then.
+  while (!slot->ending.is_set() && !task.cancelled() && !slot->instance->owner()->is_gone() &&
          runtime_.now() < slot->used_at + kIdleTime)
     (void)slot->ending.wait(
         task, std::min(slot->used_at + kIdleTime, runtime_.now() + kOwnerCheckInterval));
@@ -87,6 +87,7 @@ Outcome<std::shared_ptr<ConsumerInstance>> Consumers::find(const CallerPtr& call
                                                            const std::string& group,
                                                            const std::string& name) {
   const auto slot = TRY(slot_of(caller, group, name));
+  slot->instance->owner()->continue_as(*caller);
   slot->used_at = runtime_.now();
   return slot->instance;
 }
@@ -94,6 +95,7 @@ Outcome<std::shared_ptr<ConsumerInstance>> Consumers::find(const CallerPtr& call
 Outcome<> Consumers::remove(Task& task, const CallerPtr& caller, const std::string& group,
                             const std::string& name) {
   const auto slot = TRY(slot_of(caller, group, name));
+  slot->instance->owner()->continue_as(*caller);
   slot->deleted = true;
   slot->ending.set();
   if (!slot->ended.wait(task)) return refuse(rest::kRetriable, "the gateway is stopping");

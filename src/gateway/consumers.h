@@ -1,5 +1,5 @@
-// The consumer instances of the v2 API that live in this gateway. Each caller has names of its own,
-// so no caller can use another's instance, or learn that it exists.
+// The consumer instances of the v2 API that live in this gateway. Each principal has names of its
+// own, so no user can use another's instance, or learn that it exists.
 #pragma once
 
 #include <memory>
@@ -34,7 +34,7 @@ class Consumers {
   /// Errors: 40902 if the caller has an instance of this name in the group; 429 beyond a limit.
   Outcome<> create(registry::Registry& registry, CallerPtr caller,
                    const ConsumerSettings& settings);
-  /// Counts as a use of the instance. Errors: 40403.
+  /// Counts as a use of the instance, which goes on with the caller's credentials. Errors: 40403.
   Outcome<std::shared_ptr<ConsumerInstance>> find(const CallerPtr& caller, const std::string& group,
                                                   const std::string& name);
   /// Returns when the instance has left its group. Errors: 40403; those of its last auto-commit,

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "base/text/numbers.h"
 #include "gateway/browser_guards.h"
 #include "gateway/callers.h"
 #include "gateway/console/console.h"
 #include "gateway/console/pages.h"
 #include "gateway/media_types.h"
+#include "registry/registry.h"
 
 namespace taffrail::gateway {
 namespace {
@@ -18,6 +20,9 @@ constexpr Duration kConsoleTurnWait = 10_s;
 // Two bytes of text can become a value of 40 bytes, so the limit on bodies does not bound these.
 constexpr size_t kParsedValuesMax = 2 * json::Limits().values_max;
 constexpr size_t kFewParsedValues = 1024;
+constexpr size_t kSmallRequestBytes = 64_KiB;
+constexpr size_t kLargestRequestBytes = 8_MiB;
+constexpr size_t kBodyBytesOfUserMax = 3 * kLargestRequestBytes;
 
 // The login of a request, and the console's session if the credentials came from a session.
 struct Identity {
@@ -104,6 +109,10 @@ Outcome<Shares::Held> take_share(Shares& shares, const Shares::User& user, std::
   return refuse(429, fmt::format("This caller has too many {} under way. Try again later.", what));
 }
 
+std::unexpected<Refusal> no_memory_for_body() {
+  return refuse(503, "Other requests use all the memory for bodies. Try again later.");
+}
+
 Outcome<> check_need(Task& task, const Call& call) {
   const Need& need = call.route.need;
   if (need.kind == Need::kSubject)
@@ -127,7 +136,12 @@ Outcome<json::Value> parsed_body(std::string_view text, const Route& route) {
 
 Dispatcher::Dispatcher(Services& services, Callers& callers, std::span<const Route> table,
                        std::vector<std::string> hosts)
-    : services_(services), callers_(callers), router_(table), hosts_(std::move(hosts)) {}
+    : services_(services),
+      callers_(callers),
+      router_(table),
+      hosts_(std::move(hosts)),
+      body_bytes_(SIZE_MAX, kBodyBytesOfUserMax),
+      values_(kParsedValuesMax, json::Limits().values_max) {}
 
 http::Response Dispatcher::answer(Task& task, http::Request& request) {
   const std::string_view plain_type = body_types(Dialect::kOwn).front();
@@ -167,10 +181,12 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   TRY(services_.console.admit(request, route));
   Identity identity;
   const Callers::LoginPtr& login = identity.login;
+  CallerPtr caller;
   Shares::Held share;
   if (route.need.kind != Need::kNothing) {
     identity = TRY(identify_caller(task, callers_, services_.console, request, is_reading));
-    share = TRY(take_share(requests_, callers_.user_of(request, *login), "requests"));
+    caller = std::make_shared<Caller>(login, callers_.audit(), request.peer.host, route);
+    share = TRY(take_share(requests_, caller->user(), "requests"));
   }
   TRY(check_accept(request, route.dialect));
   const bool has_body = announces_body(request);
@@ -180,20 +196,24 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   const bool uses_body = has_body && (route.method != "GET" || route.dialect == Dialect::kOwn);
   if (uses_body || route.streams_body) TRY(check_content_type(request, route.dialect));
   Call::Texts query = TRY(parse_query(request.query, route.query, route.dialect));
-  Call call{
-      services_,        route, request, login, services_.runtime.now() + kCallTime, std::move(path),
-      std::move(query), {}};
+  Call call{services_,
+            route,
+            request,
+            caller,
+            services_.runtime.now() + kCallTime,
+            std::move(path),
+            std::move(query),
+            {}};
   if (share != nullptr) call.user = *share;
   TRY(check_need(task, call));
 
   std::shared_ptr<ConfirmingReader> reader;
+  FairTurns::Held body_share;
   if (route.streams_body && login != nullptr) {
     reader = std::make_shared<ConfirmingReader>(*request.more, identity);
     request.more = reader.get();
   } else if (!route.streams_body) {
-    Result<std::string> body = std::exchange(request.more, nullptr)->read_all(task);
-    if (!body) return unread_body(body.error());
-    request.body = *std::move(body);
+    body_share = TRY(read_body(task, request, call));
     // The client may have taken its time.
     if (has_body) TRY(identity.confirm(task, is_reading));
     if (has_body) TRY(check_need(task, call));
@@ -217,24 +237,45 @@ Outcome<http::Response> Dispatcher::serve(Task& task, http::Request& request, co
   return response;
 }
 
+// A body of unknown length counts as the largest until it has arrived. Anonymous callers have no
+// shares here, since the stalled uploads of one would stop all others behind the same proxy.
+Outcome<FairTurns::Held> Dispatcher::read_body(Task& task, http::Request& request,
+                                               const Call& call) {
+  const size_t announced =
+      request.header("transfer-encoding")
+          ? kLargestRequestBytes
+          : parse_number<size_t>(request.header("content-length").value_or("0")).value_or(0);
+  Result<FairTurns::Held> share;
+  if (announced > kSmallRequestBytes && call.user == call.caller->principal())
+    share =
+        body_bytes_.take(task, call.user, call.deadline, std::min(announced, kLargestRequestBytes));
+  if (!share) return no_memory_for_body();
+  Result<std::string> body = std::exchange(request.more, nullptr)->read_all(task);
+  if (!body) return unread_body(body.error());
+  request.body = *std::move(body);
+  if (*share) FairTurns::shrink(*share, request.body.size());
+  return *std::move(share);
+}
+
 Outcome<http::Response> Dispatcher::serve_with_body(Task& task, const std::string& text,
                                                     Call& call) {
   // Each value but the first follows one of these characters.
-  size_t values = static_cast<size_t>(
+  const auto values = static_cast<size_t>(
       std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }));
-  values = values <= kFewParsedValues ? 0 : std::min(values, json::Limits().values_max);
-  while (values_ + values > kParsedValuesMax)
-    if (!values_freed_.wait(task, call.deadline))
-      return refuse(503, "Other requests use all the memory for bodies. Try again later.");
-  values_ += values;
-  const auto run = [&]() -> Outcome<http::Response> {
-    call.body = TRY(parsed_body(text, call.route));
-    return call.route.handler(task, call);
-  };
-  Outcome<http::Response> response = run();
-  values_ -= values;
-  if (values > 0) values_freed_.notify_all();
-  return response;
+  Result<FairTurns::Held> share;
+  if (values > kFewParsedValues)
+    share =
+        values_.take(task, call.user, call.deadline, std::min(values, json::Limits().values_max));
+  if (!share) return no_memory_for_body();
+  Outcome<json::Value> body;
+  const auto parse = [&] { body = parsed_body(text, call.route); };
+  if (text.size() <= kSmallRequestBytes)
+    parse();
+  else if (!services_.registry.workers().run(task, call.user, call.deadline, /*schema_bytes=*/0,
+                                             parse))
+    return refuse(503, "Too many bodies wait to be parsed. Try again later.");
+  call.body = TRY(std::move(body));
+  return call.route.handler(task, call);
 }
 
 }  // namespace taffrail::gateway

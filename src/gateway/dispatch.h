@@ -9,7 +9,7 @@
 #include "gateway/call.h"
 #include "gateway/router.h"
 #include "gateway/shares.h"
-#include "runtime/sync.h"
+#include "runtime/fair_turns.h"
 
 namespace taffrail::gateway {
 
@@ -31,6 +31,7 @@ class Dispatcher {
  private:
   Outcome<http::Response> serve(Task& task, http::Request& request, const Route& route,
                                 Call::Texts path);
+  Outcome<FairTurns::Held> read_body(Task& task, http::Request& request, const Call& call);
   Outcome<http::Response> serve_with_body(Task& task, const std::string& text, Call& call);
 
   Services& services_;
@@ -39,8 +40,8 @@ class Dispatcher {
   const std::vector<std::string> hosts_;
   Shares requests_{kRequestsOfUserMax};
   Shares streams_{kStreamsOfUserMax};
-  size_t values_ = 0;  ///< JSON values in the bodies of running handlers.
-  WaitQueue values_freed_;
+  FairTurns body_bytes_;  ///< Of large bodies. The server bounds those of all users together.
+  FairTurns values_;      ///< JSON values in the bodies of running handlers.
 };
 
 }  // namespace taffrail::gateway

@@ -14,10 +14,18 @@
 
 namespace taffrail::gateway {
 
-registry::Access access_of(CallerPtr caller, Instant deadline) {
-  return {deadline, [caller = std::move(caller)](Task& task, std::vector<std::string> subjects) {
-            return caller->allowed(task, security::Operation::kDescribe, std::move(subjects));
-          }};
+registry::Access access_of(const CallerPtr& caller, Instant deadline) {
+  static constexpr auto kDescribe = security::Operation::kDescribe;
+  return {.deadline = deadline,
+          .user = caller->user(),
+          .author = caller->name().empty() ? "" : caller->principal(),
+          .readable =
+              [caller](Task& task, std::vector<std::string> subjects, registry::Asking asking) {
+                return caller->allowed(task, kDescribe, std::move(subjects), asking);
+              },
+          .audit_refusal =
+              [caller](const std::string& subject) { caller->audit_refusal(kDescribe, subject); },
+          .audit_change = [caller](const std::string& what) { caller->audit_change(what); }};
 }
 
 namespace schema_routes {
@@ -102,7 +110,7 @@ Outcome<bool> wants_serialized(const Call& call) {
 Outcome<std::optional<std::string>> formatted_text(Task& task, Call& call, const Version& version) {
   if (!TRY(wants_serialized(call)) || version.definition->type != schema::Type::kProtobuf)
     return std::nullopt;
-  return TRY(call.services.registry.parsed(task, call.deadline, version))->serialized();
+  return TRY(call.services.registry.parsed(task, access(call), version))->serialized();
 }
 
 std::string guid_text_of(const Version& version) {
@@ -306,7 +314,7 @@ Reply look_up_schema(Task& task, Call& call) {
 Reply delete_version(Task& task, Call& call) {
   const int32_t number = TRY(version_in_path(call));
   int32_t deleted = 0;
-  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+  TRY(call.services.registry.change(task, access(call), [&](const Table& table) {
     return registry::decide_delete_version(table, call.part("subject"), number,
                                            call.flag("permanent"), deleted);
   }));
@@ -315,7 +323,7 @@ Reply delete_version(Task& task, Call& call) {
 
 Reply delete_subject(Task& task, Call& call) {
   const std::set<int32_t> numbers = TRY(call.services.registry.delete_subject(
-      task, call.deadline, call.part("subject"), call.flag("permanent")));
+      task, access(call), call.part("subject"), call.flag("permanent")));
   return call.reply(json::Array(numbers.begin(), numbers.end()));
 }
 

@@ -7,7 +7,7 @@
 namespace taffrail::gateway {
 
 /// Reading a subject needs the right to describe its topic. The result keeps `caller` alive.
-registry::Access access_of(CallerPtr caller, Instant deadline);
+registry::Access access_of(const CallerPtr& caller, Instant deadline);
 
 /// The part of registry_routes() for configs, modes and the registry as a whole.
 std::vector<Route> registry_settings_routes();

@@ -18,6 +18,11 @@ registry::Target target_of(const Call& call) {
   return call.path.empty() ? registry::Target() : call.part("subject");
 }
 
+Outcome<> commit(Task& task, Call& call,
+                 const std::function<Outcome<registry::Batch>(const Table&)>& decide) {
+  return call.services.registry.change(task, access_of(call.caller, call.deadline), decide);
+}
+
 Reply reply_config(const Call& call, const Config& config, std::string_view level_name) {
   json::Object fields;
   if (config.normalize) fields.emplace_back("normalize", *config.normalize);
@@ -65,7 +70,7 @@ Outcome<Config> config_in_body(const Call& call) {
 
 Reply put_config(Task& task, Call& call) {
   const Config change = TRY(config_in_body(call));
-  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+  TRY(commit(task, call, [&](const Table& table) {
     return registry::decide_set_config(table, target_of(call), change);
   }));
   return reply_config(call, change, "compatibility");
@@ -73,7 +78,7 @@ Reply put_config(Task& task, Call& call) {
 
 Reply delete_config(Task& task, Call& call) {
   Config before;
-  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+  TRY(commit(task, call, [&](const Table& table) {
     return registry::decide_delete_config(table, target_of(call), before);
   }));
   return reply_config(call, before, "compatibilityLevel");
@@ -98,7 +103,7 @@ Reply put_mode(Task& task, Call& call) {
     return refuse(rest::kInvalidMode,
                   "Invalid mode. Valid values are READWRITE, READONLY, READONLY_OVERRIDE and "
                   "IMPORT");
-  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+  TRY(commit(task, call, [&](const Table& table) {
     return registry::decide_set_mode(table, target_of(call), *mode, call.flag("force"));
   }));
   return reply_mode(call, *mode);
@@ -106,7 +111,7 @@ Reply put_mode(Task& task, Call& call) {
 
 Reply delete_mode(Task& task, Call& call) {
   Mode before = Mode::kReadWrite;
-  TRY(call.services.registry.change(task, call.deadline, [&](const Table& table) {
+  TRY(commit(task, call, [&](const Table& table) {
     return registry::decide_delete_mode(table, target_of(call), before);
   }));
   return reply_mode(call, before);
@@ -131,6 +136,7 @@ Reply get_status(Task& task, Call& call) {
       {"read_only_because", status.obstacle.empty() ? json::Value() : json::Value(status.obstacle)},
       {"subjects", table.subjects().size()},
       {"ids", table.id_count()},
+      {"stored_bytes", table.usage().total_bytes()},
       {"highest_id", table.highest_id()},
       {"unreadable_records", anomalies.unreadable_records},
       {"context_records", anomalies.context_keys.size()},

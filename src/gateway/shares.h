@@ -8,12 +8,9 @@
 
 namespace taffrail::gateway {
 
-class Caller;
-
 class Shares {
  public:
-  /// A token's caller, whose name is not known; or else a user's name or an anonymous address.
-  using User = std::pair<const Caller*, std::string>;
+  using User = std::string;  ///< As Caller::user().
   /// It counts until it is destroyed, and must not be copied. It may outlive the Shares.
   using Held = std::shared_ptr<const User>;
 

@@ -1,28 +1,29 @@
 // Bounds the memory and the time of reads, by limiting how many of them run at once.
 #pragma once
 
-#include <memory>
 #include <string_view>
 
-#include "base/units.h"
 #include "gateway/route.h"
 #include "gateway/shares.h"
+#include "runtime/fair_turns.h"
 
 namespace taffrail::gateway {
 
 class Turns {
  public:
-  /// The turn ends when the last copy is destroyed. It may outlive the Turns.
-  using Held = std::shared_ptr<const void>;
+  using Held = FairTurns::Held;
 
   /// `what` is a plural for messages, such as "queries", and outlives it.
-  Turns(std::string_view what, size_t in_all, size_t of_user);
-  /// Waits until `deadline` for another turn to end. Errors: 429, naming the limit.
+  Turns(std::string_view what, size_t in_all, size_t of_user)
+      : what_(what), in_all_(in_all), of_user_(of_user), turns_(in_all, of_user) {}
+  /// As FairTurns::take(). Errors: 429, naming the limit.
   Outcome<Held> take(Task& task, const Shares::User& user, Instant deadline);
 
  private:
-  struct State;
-  std::shared_ptr<State> state_;
+  std::string_view what_;
+  size_t in_all_;
+  size_t of_user_;
+  FairTurns turns_;
 };
 
 struct ReadTurns {

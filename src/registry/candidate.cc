@@ -94,14 +94,16 @@ Outcome<> Candidate::check_references(Task& task, Runtime& runtime) const {
                     "Nothing was changed: checking the references took too long");
     if (reference.version == kLatest ||
         !TRY(may_read_any(task, access_, store_, {{reference.subject, reference.version}})))
-      return refuse_hidden(reference.subject);
+      return refuse_hidden(access_, reference.subject);
   }
   return {};
 }
 
 Outcome<> Candidate::parse(Task& task) {
   if (parsed_) return {};
-  parsed_ = TRY(parser_.parse(task, access_.deadline, source_, normalize_));
+  admission_ =
+      TRY(parser_.workers().admit(task, access_.user, access_.deadline, source_.size_bytes()));
+  parsed_ = TRY(parser_.parse(task, access_, source_, normalize_));
   checksum_ = Parser::checksum_of(parsed_->text);
   return {};
 }
@@ -131,7 +133,7 @@ bool Candidate::has_same_parts(const Version& version) const {
 Outcome<bool> Candidate::has_same_text(Task& task, const Version& version) {
   const Outcome<Source> source = resolve(store_.table(), version.definition);
   if (!source) return false;
-  return parser_.has_text(task, access_.deadline, version.id, *source, parsed_->text, normalize_);
+  return parser_.has_text(task, access_, version.id, *source, parsed_->text, normalize_);
 }
 
 std::vector<const Version*> Candidate::eligible_versions(bool deleted) const {
@@ -176,9 +178,8 @@ Outcome<std::vector<std::string>> Candidate::compare(Task& task, const Version& 
     return messages;
   }
   Outcome<Source> source = resolve(store_.table(), version.definition);
-  Outcome<schema::SchemaPtr> old = source
-                                       ? parser_.stored(task, access_.deadline, version.id, *source)
-                                       : std::unexpected(source.error());
+  Outcome<schema::SchemaPtr> old =
+      source ? parser_.stored(task, access_, version.id, *source) : std::unexpected(source.error());
   if (!old && old.error().status() == 422)
     old.error().message = fmt::format(
         "The schema cannot be compared with version {}. Delete that "
@@ -192,7 +193,8 @@ Outcome<std::vector<std::string>> Candidate::compare(Task& task, const Version& 
       continue;
     const schema::Schema& reader = is_backward ? *parsed_->schema : *before;
     const schema::Schema& writer = is_backward ? *before : *parsed_->schema;
-    const auto reasons = TRY(parser_.can_read(task, access_.deadline, reader, writer, newer));
+    const auto reasons = TRY(parser_.can_read(task, access_, reader, writer, newer,
+                                              source_.size_bytes() + source->size_bytes()));
     for (const schema::Incompatibility& reason : reasons)
       messages.push_back(fmt::format("{}{}{}, against version {}: {}", reason.rule,
                                      reason.path.empty() ? "" : " at ", reason.path,
@@ -238,8 +240,7 @@ Outcome<Addition> Candidate::addition(Task& task) {
   if (addition.definition.text != source_.definition->text) {
     const Source stored{std::make_shared<const Definition>(addition.definition),
                         source_.dependencies};
-    Outcome<Parser::Parsed> again =
-        parser_.parse(task, access_.deadline, stored, /*normalize=*/false);
+    Outcome<Parser::Parsed> again = parser_.parse(task, access_, stored, /*normalize=*/false);
     if (!again && again.error().status() == 422)
       again.error().message += ", in the text that would be stored";
     TRY(again);

@@ -58,6 +58,7 @@ class Candidate {
   Config config_;
   bool normalize_ = false;
   Source source_;  ///< Its definition has what it inherits from the latest version.
+  FairTurns::Held admission_;
   std::optional<Parser::Parsed> parsed_;
   uint32_t checksum_ = 0;
   Contract sent_contract_;

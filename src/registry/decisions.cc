@@ -39,10 +39,12 @@ Outcome<> check_unreferenced(const Table& table, const Version& version, bool pe
         (with_its_subject || referrer.version == version.version))
       continue;
     if (!permanent && table.find(referrer.subject, referrer.version)->deleted) continue;
-    return refuse(rest::kReferenceExists,
-                  fmt::format("One or more references exist to version {} of subject '{}'. "
-                              "Delete the schemas that refer to it {}first",
-                              version.version, version.subject, permanent ? "permanently " : ""));
+    return std::unexpected(
+        Refusal{rest::kReferenceExists,
+                fmt::format("One or more references exist to version {} of subject '{}'. "
+                            "Delete the schemas that refer to it {}first",
+                            version.version, version.subject, permanent ? "permanently " : ""),
+                referrer.subject});
   }
   return {};
 }

@@ -122,7 +122,10 @@ void Follower::apply(const client::ConsumedRecord& record) {
     watch_.fate =
         std::ranges::count(record.headers, ours) > 0 ? Fate::kCommitted : Fate::kOvertaken;
   }
-  const std::optional<std::string> problem = load_->table.apply(record.key, record.value);
+  std::string author;
+  for (const auto& [name, value] : record.headers)
+    if (name == kAuthorHeader) author = value.value_or("");
+  const std::optional<std::string> problem = load_->table.apply(record.key, record.value, author);
   if (!problem) return;
   runtime_.note(kNoteSkip, [&](Note& note) {
     note.says("skips the record at offset {} of {}: {}", record.offset.value, topic_, *problem)

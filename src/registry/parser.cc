@@ -24,23 +24,7 @@ size_t weight_of(const Source& source) { return source.size_bytes() + 4_KiB; }
 
 }  // namespace
 
-Outcome<Mutex::Lock> Parser::take_turn(Task& task, Instant deadline) {
-  // A fiber that has just released the lock would otherwise take it again before those that wait.
-  give_way(task);
-  Result<Mutex::Lock> turn = computing_.lock(task, deadline);
-  if (!turn || task.cancelled() || runtime_.now() >= deadline)
-    return refuse(rest::kOperationTimedOut,
-                  "Nothing was changed: parsing and comparing schemas took too long");
-  return *std::move(turn);
-}
-
-Outcome<> Parser::compute(Task& task, Instant deadline, const std::function<void()>& work) {
-  const Mutex::Lock turn = TRY(take_turn(task, deadline));
-  runtime_.compute(task, work);
-  return {};
-}
-
-Outcome<Parser::Parsed> Parser::parse(Task& task, Instant deadline, const Source& source,
+Outcome<Parser::Parsed> Parser::parse(Task& task, const Access& access, const Source& source,
                                       bool normalize) {
   Result<Parsed> parsed;
   const auto work = [&]() -> Result<Parsed> {
@@ -52,7 +36,8 @@ Outcome<Parser::Parsed> Parser::parse(Task& task, Instant deadline, const Source
                                                text.size(), schema::kTextSizeMax));
     return Parsed{schema, std::move(text)};
   };
-  TRY(compute(task, deadline, [&] { parsed = work(); }));
+  TRY(workers_.run(task, access.user, access.deadline, source.size_bytes(),
+                   [&] { parsed = work(); }));
   if (parsed) return *std::move(parsed);
   if (parsed.error().code == Errc::kTooLarge)
     return refuse(rest::kSchemaTooLarge, "The schema is too large: " + parsed.error().message);
@@ -81,13 +66,15 @@ void Parser::evict(int32_t id) {
   cached_bytes_ -= weight_of(entry.mapped().source);
 }
 
-Outcome<const Parser::Cached*> Parser::load(Task& task, Instant deadline, int32_t id,
+Outcome<const Parser::Cached*> Parser::load(Task& task, const Access& access, int32_t id,
                                             const Source& source) {
   if (const Cached* cached = find(id, source)) return cached;
-  const Mutex::Lock turn = TRY(take_turn(task, deadline));
-  if (const Cached* cached = find(id, source)) return cached;
   Result<schema::SchemaPtr> schema;
-  runtime_.compute(task, [&] { schema = parse_source(source); });
+  // Many requests may wait for the same schema.
+  TRY(workers_.run(
+      task, access.user, access.deadline, source.size_bytes(),
+      [&] { schema = parse_source(source); }, [&] { return find(id, source) == nullptr; }));
+  if (const Cached* cached = find(id, source)) return cached;
   evict(id);
   while (!cache_.empty() && cached_bytes_ + weight_of(source) > kParsedCacheBytes)
     evict(by_use_.begin()->second);
@@ -96,9 +83,9 @@ Outcome<const Parser::Cached*> Parser::load(Task& task, Instant deadline, int32_
   return &cache_.emplace(id, Cached{source, std::move(schema), uses_}).first->second;
 }
 
-Outcome<schema::SchemaPtr> Parser::stored(Task& task, Instant deadline, int32_t id,
+Outcome<schema::SchemaPtr> Parser::stored(Task& task, const Access& access, int32_t id,
                                           const Source& source) {
-  const Cached* cached = TRY(load(task, deadline, id, source));
+  const Cached* cached = TRY(load(task, access, id, source));
   if (cached->schema) return *cached->schema;
   return refuse(rest::kInvalidSchema,
                 fmt::format("The stored schema with id {} cannot be parsed: {}", id,
@@ -114,9 +101,9 @@ bool Parser::may_have_text(const Version& version, uint32_t checksum, bool norma
   return checksum == forms[0] || checksum == forms[1];
 }
 
-Outcome<bool> Parser::has_text(Task& task, Instant deadline, int32_t id, const Source& source,
+Outcome<bool> Parser::has_text(Task& task, const Access& access, int32_t id, const Source& source,
                                const std::string& text, bool normalize) {
-  const Result<schema::SchemaPtr> schema = TRY(load(task, deadline, id, source))->schema;
+  const Result<schema::SchemaPtr> schema = TRY(load(task, access, id, source))->schema;
   Checksums checksums{source.definition};
   bool is_same = false;
   const auto compare = [&](size_t form, std::string_view canonical, std::string_view normalized) {
@@ -131,7 +118,7 @@ Outcome<bool> Parser::has_text(Task& task, Instant deadline, int32_t id, const S
             schema::avro::write_out(source.definition->text, dependencies_of(source)))
       compare(1, whole->canonical, whole->normalized);
   };
-  if (schema) TRY(compute(task, deadline, work));
+  if (schema) TRY(workers_.run(task, access.user, access.deadline, source.size_bytes(), work));
   checksums_.insert_or_assign(id, std::move(checksums));
   return is_same;
 }
@@ -141,12 +128,14 @@ void Parser::trim(size_t id_count) {
     std::erase_if(checksums_, [](const auto& each) { return each.second.of.expired(); });
 }
 
-Outcome<std::vector<schema::Incompatibility>> Parser::can_read(Task& task, Instant deadline,
+Outcome<std::vector<schema::Incompatibility>> Parser::can_read(Task& task, const Access& access,
                                                                const schema::Schema& reader,
                                                                const schema::Schema& writer,
-                                                               schema::Newer newer) {
+                                                               schema::Newer newer,
+                                                               size_t size_bytes) {
   Result<std::vector<schema::Incompatibility>> reasons;
-  TRY(compute(task, deadline, [&] { reasons = reader.can_read(writer, newer); }));
+  TRY(workers_.run(task, access.user, access.deadline, size_bytes,
+                   [&] { reasons = reader.can_read(writer, newer); }));
   if (reasons) return *std::move(reasons);
   return refuse(rest::kSchemaTooLarge,
                 "The schemas are too large to compare: " + reasons.error().message);

@@ -1,4 +1,4 @@
-// Parses and compares schemas by Runtime::compute, so that lookups go on meanwhile. It keeps the
+// Parses and compares schemas on the Workers, so that lookups go on meanwhile. It keeps the
 // most recently used of the stored schemas in their parsed form.
 #pragma once
 
@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
+#include "registry/access.h"
 #include "registry/references.h"
-#include "runtime/runtime.h"
-#include "runtime/sync.h"
+#include "registry/workers.h"
 
 namespace taffrail::registry {
 
@@ -20,32 +20,35 @@ inline constexpr ByteCount kParsedCacheBytes = 4_MiB;
 /// Each call may fail with 50002 if the deadline passes before its turn.
 class Parser {
  public:
-  explicit Parser(Runtime& runtime) : runtime_(runtime) {}
+  explicit Parser(Runtime& runtime) : workers_(runtime) {}
+
+  Workers& workers() { return workers_; }
 
   struct Parsed {
     schema::SchemaPtr schema;
     std::string text;  ///< Canonical or normalized.
   };
   /// For a client's schema, which is not cached. Errors: 42201, 42209.
-  Outcome<Parsed> parse(Task& task, Instant deadline, const Source& source, bool normalize);
+  Outcome<Parsed> parse(Task& task, const Access& access, const Source& source, bool normalize);
   /// For a stored schema. Errors: 42201.
-  Outcome<schema::SchemaPtr> stored(Task& task, Instant deadline, int32_t id, const Source& source);
+  Outcome<schema::SchemaPtr> stored(Task& task, const Access& access, int32_t id,
+                                    const Source& source);
 
   /// False if a stored schema is known not to have this checksum of its text; see checksum_of().
   bool may_have_text(const Version& version, uint32_t checksum, bool normalize) const;
   /// Whether the stored schema's canonical or normalized text is `text`; false if it is invalid.
   /// For Avro, `text` may also have the references written out.
-  Outcome<bool> has_text(Task& task, Instant deadline, int32_t id, const Source& source,
+  Outcome<bool> has_text(Task& task, const Access& access, int32_t id, const Source& source,
                          const std::string& text, bool normalize);
   static uint32_t checksum_of(std::string_view text);
   /// Forgets the checksums of deleted schemas, if they have become many.
   void trim(size_t id_count);
 
-  /// As Schema::can_read(). Errors: 42209.
-  Outcome<std::vector<schema::Incompatibility>> can_read(Task& task, Instant deadline,
+  /// As Schema::can_read(), for texts of `size_bytes` together. Errors: 42209.
+  Outcome<std::vector<schema::Incompatibility>> can_read(Task& task, const Access& access,
                                                          const schema::Schema& reader,
                                                          const schema::Schema& writer,
-                                                         schema::Newer newer);
+                                                         schema::Newer newer, size_t size_bytes);
 
  private:
   struct Cached {
@@ -60,16 +63,12 @@ class Parser {
     std::array<uint32_t, 2> normalized = {};
   };
 
-  Outcome<Mutex::Lock> take_turn(Task& task, Instant deadline);
-  Outcome<> compute(Task& task, Instant deadline, const std::function<void()>& work);
   /// The entry is valid until the next wait.
-  Outcome<const Cached*> load(Task& task, Instant deadline, int32_t id, const Source& source);
+  Outcome<const Cached*> load(Task& task, const Access& access, int32_t id, const Source& source);
   const Cached* find(int32_t id, const Source& source);
   void evict(int32_t id);
 
-  Runtime& runtime_;
-  /// Held across a computation, so that waiting has a deadline and TLS handshakes get their turn.
-  Mutex computing_;
+  Workers workers_;
   std::map<int32_t, Cached> cache_;
   std::map<uint64_t, int32_t> by_use_;
   uint64_t uses_ = 0;

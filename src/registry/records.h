@@ -67,6 +67,7 @@ struct StoredRecord {
 struct RawRecord {
   std::string key;
   std::optional<std::string> value;  ///< Nothing: a tombstone.
+  std::string author = {};           ///< The principal to which it is charged; empty for none.
   bool operator==(const RawRecord&) const = default;
 };
 using Batch = std::vector<RawRecord>;

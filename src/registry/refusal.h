@@ -56,6 +56,9 @@ namespace taffrail::registry {
 struct Refusal {
   int code = 500;  ///< The `error_code`: an HTTP status, or a status and two more digits.
   std::string message;
+  /// With 42206, the subject that refers. It is not for the caller, who may not be allowed to see
+  /// it.
+  std::string referrer = {};
   int status() const { return code < 1000 ? code : code / 100; }
 };
 

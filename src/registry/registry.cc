@@ -41,8 +41,8 @@ struct Registry::State {
   Store store;
   Parser parser;
   /// Held across the second and later attempts of a registration. Otherwise each of n writers of
-  /// one subject could repeat its checks n times.
-  Mutex rechecking;
+  /// one subject could repeat its checks n times. Each subject has its own turn.
+  FairTurns rechecking{SIZE_MAX, 1};
 };
 
 Registry::Registry(Runtime& runtime, std::function<client::ClusterOptions()> connect,
@@ -62,7 +62,7 @@ Outcome<DefinitionPtr> Registry::definition(Task& task, const Access& access, in
     DefinitionPtr found = entry->definition;
     if (TRY(may_read_id(task, access, store, id))) return found;
   }
-  return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", id));
+  return refuse_schema(access, store, {id}, std::to_string(id));
 }
 
 Outcome<std::vector<int32_t>> Registry::ids_of(Task& task, const Access& access, SchemaGuid guid) {
@@ -74,17 +74,18 @@ Outcome<std::vector<int32_t>> Registry::ids_of(Task& task, const Access& access,
       if (TRY(may_read_id(task, access, store, id))) readable.push_back(id);
     if (!readable.empty()) return readable;
   }
-  return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", guid_text(guid)));
+  return refuse_schema(access, store, store.table().ids_of(guid), guid_text(guid));
 }
 
 Outcome<schema::SchemaPtr> Registry::parsed(Task& task, const Access& access, int32_t id) {
   const DefinitionPtr found = TRY(definition(task, access, id));
-  return parsed(task, access.deadline, {.subject = {}, .id = id, .definition = found});
+  return parsed(task, access, {.subject = {}, .id = id, .definition = found});
 }
 
-Outcome<schema::SchemaPtr> Registry::parsed(Task& task, Instant deadline, const Version& version) {
+Outcome<schema::SchemaPtr> Registry::parsed(Task& task, const Access& access,
+                                            const Version& version) {
   const Source source = TRY(resolve(state_->store.table(), version.definition));
-  return state_->parser.stored(task, deadline, version.id, source);
+  return state_->parser.stored(task, access, version.id, source);
 }
 
 Outcome<std::vector<SubjectVersion>> Registry::versions_with(Task& task, const Access& access,
@@ -102,19 +103,19 @@ Outcome<std::vector<SubjectVersion>> Registry::versions_with(Task& task, const A
   const std::set<std::string> readable = TRY(readable_among(task, access, std::move(subjects)));
   std::erase_if(versions, [&](const auto& use) { return !readable.contains(use.subject); });
   if (versions.empty() && !TRY(may_read_id(task, access, store, id)))
-    return refuse(rest::kSchemaNotFound, fmt::format("Schema {} not found", id));
+    return refuse_schema(access, store, {id}, std::to_string(id));
   return versions;
 }
 
 Outcome<Version> Registry::version(Task& task, const Access& access, const std::string& subject,
                                    int32_t number, bool deleted) {
   const bool is_readable = TRY(may_read_subject(task, access, subject));
-  if (!is_readable && number == kLatest) return refuse_hidden(subject);
+  if (!is_readable && number == kLatest) return refuse_hidden(access, subject);
   TRY(state_->store.catch_up(task, access.deadline));
   const Outcome<Version> found = find_version(state_->store.table(), subject, number, deleted);
   if (is_readable || (found && TRY(may_read_any(task, access, state_->store, {{subject, number}}))))
     return found;
-  return refuse_hidden(subject);
+  return refuse_hidden(access, subject);
 }
 
 Outcome<std::vector<int32_t>> Registry::referenced_by(Task& task, const Access& access,
@@ -155,11 +156,12 @@ Outcome<Version> Registry::look_up(Task& task, const Access& access, const std::
   std::vector<SubjectVersion> all;
   for (const auto& [number, each] : s.store.table().versions(subject))
     all.push_back({subject, number});
-  if (!TRY(may_read_any(task, access, s.store, std::move(all)))) return refuse_hidden(subject);
+  if (!TRY(may_read_any(task, access, s.store, std::move(all))))
+    return refuse_hidden(access, subject);
   const Outcome<Version> found = s.find_equal(task, access, subject, wanted, deleted);
   if (!found && found.error().status() >= 500) return found;
   if (found && TRY(may_read_any(task, access, s.store, {{subject, found->version}}))) return found;
-  return refuse_hidden(subject);
+  return refuse_hidden(access, subject);
 }
 
 Outcome<std::vector<std::string>> Registry::check(Task& task, const Access& access,
@@ -167,7 +169,7 @@ Outcome<std::vector<std::string>> Registry::check(Task& task, const Access& acce
                                                   const Registration& wanted,
                                                   std::optional<int32_t> number) {
   State& s = *state_;
-  if (!TRY(may_read_subject(task, access, subject))) return refuse_hidden(subject);
+  if (!TRY(may_read_subject(task, access, subject))) return refuse_hidden(access, subject);
   TRY(s.store.catch_up(task, access.deadline));
   TRY(check_supported(s.store.table().config_for(subject), subject));
   Candidate candidate(s.store, s.parser, access, subject, wanted);
@@ -190,7 +192,7 @@ Outcome<std::optional<Version>> Registry::State::try_add(Task& task, const Acces
   }
   Addition addition = TRY(candidate.addition(task));
   std::optional<Version> added;
-  TRY(store.commit(task, access.deadline, [&](const Table& table) -> Outcome<Batch> {
+  TRY(store.commit(task, access, [&](const Table& table) -> Outcome<Batch> {
     added.reset();
     if (!candidate.is_current(table)) return Batch();
     addition.least_id = store.least_id();
@@ -210,10 +212,10 @@ Outcome<Version> Registry::add(Task& task, const Access& access, const std::stri
                                const Registration& wanted) {
   State& s = *state_;
   // A refusal describes the earlier versions.
-  if (!TRY(may_read_subject(task, access, subject))) return refuse_hidden(subject);
+  if (!TRY(may_read_subject(task, access, subject))) return refuse_hidden(access, subject);
   TRY(s.store.catch_up(task, access.deadline));
   if (std::optional<Version> added = TRY(s.try_add(task, access, subject, wanted))) return *added;
-  const Result<Mutex::Lock> turn = s.rechecking.lock(task, access.deadline);
+  const Result<FairTurns::Held> turn = s.rechecking.take(task, subject, access.deadline);
   while (turn && s.runtime.now() < access.deadline)
     if (std::optional<Version> added = TRY(s.try_add(task, access, subject, wanted))) return *added;
   return refuse(rest::kOperationTimedOut,
@@ -225,18 +227,24 @@ Outcome<const Table*> Registry::table(Task& task, Instant deadline) {
   return &state_->store.table();
 }
 
-Outcome<> Registry::change(Task& task, Instant deadline,
+Outcome<> Registry::change(Task& task, const Access& access,
                            const std::function<Outcome<Batch>(const Table&)>& decide) {
-  TRY(state_->store.catch_up(task, deadline));
-  return state_->store.commit(task, deadline, decide);
+  TRY(state_->store.catch_up(task, access.deadline));
+  Outcome<> done = state_->store.commit(task, access, decide);
+  if (done || done.error().code != rest::kReferenceExists) return done;
+  if (TRY(readable_among(task, access, {done.error().referrer})).empty())
+    done.error().message +=
+        ". A referring subject is hidden from you, because you may not describe its topic. An "
+        "administrator can list it with referencedby";
+  return done;
 }
 
-Outcome<std::set<int32_t>> Registry::delete_subject(Task& task, Instant deadline,
+Outcome<std::set<int32_t>> Registry::delete_subject(Task& task, const Access& access,
                                                     const std::string& subject, bool permanent,
                                                     const DeletionCheck& may_delete) {
   std::set<int32_t> numbers;
   for (DeletedVersions part{.numbers = {}, .is_complete = false}; !part.is_complete;) {
-    Outcome<> done = change(task, deadline, [&](const Table& table) -> Outcome<Batch> {
+    Outcome<> done = change(task, access, [&](const Table& table) -> Outcome<Batch> {
       if (may_delete) TRY(may_delete(table, numbers));
       return decide_delete_subject(table, subject, permanent, part);
     });
@@ -263,5 +271,7 @@ Outcome<std::string> Registry::cluster_id(Task& task, Instant deadline) {
 }
 
 std::optional<Endpoint> Registry::leader() const { return state_->store.leader(); }
+
+Workers& Registry::workers() { return state_->parser.workers(); }
 
 }  // namespace taffrail::registry

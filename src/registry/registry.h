@@ -11,8 +11,9 @@
 #include <vector>
 
 #include "base/schema_guid.h"
+#include "registry/access.h"
 #include "registry/records.h"
-#include "registry/refusal.h"
+#include "registry/workers.h"
 #include "runtime/runtime.h"
 
 namespace taffrail::client {
@@ -22,14 +23,6 @@ struct ClusterOptions;
 namespace taffrail::registry {
 
 class Table;
-
-/// On whose behalf a call is made. gateway::access_of() makes it from a request.
-struct Access {
-  Instant deadline;
-  /// Returns the subjects that the caller may read. If it is null, the caller may read all.
-  std::function<Outcome<std::vector<std::string>>(Task&, std::vector<std::string>)> readable =
-      nullptr;
-};
 
 struct Registration {
   /// With the text as the client sent it. An empty text, metadata or rule set stands for that of
@@ -98,18 +91,18 @@ class Registry {
                                               const std::string& subject, int32_t number,
                                               bool deleted);
   /// A version that this registry has returned, parsed. It does not read the topic.
-  Outcome<schema::SchemaPtr> parsed(Task& task, Instant deadline, const Version& version);
+  Outcome<schema::SchemaPtr> parsed(Task& task, const Access& access, const Version& version);
 
   // These check no right.
   /// The pointer is valid until the next wait.
   Outcome<const Table*> table(Task& task, Instant deadline);
   /// Commits the batch of one of registry/decisions.h exactly once. `decide` may be called several
   /// times, and its last result counts.
-  Outcome<> change(Task& task, Instant deadline,
+  Outcome<> change(Task& task, const Access& access,
                    const std::function<Outcome<Batch>(const Table&)>& decide);
   using DeletionCheck = std::function<Outcome<>(const Table&, const std::set<int32_t>& deleted)>;
   /// Returns the deleted versions. It may take several batches, and asks `may_delete` before each.
-  Outcome<std::set<int32_t>> delete_subject(Task& task, Instant deadline,
+  Outcome<std::set<int32_t>> delete_subject(Task& task, const Access& access,
                                             const std::string& subject, bool permanent,
                                             const DeletionCheck& may_delete = nullptr);
   Outcome<Status> status(Task& task, Instant deadline);
@@ -117,6 +110,7 @@ class Registry {
   Outcome<std::string> cluster_id(Task& task, Instant deadline);
   /// The address of the topic's leader. Nothing if the topic is missing or the last read failed.
   std::optional<Endpoint> leader() const;
+  Workers& workers();
 
  private:
   struct State;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/conditional_append.h"
+#include "registry/change_text.h"
 
 namespace taffrail::registry {
 namespace {
@@ -24,7 +25,10 @@ constexpr Duration kConflictWait = 100_ms;
 
 struct Store::Write {
   const Decide& decide;
+  const Access& access;
   Instant deadline;
+  std::optional<Limits> limits = {};
+  std::string audited = {};
   bool is_topic_checked = false;
   bool is_behind = false;
   /// A batch that was sent without a clear response. It can commit only at `end`.
@@ -168,12 +172,13 @@ Outcome<std::string> Store::obstacle(Task& task, Instant deadline) {
                                                 topic_, done.error().message));
 }
 
-Outcome<> Store::commit(Task& task, Instant deadline, const Decide& decide) {
-  const Result<Mutex::Lock> turn = writing_.lock(task, deadline);
+Outcome<> Store::commit(Task& task, const Access& access, const Decide& decide) {
+  const Instant deadline = access.deadline;
+  const Result<FairTurns::Held> turn = writing_.take(task, access.user, deadline);
   if (!turn)
     return refuse(rest::kStoreFailed,
                   "Nothing was changed: earlier changes are still being written");
-  Write write{decide, deadline};
+  Write write{decide, access, deadline};
   const Result<> done = retry(task, deadline, [&]() -> Result<> {
     while (!write.result) {
       if (runtime_.now() >= deadline) return fail(Errc::kTimedOut, "other writers came first");
@@ -243,6 +248,22 @@ Result<> Store::try_write(Task& task, Write& write) {
   return sent;
 }
 
+// The table may have moved on since the decision, but then the append fails. A batch that may have
+// been appended is sent again as it is. The audit line comes first, so no crash can lose it.
+Outcome<> Store::admit(Write& write) const {
+  if (write.is_unanswered) return {};
+  std::vector<StoredRecord> records;
+  for (RawRecord& raw : write.batch) {
+    const StoredRecord& record = records.emplace_back(read_record(raw.key, raw.value));
+    if (!write.limits) continue;
+    raw.author = table().usage().author_for(record, write.access.author);
+    TRY(table().usage().check(record, raw.author, *write.limits));
+  }
+  const std::string text = change_text(records);
+  if (std::exchange(write.audited, text) != text) write.access.audit_change(text);
+  return {};
+}
+
 Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
   const std::optional<TopicId> decided_on = follower_.watched_topic();
   if (!decided_on) {
@@ -266,11 +287,20 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
       write.result = refuse(rest::kNotPermitted, "The registry is read-only: " + found);
     if (write.result) return {};
     write.is_topic_checked = true;
+    write.limits = settings.limits;
     if (settings.least_id > least_id_) {
       least_id_ = settings.least_id;
       return {};
     }
   }
+  if (Outcome<> admitted = admit(write); !admitted) {
+    write.result = std::move(admitted);
+    return {};
+  }
+  return append(task, leader, write);
+}
+
+Result<> Store::append(Task& task, const TopicLeader& leader, Write& write) {
   // A leader without the config refuses every base offset but 0, which it takes for no condition.
   // So offset 0 gets a record that does no harm wherever it lands.
   const bool opens = write.end == Offset(0);

@@ -9,8 +9,9 @@
 #include <memory>
 #include <string>
 
+#include "registry/access.h"
 #include "registry/follower.h"
-#include "registry/refusal.h"
+#include "runtime/fair_turns.h"
 
 namespace taffrail::registry {
 
@@ -38,10 +39,11 @@ class Store {
   /// Returns when the table has every change that was acknowledged before the call. Concurrent
   /// callers share their requests. Errors: 50001.
   Outcome<> catch_up(Task& task, Instant deadline);
-  /// Commits the batch of `decide` exactly once, and creates the topic if it is missing. The caller
-  /// has called catch_up(), on which a refusal or an empty batch rests. Errors: those of `decide`;
-  /// 42205 if the topic is not ours to write; 42209; 50001; 50002 if the change may still commit.
-  Outcome<> commit(Task& task, Instant deadline, const Decide& decide);
+  /// Audits and commits the batch of `decide` exactly once, and creates the topic if it is missing.
+  /// The caller has called catch_up(), on which a refusal or an empty batch rests. Errors: those of
+  /// `decide`; 42205 if the topic is not ours to write; 42209; 50001; 50002 if the change may still
+  /// commit.
+  Outcome<> commit(Task& task, const Access& access, const Decide& decide);
   /// Why the topic is read-only; empty if it is not. Errors: 50001.
   Outcome<std::string> obstacle(Task& task, Instant deadline);
 
@@ -58,6 +60,8 @@ class Store {
   Result<> retry(Task& task, Instant deadline, const std::function<Result<>()>& attempt);
   Result<> try_write(Task& task, Write& write);
   Result<> send(Task& task, client::Cluster& cluster, Write& write);
+  Result<> append(Task& task, const TopicLeader& leader, Write& write);
+  Outcome<> admit(Write& write) const;
   std::string obstacle_of(const TopicLeader::Settings& settings) const;
 
   Runtime& runtime_;
@@ -72,7 +76,8 @@ class Store {
   uint64_t catch_ups_begun_ = 0;
   uint64_t last_catch_up_done_ = 0;
   WaitQueue readers_;
-  Mutex writing_;  ///< Held across a commit, since two batches for one offset would only conflict.
+  /// Held across a commit, since two batches for one offset would only conflict.
+  FairTurns writing_{1, 1};
   Scope scope_;
 };
 

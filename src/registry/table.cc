@@ -11,10 +11,12 @@ bool Table::ByContent::operator()(const Indexed& a, const Indexed& b) const {
 }
 
 std::optional<std::string> Table::apply(const std::optional<std::string>& key,
-                                        const std::optional<std::string>& value) {
+                                        const std::optional<std::string>& value,
+                                        std::string_view author) {
   StoredRecord record = read_record(key, value);
   // Even a record that cannot be read keeps its id.
   reserve_id(record.id);
+  usage_.apply(record, author);
   switch (record.kind) {
     case StoredRecord::kSchema: {
       track_spelling(record, *key);
@@ -145,7 +147,10 @@ void Table::clear_deleted(const Target& target) {
     collect(versions(*target));
   else
     for (const auto& [name, all] : subjects_) collect(all);
-  for (const SubjectVersion& version : deleted) remove(version);
+  for (const SubjectVersion& version : deleted) {
+    remove(version);
+    usage_.apply({StoredRecord::kSchema, version.subject, version.version, /*tombstone=*/true}, {});
+  }
   cleared_.insert(deleted.begin(), deleted.end());
 }
 

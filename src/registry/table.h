@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/schema_guid.h"
-#include "registry/records.h"
+#include "registry/usage.h"
 
 namespace taffrail::registry {
 
@@ -38,7 +38,8 @@ class Table {
 
   /// Returns the reason if the record is skipped because it cannot be read.
   std::optional<std::string> apply(const std::optional<std::string>& key,
-                                   const std::optional<std::string>& value);
+                                   const std::optional<std::string>& value,
+                                   std::string_view author = {});
   /// Records that `id` has been given out, although no record may say so any more.
   void reserve_id(int32_t id) { highest_id_ = std::max(highest_id_, id); }
 
@@ -76,6 +77,7 @@ class Table {
   /// the topic, and stay without effect only while the DELETE_SUBJECT before that is there too.
   std::vector<int32_t> cleared_versions(const std::string& subject) const;
   const Anomalies& anomalies() const { return anomalies_; }
+  const Usage& usage() const { return usage_; }
 
  private:
   using Key = std::tuple<StoredRecord::Kind, Target, int32_t>;
@@ -103,6 +105,7 @@ class Table {
   std::map<Key, std::set<std::string>> other_spellings_;
   int32_t highest_id_ = 0;
   Anomalies anomalies_;
+  Usage usage_;
   Versions no_versions_;
   std::set<SubjectVersion> no_referrers_;
 };

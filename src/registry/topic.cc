@@ -111,6 +111,8 @@ Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline
                          response.results[0].error_message.value_or("")));
   Settings settings;
   settings.least_id = response.first_schema_id;
+  if (const auto& limits = response.schema_limits; limits.size() >= 3)
+    settings.limits = {limits[0], limits[1], limits[2]};
   for (const auto& config : response.results[0].configs) {
     const std::string value = config.value.value_or("");
     // The broker has checked that the value is "true" or "false", in any case.
@@ -130,11 +132,14 @@ Result<TopicLeader::Settings> TopicLeader::settings(Task& task, Instant deadline
 Result<> TopicLeader::append(Task& task, Offset end, const Batch& batch, std::string_view token,
                              Instant deadline) const {
   BatchBuilder builder({.base_offset = end});
-  const RecordHeader header{as_bytes(kWriteHeader), as_bytes(token)};
-  for (const RawRecord& record : batch)
+  for (const RawRecord& record : batch) {
+    std::vector<RecordHeader> headers;
+    if (builder.empty()) headers.push_back({as_bytes(kWriteHeader), as_bytes(token)});
+    if (!record.author.empty())
+      headers.push_back({as_bytes(kAuthorHeader), as_bytes(record.author)});
     builder.add(runtime_->wall_now().ms, as_bytes(record.key),
-                record.value ? std::optional(as_bytes(*record.value)) : std::nullopt,
-                std::span(&header, builder.empty() ? 1 : 0));
+                record.value ? std::optional(as_bytes(*record.value)) : std::nullopt, headers);
+  }
   protocol::ProduceRequest request;
   request.acks = -1;
   request.timeout_ms = static_cast<int32_t>((kResponseTimeout - 1_s).ms());

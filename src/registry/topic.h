@@ -7,12 +7,14 @@
 
 #include "client/consumer/fetched.h"
 #include "client/metadata.h"
-#include "registry/records.h"
+#include "registry/usage.h"
 
 namespace taffrail::registry {
 
 /// The header of the first record of a batch. By its value a writer recognises its own batch.
 inline constexpr std::string_view kWriteHeader = "taffrail.write";
+/// The header that holds RawRecord::author.
+inline constexpr std::string_view kAuthorHeader = "taffrail.author";
 
 /// The leader of the topic's first partition, as the metadata names it.
 class TopicLeader {
@@ -43,7 +45,8 @@ class TopicLeader {
     bool checks_offsets = false;
     /// Why no registry can keep its schemas in this topic; empty if it can.
     std::string defect;
-    int32_t least_id = 0;  ///< Lower ids may have been given out before a restore.
+    int32_t least_id = 0;          ///< Lower ids may have been given out before a restore.
+    std::optional<Limits> limits;  ///< Nothing below format level 5, where no author is stored.
   };
   Result<Settings> settings(Task& task, Instant deadline) const;
 

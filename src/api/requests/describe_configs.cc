@@ -8,6 +8,10 @@
 #include "api/configs.h"
 #include "api/items.h"
 #include "api/routing/pace.h"
+#include "base/conditional_append.h"
+#include "base/schema_limits.h"
+#include "controller/configs/features.h"
+#include "controller/configs/setting_keys.h"
 
 namespace taffrail::handlers {
 
@@ -99,6 +103,23 @@ std::expected<std::vector<Config>, Refused> configs_of(BrokerContext& broker,
   }
 }
 
+// A registry may describe only its topic, whatever its name. It also learns from these limits that
+// it may store the authors of schemas.
+std::vector<int64_t> schema_limits_for(const ClusterImage& image, std::string_view topic_name) {
+  const TopicRecord* topic = image.find_topic(topic_name);
+  if (topic == nullptr || !is_config_true(topic->configs, kCheckOffsetsConfig) ||
+      feature_level(image, kFormatVersion) < kOperationsFormatLevel)
+    return {};
+  std::vector<int64_t> limits;
+  for (const auto name : {kSchemasBytesConfig, kSubjectBytesConfig, kUserSchemasBytesConfig}) {
+    const auto set = image.cluster_configs().find(name);
+    limits.push_back(config_number(set != image.cluster_configs().end()
+                                       ? std::string_view(set->second)
+                                       : find_setting(broker_config_keys(), name)->default_value));
+  }
+  return limits;
+}
+
 /// Describing a resource takes about this many steps.
 constexpr size_t kStepsPerResource = 50;
 
@@ -118,6 +139,9 @@ protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& 
       continue;
     }
     out.configs = std::move(*found);
+    if (message.resources.size() == 1 && resource.resource_type == ConfigResourceType::kTopic)
+      response.schema_limits =
+          schema_limits_for(broker.controller().image(), resource.resource_name);
     // An empty list asks for all of them, as null does.
     if (auto& keys = resource.configuration_keys; keys && !keys->empty()) {
       std::ranges::sort(*keys);

@@ -137,10 +137,11 @@ Outcome<http::Response> get_version_details(Task& task, Call& call) {
     references.emplace_back(
         json::Object{{"name", each.name}, {"subject", each.subject}, {"version", each.version}});
   std::string formatted;
-  call.services.runtime.compute(task, [&] {
-    for (const std::string& line : registry::schema_lines(definition.type, definition.text))
-      formatted.append(line) += '\n';
-  });
+  TRY(call.services.registry.workers().run(
+      task, call.user, call.deadline, definition.text.size(), [&] {
+        for (const std::string& line : registry::schema_lines(definition.type, definition.text))
+          formatted.append(line) += '\n';
+      }));
   const auto or_null = [](const std::string& text) {
     return text.empty() ? json::Value() : json::Value(text);
   };
@@ -160,17 +161,19 @@ Outcome<http::Response> get_differences(Task& task, Call& call) {
     const registry::Version version =
         TRY(numbered_version(task, call, std::to_string(*call.integer(end))));
     // A text that another registry has stored may not parse here, and is compared as it is.
-    const auto parsed = call.services.registry.parsed(task, call.deadline, version);
+    const auto parsed =
+        call.services.registry.parsed(task, access_of(call.caller, call.deadline), version);
     if (!parsed && parsed.error().code != rest::kInvalidSchema)
       return std::unexpected(parsed.error());
     both.emplace_back(version.definition,
                       parsed ? (*parsed)->canonical() : version.definition->text);
   }
   std::string hunks;
-  call.services.runtime.compute(task, [&] {
+  const size_t size_bytes = both[0].second.size() + both[1].second.size();
+  TRY(call.services.registry.workers().run(task, call.user, call.deadline, size_bytes, [&] {
     hunks = registry::unified_diff(registry::compared_lines(*both[0].first, both[0].second),
                                    registry::compared_lines(*both[1].first, both[1].second));
-  });
+  }));
   return call.reply(json::Object{{"same", hunks.empty()}, {"diff", hunks}});
 }
 
@@ -186,7 +189,8 @@ Outcome<http::Response> delete_shown_version(Task& task, Call& call) {
   const int64_t id = *call.integer("id");
   int32_t deleted = 0;
   TRY(call.services.registry.change(
-      task, call.deadline, [&](const registry::Table& table) -> Outcome<registry::Batch> {
+      task, access_of(call.caller, call.deadline),
+      [&](const registry::Table& table) -> Outcome<registry::Batch> {
         if (TRY(registry::find_version(table, subject, number, /*deleted=*/true)).id != id)
           return refuse_changed_subject();
         return registry::decide_delete_version(table, subject, number, call.flag("permanent"),
@@ -208,8 +212,9 @@ Outcome<http::Response> delete_shown_subject(Task& task, Call& call) {
       return refuse_changed_subject();
     return {};
   };
-  const std::set<int32_t> numbers = TRY(call.services.registry.delete_subject(
-      task, call.deadline, subject, call.flag("permanent"), check_unchanged));
+  const std::set<int32_t> numbers =
+      TRY(call.services.registry.delete_subject(task, access_of(call.caller, call.deadline),
+                                                subject, call.flag("permanent"), check_unchanged));
   return call.reply(json::Object{{"versions", json::Array(numbers.begin(), numbers.end())}});
 }
 

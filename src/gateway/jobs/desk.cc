@@ -24,11 +24,13 @@ struct JobHolder {
 
   explicit JobHolder(std::shared_ptr<KnownQueue> its_queue)
       : queue(std::move(its_queue)),
-        consumer(queue->caller()->cluster(), {.group = queue->name(),
-                                              .topics = {},
-                                              .max_bytes = 1 << 20,
-                                              .held_bytes_max = JobDesk::kTakeBytesMax,
-                                              .request_timeout = kBrokerTime}) {}
+        consumer(queue->cluster(), {.group = queue->name(),
+                                    .topics = {},
+                                    .max_bytes = 1 << 20,
+                                    .held_bytes_max = JobDesk::kTakeBytesMax,
+                                    .request_timeout = kBrokerTime}) {
+    queue->enter();
+  }
 
   bool is_free() const { return jobs.empty() && !in_use.is_held() && waiting == 0; }
   void retire() {
@@ -83,8 +85,8 @@ Outcome<JobDesk::HolderPtr> JobDesk::free_holder(const Take& asked) {
   HolderPtr fitting;
   HolderPtr spare;
   for (const HolderPtr& holder : holders_) {
-    const bool fits =
-        holder->queue->caller() == asked.caller && holder->queue->name() == asked.queue;
+    const bool fits = holder->queue->caller()->has_credentials_of(*asked.caller) &&
+                      holder->queue->name() == asked.queue;
     if (fits) queue = holder->queue;
     if (!holder->is_free())
       of_user += holder->user == asked.user ? 1 : 0;
@@ -105,7 +107,7 @@ Outcome<JobDesk::HolderPtr> JobDesk::free_holder(const Take& asked) {
     spare->retire();
     std::erase(holders_, spare);
   }
-  if (queue == nullptr) queue = std::make_shared<KnownQueue>(asked.caller, asked.queue);
+  if (queue == nullptr) queue = std::make_shared<KnownQueue>(*asked.caller, asked.queue);
   HolderPtr holder = holders_.emplace_back(std::make_shared<JobHolder>(std::move(queue)));
   runtime_.spawn(scope_, "gateway/job-holder", [this, holder](Task& task) { tend(task, holder); });
   return holder;
@@ -156,6 +158,7 @@ Outcome<> JobDesk::acknowledge(Task& task, const Acknowledgement& asked) {
   if (!use) return std::unexpected(refusal_of(use.error()));
   expire_jobs(*holder);
   TRY(receipts_.find(asked.caller, asked.receipt));
+  holder->queue->caller()->continue_as(*asked.caller);
   client::ShareConsumer& consumer = holder->consumer;
   if (asked.delay) {
     const Result<> possible =
@@ -194,13 +197,14 @@ void JobDesk::tend(Task& task, const HolderPtr& holder) {
   for (;; (void)holder->changed.wait(task, runtime_.now() + JobHolder::kCheckInterval)) {
     if (holder->in_use.is_held()) continue;
     expire_jobs(*holder);
-    if (task.cancelled() || holder->queue->caller()->has_ended()) break;
+    if (task.cancelled() || holder->queue->caller()->is_gone()) break;
     const bool is_idle = runtime_.now() >= holder->used_at + JobHolder::kIdleTime;
     if (holder->jobs.empty() && (holder->is_retired || is_idle)) break;
   }
   while (!holder->jobs.empty()) end_job(*holder, holder->jobs.begin()->first, JobEnd::kLost);
   std::erase(holders_, holder);
   holder->consumer.close(task);
+  holder->queue->leave(task);
 }
 
 void JobDesk::drain(Task& task) {

@@ -8,7 +8,7 @@
 namespace taffrail::gateway {
 
 Outcome<std::vector<client::TopicPartition>> KnownQueue::partitions(Task& task) {
-  Runtime& runtime = caller_->cluster().runtime();
+  Runtime& runtime = cluster_.runtime();
   const bool is_known = !partitions_.empty();
   if (is_known && runtime.now() < stale_at_) return partitions_;
   stale_at_ = Instant::never();  // Other takes go on with the old list.
@@ -20,7 +20,7 @@ Outcome<std::vector<client::TopicPartition>> KnownQueue::partitions(Task& task) 
 }
 
 Outcome<std::vector<client::TopicPartition>> KnownQueue::look_up(Task& task, Instant deadline) {
-  client::QueueAdmin queues(caller_->cluster());
+  client::QueueAdmin queues(cluster_);
   const client::QueueStates states = TRY(from_brokers(queues.states(task, name_, deadline)));
   if (states.empty()) {
     const auto described = queues.describe(task, name_, deadline);
@@ -39,7 +39,7 @@ Outcome<std::vector<client::TopicPartition>> KnownQueue::look_up(Task& task, Ins
     found.push_back(at);
     if (topics.empty() || topics.back() != at.topic) topics.push_back(at.topic);
   }
-  TRY(from_brokers(caller_->cluster().refresh(task, topics, deadline)));
+  TRY(from_brokers(cluster_.refresh(task, topics, deadline)));
   return found;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/units.h"
+#include "client/metadata.h"
 #include "client/record.h"
 #include "gateway/caller.h"
 
@@ -16,12 +17,22 @@ class KnownQueue {
   /// New partitions, and the removal of the queue, are noticed after about this time.
   static constexpr Duration kAgeMax = 5_s;
 
-  KnownQueue(CallerPtr caller, std::string name)
-      : caller_(std::move(caller)), name_(std::move(name)) {}
+  KnownQueue(const Caller& caller, std::string name)
+      : caller_(std::make_shared<Caller>(caller)),
+        name_(std::move(name)),
+        cluster_(caller_->cluster().runtime(), caller_->lasting_options()) {}
+
+  /// Counts the holders. The last one that leaves closes the connections.
+  void enter() { ++holders_; }
+  void leave(Task& task) {
+    if (--holders_ == 0) cluster_.close(task);
+  }
 
   const CallerPtr& caller() const { return caller_; }
   const std::string& name() const { return name_; }
-  /// The caller's cluster has cached their topics. While the coordinator does not respond, the last
+  /// Its logins follow Caller::continue_as().
+  client::Cluster& cluster() { return cluster_; }
+  /// The cluster has cached their topics. While the coordinator does not respond, the last
   /// list is returned. Errors: 40401 without such a queue; 409 without topics; as refusal_of().
   Outcome<std::vector<client::TopicPartition>> partitions(Task& task);
 
@@ -30,8 +41,10 @@ class KnownQueue {
 
   const CallerPtr caller_;
   const std::string name_;
+  client::Cluster cluster_;
   std::vector<client::TopicPartition> partitions_;  ///< Empty while they are unknown.
   Instant stale_at_;
+  size_t holders_ = 0;
 };
 
 }  // namespace taffrail::gateway

@@ -36,7 +36,7 @@ std::string Receipts::issue(const CallerPtr& caller, std::shared_ptr<JobHolder> 
   };
   if (prefix_.empty()) prefix_ = draw(kReceiptPrefixBytes);
   std::string receipt = prefix_ + draw(kReceiptRandomBytes);
-  entries_.emplace(receipt, Entry{caller, std::move(holder)});
+  entries_.emplace(receipt, Entry{caller->principal(), std::move(holder)});
   return receipt;
 }
 
@@ -62,11 +62,12 @@ Outcome<std::shared_ptr<JobHolder>> Receipts::find(const CallerPtr& caller,
                   "The receipt is from another gateway, or this gateway has restarted. Send a "
                   "receipt to the gateway that issued it.");
   const auto found = entries_.find(receipt);
-  const CallerPtr owner = found == entries_.end() ? nullptr : found->second.caller.lock();
-  if (owner == nullptr) return refuse(410, "The receipt is unknown, or its lock ended long ago.");
-  if (owner != caller)
-    return refuse(rest::kForbidden,
-                  "The receipt works only with the credentials that took the job.");
+  if (found == entries_.end())
+    return refuse(410, "The receipt is unknown, or its lock ended long ago.");
+  if (found->second.principal != caller->principal()) {
+    caller->audit_refusal("a receipt of its own", "another user has taken the job");
+    return refuse(rest::kForbidden, "The receipt works only for the user who took the job.");
+  }
   if (found->second.holder == nullptr) return refuse_after(found->second.how);
   return found->second.holder;
 }

@@ -28,13 +28,13 @@ class Receipts {
   /// It is called once for each receipt that was issued.
   void end(const std::string& receipt, JobEnd how);
   /// Errors: 400 if it is no receipt; 421 if another gateway issued it; 40301 if it is another
-  /// caller's; 409 if its job was settled; 410 if its lock has ended otherwise, or long ago.
+  /// principal's; 409 if its job was settled; 410 if its lock has ended otherwise, or long ago.
   Outcome<std::shared_ptr<JobHolder>> find(const CallerPtr& caller,
                                            const std::string& receipt) const;
 
  private:
   struct Entry {
-    std::weak_ptr<Caller> caller;
+    std::string principal;
     std::shared_ptr<JobHolder> holder;  ///< Null after the end.
     JobEnd how = JobEnd::kLost;
   };

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/login.h"
+#include "client/memory_account.h"
 #include "client/producer/producer.h"
 #include "client/security.h"
 #include "protocol/messages/describe_acls.h"
@@ -94,6 +95,7 @@ client::Cluster& CallerLogin::made_cluster(std::unique_ptr<client::Cluster>& clu
   if (cluster == nullptr) {
     client::ClusterOptions options = options_;
     options.bootstrap = brokers_.addresses;
+    if (auto& memory = options.connection.memory) memory = memory->share_of(principal_);
     cluster = std::make_unique<client::Cluster>(runtime_, std::move(options));
   }
   return *cluster;

@@ -10,6 +10,7 @@
 #include "gateway/console/console.h"
 #include "gateway/console/pages.h"
 #include "gateway/media_types.h"
+#include "gateway/memory.h"
 #include "registry/registry.h"
 
 namespace taffrail::gateway {
@@ -17,9 +18,8 @@ namespace {
 
 constexpr Duration kCallTime = 30_s;
 constexpr Duration kConsoleTurnWait = 10_s;
-// Two bytes of text can become a value of 40 bytes, so the limit on bodies does not bound these.
-constexpr size_t kParsedValuesMax = 2 * json::Limits().values_max;
-constexpr size_t kFewParsedValues = 1024;
+// A user whose memory is used up must still be able to commit and to seek.
+constexpr size_t kUnchargedBodyBytes = 4_KiB;
 constexpr size_t kSmallRequestBytes = 64_KiB;
 constexpr size_t kLargestRequestBytes = 8_MiB;
 constexpr size_t kBodyBytesOfUserMax = 3 * kLargestRequestBytes;
@@ -40,7 +40,7 @@ Outcome<Identity> identify_caller(Task& task, Callers& callers, console::Console
                                   const http::Request& request, bool is_reading) {
   console::Sessions::SessionPtr session;
   if (console.is_enabled && console.has_logins() && console::names_session(request.authorization))
-    session = TRY(console.sessions.find(request.authorization));
+    session = TRY(console.resume(task, request.authorization));
   const std::string authorization = session ? session->authorization : request.authorization;
   Outcome<Callers::LoginPtr> login =
       callers.identify(task, request.peer, authorization, is_reading);
@@ -109,10 +109,6 @@ Outcome<Shares::Held> take_share(Shares& shares, const Shares::User& user, std::
   return refuse(429, fmt::format("This caller has too many {} under way. Try again later.", what));
 }
 
-std::unexpected<Refusal> no_memory_for_body() {
-  return refuse(503, "Other requests use all the memory for bodies. Try again later.");
-}
-
 Outcome<> check_need(Task& task, const Call& call) {
   const Need& need = call.route.need;
   if (need.kind == Need::kSubject)
@@ -140,8 +136,7 @@ Dispatcher::Dispatcher(Services& services, Callers& callers, std::span<const Rou
       callers_(callers),
       router_(table),
       hosts_(std::move(hosts)),
-      body_bytes_(SIZE_MAX, kBodyBytesOfUserMax),
-      values_(kParsedValuesMax, json::Limits().values_max) {}
+      body_bytes_(SIZE_MAX, kBodyBytesOfUserMax) {}
 
 http::Response Dispatcher::answer(Task& task, http::Request& request) {
   const std::string_view plain_type = body_types(Dialect::kOwn).front();
@@ -249,7 +244,8 @@ Outcome<FairTurns::Held> Dispatcher::read_body(Task& task, http::Request& reques
   if (announced > kSmallRequestBytes && call.user == call.caller->principal())
     share =
         body_bytes_.take(task, call.user, call.deadline, std::min(announced, kLargestRequestBytes));
-  if (!share) return no_memory_for_body();
+  if (!share)
+    return refuse(429, "This caller has too many large bodies under way. Try again later.");
   Result<std::string> body = std::exchange(request.more, nullptr)->read_all(task);
   if (!body) return unread_body(body.error());
   request.body = *std::move(body);
@@ -259,14 +255,9 @@ Outcome<FairTurns::Held> Dispatcher::read_body(Task& task, http::Request& reques
 
 Outcome<http::Response> Dispatcher::serve_with_body(Task& task, const std::string& text,
                                                     Call& call) {
-  // Each value but the first follows one of these characters.
-  const auto values = static_cast<size_t>(
-      std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }));
-  Result<FairTurns::Held> share;
-  if (values > kFewParsedValues)
-    share =
-        values_.take(task, call.user, call.deadline, std::min(values, json::Limits().values_max));
-  if (!share) return no_memory_for_body();
+  client::MemoryCharge charge(text.size() > kUnchargedBodyBytes ? memory_of(*call.caller)
+                                                                : nullptr);
+  TRY(reserve_memory(task, services_.runtime, charge, text.size() + parsed_bytes(text)));
   Outcome<json::Value> body;
   const auto parse = [&] { body = parsed_body(text, call.route); };
   if (text.size() <= kSmallRequestBytes)

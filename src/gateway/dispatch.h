@@ -41,7 +41,6 @@ class Dispatcher {
   Shares requests_{kRequestsOfUserMax};
   Shares streams_{kStreamsOfUserMax};
   FairTurns body_bytes_;  ///< Of large bodies. The server bounds those of all users together.
-  FairTurns values_;      ///< JSON values in the bodies of running handlers.
 };
 
 }  // namespace taffrail::gateway

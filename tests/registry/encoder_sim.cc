@@ -9,9 +9,8 @@ namespace {
 TEST(SchemaEncoder, LetsOtherFibersRunBetweenRecords) {
   RegistryWorld w;
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    auto encoder =
-        gateway::Encoder::with_inline_schema(task, gateway::Format::kAvro, order_with("n"));
-    ASSERT_TRUE(encoder);
+    gateway::Encoder encoder{.format = gateway::Format::kAvro,
+                             .schema = schema::parse(schema::Type::kAvro, order_with("n")).value()};
     int turns = 0;
     bool is_done = false;
     Scope scope;
@@ -19,7 +18,7 @@ TEST(SchemaEncoder, LetsOtherFibersRunBetweenRecords) {
       for (; !is_done; ++turns) other.scheduler().yield(other);
     });
     const json::Value record = json::Object();
-    for (int i = 0; i < 320; ++i) EXPECT_TRUE(encoder->encode(task, &record));
+    for (int i = 0; i < 320; ++i) EXPECT_TRUE(encoder.encode(task, &record));
     is_done = true;
     EXPECT_GT(turns, 0);
     scope.join(task);

@@ -257,7 +257,7 @@ struct RuleEffects {
   std::optional<std::string> lockout;
 };
 
-/// The principal whose rights the caller has. Only the brokers know the user of a token.
+/// The principal whose rights the caller has. Kafka's brokers do not report the user of a token.
 std::optional<std::string> principal_of_caller(Call& call) {
   if (!has_login(call)) return std::string(security::kAnonymous);
   if (call.caller->name().empty()) return std::nullopt;

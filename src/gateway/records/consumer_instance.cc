@@ -50,7 +50,7 @@ ConsumerInstance::ConsumerInstance(Runtime& runtime, registry::Registry& registr
     : runtime_(runtime),
       owner_(std::move(owner)),
       settings_(std::move(settings)),
-      cluster_(runtime, owner_->cluster().options()),
+      cluster_(runtime, owner_->lasting_options()),
       offsets_(cluster_, settings_.group),
       decoder_(runtime, registry, owner_) {}
 
@@ -402,7 +402,9 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
       return refuse(rest::kIllegalState, "the consumer has no subscription and no assignment");
     // A read that its client has given up may still wait while a later read delivers records.
     if (deliveries_ == earlier_deliveries) confirm();
-    if (session_->failure) return std::unexpected(*session_->failure);
+    // The login of this request is valid, so a refused login was one with an earlier token.
+    if (session_->failure && session_->failure->code != rest::kLoginRefused)
+      return std::unexpected(*session_->failure);
     // A client that always gets records leaves the fiber no other moment with nothing unconfirmed.
     const bool needs_upkeep = session_->subscribed && (session_->member.must_join() ||
                                                        runtime_.now() >= session_->watch_at);

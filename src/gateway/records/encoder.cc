@@ -21,9 +21,12 @@ Outcome<bool> check_rules_of(Task& task, registry::Registry& registry,
 
 }  // namespace
 
-Outcome<Encoder> Encoder::with_inline_schema(Task& task, Format format, const std::string& text) {
-  give_way(task);  // Each record of a stream may bring another schema.
-  auto parsed = schema::parse(*schema_type_of(format), text);
+Outcome<Encoder> Encoder::with_inline_schema(Task& task, registry::Registry& registry,
+                                             const registry::Access& access, Format format,
+                                             const std::string& text) {
+  Result<schema::SchemaPtr> parsed;
+  TRY(registry.workers().run(task, access.user, access.deadline, text.size(),
+                             [&] { parsed = schema::parse(*schema_type_of(format), text); }));
   if (!parsed)
     return refuse(rest::kUnusableSchema, "the schema is invalid: " + parsed.error().message);
   return Encoder{.format = format, .schema = *std::move(parsed), .unregistered_text = text};

@@ -21,8 +21,10 @@ struct Encoder {
   size_t encoded_count = 0;
   bool skips_rules = false;
 
-  /// Other fibers run first. Errors: 42205 if `text` is not a schema of this format.
-  static Outcome<Encoder> with_inline_schema(Task& task, Format format, const std::string& text);
+  /// Errors: 42205 if `text` is not a schema of this format; as Workers::run().
+  static Outcome<Encoder> with_inline_schema(Task& task, registry::Registry& registry,
+                                             const registry::Access& access, Format format,
+                                             const std::string& text);
   /// Errors: as Registry::parsed().
   static Outcome<Encoder> with_schema_id(Task& task, registry::Registry& registry,
                                          const registry::Access& access, int64_t id);

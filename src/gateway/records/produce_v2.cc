@@ -37,7 +37,9 @@ Outcome<Encoder> v2_encoder(Task& task, Call& call, Format format, const std::st
   if (text != nullptr) {
     const std::string subject = call.part("topic") + "-" + side;
     TRY(call.caller->require(task, security::Operation::kWrite, subject));
-    Encoder made = TRY(Encoder::with_inline_schema(task, format, *text->string()));
+    Encoder made = TRY(Encoder::with_inline_schema(task, call.services.registry,
+                                                   access_of(call.caller, call.deadline), format,
+                                                   *text->string()));
     made.version.subject = subject;
     return made;
   }

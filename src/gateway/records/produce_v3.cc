@@ -156,7 +156,8 @@ Outcome<Encoder*> RecordStream::encoder_for(Task& task, const json::Value& data,
     if (const std::string* text = choice.text("schema")) {
       // Parsing is costly, and only a caller who may write to the topic has a reason for it.
       TRY(caller_->require(task, security::Operation::kWrite, topic_ + "-value"));
-      Encoder made = TRY(Encoder::with_inline_schema(task, *format, *text));
+      Encoder made = TRY(Encoder::with_inline_schema(task, registry_, access_of(caller_, deadline_),
+                                                     *format, *text));
       made.version.subject = TRY(choice.subject(made.schema.get()));
       return made;
     }

@@ -242,7 +242,12 @@ class Placement {
     constexpr const char* kVoters = "controller.quorum.voters";
     constexpr const char* kServers = "controller.quorum.bootstrap.servers";
     std::vector<Endpoint> seeds;
-    for (const std::string& voter : kafka_list(t_.get(kVoters))) {
+    std::vector<std::string> voters = kafka_list(t_.get(kVoters));
+    // An only voter need not have an address, because nobody dials it.
+    for (const std::string_view nowhere : {"@:", "@0.0.0.0:"})
+      if (voters.size() == 1 && voters[0].contains(nowhere))
+        voters[0].replace(voters[0].find(nowhere), nowhere.size(), "@127.0.0.1:");
+    for (const std::string& voter : voters) {
       const size_t at = voter.find('@');
       auto address = Endpoint::parse(voter.substr(at == std::string::npos ? 0 : at + 1));
       if (at == std::string::npos || !address)
@@ -320,8 +325,10 @@ class Placement {
         kProperty,
         fmt::format("{} suggests several brokers, but Taffrail does not use ZooKeeper, so each is "
                     "a cluster of its own. For one cluster, start new nodes that name each other "
-                    "in controller.quorum.voters. For a single broker, remove this property",
-                    sign));
+                    "in controller.quorum.voters, with a free port: give each the same "
+                    "KAFKA_CONTROLLER_QUORUM_VOTERS=1@HOST1:9099,2@HOST2:9099,...{}. For a single "
+                    "broker, remove this property",
+                    sign, t_.listeners.links_are_protected ? " and KAFKA_INTERNAL_SECRET" : ""));
   }
 
   KafkaTranslation& t_;

@@ -439,7 +439,13 @@ class SecurityTranslation {
     constexpr const char* kAllowAll = "allow.everyone.if.no.acl.found";
     const std::string authorizer = get(kAuthorizer);
     const std::string mode = lower_case(get("security.acls"));
-    if (!authorizer.empty() &&
+    // Without other providers of rules, Confluent's authorizer has only Kafka's.
+    const std::string providers = t_.get("confluent.authorizer.access.rule.providers", "ZK_ACL");
+    const bool is_plain_confluent =
+        authorizer == "io.confluent.kafka.security.authorizer.ConfluentServerAuthorizer" &&
+        (providers == "ZK_ACL" || providers == "KRAFT_ACL") &&
+        t_.get("ldap.java.naming.provider.url").empty();
+    if (!authorizer.empty() && !is_plain_confluent &&
         authorizer != "org.apache.kafka.metadata.authorizer.StandardAuthorizer" &&
         authorizer != "kafka.security.authorizer.AclAuthorizer" &&
         authorizer != "kafka.security.auth.SimpleAclAuthorizer")

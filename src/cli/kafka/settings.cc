@@ -238,6 +238,8 @@ std::string find_missed_restriction(const KafkaTranslation& t, std::string_view 
   if (!property.ends_with(meant))  // A mechanism may stand before the name.
     return fmt::format("Kafka 4.3 has no such property. Did you mean {}?", meant);
   if (!listener || is_listener_of_cluster(t, *listener)) return {};
+  // Further mechanisms admit nobody who lacks a password.
+  if (meant == "sasl.enabled.mechanisms" && !t.get(meant).contains("OAUTHBEARER")) return {};
   // The common property has the same effect, except for certificates on a listener with SASL.
   if (value == t.get(meant) && meant != "ssl.client.auth") return {};
   return "it names no listener, so it would restrict nobody. Write the listener's name in lower "

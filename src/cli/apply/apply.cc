@@ -12,6 +12,8 @@
 #include "cli/records/input.h"
 #include "cli/schema/address.h"
 #include "cli/with_cluster.h"
+#include "controller/configs/features.h"
+#include "protocol/messages/describe_cluster.h"
 #include "schema/schema.h"
 
 namespace taffrail::cli {
@@ -57,17 +59,46 @@ Result<ExitCode> refuse_file(Task& task, Session& session, const Error& error) {
   return ExitCode::kConfig;
 }
 
+/// A new cluster raises its format level moments after its start, and refuses newer configs until
+/// then. An older cluster stays at its level.
+Result<> await_format_level(Task& task, Target& at) {
+  Runtime& runtime = at.session.runtime;
+  for (const Instant give_up = runtime.now() + 5_s; runtime.now() < give_up;) {
+    const Instant deadline = at.session.deadline();
+    const auto connection = TRY(at.cluster.connect_any(task, deadline));
+    if (TRY(connection->feature_level(task, kFormatVersion, deadline)) >= kFormatLevelMax) break;
+    TRY(runtime.sleep_for(task, 100_ms));
+  }
+  return {};
+}
+
+/// The requests for users and rules have no form that only validates.
+Result<> check_right_to_change_access(Task& task, Plan& plan) {
+  const auto first = std::ranges::find_if(
+      plan.steps, [](const Step& step) { return step.kind == "user" || step.kind == "rules"; });
+  if (first == plan.steps.end()) return {};
+  protocol::DescribeClusterRequest request;
+  request.include_cluster_authorized_operations = true;
+  const auto rights = static_cast<security::Operations>(
+      TRY(plan.cluster.call_any(task, request, plan.session.deadline()))
+          .cluster_authorized_operations);
+  if ((rights & bit_of(security::Operation::kAlter)) != 0) return {};
+  return first->node->blame<void>(fail(Errc::kRefused, "this needs Alter on the cluster"));
+}
+
 Result<ExitCode> plan_and_run(Task& task, Plan& plan, bool dry_run) {
   Out& out = plan.session.out;
   TRY(plan.cluster.refresh(task, {}, plan.session.deadline()));
   admin::Inquiry inquiry(plan.cluster);
   TRY(admin::choose_broker(task, inquiry));
+  TRY(await_format_level(task, plan));
   for (const Section& section : kSections) {
     const YamlNode& node = plan.file[section.name];
     if (node.children.empty() && node.kind != YamlNode::kScalar) continue;
     if (const Result<> planned = section.plan(task, plan, node); !planned)
       return refuse_file(task, plan.session, planned.error());
   }
+  TRY(check_right_to_change_access(task, plan));
   Table table{{"ACTION", "KIND", "NAME", "DETAILS"}, {}};
   for (const Step& step : plan.steps)
     table.rows.push_back(

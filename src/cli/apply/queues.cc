@@ -35,6 +35,18 @@ Result<> change_queue(Task& task, Plan& plan, const QueueChange& change) {
   return note_unsafe_topics(task, session, cluster, change.added);
 }
 
+Result<bool> is_missing(Task& task, Plan& plan, const std::string& topic) {
+  if (plan.new_topics.contains(topic)) return false;
+  const auto found = plan.cluster.topic(task, topic, plan.session.deadline());
+  if (found || found.error().code == Errc::kNotFound) return !found;
+  return std::unexpected(found.error());
+}
+
+Result<client::CreatedTopic> try_creation(Task& task, Plan& plan, const std::string& topic) {
+  return client::Admin(plan.cluster)
+      .create_topic(task, {.name = topic, .validate_only = true}, plan.session.deadline());
+}
+
 Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueChange& change) {
   const YamlNode& named = entry["topics"];
   if (!named && !change.topics.empty()) return {};
@@ -43,16 +55,9 @@ Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueC
     if (std::ranges::count(change.topics, topic) > 0) continue;
     change.topics.push_back(topic);
     change.added.push_back(topic);
-    if (plan.new_topics.contains(topic)) continue;
-    const auto found = plan.cluster.topic(task, topic, plan.session.deadline());
-    if (found || found.error().code != Errc::kNotFound) {
-      TRY(entry.blame(found));
-      continue;
-    }
+    if (!TRY(entry.blame(is_missing(task, plan, topic)))) continue;
     if (named) return named.mistake(fmt::format("topic {} neither exists nor is declared", topic));
-    TRY(entry.blame(
-        client::Admin(plan.cluster)
-            .create_topic(task, {.name = topic, .validate_only = true}, plan.session.deadline())));
+    TRY(entry.blame(try_creation(task, plan, topic)));
     change.makes_topic = true;
     plan.new_topics.insert(topic);
   }
@@ -100,6 +105,8 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
     return apply_queue_changes(task, session, plan.cluster, name, part, change.topics,
                                /*validate_only=*/true);
   }));
+  if (!change.dead_letters.empty() && TRY(entry.blame(is_missing(task, plan, change.dead_letters))))
+    TRY(entry.blame(try_creation(task, plan, change.dead_letters)));
 
   std::string details = joined(change.added, ", ", [&](const std::string& topic) {
     return plan.new_topics.contains(topic) ? "reads the new topic " + topic

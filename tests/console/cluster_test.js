@@ -174,3 +174,76 @@ test('a missing right is named in place', async (t) => {
   await t.page.getByText('To see the health of the cluster, you need Describe on the cluster.').waitFor();
   assert.equal(await t.page.locator('.state.failed').count(), 0);
 });
+
+test('operating: a broker shows its version, and is drained until that is ended', async (t) => {
+  const {version} = JSON.parse(await t.cluster.run(['version', '-o', 'json']));
+  await t.open('brokers');
+  assert.deepEqual((await t.rows('Brokers')).map((row) => row[2].split(' ')[0]), [version, version, version]);
+  const configs = () => t.cluster.run(['cluster', 'config', '--broker', '3']);
+  await t.open('brokers/3');
+  await press(t, 'Drain');
+  await t.check('broker-drain');
+  await submit(t, {});
+  await t.page.getByText('Drained', {exact: true}).waitFor();
+  assert.match(await configs(), /taffrail.retire +leaders/);
+  await press(t, 'End drain');
+  await t.page.getByText('Up', {exact: true}).waitFor();
+  assert.doesNotMatch(await configs(), /taffrail.retire/);
+});
+
+test('operating: moves show their progress, and a drain cancels no decommission', async (t) => {
+  const cluster = await t.run.cluster('moving', {nodes: 4});
+  await cluster.run(['topic', 'create', 'slow', '--partitions', '1', '--replicas', '1']);
+  await cluster.run(['produce', 'slow', '--codec', 'none'], `${'x'.repeat(100_000)}\n`.repeat(200));
+  await cluster.run(['cluster', 'config', '-C', 'leader.replication.throttled.rate=1000']);
+  await cluster.run(['topic', 'alter', 'slow', '--replicas', '2']);
+  await t.open('brokers', cluster);
+  await t.page.getByRole('row', {name: /slow-0 .* Running .* of 19/}).waitFor();
+  await t.check('brokers-moving');
+  const [{leader}] = JSON.parse(await cluster.run(['topic', 'show', 'slow', '-o', 'json']));
+  await cluster.run(['cluster', 'config', '--broker', String(leader), '-C', 'taffrail.retire=replicas']);
+  for (const method of ['PUT', 'DELETE']) await assert.rejects(t.http(method, `/api/v1/brokers/${leader}/drain`, undefined, cluster), /being decommissioned/);
+  await cluster.stop();
+});
+
+test('operating: a quota is set, changed and removed', async (t) => {
+  await t.open('');
+  await t.page.getByRole('link', {name: 'Quotas'}).press('Enter');
+  await press(t, 'Set quota');
+  await t.page.getByRole('combobox', {name: 'Applies to'}).selectOption('User with a client id');
+  await submit(t, {'User': MARKUP, 'Bytes produced': '2MiB', 'Request time': 'much'});
+  await t.page.getByText('"much" is not a number').waitFor();
+  await t.check('quota-dialog');
+  await submit(t, {'Request time': '12.5'});
+  const name = `default client-id, user ${MARKUP}`;
+  await shows(t, 'Quotas', 0, [name]);
+  await t.check('quotas');
+  assert.deepEqual(JSON.parse(await t.cluster.run(['export', 'quotas', '-o', 'json'])).quotas,
+    [{'client-id': {default: true}, 'user': MARKUP, 'limits': {producer_byte_rate: 2097152, request_percentage: 12.5}}]);
+  await press(t, `Edit ${name}`);
+  await submit(t, {'Bytes produced': ''});
+  await shows(t, 'Quotas', 1, ['Request time 12.5%']);
+  await press(t, `Edit ${name}`);
+  await submit(t, {'Request time': ''});
+  await t.page.getByText('No quotas yet').waitFor();
+});
+
+test('operating: drains and quotas need the caller\'s rights, and a console that is not read-only', async (t) => {
+  const secure = await t.secureCluster();
+  await secure.run(['user', 'add', 'watcher', '--password-file', '-'], 'secret');
+  await secure.run(['acl', 'grant', 'watcher', '--cluster', '--operation', 'describe', '--operation', 'describe-configs']);
+  await t.logIn('brokers/1', secure, {user: 'watcher', password: 'secret'});
+  await press(t, 'Drain');
+  await submit(t, {});
+  await t.page.getByText('This needs Alter on the cluster').waitFor();
+  await t.open('users/watcher', secure);
+  await press(t, 'Set quota');
+  await submit(t, {'Bytes consumed': '1GiB'});
+  await t.page.getByText('This needs AlterConfigs on the cluster').waitFor();
+  const readOnly = await t.run.cluster('operating', {nodes: 1, args: ['--console-read-only']});
+  for (const [path, name] of [['brokers/1', 'Drain'], ['quotas', 'Set quota']]) {
+    await t.open(path, readOnly);
+    assert.ok(await t.page.getByRole('button', {name}).isDisabled());
+  }
+  await readOnly.stop();
+});

@@ -21,7 +21,7 @@ test('every page appears while a broker is down', async (t) => {
   await t.page.getByText('2 of 3', {exact: true}).waitFor();
   await t.check('overview-outage');
   await t.open('brokers');
-  assert.deepEqual((await t.rows('Brokers')).map((row) => [row[1], row[6] === 'unknown']), [['Up', false], ['Up', false], ['Down', true]]);
+  assert.deepEqual((await t.rows('Brokers')).map((row) => [row[1], row[7] === 'unknown']), [['Up', false], ['Up', false], ['Down', true]]);
   await t.page.getByText('Broker 3 is down, so its disks are unknown.').waitFor();
   await t.check('brokers-outage');
   await t.open('topics/outage-single/partitions?sort=health');

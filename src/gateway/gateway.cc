@@ -4,6 +4,7 @@
 #include "client/metadata.h"
 #include "gateway/callers.h"
 #include "gateway/console/console.h"
+#include "gateway/console/sign_on.h"
 #include "gateway/consumers.h"
 #include "gateway/dispatch.h"
 #include "gateway/jobs/desk.h"
@@ -16,7 +17,7 @@ namespace {
 http::ServerOptions gateway_limits() {
   return {.connections_max = 1024,
           .streams_max = 512,
-          .head_size_max = 16_KiB,
+          .head_size_max = security::kTokenBytesMax + 16_KiB,
           .body_size_max = 8_MiB,
           .bodies_size_max = 64_MiB,
           .head_time = 10_s,
@@ -50,6 +51,9 @@ struct Gateway::State {
             runtime, [this](Task& task, http::Request& request) { return answer(task, request); },
             gateway_limits()) {
     if (options.tls) server.use_tls(std::move(options.tls));
+    if (!options.sso.config.issuer.empty())
+      console.sign_on = std::make_shared<console::SignOn>(runtime, callers, console.sessions,
+                                                          std::move(options.sso));
   }
 
   using Connect = std::function<client::ClusterOptions()>;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "gateway/console/sso_options.h"
 #include "runtime/runtime.h"
 
 namespace taffrail::client {
@@ -43,6 +44,7 @@ struct GatewayOptions {
   /// those. The rest is for connections, schemas, and memory that is freed before another request
   /// runs.
   ByteCount memory_bytes = 2_GiB;
+  SsoOptions sso = {};
 };
 
 class Gateway {

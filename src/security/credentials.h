@@ -16,6 +16,12 @@ namespace taffrail::security {
 /// How often the owner looks for changed files.
 inline constexpr Duration kReloadInterval = 5_s;
 
+/// What the files of SsoConfig hold.
+struct SsoFiles {
+  std::string client_secret = {};
+  std::string trusted_pem = {};
+};
+
 /// Immutable once a node has it. New connections use the newest set.
 struct Credentials {
   /// By listener; each listener with TLS has one.
@@ -49,6 +55,7 @@ struct Credentials {
   std::map<std::string, std::string> broker_authorities;
   /// What this node's gateway presents; nothing: plain HTTP.
   std::optional<crypto::TlsOptions> gateway_tls;
+  SsoFiles sso;
 
   /// The certificates that the node presents or trusts, for health and metrics.
   struct Expiry {

@@ -14,8 +14,10 @@
 #include "cli/kafka/java_properties.h"
 #include "cli/node/gateway_child.h"
 #include "cli/node/serve.h"
+#include "cli/node/sso_flags.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
+#include "cli/security/oauth_plan.h"
 #include "cli/version.h"
 #include "client/gateway_options.h"
 #include "client/security.h"
@@ -38,6 +40,7 @@ struct GatewayFlags {
   bool no_console = false;
   bool console_read_only = false;
   std::string memory;
+  security::SsoConfig sso;
   std::string log = "info";
   std::optional<int32_t> node;
   std::string handover;
@@ -76,7 +79,10 @@ class GatewayProcess {
       return options;
     };
     TRY(flags_.node ? follow_node(task) : read_client_config(task));
-    if (!flags_.certificate.empty()) TRY(follow_certificate(task));
+    if (!flags_.node) TRY(follow_files(task));
+    options_.sso = {flags_.sso, [this] { return sso_; }};
+    if (!flags_.sso.issuer.empty() && std::ranges::count(options_.mechanisms, "OAUTHBEARER") == 0)
+      return fail(Errc::kInvalid, "--sso-issuer needs --mechanism OAUTHBEARER");
     if (https_) options_.tls = [this] { return https_; };
     return {};
   }
@@ -95,8 +101,12 @@ class GatewayProcess {
     return host.physical_memory() > 0 ? host.physical_memory() / 4 : options_.memory_bytes;
   }
 
-  Result<> use_certificate(const std::optional<crypto::TlsOptions>& tls) {
+  Result<> use_keys(const std::optional<crypto::TlsOptions>& tls, const security::SsoFiles& sso) {
     if (tls) https_ = TRY(crypto::make_server_context(runtime_.entropy(), *tls));
+    sso_.client_secret = sso.client_secret;
+    if (sso.trusted_pem.empty()) return {};
+    sso_.tls =
+        TRY(crypto::make_client_context(runtime_.entropy(), {.trusted_pem = sso.trusted_pem}));
     return {};
   }
 
@@ -108,7 +118,7 @@ class GatewayProcess {
     access_ = keys.access;
     own_ = TRY(client::options_for_schemas(runtime_.entropy(), [this] { return access_; }));
     callers_ = TRY(client::options_without_login(runtime_.entropy(), access_));
-    return use_certificate(keys.https);
+    return use_keys(keys.https, keys.sso);
   }
 
   Result<> follow_node(Task& task) {
@@ -165,16 +175,20 @@ class GatewayProcess {
                             options_.bind.text()));
   }
 
-  Result<> follow_certificate(Task& task) {
-    sources_.gateway = {.certificate = {"--tls-certificate", flags_.certificate},
-                        .key = {"--tls-key", flags_.key},
-                        .store_password = {"--tls-password-file", flags_.password_file}};
+  Result<> follow_files(Task& task) {
+    if (!flags_.certificate.empty())
+      sources_.gateway = {.certificate = {"--tls-certificate", flags_.certificate},
+                          .key = {"--tls-key", flags_.key},
+                          .store_password = {"--tls-password-file", flags_.password_file}};
+    TRY(plan_sso(task, session_.host, flags_.sso, "", /*is_of_flags=*/true, sources_));
+    if (sources_.is_empty()) return {};
     for (const std::string& warning : loader_.find_exposed_files(task))
       runtime_.log().warn("config", "{}", printable(warning));
-    TRY(use_certificate(TRY(loader_.load(task))->gateway_tls));
-    runtime_.spawn(watchers_, "gateway/certificate", [this](Task& t) {
+    const security::CredentialsPtr first = TRY(loader_.load(task));
+    TRY(use_keys(first->gateway_tls, first->sso));
+    runtime_.spawn(watchers_, "gateway/files", [this](Task& t) {
       loader_.watch(t, [this](const security::CredentialsPtr& next) {
-        if (const Result<> used = use_certificate(next->gateway_tls); !used)
+        if (const Result<> used = use_keys(next->gateway_tls, next->sso); !used)
           runtime_.log().error("config", "{}", used.error().text());
       });
     });
@@ -214,6 +228,7 @@ class GatewayProcess {
   client::ClusterOptions own_;
   client::ClusterOptions callers_;
   crypto::TlsContextPtr https_;
+  gateway::SsoOptions::Keys sso_;
   // The child of a node.
   LineReader input_{session_.host, 64_MiB};
   security::GatewayAccess access_;
@@ -276,6 +291,7 @@ void add_gateway(Subcommand root) {
   c.option("--memory", o.memory,
            "The memory for all callers, such as 2GiB (default: three quarters of the container, or "
            "a quarter of the machine)");
+  add_sso_flags(c, o.sso);
   c.option("--log", o.log, "The lowest level that is logged")
       .one_of({"debug", "info", "warn", "error"})
       .shows_default();

@@ -7,8 +7,8 @@
 #include "api/access/gateway_access.h"
 #include "api/context.h"
 #include "base/base64.h"
+#include "cli/node/sso_flags.h"
 #include "gateway/jobs/desk.h"
-#include "security/credentials.h"
 
 namespace taffrail::cli {
 namespace {
@@ -37,7 +37,8 @@ std::vector<std::string> read_texts(ByteReader& in) {
 std::string GatewayKeys::encode() const {
   ByteWriter out;
   out.u16(access.broker.port);
-  for (const std::string* text : {&access.broker.host, &access.trusted_pem, &access.key})
+  for (const std::string* text : {&access.broker.host, &access.trusted_pem, &access.key,
+                                  &sso.client_secret, &sso.trusted_pem})
     out.sized(std::string_view(*text));
   write_texts(out, access.mechanisms);
   out.u8(https ? 1 : 0);
@@ -57,7 +58,9 @@ Result<GatewayKeys> GatewayKeys::decode(std::string_view line) {
   GatewayKeys keys;
   security::GatewayAccess& to = keys.access;
   to.broker.port = in.u16();
-  for (std::string* text : {&to.broker.host, &to.trusted_pem, &to.key}) *text = in.sized_text();
+  for (std::string* text :
+       {&to.broker.host, &to.trusted_pem, &to.key, &keys.sso.client_secret, &keys.sso.trusted_pem})
+    *text = in.sized_text();
   to.mechanisms = read_texts(in);
   if (in.u8() != 0) {
     crypto::TlsOptions& tls = keys.https.emplace();
@@ -85,7 +88,9 @@ GatewayChild::Orders GatewayChild::orders_of_node() const {
     arguments.push_back(fmt::format("--memory={}", config.gateway.memory));
   if (!config.gateway.console) arguments.emplace_back("--no-console");
   if (config.gateway.console_read_only) arguments.emplace_back("--console-read-only");
-  const GatewayKeys keys{gateway_access(*broker_), broker_->credentials()->gateway_tls};
+  append_sso_flags(config.gateway.sso, arguments);
+  const GatewayKeys keys{gateway_access(*broker_), broker_->credentials()->gateway_tls,
+                         broker_->credentials()->sso};
   return {std::move(arguments), keys.encode()};
 }
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "cli/base/session.h"
-#include "crypto/tls_context.h"
+#include "security/credentials.h"
 #include "security/gateway_login.h"
 
 namespace taffrail {
@@ -29,6 +29,7 @@ inline constexpr const char* kHandoverVariable = "TAFFRAIL_GATEWAY_HANDOVER";
 struct GatewayKeys {
   security::GatewayAccess access;
   std::optional<crypto::TlsOptions> https;
+  security::SsoFiles sso = {};
 
   std::string encode() const;
   /// Errors: kInvalid.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "cli/kafka/text.h"
 #include "security/exposure.h"
@@ -35,6 +36,7 @@ class GatewayPlanner {
       return {};
     }
     TRY(check_certificates());
+    TRY(check_sso());
     if (!is_named) TRY(check_default_listener());
     if (!sources_.own_secret.empty() && !is_only_seed())
       return refuse(
@@ -112,6 +114,18 @@ class GatewayPlanner {
                                                     : "identifies clients only by certificates");
   }
 
+  Result<> check_sso() const {
+    if (gateway_.sso.issuer.empty()) return {};
+    if (!gateway_.console)
+      return refuse("gateway.sso.* would have no effect, because gateway.console is false");
+    const auto& offered = config_.listeners.at(name_).security.mechanisms;
+    if (std::ranges::count(offered, security::Mechanism::kOauthBearer) > 0) return {};
+    return refuse(
+        "single sign-on gives the brokers each user's token, but the listener {} lacks the "
+        "mechanism OAUTHBEARER. Add it, or name another listener in gateway.listener",
+        name_);
+  }
+
   /// Only the operator may decide to open a listener to more clients than can reach it.
   Result<> check_default_listener() const {
     const bool others_identify = std::ranges::any_of(config_.listeners, [&](const auto& each) {
@@ -160,16 +174,18 @@ class GatewayPlanner {
 
 std::vector<GivenSetting> gateway_settings_of_variables(Host& host) {
   std::vector<GivenSetting> given;
-  for (const std::string key :
-       {"bind", "listener", "hosts", "tls", "trusted", "console", "console_read_only"}) {
-    const std::string variable = "TAFFRAIL_GATEWAY_" + upper_case(key);
+  for (const NodeSetting& setting : node_settings()) {
+    if (!setting.key.starts_with("gateway.")) continue;
+    std::string variable = "TAFFRAIL_" + upper_case(setting.key);
+    std::ranges::replace(variable, '.', '_');
     const std::string text = host.environment(variable).value_or("");
     if (text.empty()) continue;
+    const std::string_view kind = setting.kind;
     SettingValue value = text;
-    if (key == "hosts") value = pieces_of(text, ",");
-    const bool is_flag = key == "tls" || key.starts_with("console");
-    if (is_flag && (text == "true" || text == "false")) value = text == "true";
-    given.push_back({"gateway." + key, std::move(value), variable});
+    if (kind == "list") value = pieces_of(text, ",");
+    if (kind == "flag" && (text == "true" || text == "false")) value = text == "true";
+    if (const auto number = parse_number(text); number && kind == "bytes") value = *number;
+    given.push_back({setting.key, std::move(value), variable});
   }
   return given;
 }
@@ -180,6 +196,8 @@ Result<> plan_gateway(Entropy& entropy, const std::string& directory, const Kafk
       gateway.bind.host.empty() && (gateway.tls || !gateway.hosts.empty()))
     planned.warnings.emplace_back(
         "gateway.hosts and gateway.tls have no effect, because gateway.bind is not set");
+  if (config.gateway.bind.host.empty() && config.gateway.sso != security::SsoConfig())
+    planned.warnings.emplace_back("gateway.sso.* has no effect, because gateway.bind is not set");
   return GatewayPlanner(config, planned.sources).run(entropy, directory, kafka);
 }
 

@@ -146,6 +146,30 @@ struct KeyLoader {
     return {};
   }
 
+  Result<std::string> read_if_set(const Source& source) const {
+    std::string line = TRY(read_one_line(read, source));
+    if (!source.is_set() || !line.empty()) return line;
+    return fail(Errc::kInvalid, name_of_source(source) + " is empty");
+  }
+
+  Result<> load_for_issuers(const CredentialSources& sources) {
+    if (sources.oauth_trusted.store.is_set())
+      out.oauth = TRY(naming(
+          name_of_source(sources.oauth_trusted.store),
+          crypto::make_client_context(
+              entropy, TRY(read_tls_options(entropy, {.trusted = sources.oauth_trusted}, read)))));
+    out.oauth_keys = TRY(read(sources.oauth_keys));
+    if (sources.oauth_keys.is_set())
+      unused_keys = TRY(naming(name_of_source(sources.oauth_keys),
+                               security::TokenKeys::parse(out.oauth_keys)))
+                        .left_out();
+    out.oauth_keys_token = TRY(read_if_set(sources.oauth_keys_token));
+    out.sso.client_secret = TRY(read_if_set(sources.sso_secret));
+    out.sso.trusted_pem =
+        TRY(read_tls_options(entropy, {.trusted = {sources.sso_trusted}}, read)).trusted_pem;
+    return {};
+  }
+
   Result<> run(const CredentialSources& sources) {
     std::map<std::string, std::string> old_chains = std::exchange(chains, {});
     crypto::TlsOptions options;
@@ -179,16 +203,7 @@ struct KeyLoader {
       for (const std::string& secret : secrets)
         out.gateway_keys.push_back(security::gateway_key_of(secret));
     }
-    if (sources.oauth_trusted.store.is_set())
-      out.oauth = TRY(naming(
-          name_of_source(sources.oauth_trusted.store),
-          crypto::make_client_context(
-              entropy, TRY(read_tls_options(entropy, {.trusted = sources.oauth_trusted}, read)))));
-    out.oauth_keys = TRY(read(sources.oauth_keys));
-    if (sources.oauth_keys.is_set())
-      unused_keys = TRY(naming(name_of_source(sources.oauth_keys),
-                               security::TokenKeys::parse(out.oauth_keys)))
-                        .left_out();
+    TRY(load_for_issuers(sources));
     out.token_key = TRY(read_one_line(read, sources.token_key));
     // Kafka accepts a key of any length in its configuration.
     if (!sources.token_key.path.empty() && out.token_key.size() < kSecretSizeMin)

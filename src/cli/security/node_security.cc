@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/text/strings.h"
+#include "cli/security/oauth_plan.h"
 #include "crypto/digest.h"
 #include "security/exposure.h"
 #include "security/principal_rules.h"
@@ -54,7 +55,9 @@ class SecurityPlanner {
     }
     TRY(plan_http());
     if (config_.gateway.tls == true) take_tls(sources.gateway.emplace(), "tls.", security_.tls);
-    TRY(plan_oauth(task, host));
+    TRY(plan_tokens(task, host));
+    if (!config_.gateway.bind.host.empty() && !config_.controller_only)
+      TRY(plan_sso(task, host, config_.gateway.sso, directory_, /*is_of_flags=*/false, sources));
     TRY(check_unused());
     TRY(check_rules());
     TRY(plan_links(entropy));
@@ -172,7 +175,7 @@ class SecurityPlanner {
     return {};
   }
 
-  Result<> plan_oauth(Task& task, Host& host) {
+  Result<> plan_tokens(Task& task, Host& host) {
     const security::OauthConfig& oauth = security_.oauth;
     if (!any_listener([](const security::ListenerSecurity& listener) {
           return std::ranges::count(listener.mechanisms, security::Mechanism::kOauthBearer) > 0;
@@ -182,22 +185,7 @@ class SecurityPlanner {
           "the settings oauth.* would have no effect, because no listener has the "
           "mechanism OAUTHBEARER");
     }
-    const char* keys = named("oauth.keys", "sasl.oauthbearer.jwks.endpoint.url");
-    const char* missing =
-        oauth.keys_url.empty() && oauth.keys_file.empty() ? keys
-        : oauth.issuer.empty()    ? named("oauth.issuer", "sasl.oauthbearer.expected.issuer")
-        : oauth.audiences.empty() ? named("oauth.audiences", "sasl.oauthbearer.expected.audience")
-                                  : nullptr;
-    if (missing != nullptr)
-      return refuse("OAUTHBEARER needs {}, because every token is verified", missing);
-    take_file(out_.sources.oauth_keys, keys, oauth.keys_file);
-    Source& trusted = out_.sources.oauth_trusted.store;
-    take_file(trusted, "oauth.trusted", oauth.trusted);
-    if (oauth.keys_url.empty() && !oauth.trusted.empty())
-      return refuse("oauth.trusted would have no effect, because oauth.keys is a file");
-    if (!oauth.keys_url.empty() && !trusted.is_set())
-      trusted = TRY(find_system_authorities(task, host, named("oauth.trusted", "SSL_CERT_FILE")));
-    return {};
+    return plan_oauth(task, host, oauth, directory_, kafka_ != nullptr, out_.sources);
   }
 
   bool asks_for_certificates() const {

@@ -106,7 +106,7 @@ std::optional<crypto::ClientAuth> parse_client_auth(std::string_view word) {
 }
 
 std::vector<Source> CredentialSources::secret_sources() const {
-  std::vector<Source> all{secret, users_file, token_key};
+  std::vector<Source> all{secret, users_file, token_key, oauth_keys_token, sso_secret};
   for (const TlsSources& tls : all_tls_of(*this))
     all.insert(all.end(), {tls.key.is_set() ? tls.key : tls.certificate, tls.store_password,
                            tls.key_password});
@@ -115,7 +115,7 @@ std::vector<Source> CredentialSources::secret_sources() const {
 }
 
 std::vector<Source> CredentialSources::public_sources() const {
-  std::vector<Source> all{oauth_keys, oauth_trusted.store, oauth_trusted.password};
+  std::vector<Source> all{oauth_keys, oauth_trusted.store, oauth_trusted.password, sso_trusted};
   for (const TlsSources& tls : all_tls_of(*this))
     all.insert(all.end(), {tls.key.is_set() ? tls.certificate : Source(), tls.trusted.store,
                            tls.trusted.password});

@@ -83,7 +83,10 @@ struct CredentialSources {
   std::map<std::string, Passwords> plain_users;  ///< By listener.
   Source token_key;
   Source oauth_keys;
-  TrustSources oauth_trusted;  ///< Set if the keys are fetched.
+  TrustSources oauth_trusted;  ///< Set if the keys are fetched over TLS.
+  Source oauth_keys_token;
+  Source sso_secret;
+  Source sso_trusted;
   /// Configuration files from which secrets were taken.
   std::set<std::string> files_with_secrets;
 

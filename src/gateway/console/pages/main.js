@@ -12,7 +12,7 @@ import {BASE} from './lib/urls.js';
 const SIDEBAR = [
   ['Cluster', [['Overview', '', 'overview'], ['Brokers', 'brokers', 'brokers']]],
   ['Data', [['Topics', 'topics', 'topics'], ['Schemas', 'schemas', 'schemas'], ['SQL', 'sql', 'sql']]],
-  ['Clients', [['Groups', 'groups', 'groups'], ['Queues', 'queues', 'queues'], ['Transactions', 'transactions', 'transactions']]],
+  ['Clients', [['Groups', 'groups', 'groups'], ['Queues', 'queues', 'queues'], ['Transactions', 'transactions', 'transactions'], ['Quotas', 'quotas', 'quotas']]],
   ['Security', [['Users', 'users', 'users'], ['Rights', 'rights', 'rights']]],
 ];
 

@@ -126,6 +126,7 @@ constexpr LeastRate kLeastRates[] = {
     {"logins with a delegation token", 30, Among::kLogins},
     {"users logged out", 12, Among::kLogins},
     {"sessions ended", 35, Among::kLogins},
+    {"logins with groups", 20, Among::kLogins},
     {"sessions renewed", 20, Among::kLogins},
     {"new topic ids tried", 30, Among::kLogins},
     {"patterns resolved", 35, Among::kLogins},

@@ -27,12 +27,15 @@ security::Rule drawn_rule(Prober& p) {
   security::Rule rule;
   const bool for_everybody = p.one_in(3);
   rule.principal = fmt::format("User:{}", for_everybody ? "*" : p.one_of(kZoneUsers));
+  const bool for_team = !for_everybody && p.one_in(3);
+  if (for_team) rule.principal = fmt::format("Group:{}", p.one_of(kZoneTeams));
   rule.type = p.one_of({ResourceType::kTopic, ResourceType::kTopic, ResourceType::kTopic,
                         ResourceType::kTopic, ResourceType::kGroup, ResourceType::kGroup,
                         ResourceType::kTransactionalId, ResourceType::kTransactionalId,
                         ResourceType::kCluster, ResourceType::kCluster, ResourceType::kUser,
                         ResourceType::kDelegationToken});
-  const bool denies = p.one_in(6) && !(for_everybody && rule.type == ResourceType::kCluster);
+  const bool denies =
+      p.one_in(for_team ? 3 : 6) && !(for_everybody && rule.type == ResourceType::kCluster);
   if (denies) rule.permission = security::Permission::kDeny;
   if (p.one_in(6)) rule.host = p.one_in(2) ? p.host() : "10.0.0.0/8";
   if (rule.type == ResourceType::kTopic) {

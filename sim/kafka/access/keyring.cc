@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/text/strings.h"
 #include "client/login.h"
 #include "crypto/signature.h"
 #include "security/gateway_login.h"
@@ -97,6 +98,7 @@ void configure_security(const SecurityOptions& options, NodeConfig& config) {
   config.security.oauth.issuer = kIssuer;
   config.security.oauth.audiences = {"kafka"};
   config.security.oauth.clock_skew = kBearerSkew;
+  config.security.oauth.groups_claim = "teams";
 }
 
 Keyring::Keyring(World& world, SecurityOptions options, uint32_t brokers, uint32_t clients)
@@ -184,12 +186,13 @@ std::string Keyring::password_of(std::string_view file_user) {
 std::string Keyring::bearer_mark() { return url_base64(R"({"alg":"EdDSA","kid":"k"})"); }
 
 std::string Keyring::bearer(std::string_view subject, int64_t expires_s, Forgery forgery,
-                            int64_t issued_s) {
+                            int64_t issued_s, std::span<const std::string> groups) {
+  const std::string teams = joined(groups, ",", [](const auto& name) { return '"' + name + '"'; });
   const auto claims = [&](std::string_view name) {
-    return url_base64(fmt::format(R"({{"iss":"{}{}","aud":"{}","sub":"{}","exp":{},"iat":{}}})",
-                                  kIssuer, forgery == Forgery::kIssuer ? "/other" : "",
-                                  forgery == Forgery::kAudience ? "other" : "kafka", name,
-                                  expires_s, issued_s));
+    return url_base64(
+        fmt::format(R"({{"teams":[{}],"iss":"{}{}","aud":"{}","sub":"{}","exp":{},"iat":{}}})",
+                    teams, kIssuer, forgery == Forgery::kIssuer ? "/other" : "",
+                    forgery == Forgery::kAudience ? "other" : "kafka", name, expires_s, issued_s));
   };
   if (forgery == Forgery::kUnsigned)
     return fmt::format("{}.{}.", url_base64(R"({"alg":"none"})"), claims(subject));

@@ -77,7 +77,7 @@ class Keyring {
   static std::string password_of(std::string_view file_user);
   /// Tokens count in whole seconds.
   static std::string bearer(std::string_view subject, int64_t expires_s, Forgery forgery = {},
-                            int64_t issued_s = 0);
+                            int64_t issued_s = 0, std::span<const std::string> groups = {});
   /// The text with which all signed tokens begin.
   static std::string bearer_mark();
   /// A time that no clock of the run reaches.

@@ -92,7 +92,9 @@ bool Prober::has_reserved_name() const {
 
 bool Prober::log_in(Session& session) {
   call = new_call(fmt::format("a login with {}", name_of(proof_.mechanism)));
-  const Verdict verdict = exchange(*session.connection, proof_);
+  Proof shown = proof_;
+  if (shown.kind == Proof::Kind::kBearer && !one_in(4)) shown.teams = some_of(kZoneTeams);
+  const Verdict verdict = exchange(*session.connection, shown);
   zone.log.close(call.window);
   const auto states = zone.log.states(call.window);
   if (verdict) {
@@ -104,6 +106,8 @@ bool Prober::log_in(Session& session) {
       zone.judge.wrongly_served(call, "is accepted", "its password or token is not valid");
     session = {session.connection, call.window.last, zone.cluster.world().now(),
                *verdict > Duration{}, call.window.first};
+    session.teams = shown.teams;
+    if (!shown.teams.empty()) ++zone.reached["logins with groups"];
     ++zone.reached["logins accepted"];
     if (proof_.kind == Proof::Kind::kToken) ++zone.reached["logins with a delegation token"];
     return true;
@@ -157,8 +161,9 @@ Prober::Verdict Prober::exchange(client::KafkaConnection& connection, const Proo
             lifetime));
     return lifetime;
   }
-  const std::string token = Keyring::bearer(
-      proof.user, (proof.expires.ms - kBearerSkew.ms()) / 1000, forgery, proof.issued_s);
+  const std::string token =
+      Keyring::bearer(proof.user, (proof.expires.ms - kBearerSkew.ms()) / 1000, forgery,
+                      proof.issued_s, proof.teams);
   const std::string message = fmt::format("n,{1}{2},{0}auth=Bearer {3}{0}{0}", '\1',
                                           acts_for.empty() ? "" : "a=", acts_for, token);
   if (!TRY(say(connection, message, lifetime)).empty()) return fail(Errc::kRefused);

@@ -13,6 +13,13 @@ bool rule_covers(const security::Rule& rule, const Right& right) {
   return rule.name == "*" || rule.name == right.name;
 }
 
+bool rule_names(const security::Rule& rule, const Asker& asker) {
+  if (!rule.principal.starts_with("Group:"))
+    return rule.principal == asker.principal || rule.principal == "User:*";
+  if (asker.is_delegated) return rule.permission == security::Permission::kDeny;
+  return std::ranges::count(asker.groups, rule.principal.substr(6)) > 0;
+}
+
 // Only a rule that allows an operation implies others.
 bool implies(security::Operation granted, security::Operation wanted) {
   using enum security::Operation;
@@ -49,7 +56,7 @@ bool has_right(std::span<const security::Rule> rules, const Asker& asker, const 
   for (const security::Rule& rule : rules) {
     if (!rule_covers(rule, right)) continue;
     covered = true;
-    if (rule.principal != asker.principal && rule.principal != "User:*") continue;
+    if (!rule_names(rule, asker)) continue;
     if (rule.host != asker.host && rule.host != "*") continue;
     const bool named =
         rule.operation == right.operation || rule.operation == security::Operation::kAll;

@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "security/acl.h"
 
@@ -14,6 +15,8 @@ struct Asker {
   std::string host;
   bool is_super_user = false;
   bool allow_without_rules = false;
+  std::vector<std::string> groups = {};  ///< Those that its token names, without their type.
+  bool is_delegated = false;             ///< It has logged in with a delegation token.
 };
 
 struct Right {

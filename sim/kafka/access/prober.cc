@@ -32,6 +32,8 @@ client::KafkaConnection* Prober::begin(protocol::ApiKey key, int16_t version,
   Session* open = session();
   if (open == nullptr) return nullptr;
   call = new_call(fmt::format("{} v{}", protocol::api_of(key).name, version));
+  call.asker.groups = open->teams;
+  call.asker.is_delegated = proof_.kind == Proof::Kind::kToken;
   zone.judge.sent(call, items);
   return open->connection.get();
 }

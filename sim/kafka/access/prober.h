@@ -30,6 +30,7 @@ struct Proof {
   std::string renewer = {};             ///< For kToken.
   WallTime expires{INT64_MAX};          ///< For kBearer and kCertificate.
   crypto::TlsContextPtr tls = nullptr;  ///< For kCertificate.
+  std::vector<std::string> teams = {};  ///< For kBearer. Each login draws them anew.
   int64_t issued_s = 0;                 ///< For kBearer.
 };
 
@@ -76,6 +77,8 @@ inline constexpr const char* kZoneTopics[] = {"zone-a", "zone-b", "zone-c"};
 inline constexpr const char* kZoneGroups[] = {"zone-g", "zone-h"};
 inline constexpr const char* kZoneTransactions[] = {"zone-x", "zone-y"};
 inline constexpr const char* kZoneUsers[] = {"ann", "bob", "cid"};
+/// Groups of users. One has the name of a user.
+inline constexpr const char* kZoneTeams[] = {"red", "ann", "blue"};
 
 class Prober {
  public:
@@ -173,6 +176,7 @@ class Prober {
     Instant since;
     bool renewable = false;
     LogIndex from_entry = {};  ///< The broker had applied this entry before the login.
+    std::vector<std::string> teams = {};
   };
   /// The ways in which an exchange can be dishonest.
   enum class Trick : uint8_t { kNone, kPassword, kOtherName, kNonce, kReplay, kRequest };

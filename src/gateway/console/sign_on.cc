@@ -55,7 +55,8 @@ Outcome<json::Object> SignOn::finish(Task& task, const Call& call) {
   if (!login && login.error().code == 401)
     return refuse(401, "The brokers refuse the provider's token. Their audit log has the reason.");
   if (!login) return std::unexpected(login.error());
-  const std::string id = TRY(sessions_.start(tokens.user.subject, authorization, signed_on));
+  const std::string& user = (*login)->name().empty() ? tokens.user.subject : (*login)->name();
+  const std::string id = TRY(sessions_.start(user, authorization, signed_on));
   return json::Object{{"session", id}, {"user", tokens.user.name}};
 }
 

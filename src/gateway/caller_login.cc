@@ -230,6 +230,8 @@ Result<> CallerLogin::greet(Task& task, client::KafkaConnection& connection, Ins
   on_cluster_ = {operations_in(cluster.cluster_authorized_operations), began,
                  operations_in(cluster.warned_operations)};
   if (!cluster.principal.empty()) set_principal(cluster.principal);
+  if (cluster.logout_age_ms > 0)
+    logged_out_at_ = began - Duration::from_ms(std::min<int64_t>(cluster.logout_age_ms, INT32_MAX));
   std::vector<Endpoint> addresses{connection.peer()};
   const auto add = [&addresses](const Endpoint& at) {
     if (std::ranges::count(addresses, at) == 0) addresses.push_back(at);

@@ -63,6 +63,8 @@ class CallerLogin {
   const std::string& name() const { return name_; }
   bool is_anonymous() const { return forms_.empty(); }
   bool is_token() const;
+  /// Whether an administrator has ended the principal's logins since `time`.
+  bool is_logged_out_since(Instant time) const { return logged_out_at_ >= time; }
   /// Whether the brokers have neither logins nor rules.
   bool is_unchecked() const { return without_rules_at_.has_value(); }
   /// Whether a right that was just granted rests only on `security.acls = "warn"`.
@@ -119,6 +121,7 @@ class CallerLogin {
   Link connection_;
   Link replaced_;  ///< A member while it closes, since its fibers are older than the closing fiber.
   std::optional<Instant> confirmed_at_;
+  Instant logged_out_at_{INT64_MIN};
   std::optional<Refusal> ended_;
   bool is_attempting_ = false;
   Instant attempt_began_{INT64_MIN};

@@ -32,7 +32,14 @@ struct Identity {
 
   Outcome<> confirm(Task& task, bool is_reading) const {
     TRY(login->confirm(task, is_reading));
-    return session == nullptr ? Outcome<>() : sessions->use(*session);
+    return use_session();
+  }
+  // A password or a refresh token is still valid after a logout, but its session must end.
+  Outcome<> use_session() const {
+    if (session == nullptr) return {};
+    if (login->is_logged_out_since(session->started_at))
+      sessions->end(*session, "an administrator has logged its user out");
+    return sessions->use(*session);
   }
 };
 
@@ -44,7 +51,11 @@ Outcome<Identity> identify_caller(Task& task, Callers& callers, console::Console
   const std::string authorization = session ? session->authorization : request.authorization;
   Outcome<Callers::LoginPtr> login =
       callers.identify(task, request.peer, authorization, is_reading);
-  if (login) return Identity{*std::move(login), &console.sessions, std::move(session)};
+  if (login) {
+    Identity identity{*std::move(login), &console.sessions, std::move(session)};
+    TRY(identity.use_session());
+    return identity;
+  }
   if (session != nullptr && login.error().code == 401)
     console.sessions.end(*session, "the brokers refuse its credentials");
   return std::unexpected(login.error());

@@ -52,6 +52,8 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
     response.cluster_authorized_operations = access.cluster_operations();
   if (is_relayed(request.connection)) {
     response.principal = access.principal();
+    if (const auto logout = broker.controller().image().accounts().logout_of(access.principal()))
+      response.logout_age_ms = std::max<int64_t>(broker.runtime().wall_now().ms - logout->ms, 1);
     response.warned_operations =
         warned_among(response.cluster_authorized_operations, access,
                      security::ResourceType::kCluster, security::kClusterName);

@@ -50,6 +50,7 @@ struct DescribeClusterResponse {
   static constexpr int16_t kControllersTag = 10'020;
   static constexpr int16_t kPrincipalTag = 10'030;
   static constexpr int16_t kWarnedOperationsTag = 10'031;
+  static constexpr int16_t kLogoutAgeTag = 10'032;
 
   static constexpr Api kApi = DescribeClusterRequest::kApi.response("DescribeClusterResponse");
 
@@ -115,6 +116,7 @@ struct DescribeClusterResponse {
   // Taffrail's own, for a connection of the gateway.
   std::string principal = {};
   int32_t warned_operations = 0;  ///< Those that only `security.acls = "warn"` authorizes.
+  int64_t logout_age_ms = 0;      ///< The time since the principal's last logout; 0 without one.
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -135,6 +137,7 @@ struct DescribeClusterResponse {
     walk("principal", self.principal, since(2).tag(kPrincipalTag).ignorable());
     walk("warned_operations", self.warned_operations,
          since(2).tag(kWarnedOperationsTag).ignorable());
+    walk("logout_age_ms", self.logout_age_ms, since(2).tag(kLogoutAgeTag).ignorable());
   }
   bool operator==(const DescribeClusterResponse&) const = default;
 };

@@ -113,5 +113,15 @@ TEST(GroupList, DoesNotAskABrokerThatHasJustDied) {
   EXPECT_LT(t.world.now() - began, 3_s);
 }
 
+TEST(ConsumedFields, AreEscapedOnlyForATerminal) {
+  Terminal t(1);
+  t.ok({"topic", "create", "t", "-p", "1"});
+  t.ok({"produce", "t", "-k", "\a", "-v", "\x1b[2J"});
+  const ConsumeWords read{"consume", "t", "--count", "1", "-f", "%k\\t%v\\n"};
+  EXPECT_EQ(t.ok(read), "\a\t\x1b[2J\n");
+  t.host.on_terminal = true;
+  EXPECT_EQ(t.ok(read), "\\x07\t\\x1b[2J\n");
+}
+
 }  // namespace
 }  // namespace taffrail::cli::test

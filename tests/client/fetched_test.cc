@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/memory_account.h"
 #include "client/record.h"
 #include "record/builder.h"
 #include "record/record_stream.h"
@@ -189,6 +190,42 @@ TEST(Fetched, PausesWhileItPassesALargeRecord) {
   const UnfinishedStreams::Pausing pausing(scratch.unfinished(), [&] { ++pauses; });
   EXPECT_EQ(read_fetched(batch.view(), Offset(1), {}, &scratch).value().records.size(), 1u);
   EXPECT_GE(pauses, 10);
+}
+
+TEST(Fetched, ReportsARecordWithTooManyHeaders) {
+  BatchBuilder builder({.codec = Codec::kZstd});
+  builder.add(1000, std::nullopt, as_bytes("a"), std::vector<RecordHeader>(kReadHeadersMax + 1));
+  builder.add(1000, "k", "b");
+  const Slice batch = builder.finish();
+  const auto read = read_fetched(batch, Offset(0), {});
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, Errc::kTooLarge);
+  EXPECT_THAT(values(read_fetched(batch, Offset(1), {}).value()), ElementsAre("b"));
+}
+
+TEST(Fetched, ChargesRecordsToTheirReaderWhileTheyLive) {
+  MemoryAccount all(20_MiB, "the setting");
+  const auto ann = all.share_of("ann"), bob = all.share_of("bob"), eve = all.share_of("eve");
+  const Slice batch = batch_of_sizes(Codec::kLz4, {4_MiB, 4_MiB, 4_MiB, 11_MiB});
+  const auto read = [&](MemoryAccount& memory, int64_t from) {
+    return read_fetched(batch, Offset(from), {}, nullptr, SIZE_MAX, kNoEnd, &memory);
+  };
+  const auto failure = [&](MemoryAccount& memory, int64_t from) {
+    const Result<Fetched> done = read(memory, from);
+    return done ? std::nullopt : std::optional(done.error().code);
+  };
+  {
+    const Fetched held = read(*ann, 0).value();
+    EXPECT_EQ(held.next, Offset(1));
+    EXPECT_EQ(failure(*ann, 1), Errc::kBusy);
+    EXPECT_EQ(failure(*eve, 1), std::nullopt);
+    MemoryCharge of_bob(bob.get());
+    ASSERT_TRUE(of_bob.resize(10_MiB));
+    EXPECT_EQ(failure(*eve, 1), Errc::kBusy);
+  }
+  EXPECT_EQ(failure(*ann, 1), std::nullopt);
+  EXPECT_EQ(failure(*ann, 3), Errc::kTooLarge);
+  EXPECT_EQ(all.used_bytes(), 0u);
 }
 
 }  // namespace

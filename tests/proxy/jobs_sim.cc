@@ -4,6 +4,7 @@
 #include "client/admin/config_admin.h"
 #include "client/admin/queue_admin.h"
 #include "client/share/consumer.h"
+#include "gateway/gateway.h"
 #include "gateway/jobs/desk.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "proxy/support/proxy_world.h"
@@ -315,6 +316,18 @@ TEST(HttpJobs, AStoppingGatewayWaitsForRunningJobs) {
   EXPECT_EQ(w.tell("accept", job).code(), 204);
   w.world.run_for(1_s);
   EXPECT_EQ(w.take().status, 0);
+}
+
+TEST(HttpJobs, AJobBeyondTheMemoryUsesUpItsAttempts) {
+  // The first fits as a record, but not as text.
+  for (const size_t size : {4_MiB, 7_MiB}) {
+    JobWorld w({.adjust_gateway = [](gateway::GatewayOptions& o) { o.memory_bytes = 16_MiB; }});
+    w.set("share.delivery.count.limit", "2");
+    w.write_records("t", 0, {{std::nullopt, std::string(size, 'v')}}, /*compressed=*/true);
+    for (int attempt = 0; attempt < 2; ++attempt)
+      EXPECT_THAT(at(w.take("wait_ms=60000"), "message"), HasSubstr("gateway.memory_bytes"));
+    w.new_job("small");
+  }
 }
 
 }  // namespace

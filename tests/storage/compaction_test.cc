@@ -378,5 +378,24 @@ TEST(Compactor, ACrashAtAnyStepOfAnErasureLosesNothing) {
   }
 }
 
+TEST(Compactor, ABatchWhoseSurvivorsDoNotFitStaysWithTheTombstonesBehindIt) {
+  CompactedLog w;
+  size_t memory = 5'000;
+  w.plan.unpacking.whole_bytes_max = w.plan.unpacked_always = 1000;
+  w.plan.unpacking.may_hold = [&](size_t bytes) {
+    return bytes <= memory ? Result<>() : fail(Errc::kTooLarge);
+  };
+  w.write({{"a", "1"}, {"b", std::string(100'000, 'v')}}, {.codec = Codec::kSnappy});
+  w.put("a", std::nullopt);
+  ASSERT_EQ(w.compact().value().unreadable_batches, 1u);
+  w.pass(6_s);
+  ASSERT_TRUE(w.compact());
+  EXPECT_THAT(w.read(), ElementsAre("0:a=1", "1:b=vvvvvvvv", "2:a=null"));
+  memory = 50'000;
+  w.put("c", "1");
+  ASSERT_TRUE(w.compact());
+  EXPECT_THAT(w.read(), ElementsAre("1:b=vvvvvvvv", "3:c=1"));
+}
+
 }  // namespace
 }  // namespace taffrail

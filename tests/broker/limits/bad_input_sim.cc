@@ -315,8 +315,24 @@ TEST_F(BadInput, ACompressionBombIsRefusedInBoundedMemory) {
   });
 }
 
+TEST_F(BadInput, NoTopicConfigRaisesTheMemoryForABatch) {
+  w.create_topic("keyed", 1, 1,
+                 {{"cleanup.policy", "compact"}, {"max.message.bytes", "2147483647"}});
+  w.run([&](Wire& wire) {
+    const auto produce = [&](std::string_view key, std::string_view value) {
+      BatchBuilder builder({.codec = Codec::kZstd});
+      builder.add(-1, key, value);
+      return wire.produce("keyed", builder.finish());
+    };
+    const std::string zeros(129 << 20, '\0');
+    EXPECT_EQ(produce("k", zeros).error_code, ErrorCode::kNone);
+    EXPECT_THAT(produce(zeros, "v").error_message.value_or(""),
+                HasSubstr("limits.decompressed_bytes"));
+  });
+}
+
 // A topic that keeps its producers' codec takes one as it is. Whoever asks for an offset by time
-// has it unpacked then: one at a time, however many ask, and no further than a batch may go.
+// has it unpacked then: one at a time, however many ask, and in pieces.
 TEST_F(BadInput, AStoredBombIsSearchedInBoundedMemory) {
   constexpr int64_t kLater = 10'000'000'000;
   w.create_topic("kept", 2, 1, {{"retention.ms", "-1"}});
@@ -343,11 +359,9 @@ TEST_F(BadInput, AStoredBombIsSearchedInBoundedMemory) {
       ASSERT_TRUE(frame.has_value());
       const auto answer = seeker.read<ListOffsetsResponse>(*frame, 7);
       ASSERT_TRUE(answer.has_value());
-      EXPECT_EQ(answer->topics[0].partitions[0].error_code, ErrorCode::kKafkaStorageError);
+      EXPECT_EQ(answer->topics[0].partitions[0].offset, Offset(2));
     }
-    EXPECT_EQ(wire.offset_at("kept", ListOffsetsTimestamp::kMaxTimestamp).error_code,
-              ErrorCode::kKafkaStorageError);
-    // Unpacking takes 32 MiB and the window of a codec.
+    EXPECT_EQ(wire.offset_at("kept", ListOffsetsTimestamp::kMaxTimestamp).offset, Offset(2));
     EXPECT_LT(most - before, 80u << 20);
     expect_others_do_not_notice(wire);
   });

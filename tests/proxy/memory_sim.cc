@@ -1,0 +1,92 @@
+// Goal: every way to read through the gateway stays within its caller's share of the memory, and
+// skips no record for lack of it. Method: a gateway whose budget leaves each user 6 MiB.
+#include "gateway/gateway.h"
+#include "proxy/support/proxy_world.h"
+
+namespace taffrail::test {
+namespace {
+
+constexpr const char* kMemorySetting = "gateway.memory_bytes";
+
+struct SmallGateway : ProxyWorld {
+  explicit SmallGateway(bool logins = false)
+      : ProxyWorld({.logins = logins, .adjust_gateway = [](gateway::GatewayOptions& options) {
+                      options.memory_bytes = 16_MiB;
+                    }}) {
+    create_topic("t");
+  }
+  void write_large(size_t size, char byte = 'v') {
+    write_records("t", 0, {{std::nullopt, std::string(size, byte)}}, /*compressed=*/true);
+  }
+  Reply page(const std::string& query, const std::string& login = {}) {
+    return get("/api/v1/topics/t/records?" + query, login);
+  }
+  Reply sql(const std::string& query) {
+    return send("POST", "/api/v1/sql", R"({"query":")" + query + "\"}");
+  }
+};
+
+TEST(GatewayMemory, ReportsARecordBeyondTheShare) {
+  SmallGateway w;
+  w.write_large(7_MiB);
+  EXPECT_THAT(w.page("preview=9").body, HasSubstr(kMemorySetting));
+  EXPECT_THAT(w.sql("select max(timestamp) from t").body, HasSubstr(kMemorySetting));
+}
+
+TEST(GatewayMemory, CountsQueriesAndParsedBodies) {
+  SmallGateway w;
+  EXPECT_THAT(w.sql("with recursive n(i) as (select 1 union all select i + 1 from n limit 100) "
+                    "select count(distinct randomblob(100000)) from n")
+                  .body,
+              HasSubstr(kMemorySetting));
+  std::string zeros = "[0";
+  for (int i = 0; i < 100'000; ++i) zeros += ",0";
+  EXPECT_THAT(w.post("/topics/t", R"({"records":[{"value":)" + zeros + "]}]}", "json").body,
+              HasSubstr(kMemorySetting));
+  EXPECT_THAT(
+      w.send("POST", w.v3_path("t"), R"({"value":{"type":"JSON","data":)" + zeros + "]}}").body,
+      HasSubstr(kMemorySetting));
+}
+
+TEST(GatewayMemory, DropsAResponseBeyondTheShare) {
+  SmallGateway w;
+  w.configure("t", "max.message.bytes", "20000000");
+  w.configure("t", "compression.type", "uncompressed");
+  w.write_records("t", 0,
+                  std::vector<client::Record>(70, {std::nullopt, std::string(100'000, 'v')}), true);
+  w.write("t", 0, {"last"});
+  EXPECT_THAT(w.page("preview=9&limit=1").body, HasSubstr(kMemorySetting));
+  EXPECT_EQ(at(w.page("partition=0&from=70"), "records/0/value/data"), "last");
+}
+
+TEST(GatewayMemory, APageEndsBeforeARecordWhoseTextDoesNotFit) {
+  SmallGateway w;
+  w.write("t", 0, {"first"});
+  w.write_large(1_MiB, '\1');
+  w.write("t", 0, {"last"});
+  for (const std::string query : {"format=text", "format=text&order=newest"}) {
+    const Reply first = w.page(query);
+    EXPECT_EQ(each(first, "records", "offset").size(), 1u) << query;
+    EXPECT_EQ(at(first, "more"), "true");
+    const std::string next = query + "&from=" + at(first, "cursor");
+    EXPECT_EQ(w.page(next).status, 413);
+    EXPECT_EQ(at(w.page(next + "&preview=9"), "records/0/offset"), "1");
+  }
+}
+
+TEST(GatewayMemory, AnIdleConsumerHoldsOnlyItsOwnersShare) {
+  SmallGateway w(/*logins=*/true);
+  w.set_user("ann", "pw");
+  w.grant("ann", security::Operation::kRead, "t");
+  w.write_large(4_MiB);
+  const std::string idle = w.consumer("g", "c", {}, w.basic());
+  w.post(idle + "/subscription", R"({"topics":["t"]})", {}, w.basic());
+  EXPECT_THAT(w.get(idle + "/records?timeout=20000", w.basic()).body, HasSubstr("not JSON"));
+  EXPECT_THAT(w.page("preview=9", w.basic()).body, HasSubstr(kMemorySetting));
+  EXPECT_EQ(at(w.page("preview=9", w.basic("ann", "pw")), "records/0/offset"), "0");
+  EXPECT_EQ(w.send("DELETE", idle, {}, w.basic()).status, 204);
+  EXPECT_EQ(at(w.page("preview=9", w.basic()), "records/0/offset"), "0");
+}
+
+}  // namespace
+}  // namespace taffrail::test

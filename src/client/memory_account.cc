@@ -46,4 +46,9 @@ Result<> MemoryCharge::resize(Task& task, size_t bytes, Instant deadline) {
   }
 }
 
+Result<> check_fits_alone(MemoryAccount* account, size_t bytes) {
+  Result<> tried = MemoryCharge(account).resize(bytes);
+  return tried || tried.error().code == Errc::kBusy ? Result<>() : tried;
+}
+
 }  // namespace taffrail::client

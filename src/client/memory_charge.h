@@ -47,4 +47,8 @@ class MemoryCharge {
   size_t bytes_ = 0;
 };
 
+/// Fails with kTooLarge if `bytes` exceed the limit of `account`, which may be null. The holder of
+/// several charges asks about their sum, so that it does not wait for its own memory.
+Result<> check_fits_alone(MemoryAccount* account, size_t bytes);
+
 }  // namespace taffrail::client

@@ -206,7 +206,7 @@ TEST(Fetched, ReportsARecordWithTooManyHeaders) {
 TEST(Fetched, ChargesRecordsToTheirReaderWhileTheyLive) {
   MemoryAccount all(20_MiB, "the setting");
   const auto ann = all.share_of("ann"), bob = all.share_of("bob"), eve = all.share_of("eve");
-  const Slice batch = batch_of_sizes(Codec::kLz4, {4_MiB, 4_MiB, 4_MiB, 11_MiB});
+  const Slice batch = batch_of_sizes(Codec::kLz4, {4_MiB, 4_MiB, 4_MiB, 6_MiB});
   const auto read = [&](MemoryAccount& memory, int64_t from) {
     return read_fetched(batch, Offset(from), {}, nullptr, SIZE_MAX, kNoEnd, &memory);
   };

@@ -319,8 +319,8 @@ TEST(HttpJobs, AStoppingGatewayWaitsForRunningJobs) {
 }
 
 TEST(HttpJobs, AJobBeyondTheMemoryUsesUpItsAttempts) {
-  // The first fits as a record, but not as text.
-  for (const size_t size : {4_MiB, 7_MiB}) {
+  // A user has 6 MiB. The first job fits as a record or as text, but not as both.
+  for (const size_t size : {2500_KiB, 7_MiB}) {
     JobWorld w({.adjust_gateway = [](gateway::GatewayOptions& o) { o.memory_bytes = 16_MiB; }});
     w.set("share.delivery.count.limit", "2");
     w.write_records("t", 0, {{std::nullopt, std::string(size, 'v')}}, /*compressed=*/true);

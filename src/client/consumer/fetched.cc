@@ -100,7 +100,7 @@ class Reader {
       if (!record) return batch.next_offset();
       if (record->offset < from_) continue;
       if (stops_before(record->offset)) return record->offset;
-      if (const Result<> added = append(batch, *record); !added)
+      if (const Result<> added = append(batch, *record, 0); !added)
         return stop_at(record->offset, added.error());
     }
   }
@@ -128,7 +128,8 @@ class Reader {
       }
       const Result<RecordView> record = stream->read();
       if (!record && record.error().code == Errc::kCorrupt) return std::unexpected(record.error());
-      const Result<> added = record ? append(batch, *record) : std::unexpected(record.error());
+      const Result<> added =
+          record ? append(batch, *record, stream->held_bytes()) : std::unexpected(record.error());
       if (!added) return stop_at(head->offset, added.error());
     }
   }
@@ -151,14 +152,18 @@ class Reader {
 
   bool stops_before(Offset offset) const { return bytes_left_ == 0 || offset >= end_; }
 
-  Result<> append(const BatchView& batch, const RecordView& record) {
+  Result<> append(const BatchView& batch, const RecordView& record, size_t stream_bytes) {
     const auto header_count = static_cast<size_t>(record.headers.left());
     if (header_count > kReadHeadersMax)
       return std::unexpected(beyond_limit(header_count, "headers", kReadHeadersMax));
     MemoryCharge charge(memory_);
+    const size_t size =
+        kHeldPerRecord + static_cast<size_t>(record.length) + header_count * kHeldPerHeader;
     if (memory_ != nullptr)
-      TRY(charge.resize(kHeldPerRecord + static_cast<size_t>(record.length) +
-                        header_count * kHeldPerHeader));
+      if (Result<> granted = charge.resize(size); !granted) {
+        TRY(check_fits_alone(memory_, size + stream_bytes + batch.size_bytes()));
+        return granted;
+      }
     ConsumedRecord& r = out_.records.emplace_back();
     r.memory = std::move(charge);
     r.headers.reserve(header_count);

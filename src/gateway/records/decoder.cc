@@ -67,11 +67,15 @@ bool Decoder::make_space(std::string& out, size_t more) {
 // The size of a decoded value is known only afterwards. If make_space() refuses it, `write` drops
 // the value and returns false, so that nothing is held uncharged during the wait.
 template <class Write>
-Outcome<> Decoder::write_charged(Task& task, std::string& out, Write write) {
+Outcome<> Decoder::write_charged(Task& task, const client::ConsumedRecord& record, std::string& out,
+                                 Write write) {
   const size_t before = out.size();
   for (size_t least = 0; !write(); least = text_charge_.size_bytes() / 4 * 5) {
     out.resize(before);
-    TRY(reserve_memory(task, runtime_, text_charge_, std::max(text_needs_bytes_, least)));
+    const size_t needed = std::max(text_needs_bytes_, least);
+    const Result<> fits = client::check_fits_alone(memory(), needed + record.memory.size_bytes());
+    if (!fits) return refuse(413, fits.error().message);
+    TRY(reserve_memory(task, runtime_, text_charge_, needed));
   }
   return {};
 }
@@ -213,8 +217,9 @@ Outcome<> Decoder::describe_record(Task& task, int32_t partition,
                                    const client::ConsumedRecord& record, const Showing& showing,
                                    std::string& out) {
   yield_if_due(task);
-  const Outcome<> written = write_charged(
-      task, out, [&] { return try_describe_record(task, partition, record, showing, out); });
+  const Outcome<> written = write_charged(task, record, out, [&] {
+    return try_describe_record(task, partition, record, showing, out);
+  });
   if (written) return {};
   return refuse(written.error().code,
                 fmt::format("the record at offset {} of partition {} cannot be shown: {}",
@@ -259,12 +264,12 @@ Outcome<> Decoder::append(Task& task, const client::ConsumedRecord& record, quer
     return {};
   }
   if (format != Format::kJson && !schema_type_of(format)) {
-    TRY(write_charged(task, out, [&] { return make_space(out, base64_size(*bytes)); }));
+    TRY(write_charged(task, record, out, [&] { return make_space(out, base64_size(*bytes)); }));
     out.append("\"").append(to_base64(*bytes)).append("\"");
     return {};
   }
   Outcome<> done;
-  TRY(write_charged(task, out, [&] {
+  TRY(write_charged(task, record, out, [&] {
     std::string decoded;
     done = format == Format::kJson ? append_compact_json(*bytes, decoded)
                                    : append_standard(task, record, side, format, decoded);

@@ -66,7 +66,8 @@ class Decoder {
              View view, std::string& decoded);
   bool make_space(std::string& out, size_t more);
   template <class Write>
-  Outcome<> write_charged(Task& task, std::string& out, Write write);
+  Outcome<> write_charged(Task& task, const client::ConsumedRecord& record, std::string& out,
+                          Write write);
   bool try_describe_record(Task& task, int32_t partition, const client::ConsumedRecord& record,
                            const Showing& showing, std::string& out);
   Outcome<> append_standard(Task& task, const client::ConsumedRecord& record, query::Side side,

@@ -276,6 +276,7 @@ constexpr Excuse kUndrawnConfigs[] = {
      "streams.assignment.interval.ms streams.heartbeat.interval.ms streams.session.timeout.ms "
      "streams.initial.rebalance.delay.ms streams.num.standby.replicas",
      "The node's settings for all groups vary instead, because they may have smaller values."},
+    {"taffrail.share.copy.topics", "A probe of the access workload draws it."},
     {"min.insync.replicas retention.bytes", "The settings topic.* draw these."},
     {"write.caching flush.ms", "An administrator sets these in runs with topic.write_caching."},
     {"leader.replication.throttled.replicas follower.replication.throttled.replicas",

@@ -189,6 +189,8 @@ Result<KafkaNode> node_of_kafka(Task& task, Host& host, const std::string& file,
                                 const ImageFiles& mounted, PropertiesSyntax of_variables) {
   PropertiesOnTop top;
   if (!script_overrides) top = read_kafka_variables(host, mounted, of_variables);
+  // Bitnami's defaults must not change the listeners of a file because of a stray variable.
+  if (!file.empty()) top.are_for_bitnami &= host.environment("KAFKA_CFG_LISTENERS").has_value();
   for (const auto& [key, value] : script_overrides.value_or(Texts()))
     top.properties[key] = {std::string(trimmed(value)), "--override"};
   if (file.empty()) resolve_for_node(task, host, top.properties, of_variables);

@@ -68,7 +68,7 @@ TEST(KafkaStorage, RefusesWhatItWouldNotDo) {
            {{"-s"}, "--cluster-id/-t is required"},
            {{"-s", "-t", ""}, "expected one argument"},
            {{"-t", "-s"}, "expected one argument"},
-           {{"-s", "-t", "x", "--add-scram", "y"}, "security.users.file"},
+           {{"-s", "-t", "x", "--add-scram", "y"}, "--add-scram: write it as"},
            {{"-s", "-N", "-t", "x"}, "Only one of"},
            {{"-t", "x", "-I", "1@a:2:d1,2@c:2:d2"}, "the same addresses"}}) {
     const Said said = format_with(t, options);

@@ -77,6 +77,8 @@ TEST(Shipped, AContainerKeepsItsDataAndItsProtection) { run_on_private_machine("
 
 TEST(Shipped, TheImageRunsTheCommandsOfKafkasImages) { run_on_private_machine("image_commands"); }
 
+TEST(Shipped, TheSecuredSettingsOfKafkasImagesApply) { run_on_private_machine("image_settings"); }
+
 TEST(Shipped, AWrongCertificateIsRefusedOrReported) { run_on_private_machine("certificates"); }
 
 }  // namespace

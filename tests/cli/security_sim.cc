@@ -116,6 +116,12 @@ TEST_F(Secured, InitWritesAClusterThatIsProtectedEverywhere) {
         << path;
 }
 
+TEST_F(Secured, InitEnablesDelegationTokensOnlyOnRequest) {
+  EXPECT_EQ(start({.config_file = kSecuredNode}).credentials.token_key, "");
+  t.ok({"secure", "init", "a", "--dir", "with", "--delegation-tokens"});
+  EXPECT_NE(start({.config_file = "with/a/node.toml"}).credentials.token_key, "");
+}
+
 TEST_F(Secured, InitOverwritesNothingAndRenewOnlyCertificates) {
   const auto before = t.host.files;
   EXPECT_EQ(t.type({"secure", "init", "c"}).code, ExitCode::kExists);
@@ -265,7 +271,7 @@ TEST_F(Secured, WhatKafkaWouldDoAndWeCannotStopsTheStart) {
            {jaas + "com.example.Own required p=\"hunter2\";", "com.example.Own"},
            {jaas + kPlainJaas + "user_a=hunter2!;", "sasl.jaas.config: line 1"},
            {jaas + kPlainJaas + "user_a=\"${file:hunter2}\";\nconfig.providers=file",
-            "config providers"}}) {
+            "config.providers.file.class"}}) {
     const std::string error = start_kafka(text).error;
     EXPECT_THAT(error, HasSubstr(named)) << text;
     EXPECT_THAT(error, Not(HasSubstr("hunter2")));
@@ -311,11 +317,27 @@ TEST_F(Secured, AProtectedListenerBetweenKafkasBrokersCallsForASecret) {
   EXPECT_EQ(open.error, "");
   EXPECT_FALSE(open.credentials.internal);
   EXPECT_THAT(with("SSL", "PLAINTEXT", ",2@b:1").error, HasSubstr("KAFKA_INTERNAL_SECRET"));
-  EXPECT_THAT(with("PLAINTEXT", "SASL_PLAINTEXT", ",2@b:1").error,
+  EXPECT_THAT(with("PLAINTEXT", "SASL_PLAINTEXT", ",2@b:1\ninternal.plaintext=false").error,
               HasSubstr("KAFKA_INTERNAL_SECRET"));
   EXPECT_TRUE(with("SSL", "PLAINTEXT", std::string(",2@b:1\ninternal.secret=") + kLongSecret)
                   .credentials.internal);
   EXPECT_TRUE(with("SSL", "PLAINTEXT", "").credentials.internal) << "the only voter";
+
+  const Started encrypted =
+      with("PLAINTEXT", "SSL", ",2@b:1\nssl.keystore.location=taffrail-secure/a/node.pem");
+  EXPECT_TRUE(encrypted.credentials.internal && encrypted.config.security.internal_plaintext);
+  const auto by_password = [&](const std::string& rest) {
+    return with("SASL_SSL", "SASL_PLAINTEXT",
+                std::string(",2@b:1\nsasl.mechanism.controller.protocol=PLAIN\nlistener.name.c."
+                            "plain.sasl.jaas.config=") +
+                    kPlainJaas + rest);
+  };
+  const Started one = by_password("password=a;");
+  EXPECT_FALSE(one.config.security.internal_plaintext);
+  EXPECT_NE(one.sources.link_secret, by_password("password=b;").sources.link_secret);
+  EXPECT_NE(one.credentials.gateway_keys, by_password("password=a;").credentials.gateway_keys);
+  EXPECT_THAT(by_password("password=a;\nlistener.name.c.ssl.client.auth=required").error,
+              HasSubstr("KAFKA_INTERNAL_SECRET"));
 }
 
 TEST_F(Secured, AnAuthorizerThatAnEarlierVersionIgnoredLocksNobodyOut) {

@@ -14,7 +14,6 @@ using protocol::AcknowledgeType;
 
 constexpr int64_t kJobsMax = 100;
 constexpr int64_t kWaitMaxMs = 60'000;
-constexpr size_t kPlainResponseBytesMax = 1_MiB;
 
 constexpr Field kTakeQuery[] = {
     {"wait_ms", Field::kInteger, "How long to wait for a job: from 0, the default, to 60000."},
@@ -84,12 +83,7 @@ Outcome<http::Response> take(Task& task, Call& call) {
   Decoder decoder(call.services.runtime, call.services.registry, call.caller);
   http::Response response =
       call.reply_text(TRY(jobs_as_json(task, call, decoder, *std::move(jobs), showing)));
-  // The server may drop only a streamed response to a POST when unread ones use all its memory.
-  if (response.body.size() > kPlainResponseBytesMax)
-    response.stream = [text = std::exchange(response.body, {}),
-                       charge = std::make_shared<client::MemoryCharge>(decoder.take_charge())](
-                          Task& inner, http::BodyWriter& out) { return out.write(inner, text); };
-  return response;
+  return with_charge(call.services.runtime, std::move(response), decoder.take_charge());
 }
 
 template <AcknowledgeType kType>

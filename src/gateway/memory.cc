@@ -6,6 +6,12 @@
 #include "json/json.h"
 
 namespace taffrail::gateway {
+namespace {
+
+/// With a piece on each of its connections, a user stays below the limit of the server.
+constexpr size_t kChargedPieceBytes = 96_KiB;
+
+}  // namespace
 
 client::MemoryAccount* memory_of(Caller& caller) { return caller.cluster().memory(); }
 
@@ -14,6 +20,25 @@ Outcome<> reserve_memory(Task& task, Runtime& runtime, client::MemoryCharge& cha
   const Result<> done = charge.resize(task, bytes, runtime.now() + kMemoryWait);
   if (done) return {};
   return refuse(done.error().code == Errc::kTooLarge ? 413 : 503, done.error().message);
+}
+
+Result<> send_charged(Task& task, Runtime& runtime, http::BodyWriter& out, std::string_view text) {
+  const Instant deadline = runtime.now() + 30_s;
+  for (size_t at = 0; at < text.size(); at += kChargedPieceBytes) {
+    if (runtime.now() > deadline) return fail(Errc::kTimedOut, "the client reads too slowly");
+    TRY(out.write(task, text.substr(at, kChargedPieceBytes)));
+  }
+  return {};
+}
+
+http::Response with_charge(Runtime& runtime, http::Response response, client::MemoryCharge charge) {
+  if (response.body.size() <= kChargedPieceBytes) return response;
+  response.stream = [&runtime, text = std::exchange(response.body, {}),
+                     held = std::make_shared<client::MemoryCharge>(std::move(charge))](
+                        Task& task, http::BodyWriter& out) {
+    return send_charged(task, runtime, out, text);
+  };
+  return response;
 }
 
 size_t parsed_bytes(std::string_view text) {

@@ -14,6 +14,11 @@ client::MemoryAccount* memory_of(Caller& caller);
 /// Resizes `charge`, and waits a few seconds for memory that is in use. The wait is short because
 /// requests may wait for each other. Errors, which name the setting: 413 if it can never fit; 503.
 Outcome<> reserve_memory(Task& task, Runtime& runtime, client::MemoryCharge& charge, size_t bytes);
+/// Writes text that is charged to its caller, within 30 seconds. The server would count one large
+/// write against its own limit, beyond which the requests of all users wait.
+Result<> send_charged(Task& task, Runtime& runtime, http::BodyWriter& out, std::string_view text);
+/// Streams a large body in that way, and keeps its charge until it is sent.
+http::Response with_charge(Runtime& runtime, http::Response response, client::MemoryCharge charge);
 /// About the most memory that `text` takes once it is parsed as JSON.
 size_t parsed_bytes(std::string_view text);
 

@@ -88,5 +88,27 @@ TEST(GatewayMemory, AnIdleConsumerHoldsOnlyItsOwnersShare) {
   EXPECT_EQ(at(w.page("preview=9", w.basic()), "records/0/offset"), "0");
 }
 
+TEST(GatewayMemory, UnreadPagesDelayNoOtherRequest) {
+  ProxyWorld w;
+  w.create_topic("t");
+  w.write_records("t", 0, {{std::nullopt, std::string(12_MiB, '\1')}}, /*compressed=*/true);
+  w.run([&](Task& task, Runtime& runtime) {
+    const auto ask = [&](const std::string& target) {
+      auto link = runtime.net().connect(task, w.url().at, Instant::never()).value();
+      const Slice request("GET " + target + " HTTP/1.1\r\nHost: gateway\r\n\r\n");
+      link->write(task, {&request, 1}, Instant::never()).value();
+      uint8_t first = 0;
+      EXPECT_TRUE(link->read(task, {&first, 1}));
+      return link;
+    };
+    const auto one = ask("/api/v1/topics/t/records?format=text");
+    const auto two = ask("/api/v1/topics/t/records?format=text");
+    runtime.sleep_for(task, 100_ms).value();
+    const Instant began = runtime.now();
+    ask("/topics");
+    EXPECT_LT(runtime.now() - began, 500_ms);
+  });
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -68,7 +68,7 @@ class SentRows final : public query::Rows {
   Result<> row(Task& task, std::span<const query::Cell> cells) override {
     has_more_ = count_ == request_.rows_max;
     if (has_more_) return fail(Errc::kCancelled);
-    // A byte takes up to six in JSON, and the text is copied when it is sent.
+    // A byte takes up to six in JSON, and the text is copied when it grows.
     size_t size = 0;
     for (const query::Cell& cell : cells)
       size += cell.bytes.size() * (cell.kind == query::Cell::kText ? 12 : 3);
@@ -113,7 +113,7 @@ class SentRows final : public query::Rows {
   // slowly cannot keep its turn, because the limit of time counts the writes too.
   Result<> send(Task& task) {
     const std::string text = std::exchange(text_, {});
-    if (sent_ && !text.empty()) sent_ = out_.write(task, text);
+    if (sent_) sent_ = send_charged(task, request_.services.runtime, out_, text);
     return sent_;
   }
 

@@ -274,7 +274,7 @@ Outcome<http::Response> consume(Task& task, Call& call) {
     // A write succeeds even if the client has given up during the wait for records. In this pause
     // the server notices the closed connection, and cancels the response.
     TRY(runtime.sleep_for(t, 1_ms));
-    TRY(out.write(t, sent.json));
+    TRY(send_charged(t, runtime, out, sent.json));
     held->first->delivered(std::move(sent));
     return {};
   };

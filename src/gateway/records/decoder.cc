@@ -53,7 +53,7 @@ size_t quoted_size(std::string_view text) {
 
 }  // namespace
 
-// The text counts twice, because it is copied when it grows and when it is sent.
+// The text counts twice, because it is copied when it grows.
 bool Decoder::make_space(std::string& out, size_t more) {
   constexpr size_t kFieldsBytes = 512;
   const size_t size = out.size() + more + kFieldsBytes;

@@ -39,7 +39,7 @@ std::string troubles_as_json(const std::map<int32_t, std::string>& troubles) {
 // repeats nothing.
 class Reading {
  public:
-  /// Without `out`, the whole text is left for take_text().
+  /// Without `out`, the whole text is left for reply_to().
   Reading(Services& services, const CallerPtr& caller, const ReadRequest& request,
           http::BodyWriter* out)
       : runtime_(services.runtime),
@@ -50,7 +50,9 @@ class Reading {
         filter_(runtime_, decoder_) {}
 
   query::Answer<> compile() { return filter_.compile(request_.search); }
-  std::string take_text() { return std::move(text_); }
+  http::Response reply_to(const Call& call) {
+    return with_charge(runtime_, call.reply_text(std::move(text_)), decoder_.take_charge());
+  }
 
   /// If it fails, the text has the error too.
   Outcome<> write_page(Task& task, Instant until) {
@@ -98,7 +100,7 @@ class Reading {
     const std::string text = std::exchange(text_, {});
     const client::MemoryCharge charge = decoder_.take_charge();
     sent_size_ += text.size();
-    if (sent_) sent_ = out_->write(task, text);
+    if (sent_) sent_ = send_charged(task, runtime_, *out_, text);
     return sent_;
   }
 
@@ -258,7 +260,7 @@ Outcome<http::Response> read_topic(Task& task, Call& call) {
     TRY(try_reading(task, call, request));
   if (!request.sends_events && !searches) {
     TRY(whole.write_page(task, services.runtime.now() + kPageTime));
-    return call.reply_text(whole.take_text());
+    return whole.reply_to(call);
   }
   // Only a streamed response is cancelled when its client goes away, so a search is always one.
   http::Response response{.type = request.sends_events ? "text/event-stream" : "application/json"};

@@ -7,6 +7,7 @@
 
 #include "base/text/strings.h"
 #include "cli/client_options.h"
+#include "cli/kafka/config_providers.h"
 #include "cli/kafka/counterparts.h"
 #include "cli/kafka/java_properties.h"
 #include "cli/kafka/text.h"
@@ -58,6 +59,7 @@ Result<ClientSettings> settings_of_tool(Task& task, Host& host, const KafkaTool&
     const std::string value = given.get(each.option);
     properties[std::string(each.property)] = value.empty() ? std::string(each.if_empty) : value;
   }
+  TRY(resolve_client_references(task, host, properties));
   return client_settings(tool.client, properties);
 }
 

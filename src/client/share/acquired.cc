@@ -47,7 +47,8 @@ struct AcquiredCursor {
 }  // namespace
 
 Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, ShareSession& session,
-                       CodecScratch& scratch, size_t& bytes_left, SharedRecords& out) {
+                       CodecScratch& scratch, size_t& bytes_left, SharedRecords& out,
+                       MemoryAccount* memory) {
   const AcquiredRanges acquired = part.acquired_records;
   if (!are_ascending(acquired)) return mismatched_response("ShareFetch");
   AcquiredCursor at{
@@ -58,7 +59,8 @@ Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, Shar
   const auto& bytes = part.records.flat();
   Result<> result;
   while (!at.ranges.empty() && bytes_left > 0) {
-    Result<Fetched> read = read_fetched(bytes, at.next, {}, &scratch, bytes_left, end);
+    Result<Fetched> read = read_fetched(bytes, at.next, {}, &scratch, bytes_left, end, memory);
+    if (!read && read.error().code == Errc::kBusy) bytes_left = 0;
     if (!read) result = std::unexpected(read.error());
     if (!read && read.error().code == Errc::kTooLarge) {
       at.acknowledge_before(at.next + 1, AcknowledgeType::kRelease);

@@ -15,6 +15,7 @@ namespace taffrail::client {
 /// exists. Every other offset that is not appended is released. Errors: as read_fetched(), after
 /// which the records in `out` are still valid.
 Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, ShareSession& session,
-                       CodecScratch& scratch, size_t& bytes_left, SharedRecords& out);
+                       CodecScratch& scratch, size_t& bytes_left, SharedRecords& out,
+                       MemoryAccount* memory = nullptr);
 
 }  // namespace taffrail::client

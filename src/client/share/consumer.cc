@@ -462,7 +462,8 @@ Result<> ShareConsumer::State::take_records(Leader& leader, const ShareKey& key,
                                             const ShareFetchResponse::Partition& part) {
   SharedRecords out{member_.name_of(key), key.first, leader.id, {}, {}};
   if (!scratch_) scratch_.emplace();
-  const Result<> read = read_acquired(part, leader.session, *scratch_, leader.bytes_left, out);
+  const Result<> read =
+      read_acquired(part, leader.session, *scratch_, leader.bytes_left, out, cluster_.memory());
   leader.had_records = true;
   if (!out.records.empty()) arrived_.push_back(std::move(out));
   if (!read) return fail(read.error(), member_.name_of(key).text());

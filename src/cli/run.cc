@@ -37,7 +37,8 @@ posix::NodeOptions world_for(const std::vector<std::string>& arguments,
     options.log.level = invocation.log_level;
     options.log.node = *invocation.logs_as_node;
   }
-  options.stack_bytes = invocation.stack_bytes;
+  // Reading a node's configuration takes most of the usual stack.
+  options.stack_bytes = std::max<ByteCount>(invocation.stack_bytes, 512_KiB);
   options.cancel_on_signal = !invocation.winds_down;
   options.outlives_interrupts = invocation.outlives_interrupts;
   options.handle_signals = !invocation.computes;
@@ -81,6 +82,7 @@ int run_serve(const std::vector<std::string>& arguments, const Invocation& invoc
 
   const NodeConfig& config = plan->config;
   posix::NodeOptions options = world_for(arguments, invocation);
+  options.stack_bytes = {};
   options.data_dirs = config.data_dirs;
   options.shards = config.shards;
   if (config.poll_us >= 0)

@@ -43,7 +43,7 @@ Result<> archive_tree(Task& task, Session& session, ArchiveWriter& archive, cons
 Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, const Serve& serve,
                           const NodePlan& plan) {
   Host& host = session.host;
-  std::string file = TRY(draft_node(task, host, serve)).file;
+  std::string file = TRY(draft_node(task, host, serve))->file;
   std::set<std::string> named;
   if (const auto& sources = plan.credential_sources) {
     named = sources->files_with_secrets;

@@ -207,18 +207,18 @@ Result<> Restore::finish(Task& task) const {
 Result<> Restore::run(Task& task) {
   files_.moves = TRY(parse_moves(options_.moves));
   // On a new machine, the node's file does not exist until it is taken from the archive.
-  const Result<NodeDraft> draft = draft_node(task, session_.host, options_.serve);
+  const auto draft = draft_node(task, session_.host, options_.serve);
   if (draft)
-    files_.node_file = draft->file;
+    files_.node_file = (*draft)->file;
   else if (files_.node_file.empty() && options_.serve.set.empty() &&
            !variables_define_broker(session_.host))
     files_.node_file = kInstalledFile;
   if (!options_.file.empty()) {
     TRY(open_archive(task));
     // The keys of a wrong archive would stay, because only missing files are written.
-    if (draft &&
-        session_.host.read_whole_file(task, draft->file, 1_MiB).value_or("") != example_node_file())
-      TRY(check_fit(task, draft->config));
+    if (draft && session_.host.read_whole_file(task, (*draft)->file, 1_MiB).value_or("") !=
+                     example_node_file())
+      TRY(check_fit(task, (*draft)->config));
     TRY(files_.add_missing(task, *archive_));
   }
   plan_ = TRY(serve_config(task, session_, options_.serve));

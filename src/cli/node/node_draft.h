@@ -2,6 +2,7 @@
 // the files and volumes of a container.
 #pragma once
 
+#include <memory>
 #include <set>
 #include <string>
 
@@ -10,7 +11,8 @@
 
 namespace taffrail::cli {
 
-/// A configuration whose security and sizes are not planned yet.
+/// A configuration whose security and sizes are not planned yet. It has kilobytes, and several
+/// are compared, so they are kept off the fiber's stack.
 struct NodeDraft {
   NodeConfig config;
   KafkaNode kafka;                 ///< It has the notes and objections of all sources.
@@ -22,6 +24,6 @@ struct NodeDraft {
 };
 
 /// Writes and logs nothing. Errors: kInvalid with the source; those of reading a file.
-Result<NodeDraft> draft_node(Task& task, Host& host, const Serve& options);
+Result<std::unique_ptr<NodeDraft>> draft_node(Task& task, Host& host, const Serve& options);
 
 }  // namespace taffrail::cli

@@ -241,7 +241,8 @@ Result<security::CredentialsPtr> prepare_start(Task& task, Session& session, con
 }  // namespace
 
 Result<NodePlan> serve_config(Task& task, Session& session, const Serve& options) {
-  NodeDraft draft = TRY(draft_node(task, session.host, options));
+  const std::unique_ptr<NodeDraft> drafted = TRY(draft_node(task, session.host, options));
+  NodeDraft& draft = *drafted;
   KafkaSettings& theirs = draft.kafka.settings;
   if (draft.config.default_replication_factor == 2)
     theirs.notes.push_back("the default replication factor is 2; " + admin::few_replicas_text(2));

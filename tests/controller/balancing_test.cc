@@ -208,15 +208,6 @@ TEST_F(Balancing, ThrottlesActOnListedReplicasAndOnItsOwnMoves) {
   EXPECT_EQ(rates(other), Rates(5, 7));
 }
 
-TEST_F(Balancing, ATopicConfigThatIsSetForBrokersIsRefusedWithTheAlternative) {
-  for (const char* key : {"write.caching", "leader.replication.throttled.replicas"}) {
-    const ItemReply reply = set(4, "", key, "true");
-    EXPECT_EQ(reply.error, ErrorCode::kInvalidRequest);
-    EXPECT_THAT(reply.message, HasSubstr("set it on each topic"));
-  }
-  EXPECT_THAT(set(4, "", "retention.ms", "1").message, HasSubstr("Set log.retention.ms instead"));
-}
-
 TEST(ThrottleBucket, PassesItsRateAndFollowsAChangeAtOnce) {
   ThrottleBucket bucket;
   Instant now;

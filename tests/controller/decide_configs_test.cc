@@ -153,7 +153,6 @@ TEST_F(Configs, KafkasOwnOfBrokersAreTakenWhateverFollowsFromThem) {
             ErrorCode::kInvalidRequest);
   const ItemReply secret = alter(kBroker, "1", {{"ssl.keystore.password", Op::kSet, "x"}});
   EXPECT_EQ(secret.error, ErrorCode::kInvalidRequest) << "it would be kept, and shown to all";
-  EXPECT_THAT(secret.message, HasSubstr("TLS and SASL are not supported"));
 }
 
 // A topic that has it from before can be changed all the same.

@@ -160,6 +160,16 @@ TEST(Features, TheMetadataVersionIsThereAndStays) {
   EXPECT_EQ(feature_level(cluster.image, "metadata.version"), feature->max);
 }
 
+// This is what `kafka-features upgrade --release-version 4.0` sends.
+TEST(UpdateFeatures, AnUpgradeToTheReportedReleaseSucceeds) {
+  SmallCluster cluster(1);
+  const ControllerReply reply = cluster.run(UpdateFeaturesCommand{{{"metadata.version", 25},
+                                                                   {"kraft.version", 1},
+                                                                   {"transaction.version", 2},
+                                                                   {"group.version", 1}}});
+  EXPECT_EQ(reply.items.at(0).message, "");
+}
+
 TEST(UpdateFeatures, AllOrNone) {
   SmallCluster cluster(1);
   using Type = UpdateFeaturesCommand::Type;

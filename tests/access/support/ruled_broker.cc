@@ -13,6 +13,7 @@ sim::ClusterOptions ruled_options(security::AclMode mode) {
   options.config.groups.offsets_partitions = 3;
   options.config.transactions.partitions = 3;
   options.config.security.acls = mode;
+  options.config.static_configs["taffrail.client.telemetry"] = "true";
   return options;
 }
 

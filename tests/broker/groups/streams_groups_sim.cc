@@ -57,6 +57,17 @@ TEST(StreamsGroupsInACluster, CreateTheirTopicsAndOutliveTheirCoordinator) {
   const auto too_wide = to_coordinator(w, at, joining_with("bad", {"bad-log", 0, 9}));
   EXPECT_THAT(too_wide.status.value().at(0).status_detail,
               testing::HasSubstr("bad-log could not be created (INVALID_REPLICATION_FACTOR)"));
+  w.run([](Wire& wire) {
+    (void)wire.ask(
+        IncrementalAlterConfigsRequest{
+            {{ConfigResourceType::kBroker,
+              "",
+              {{"taffrail.topic.limits.small", AlterConfigOp::kSet, "partitions=1"}}}}},
+        1);
+  });
+  const auto limited = to_coordinator(w, at, joining_with("small", {"small-log", 0, 3}));
+  EXPECT_THAT(limited.status.value().at(0).status_detail,
+              testing::HasSubstr("taffrail.topic.limits.small allows only partitions=1"));
 
   const Beat join = joining_with("g", {"g-log", 0, 3, {{"cleanup.policy", "compact"}}});
   const auto joined = to_coordinator(w, at, join);

@@ -26,8 +26,17 @@ Slice raw_request(int16_t key, int16_t version, int32_t correlation, std::string
   return Slice(out.view());
 }
 
+TEST(Versions, TelemetryIsNotAdvertisedByDefault) {
+  BrokerWorld(1).run([](Wire& wire) {
+    for (const auto& range : wire.ask(ApiVersionsRequest{}, 0).api_keys)
+      EXPECT_THAT(std::string(api_name(range.api_key)), testing::Not(HasSubstr("Telemetry")));
+  });
+}
+
 TEST(Versions, AdvertisedApisMatchServedApis) {
-  BrokerWorld w(1);
+  NodeConfig config = small_config();
+  config.static_configs["taffrail.client.telemetry"] = "true";
+  BrokerWorld w(1, 1, config);
   w.run([&](Wire& wire) {
     ApiVersionsRequest request;
     request.client_software_name = "test";
@@ -106,7 +115,7 @@ TEST(Versions, AnUnknownVersionOfApiVersionsIsAnsweredInVersionZero) {
       const auto answer = decode<ApiVersionsResponse>(header->body, 0);
       ASSERT_TRUE(answer.has_value()) << answer.error().text();
       EXPECT_EQ(answer->error_code, ErrorCode::kUnsupportedVersion);
-      EXPECT_EQ(answer->api_keys.size(), handlers::served_apis().size());
+      EXPECT_EQ(answer->api_keys, wire.ask(ApiVersionsRequest{}, 0).api_keys);
     }
     // The connection goes on.
     EXPECT_EQ(wire.ask(ApiVersionsRequest{}, 0).error_code, ErrorCode::kNone);

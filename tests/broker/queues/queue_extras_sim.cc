@@ -275,6 +275,29 @@ TEST(QueueExtras, ADeadLetterTopicThatABrokerCreatesInheritsNoDeletion) {
   });
 }
 
+TEST(QueueExtras, ADeadLetterWaitsWhileTheLimitsRefuseItsTopic) {
+  QueueCluster w({.brokers = 1});
+  const auto set = [&](const char* name, const char* value) {
+    const IncrementalAlterConfigsRequest request{
+        {{ConfigResourceType::kBroker, "", {{name, AlterConfigOp::kSet, value}}}}};
+    EXPECT_EQ(w.wire_to(0).ask(request, 1).responses.at(0).error_code, kNone);
+  };
+  w.play([&] {
+    w.produce(1);
+    QueueWorker a(w, "a");
+    EXPECT_EQ(a.take(), "0:1");
+    set("errors.deadletterqueue.auto.create.topics.enable", "true");
+    set("taffrail.topic.limits", "retention.ms=..7d");
+    w.configure({{"errors.deadletterqueue.topic.name", "dlq.t"}});
+    EXPECT_EQ(a.acknowledge({rejects(0, 0)}), kNone);
+    w.pause(20_s);
+    EXPECT_EQ(w.cluster.node(0)->context().controller().image().find_topic("dlq.t"), nullptr);
+    set("taffrail.topic.limits.dlq.", "retention.ms=..");
+    w.pause(120_s);
+    EXPECT_EQ(dead_letters(w).size(), 1u);
+  });
+}
+
 const QueueSetup::Configs kRetaining{
     {"retention.ms", "10000"}, {"segment.ms", "1000"}, {"taffrail.share.retain", "true"}};
 

@@ -481,6 +481,10 @@ class Tools:
             level("upgrade", 1)
 
         yield "downgrade and upgrade", down_and_up
+        yield (
+            "upgrade to a release",
+            lambda: self.expect(r"was upgraded", tool, "upgrade", "--release-version", "4.0"),
+        )
 
     def cluster_tool(self) -> Steps:
         yield (

@@ -6,6 +6,7 @@
 #include "access/support/login_world.h"
 #include "api/access/audit.h"
 #include "api/context.h"
+#include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/metadata.h"
 
@@ -37,6 +38,12 @@ class TenantWorld : public LoginWorld {
   }
   std::string set(const std::string& name, const std::string& value) {
     return submit(AlterConfigsCommand{{{4, "", {{name, AlterConfigsCommand::Op::kSet, value}}}}});
+  }
+  void reload() {
+    world.run_fiber(cluster->broker(0), [&](Task&, Runtime&) {
+      cluster->node(0)->set_credentials(keys.credentials("n1"));
+    });
+    world.run_for(1_s);
   }
   /// As a client would alter broker 1. Returns the refusal, if any.
   std::string alter(const ConfigMap& configs) {
@@ -185,24 +192,36 @@ TEST(FixedProperties, AreRefusedForTheirTrueReason) {
             "");
 }
 
+TEST(FixedProperties, AReplacementOfAllConfigsActsOnlyIfItIsAccepted) {
+  TenantWorld w;
+  const std::string store = "listener.name.plaintext.ssl.keystore.location";
+  w.keys.common.store_properties[store] = "/k.jks";
+  w.reload();
+  EXPECT_EQ(w.alter({{"log.retention.ms", "-1"}}), "");
+  const auto replace = [&](const char* path) {
+    constexpr auto kBroker = protocol::ConfigResourceType::kBroker;
+    const protocol::AlterConfigsRequest request{{{kBroker, "1", {{store, path}}}, {kBroker, ""}}};
+    w.with(w.as(), [&](Task& task, client::KafkaConnection& c) {
+      EXPECT_TRUE(c.call(task, request, Instant::never()));
+    });
+    return w.broker().controller().image().settings().configs_of(BrokerId(1)).size();
+  };
+  EXPECT_EQ(replace("/other.jks"), 1u);
+  EXPECT_EQ(replace("/k.jks"), 0u) << "as in Kafka, this request removes what it does not name";
+}
+
 TEST(FixedProperties, NamingTheCurrentStoreReportsItsRenewal) {
   TenantWorld w;
   const std::string store = "listener.name.plaintext.ssl.keystore.";
   w.keys.common.store_properties = {{store + "location", "/k.jks"}, {store + "password", "pw"}};
-  const auto reload = [&] {
-    w.world.run_fiber(w.cluster->broker(0), [&](Task&, Runtime&) {
-      w.cluster->node(0)->set_credentials(w.keys.credentials("n1"));
-    });
-    w.world.run_for(1_s);
-  };
-  reload();
+  w.reload();
   ConfigMap renewal = w.keys.common.store_properties;
   renewal[store + "type"] = "JKS";
   EXPECT_EQ(w.alter(renewal), "");
   EXPECT_TRUE(w.broker().controller().image().settings().brokers.empty());
   EXPECT_THAT(w.alter({{store + "location", "/other.jks"}}), HasSubstr("replaced at its path"));
   w.keys.common.trouble = "the store is damaged";
-  reload();
+  w.reload();
   EXPECT_THAT(w.alter(renewal), HasSubstr("the store is damaged"));
 }
 

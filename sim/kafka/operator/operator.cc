@@ -116,6 +116,8 @@ void SimulatedOperator::work(Client& c, const Fault& fault) {
     if (const auto leader = cluster_.leader_of(kMetadataPartition))
       orders.voters =
           brokers_of(cluster_.replica(*leader, kMetadataPartition)->configuration().voters);
+    if (errand == Errand::kTopics && i == 0 && orders.one_in(3))
+      send(c, broker, orders.alter_limits());
     send(c, broker, orders.draw(errand));
     if (errand == Errand::kTopics && orders.one_in(3)) write_to_desk(c, orders.desk());
   }
@@ -180,6 +182,7 @@ std::optional<Violation> SimulatedOperator::look() {
 // The crowd has a machine of its own, so that its limit concerns no other client.
 void SimulatedOperator::crowd() {
   crowd_ = world_.add_node({.name = kCrowdHost, .errors_fail = true});
+  world_.start(*crowd_);
   spawns_crowd_ = true;
   spawn("operator/crowd", [this](Client& c) {
     const uint32_t broker = any_broker(c);

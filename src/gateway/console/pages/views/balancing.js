@@ -17,7 +17,10 @@ function summary({state, reason, running_moves: running, waiting_moves: waiting,
     h('span', `${plural(running, 'move')} running, ${count(waiting)} waiting`, remaining > 0 && `, ${bytes(remaining)} to copy`));
 }
 
-/** @param {{total_bytes: number | null, copied_bytes: number | null}} move */
+/**
+ * @param {{topic: string, partition: number, from: number[], to: number[], goal: string, state: string,
+ *     total_bytes: number | null, copied_bytes: number | null}} move
+ */
 function progress({total_bytes: total, copied_bytes: copied}) {
   if (total === null) return null;
   return total > 0 ? h('span.row', meter(Number(copied) / Number(total)), `${bytes(copied)} of ${bytes(total)}`) : h('span.muted', 'nothing to copy');

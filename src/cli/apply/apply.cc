@@ -55,7 +55,7 @@ Result<YamlNode> read_file(Task& task, Host& host, const std::string& path) {
 
 Result<ExitCode> refuse_file(Task& task, Session& session, const Error& error) {
   if (error.code != Errc::kInvalid) return std::unexpected(error);
-  TRY(session.out.note(task, printable(error.message) + "\nnothing was changed"));
+  TRY(session.out.note(task, printable(error.message) + " (nothing was changed)"));
   return ExitCode::kConfig;
 }
 
@@ -113,7 +113,8 @@ Result<ExitCode> plan_and_run(Task& task, Plan& plan, bool dry_run) {
     const Step& step = plan.steps[done];
     const Result<> ran = step.node->blame(step.run(task));
     if (!ran)
-      out.suggest(fmt::format("{} of {} made; apply the file again for the rest", done, changes));
+      out.suggest(
+          fmt::format("{} of {} made; remove the cause, and apply the file again", done, changes));
     TRY(ran);
   }
   TRY(out.note(task, changes + (dry_run ? " planned; nothing was changed" : " made")));

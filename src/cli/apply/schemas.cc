@@ -73,12 +73,22 @@ Result<> store_settings(Task& task, RegistryClient& to, const SubjectName& subje
   return {};
 }
 
+Result<> check_writable(Task& task, RegistryClient& at, const SubjectName& subject) {
+  const json::Value reply =
+      TRY(at.find(task, setting_path("mode", subject) + (subject ? "?defaultToGlobal=true" : "")));
+  const json::Value* mode = reply.find("mode");
+  if (mode == nullptr || *mode == json::Value("READWRITE")) return {};
+  return fail(Errc::kInvalid,
+              fmt::format("the mode is {}; `taffrail schema config` changes it", mode->text()));
+}
+
 /// Returns the settings that the step leaves.
 Result<registry::Config> plan_settings(Task& task, Plan& plan, const SharedRegistry& to,
                                        const YamlNode& entry, const SubjectName& subject) {
   const registry::Config present = TRY(entry.blame(stored_settings(task, *to, subject)));
   const registry::Config wanted = TRY(with_declared_settings(present, entry));
   if (wanted == present) return wanted;
+  TRY(entry.blame(check_writable(task, *to, subject)));
   const std::string details = joined(settings_json(wanted), ", ", [](const json::Member& member) {
     return member.first + "=" +
            (member.second.string() ? *member.second.string() : member.second.text());
@@ -166,6 +176,7 @@ class SchemaPlanner : public std::enable_shared_from_this<SchemaPlanner> {
     // These are read for the first version that the registry lacks.
     std::optional<int32_t> highest;
     std::vector<schema::SchemaPtr> history;
+    std::set<registry::Definition> planned;  ///< With their canonical texts.
   };
   struct DeclaredVersion {
     registry::DefinitionPtr definition;
@@ -203,6 +214,10 @@ class SchemaPlanner : public std::enable_shared_from_this<SchemaPlanner> {
       if (!is_unchecked)
         TRY(entry.blame(
             check_compatible(*parsed, subject.history, subject.settings.level.value_or(level_))));
+      registry::Definition canonical = definition;
+      canonical.text = parsed->canonical();
+      if (!subject.planned.insert(canonical).second && !entry["version"])
+        return entry.mistake("this schema is declared twice");
       subject.history.push_back(parsed);
       ++*subject.highest;
     }
@@ -260,6 +275,7 @@ class SchemaPlanner : public std::enable_shared_from_this<SchemaPlanner> {
   }
 
   Result<> read_history(Task& task, const std::string& name, DeclaredSubject& into) {
+    TRY(check_writable(task, *to_, name));
     into.highest = 0;
     auto numbers = to_->versions(task, name, /*deleted=*/true);
     if (!numbers && numbers.error().code == Errc::kNotFound) return {};

@@ -1,7 +1,7 @@
 // A cluster of `taffrail up` on free ports, in a temporary directory.
 import {spawn} from 'node:child_process';
 import {once} from 'node:events';
-import {mkdtempSync, readFileSync, rmSync} from 'node:fs';
+import {mkdtempSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
@@ -51,6 +51,15 @@ function outputUntil(child, pattern) {
     for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data) => pattern.test(output += data) && resolve(output));
     child.on('error', reject).on('exit', () => reject(new Error(`${child.spawnargs.join(' ')} exited:\n${output}`)));
   });
+}
+
+/**
+ * Makes a server listen on loopback until the tests end.
+ * @param {import('node:net').Server} server
+ */
+export async function portOf(server) {
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  return /** @type {import('node:net').AddressInfo} */ (server.address()).port;
 }
 
 export class Cluster {
@@ -163,6 +172,17 @@ export class Cluster {
     }
     this.stopped.delete(id);
     if (this.stopped.size === 0) await eventually('the cluster is healthy', () => this.run(['cluster', 'health']));
+  }
+
+  /**
+   * Restarts the only node with further sections in its configuration.
+   * @param {string} sections
+   */
+  async restartWith(sections) {
+    await Promise.all(this.children.map(end));
+    const [first, changed] = ['node.toml', 'changed.toml'].map((name) => join(this.directory, 'node-1', name));
+    writeFileSync(changed, `${readFileSync(first, 'utf8')}\n${sections}\n`);
+    await outputUntil(this.spawn(['serve', '--config', changed, '--stop-with-input']), /the console at/);
   }
 
   async stop() {

@@ -1,0 +1,231 @@
+// Goal: single sign-on trusts only what the provider has issued for this very login, survives the
+// provider's outages, and lets strangers cause little work. Method: simulated gateways, and a
+// provider whose responses the tests change. sign_on_test.js uses a real provider.
+#include <gmock/gmock.h>
+
+#include "base/text/strings.h"
+#include "gateway/gateway.h"
+#include "gateway/support/gateway_world.h"
+#include "net/http/server.h"
+#include "security/credentials.h"
+#include "security/support/issuer.h"
+#include "sim/kafka/cluster.h"
+
+namespace taffrail::gateway::console {
+namespace {
+
+using security::test::Issuer;
+using ::testing::HasSubstr;
+
+class SingleSignOn : public testing::Test {
+ protected:
+  SingleSignOn() {
+    const sim::NodeId machine = w.world.add_node();
+    w.world.start(machine);
+    w.world.spawn(machine, "provider", [this](Task& task, Runtime& runtime) {
+      const auto handler = [&](Task& t, http::Request& request) {
+        return answer(t, runtime, request);
+      };
+      http::HttpServer server(runtime, handler, {.body_size_max = 1_KiB, .bodies_size_max = 1_MiB});
+      ASSERT_TRUE(server.start(task, {"0.0.0.0", 80}));
+      (void)runtime.sleep_until(task, Instant::never());
+      server.stop(task);
+    });
+    config.issuer = "http://" + w.world.name(machine);
+    for (const uint32_t i : {0u, 1u}) w.restart_gateway(i);
+  }
+
+  http::Response answer(Task& task, Runtime& runtime, http::Request& request) {
+    ++asked[request.path];
+    if (request.method == "POST") form = request.more->read_all(task).value_or("");
+    (void)runtime.sleep_for(task, delay);
+    if (refusal) return *refusal;
+    if (request.path == "/keys") return {200, published.key_set()};
+    if (request.path != "/token")
+      return {200, fmt::format(R"({{"issuer":"{0}","authorization_endpoint":"{0}/in",)"
+                               R"("token_endpoint":"{0}/token","jwks_uri":"{0}/keys",)"
+                               R"("end_session_endpoint":"{0}/out"{1}}})",
+                               config.issuer, metadata)};
+    const int64_t expires = runtime.wall_now().ms / 1000 + 100;
+    const std::string id = signer.sign(
+        fmt::format(R"({{"iss":"{}","aud":"console","sub":"ann","nonce":"{}","exp":{}{}}})",
+                    config.issuer, nonce, expires, claims));
+    const std::string access = Issuer{"one"}.sign(
+        fmt::format(R"({{"aud":"{}","sub":"ann","exp":{}}})", audience, expires));
+    return {200, fmt::format(R"({{"id_token":"{}","access_token":"{}","expires_in":100,)"
+                             R"("refresh_token":"r{}"}})",
+                             id, access, asked["/token"])};
+  }
+
+  /// The second gateway begins the login, and the first finishes it.
+  http::Request callback(const std::string& after_state = "") {
+    const json::Value begun = w.send("POST", "/api/v1/sso", "", "", 1).json();
+    const auto parameter = [&](std::string_view name) {
+      return std::string(split_at(split_at(*begun.find("url")->string(), name).at(1), "&")[0]);
+    };
+    nonce = parameter("&nonce=");
+    return {.method = "POST",
+            .path = "/api/v1/sso/session",
+            .authorization = "Verifier " + *begun.find("verifier")->string(),
+            .query = "code=c&state=" + parameter("&state=") + after_state};
+  }
+  std::string log_in() {
+    const test::Reply reply = w.send(callback());
+    EXPECT_EQ(reply.status, 200) << reply.body;
+    return reply.status == 200 ? "Session " + *reply.json().find("session")->string() : "";
+  }
+  /// Counts the statuses.
+  std::map<int, int> send_at_once(int count, const http::Request& request) {
+    std::map<int, int> statuses;
+    w.run([&](Task& task, Runtime& runtime) {
+      Scope scope;
+      for (int i = 0; i < count; ++i)
+        runtime.spawn(scope, "browser", [&](Task& t) {
+          ++statuses[http::Client(runtime, w.url()).send(t, request, Instant::never())->status];
+        });
+      scope.join(task);
+    });
+    return statuses;
+  }
+
+  security::SsoConfig config{.client_id = "console", .plaintext = true};
+  Issuer published{"one"};
+  Issuer signer{"one"};
+  // These members of JSON replace those of the same name.
+  std::string metadata;
+  std::string claims;
+  std::string audience = "kafka";
+  std::string nonce;
+  std::optional<http::Response> refusal;
+  Duration delay = 10_ms;
+  std::map<std::string, int> asked;
+  std::string form;
+  test::GatewayWorld w{{.gateways = 2,
+                        .logins = true,
+                        .adjust_cluster =
+                            [](sim::ClusterOptions& options, security::Credentials& keys) {
+                              options.config.listeners["PLAINTEXT"].security.mechanisms.push_back(
+                                  security::Mechanism::kOauthBearer);
+                              options.config.security.oauth.any_issuer = true;
+                              options.config.security.oauth.audiences = {"kafka", "console"};
+                              keys.oauth_keys = Issuer{"one"}.key_set();
+                            },
+                        .adjust_gateway =
+                            [this](GatewayOptions& options) {
+                              options.sso = {config, [] { return SsoOptions::Keys(); }};
+                            }}};
+};
+
+TEST_F(SingleSignOn, RefusesWhatWasNotIssuedForThisLogin) {
+  EXPECT_THAT(w.send(callback("x")).body, HasSubstr("the state"));
+  EXPECT_THAT(w.send(callback("&iss=other")).body, HasSubstr("issuer"));
+  EXPECT_EQ(asked["/token"], 0);
+  for (const auto& [wrong, reason] : {std::pair(R"(,"nonce":"x")", "the nonce"),
+                                      {R"(,"nonce":null)", "the nonce"},
+                                      {R"(,"iss":"x")", "issuer"},
+                                      {R"(,"aud":"x")", "audience"},
+                                      {R"(,"azp":"x")", "another client"},
+                                      {R"(,"exp":1)", "expired"}}) {
+    claims = wrong;
+    EXPECT_THAT(w.send(callback()).body, HasSubstr(reason));
+  }
+  claims = "";
+  signer = {"two"};
+  EXPECT_THAT(w.send(callback()).body, HasSubstr("no key"));
+  published = signer;
+  audience = "x";
+  EXPECT_THAT(w.send(callback()).body, HasSubstr("The brokers refuse"));
+  EXPECT_EQ(w.noted("gateway.session_start"), 0u);
+  audience = "kafka";
+  EXPECT_EQ(w.get("/topics", log_in()).status, 200);
+}
+
+TEST_F(SingleSignOn, RefusesAProviderThatNamesAnotherIssuerOrAnUnsafeAddress) {
+  const auto warning = [&] {
+    w.restart_gateway(0);
+    EXPECT_EQ(w.send("POST", "/api/v1/sso").status, 503);
+    return std::exchange(w.warnings, {});
+  };
+  metadata = R"(,"issuer":"x")";
+  EXPECT_THAT(warning(), HasSubstr("names the issuer \"x\""));
+  metadata = R"(,"end_session_endpoint":"javascript:1")";
+  EXPECT_THAT(warning(), HasSubstr("end_session_endpoint"));
+  metadata = "";
+  config.plaintext = false;
+  EXPECT_THAT(warning(), HasSubstr("does not use https"));
+}
+
+TEST_F(SingleSignOn, RenewsOnceForAllRequestsAndOutlastsAnOutage) {
+  const std::string session = log_in();
+  w.world.run_for(200_s);
+  EXPECT_EQ(send_at_once(8, {"GET", "/topics", session})[200], 8);
+  EXPECT_EQ(asked["/token"], 2);
+  refusal = http::Response{500};
+  for (const int status : {200, 503}) {
+    w.world.run_for(60_s);
+    EXPECT_EQ(w.get("/topics", session).status, status);
+  }
+  refusal.reset();
+  w.world.run_for(10_s);
+  EXPECT_EQ(w.get("/topics", session).status, 200);
+  EXPECT_EQ(form, "grant_type=refresh_token&refresh_token=r2&client_id=console");
+}
+
+TEST_F(SingleSignOn, ASessionEndsIfItsRenewalIsRefusedOrNamesAnotherUser) {
+  const std::string first = log_in();
+  const std::string second = log_in();
+  w.world.run_for(60_s);
+  claims = R"(,"sub":"bob")";
+  EXPECT_EQ(w.get("/topics", first).status, 401);
+  refusal = http::Response{400, R"({"error":"invalid_grant"})"};
+  EXPECT_EQ(w.get("/topics", second).status, 401);
+  EXPECT_EQ(w.noted("gateway.session_end"), 2u);
+}
+
+TEST_F(SingleSignOn, ARenewalDoesNotUndoALogout) {
+  const std::string session = log_in();
+  w.world.run_for(60_s);
+  delay = 3_s;
+  w.run([&](Task& task, Runtime& runtime) {
+    http::Client reading(runtime, w.url());
+    ASSERT_TRUE(reading.begin(task, {"GET", "/topics", session}, Instant::never()));
+    (void)runtime.sleep_for(task, 1_s);
+    const http::Request logout{"DELETE", "/api/v1/session", session};
+    EXPECT_THAT(http::Client(runtime, w.url()).send(task, logout, Instant::never())->body,
+                HasSubstr("id_token_hint"));
+    EXPECT_EQ(reading.receive(task, Instant::never())->status, 401);
+  });
+  EXPECT_EQ(w.get("/topics", session).status, 401);
+}
+
+TEST_F(SingleSignOn, AnIdTokenThatServesAsTheLoginIsNotShownToTheBrowser) {
+  config.use_id_token = true;
+  audience = "x";
+  w.restart_gateway(0);
+  EXPECT_THAT(w.send("DELETE", "/api/v1/session", "", log_in()).body,
+              testing::AllOf(HasSubstr("/out?"), testing::Not(HasSubstr("id_token_hint"))));
+}
+
+TEST_F(SingleSignOn, StrangersCauseFewRequestsToTheProvider) {
+  EXPECT_TRUE(asked.empty());
+  refusal = http::Response{500};
+  EXPECT_EQ(send_at_once(100, {"POST", "/api/v1/sso"})[503], 100);
+  refusal.reset();
+  w.world.run_for(5_s);
+  EXPECT_EQ(send_at_once(100, {"POST", "/api/v1/sso"})[200], 100);
+  EXPECT_EQ(asked["/.well-known/openid-configuration"], 2);
+  const http::Request guess = callback();
+  delay = 8_s;
+  EXPECT_EQ(send_at_once(100, guess)[429], 96);
+  EXPECT_EQ(asked["/token"], 4);
+}
+
+TEST_F(SingleSignOn, TheGatewayTakesTheLongestTokenThatBrokersTake) {
+  const std::string token = signer.sign(
+      fmt::format(R"({{"aud":"kafka","sub":"ann","exp":9999999999,"x":"{:24400}"}})", ""));
+  ASSERT_GT(token.size(), 32'700u);
+  EXPECT_EQ(w.get("/topics", "Bearer " + token).status, 200);
+}
+
+}  // namespace
+}  // namespace taffrail::gateway::console

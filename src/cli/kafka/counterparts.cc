@@ -26,7 +26,7 @@ std::string_view counterpart_of(std::string_view tool) {
       {"kafka-groups", "`taffrail group ls` and `taffrail queue ls` list the groups"},
       {"kafka-jmx", "a node serves its metrics over HTTP, at /metrics"},
       {"kafka-leader-election", "`taffrail topic elect` elects a partition's preferred leader"},
-      {"kafka-log-dirs", "`taffrail cluster show` and `taffrail topic show` report disk usage"},
+      {"kafka-log-dirs", "`taffrail cluster show` reports the disk usage of each broker"},
       {"kafka-metadata-shell", "`taffrail export` prints the topics, configs, users and rules"},
       {"kafka-mirror-maker", kOriginal},
       {"kafka-producer-perf-test", kBench},

@@ -2,6 +2,7 @@
 // stated times. Method: users and rules change in a simulated cluster while requests go on.
 #include <gmock/gmock.h>
 
+#include "access/support/keys.h"
 #include "gateway/probe_world.h"
 #include "security/credentials.h"
 #include "security/scram.h"
@@ -268,6 +269,57 @@ TEST(Callers, OneUserGetsOnlyHalfOfTheStreamsAndOfTheConnections) {
     (void)runtime.sleep_for(task, 100_ms);
     EXPECT_EQ(status("/ticks", kAnn), 200);
   });
+}
+
+TEST(Callers, OneUsersLargeBodiesLeaveMemoryForThoseOfOthers) {
+  test::GatewayWorld w({.logins = true});
+  w.set_user("ann", "p:w");
+  w.run([&](Task& task, Runtime& runtime) {
+    std::vector<std::unique_ptr<Connection>> open;
+    // The gateway invites a body once it has memory for it.
+    const auto is_invited = [&](const std::string& login) {
+      Connection& to =
+          *open.emplace_back(runtime.net().connect(task, w.url().at, Instant::never()).value());
+      EXPECT_TRUE(to.write(
+          task, Slice("POST /subjects/s HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\n"
+                      "Expect: 100-continue\r\nContent-Length: 8000000\r\nAuthorization: " +
+                      login + "\r\n\r\n")));
+      uint8_t byte[1];
+      return to.read(task, byte, runtime.now() + 500_ms).has_value();
+    };
+    for (int i = 0; i < 8; ++i) EXPECT_EQ(is_invited(kAnn), i < 3);
+    EXPECT_TRUE(is_invited(w.basic()));
+  });
+}
+
+TEST(Callers, NoticeNoChangeOfTheBrokersAuthority) {
+  sim::World key_maker(1);
+  std::optional<test::Keys> keys(key_maker);
+  security::Credentials common;
+  test::GatewayWorld w({.logins = true,
+                        .adjust_cluster =
+                            [&](sim::ClusterOptions& options, security::Credentials& own) {
+                              own.listeners = keys->credentials("unused")->listeners;
+                              common = own;
+                              options.config.listeners["PLAINTEXT"].security.protocol =
+                                  security::Protocol::kSaslSsl;
+                            },
+                        .adjust_gateway =
+                            [&](GatewayOptions& options) {
+                              options.own = options.callers = [&, plain = options.callers()] {
+                                client::ClusterOptions trusting = plain;
+                                trusting.connection.security = keys->client();
+                                return trusting;
+                              };
+                            }});
+  for (int i = 0; i < 2; ++i) {
+    keys.emplace(key_maker);
+    keys->secret.clear();
+    keys->common = common;
+    w.cluster().node(0)->set_credentials(keys->credentials(w.world.name(w.broker(0))));
+    w.world.run_for(kLoginTime);
+    EXPECT_EQ(w.get("/topics", w.basic()).code(), 200);
+  }
 }
 
 }  // namespace

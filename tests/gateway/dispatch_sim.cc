@@ -151,7 +151,7 @@ TEST(RouteTable, EveryRouteButThreeRefusesACallerWithoutAValidLogin) {
   EXPECT_THAT(open, testing::ElementsAre("/", "/openapi.json", "/api/v1/console"));
   EXPECT_EQ(w.get("/").body, "{}");
   EXPECT_EQ(w.send("GET", "/", "{}").code(), 400);
-  EXPECT_EQ(w.get("/" + std::string(16_KiB, 'a')).code(), 431);
+  EXPECT_EQ(w.get("/" + std::string(48_KiB, 'a')).code(), 431);
 }
 
 TEST(RouteTable, OpenApiDescribesEveryRoute) {

@@ -308,10 +308,14 @@ TEST(ProduceV3, OtherFibersRunBetweenSchemasThatAreParsed) {
     int turns = 0;
     Scope scope;
     runtime.spawn(scope, "other", [&](Task& other) {
-      for (; !other.cancelled(); ++turns) other.scheduler().yield(other);
+      for (; !other.cancelled(); ++turns) (void)runtime.sleep_for(other, 1_ms);
     });
+    registry::Registry schemas(runtime, nullptr, "_schemas");
+    registry::Access access;
+    access.deadline = Instant::never();
     for (const std::string& text : numbered("invalid", 20))
-      EXPECT_FALSE(gateway::Encoder::with_inline_schema(task, gateway::Format::kAvro, text));
+      EXPECT_FALSE(gateway::Encoder::with_inline_schema(task, schemas, access,
+                                                        gateway::Format::kAvro, text));
     EXPECT_GT(turns, 0);
     scope.cancel();
     scope.join(task);

@@ -1,6 +1,7 @@
 // Goal: the routes answer as Confluent's API does, and reveal nothing without a right. Method:
 // requests as real clients send them, through a gateway on one simulated broker.
 #include "client/producer/transactional_producer.h"
+#include "gateway/gateway.h"
 #include "registry/adopt.h"
 #include "registry/guid.h"
 #include "registry/support/registry_world.h"
@@ -322,17 +323,24 @@ TEST(RegistryApi, AnotherRegistrysTopicIsReadOnlyUntilItIsAdopted) {
   EXPECT_EQ(w.add("b", R"("null")"), -42205);
 }
 
-TEST(RegistryApi, AdoptionRefusesContextsAndSeveralPartitions) {
+TEST(RegistryApi, AdoptionRefusesContexts) {
   RegistryWorld w;
   EXPECT_EQ(adopt_schemas(w).error().code, Errc::kNotFound);
   w.write_foreign({foreign_schema(":.test:a", 1, 1, R"("int")")});
   EXPECT_THAT(adopt_schemas(w).error().message, HasSubstr("uses contexts"));
   EXPECT_EQ(w.read("/schemas/ids/1").code(), 40403);
+}
+
+TEST(RegistryApi, ATopicWithSeveralPartitionsIsNeitherAdoptedNorWritten) {
+  RegistryWorld w({.adjust_gateway = [](gateway::GatewayOptions& o) {
+    o.schemas_topic = "wide";
+    o.own = o.callers;
+  }});
+  w.create_topic("wide", 2);
   w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    EXPECT_TRUE(client::Admin(kafka).grow_topic(task, "_schemas", 2, w.soon()));
+    EXPECT_THAT(registry::adopt(task, kafka, "wide", w.soon()).error().message,
+                HasSubstr("2 partitions"));
   });
-  EXPECT_THAT(adopt_schemas(w).error().message, HasSubstr("2 partitions"));
-  w.world.run_for(10_s);
   EXPECT_EQ(w.add("b", R"("null")"), -42205);
   EXPECT_THAT(w.last_body, HasSubstr("2 partitions"));
 }

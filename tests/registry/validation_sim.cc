@@ -183,7 +183,7 @@ TEST_F(Validation, ALongLogWithUnreadableRecordsIsReadFromItsStart) {
   store({version_of("t-value", 1, 1)});
   store({{key_of("t-value", 2), std::string(200'000, '[')},
          {std::string(200'000, '{'), "x"},
-         {std::nullopt, std::nullopt}});
+         {"", std::nullopt}});
   for (int part = 0; part < 3; ++part) {
     std::vector<client::Record> many;
     for (int32_t id = 100 + part * 3000; many.size() < 3000; ++id)

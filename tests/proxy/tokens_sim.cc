@@ -1,0 +1,117 @@
+// Goal: what a user has in a gateway belongs to the user, whichever token the user presents.
+// Method: a simulated cluster accepts the short-lived tokens of a test issuer.
+#include "base/base64.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/queue_admin.h"
+#include "client/admin/token_admin.h"
+#include "gateway/caller_login.h"
+#include "proxy/support/proxy_world.h"
+#include "security/credentials.h"
+#include "security/support/issuer.h"
+#include "sim/kafka/cluster.h"
+
+namespace taffrail::test {
+namespace {
+
+// The user "app" may read the topic "t" in the group "g".
+struct TokenWorld : ProxyWorld {
+  TokenWorld() : ProxyWorld({.logins = true, .adjust_cluster = accept_tokens}) {
+    create_topic("t");
+    grant("app", security::Operation::kRead, "t");
+    grant("app", security::Operation::kRead, "g", security::ResourceType::kGroup);
+  }
+  static void accept_tokens(sim::ClusterOptions& options, security::Credentials& keys) {
+    options.config.listeners["PLAINTEXT"].security.mechanisms.push_back(
+        security::Mechanism::kOauthBearer);
+    options.config.security.oauth = security::test::Issuer::config();
+    options.config.security.oauth.clock_skew = {};
+    keys.oauth_keys = security::test::Issuer{"one"}.key_set();
+    keys.token_key = "the key of delegation tokens";
+  }
+  std::string token(int64_t lifetime_s, std::string_view user = "app") {
+    const int64_t now_s = world.runtime(broker(0)).wall_now().ms / 1000;
+    return "Bearer " + security::test::Issuer{"one"}.token(user, now_s + lifetime_s);
+  }
+};
+
+TEST(TokenUsers, KeepAConsumerFromOneTokenToTheNext) {
+  TokenWorld w;
+  std::string token = w.token(30);
+  const std::string c = w.consumer("g", "a", "", token);
+  EXPECT_EQ(w.post(c + "/subscription", R"({"topics":["t"]})", {}, token).status, 204);
+  // The last two pauses outlast the token, and the last also the membership in the group.
+  for (const int pause_s : {0, 20, 21, 22, 35, 120}) {
+    w.world.run_for(1_s * pause_s);
+    w.write("t", 0, {std::to_string(pause_s)});
+    token = w.token(30);
+    EXPECT_THAT(w.consume(c, 1, token), ElementsAre(std::to_string(pause_s)));
+    EXPECT_EQ(w.post(c + "/offsets", "", {}, token).code(), 200) << pause_s;
+  }
+  EXPECT_EQ(w.get(c + "/records", w.token(30, "other")).code(), 40403);
+  EXPECT_EQ(w.send("DELETE", c, "", w.token(40)).code(), 204);
+}
+
+TEST(TokenUsers, FinishAJobThatOutlastsItsToken) {
+  TokenWorld w;
+  w.with_kafka([&](Task& task, client::Cluster& kafka) {
+    EXPECT_TRUE(client::QueueAdmin(kafka).set_offsets(task, "g", {{{"t", 0}, Offset(0)}},
+                                                      Instant::never()));
+  });
+  w.write("t", 0, {"a"});
+  const Reply job = w.send("POST", "/api/v1/queues/g/take?wait_ms=3000", "", w.token(5));
+  const std::string accept = "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
+  w.world.run_for(25_s);
+  EXPECT_EQ(w.send("POST", accept, "", w.token(30, "other")).code(), 40301);
+  const Reply accepted = w.send("POST", accept, "", w.token(30));
+  EXPECT_EQ(accepted.code(), 204) << accepted.body;
+}
+
+TEST(TokenUsers, HaveOneShareOfTheQueriesForAllTheirTokens) {
+  TokenWorld w;
+  const auto query = [](const std::string& sql, const std::string& login) {
+    return http::Request{.method = "POST",
+                         .path = "/api/v1/sql",
+                         .authorization = login,
+                         .headers = {{"Content-Type", "application/json"}},
+                         .body = R"({"limit":9999999,"query":")" + sql + "\"}"};
+  };
+  const std::string endless =
+      "with recursive n(i) as (select 1 union all select i from n) "
+      "select hex(zeroblob(30000)) from n";
+  const Texts logins{w.token(100), w.token(101), w.token(102), w.token(103), w.basic()};
+  w.run([&](Task& task, Runtime& runtime) {
+    std::vector<std::unique_ptr<http::Client>> unread;
+    std::vector<int> statuses;
+    for (const std::string& login : logins) {
+      auto& client = *unread.emplace_back(std::make_unique<http::Client>(runtime, w.url()));
+      EXPECT_TRUE(client.begin(task, query(endless, login), Instant::never()));
+      statuses.push_back(client.receive(task, Instant::never()).value().status);
+    }
+    EXPECT_THAT(statuses, ElementsAre(200, 200, 429, 429, 200));
+  });
+}
+
+TEST(TokenUsers, LoseTheirTokensAndSessionsAtALogout) {
+  TokenWorld w;
+  w.set_user("app", "secret");
+  const auto new_session = [&] {
+    return "Session " + at(w.send("POST", "/api/v1/session", "", w.basic("app")), "session");
+  };
+  Texts logins{w.token(3600), new_session()};
+  w.with_kafka([&](Task& task, client::Cluster& kafka) {
+    const auto made = client::TokenAdmin(kafka).create(task, "User:app", {}, -1, Instant::never());
+    logins.push_back(w.basic(made.value().token.id, to_base64(made->hmac)));
+  });
+  w.world.run_for(1_s);
+  // This route asks the brokers for nothing but the login.
+  for (const std::string& login : logins) EXPECT_EQ(w.get("/schemas/types", login).code(), 200);
+  w.with_kafka([&](Task& task, client::Cluster& kafka) {
+    EXPECT_TRUE(client::AccessAdmin(kafka).log_out(task, "app", Instant::never()));
+  });
+  w.world.run_for(gateway::kLoginTime);
+  for (const std::string& login : logins) EXPECT_EQ(w.get("/schemas/types", login).code(), 401);
+  EXPECT_EQ(w.get("/schemas/types", new_session()).code(), 200);
+}
+
+}  // namespace
+}  // namespace taffrail::test

@@ -127,7 +127,7 @@ TEST(Dispatch, PagesOfOtherSitesAreRefused) {
     EXPECT_EQ(with({{"Sec-Fetch-Site", site}}).code(), 403) << site;
 }
 
-TEST(RouteTable, EveryRouteButThreeRefusesACallerWithoutAValidLogin) {
+TEST(RouteTable, EveryRouteButFiveRefusesACallerWithoutAValidLogin) {
   test::GatewayWorld w({.logins = true});
   const Router router(routes());
   std::vector<std::string_view> open;
@@ -148,7 +148,8 @@ TEST(RouteTable, EveryRouteButThreeRefusesACallerWithoutAValidLogin) {
     EXPECT_THAT(reply.header("www-authenticate").value_or(""), testing::StartsWith("Basic "));
     EXPECT_EQ(w.send(std::string(route.method), path, "", w.basic("admin", "wrong")).code(), 401);
   }
-  EXPECT_THAT(open, testing::ElementsAre("/", "/openapi.json", "/api/v1/console"));
+  EXPECT_THAT(open, testing::ElementsAre("/", "/openapi.json", "/api/v1/console", "/api/v1/sso",
+                                         "/api/v1/sso/session"));
   EXPECT_EQ(w.get("/").body, "{}");
   EXPECT_EQ(w.send("GET", "/", "{}").code(), 400);
   EXPECT_EQ(w.get("/" + std::string(48_KiB, 'a')).code(), 431);

@@ -103,11 +103,15 @@ Result<> ServerConnection::shake_hands(Task& task, ByteView first, Instant deadl
   if (context != nullptr) {
     socket_ = std::make_unique<TlsConnection>(runtime_, std::move(socket_), std::move(context));
     tls_ = static_cast<TlsConnection*>(socket_.get());
+    Result<FairTurns::Held> turn;
     // A connection that made way would still wait for its computation, beyond the limit.
-    tls_->on_computing = [this, since = reads_since_](bool computing) {
+    tls_->on_computing = [this, &task, &turn, since = reads_since_](bool computing) {
       reads_since_ = computing ? Instant::never() : since;
+      turn = computing ? shared_.handshakes.take(task, peer_.host, Instant::never())
+                       : FairTurns::Held();
     };
     done = tls_->accept(task, first, deadline);
+    tls_->on_computing = nullptr;
   }
   if (done) return {};
   if (done.error().code == Errc::kRefused) shared_.refusals.closed(peer_, done.error().message);

@@ -9,6 +9,7 @@
 #include "net/http/parser.h"
 #include "net/http/server.h"
 #include "net/refusal_log.h"
+#include "runtime/fair_turns.h"
 #include "runtime/sync.h"
 
 namespace taffrail {
@@ -31,6 +32,9 @@ struct ServerShared {
   size_t streams = 0;
   size_t held_bytes = 0;  ///< In large bodies of requests and responses.
   WaitQueue memory_freed{};
+  /// The computations of handshakes take turns by address. Otherwise a burst of connections would
+  /// fill the queue of Runtime::compute(), which the logins of all clients need.
+  FairTurns handshakes{4, 2};
 };
 
 class ServerConnection final : BodyReader, BodyWriter, PeerWatch {

@@ -55,6 +55,14 @@ Result<> choose_versions_and_suites(SSL_CTX* ssl, const TlsOptions& options) {
   return {};
 }
 
+// Our own chain may be signed with SHA-1, as in Java. That admits nobody, and peers judge it.
+int judge_strength(const SSL* session, const SSL_CTX* context, int subject, int bits, int nid,
+                   void* other, void* usual) {
+  if (subject == SSL_SECOP_CA_MD) return 1;
+  return reinterpret_cast<decltype(&judge_strength)>(usual)(session, context, subject, bits, nid,
+                                                            other, nullptr);
+}
+
 Result<> present(SSL_CTX* ssl, const KeyPair& own) {
   const std::vector<Certificate> chain = TRY(certificates_from_pem(own.chain_pem));
   const PrivateKey key = TRY(key_from_pem(own.key_pem));
@@ -86,6 +94,8 @@ Result<std::shared_ptr<TlsContext>> make_context(const UseLibrary& use, const Tl
   SSL_CTX* ssl = context->ssl;
   // Keys of at least 112 bits of strength, whatever the default of this build of OpenSSL is.
   SSL_CTX_set_security_level(ssl, 2);
+  SSL_CTX_set0_security_ex_data(ssl, reinterpret_cast<void*>(SSL_CTX_get_security_callback(ssl)));
+  SSL_CTX_set_security_callback(ssl, judge_strength);
   // Tickets hold the time of day, so the same seed would not give the same handshake.
   SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                SSL_OP_CIPHER_SERVER_PREFERENCE);

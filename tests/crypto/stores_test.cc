@@ -11,6 +11,7 @@
 #include "crypto/certificates.h"
 #include "crypto/digest.h"
 #include "crypto/library.h"
+#include "crypto/tls_context.h"
 #include "crypto/x509.h"
 
 namespace taffrail::crypto {
@@ -176,6 +177,13 @@ TEST_F(Stores, TheChainOfTheKeysEntryIsPreferred) {
     EXPECT_EQ(read_key_store(entropy, jks("secret", "secret"), "secret", "").value(),
               std::vector{whole});
   }
+}
+
+TEST_F(Stores, AServersOwnCertificateMayBeSignedWithSha1) {
+  const UseLibrary use(entropy);
+  const Certificate old = parsed(node);
+  ASSERT_GT(X509_sign(old.get(), key_from_pem(authority.key_pem)->get(), EVP_sha1()), 0);
+  EXPECT_TRUE(make_server_context(entropy, {.own = KeyPair{to_pem(*old), node.key_pem}}));
 }
 
 TEST_F(Stores, ATruncatedStoreIsRefused) {

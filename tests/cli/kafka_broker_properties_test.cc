@@ -49,6 +49,7 @@ std::string other_value_of(const DefinedProperty& property) {
       {"leader.imbalance.check.interval.seconds", "70"},
       {"log.cleanup.policy", "compact"},
       {"log.message.timestamp.type", "LogAppendTime"},
+      {"max.connections.per.ip.overrides", "192.0.2.1:7"},
       {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}};
   if (special.contains(property.name)) return special.at(property.name);
   if (property.type == "boolean") return property.standard == "true" ? "false" : "true";

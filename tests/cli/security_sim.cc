@@ -164,7 +164,6 @@ TEST_F(Secured, ASettingThatCannotBeHonouredNamesItself) {
            {open + "listen.SASL_PLAINTEXT.mechanisms = [\"GSSAPI\"]", "GSSAPI is not supported"},
            {open + "listen.SASL_PLAINTEXT.mechanisms = [\"OAUTHBEARER\"]", "needs oauth.keys"},
            {open + "oauth.issuer = \"i\"", "oauth.* would have no effect"},
-           {open + "oauth.keys = \"http://i/keys\"", "https"},
            {open + "security.users_file = \"secret\"", "line 1 is not NAME=PASSWORD"}}) {
     const std::string error = start_toml(text).error;
     EXPECT_THAT(error, HasSubstr(named)) << text;

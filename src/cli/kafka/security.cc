@@ -131,9 +131,11 @@ class SecurityTranslation {
   }
   Result<> check_class(const std::string& property) {
     if (t_.get(property).empty() || is_built_in_class(t_.get(property))) return {};
-    return reject(property,
-                  fmt::format("the class {} is not supported, and Java classes cannot be loaded",
-                              t_.get(property)));
+    return reject(
+        property,
+        fmt::format(
+            "the class {} is not supported, and Java classes cannot be loaded: remove the property",
+            t_.get(property)));
   }
 
   std::string of_bitnami(std::string key, const std::string& otherwise = {}) {

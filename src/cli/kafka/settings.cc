@@ -189,6 +189,10 @@ void translate_acting(KafkaTranslation& t, const std::string& property, const st
   if (property == "log.cleaner.enable") return translate_cleaner_switch(t, property);
   if (property == "group.coordinator.rebalance.protocols")
     return translate_group_protocols(t, property);
+  if (property.ends_with(".overrides"))
+    if (const auto limits = read_connection_limits({{property, value}}); !limits)
+      return t.out.objections.push_back(
+          fmt::format("{}: {}", t.properties().at(property).origin, limits.error().message));
   if (property != "create.topics") return translate_config(t, property, value);
   auto topics = parse_first_topics(value, t.get("create.topics.separator", ","));
   if (!topics) return t.object(property, topics.error().message);

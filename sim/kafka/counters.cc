@@ -77,7 +77,7 @@ constexpr LeastRate kLeastRates[] = {
     {"quotas set", 25},
     {"administer", 4, Among::kOperator},
     {"orders carried out", 8, Among::kOperator},
-    {"orders beyond limits", 60, Among::kOperator},
+    {"orders beyond limits", 90, Among::kOperator},
     {"crowds limited", 30, Among::kOperator},
     {"orders refused", 8, Among::kOperator},
     {"items left stuck", 0},

@@ -39,6 +39,8 @@ std::string group_protocols(BrokerContext& broker) {
 // Adds the configs that Kafka lacks, where they apply.
 void add_own_configs(BrokerContext& broker, const NodeConfig& node,
                      std::vector<StaticConfig>& out) {
+  out.push_back({"oauth.groups.claim", node.security.oauth.groups_claim, ConfigType::kString,
+                 "The claim of a token that lists the groups of its user."});
   if (!broker.config().config_errors.empty())
     out.push_back(
         {"taffrail.config.errors", fmt::format("{}", fmt::join(node.config_errors, "\n")),
@@ -110,8 +112,6 @@ std::vector<StaticConfig> static_configs(BrokerContext& broker, const NodeConfig
       {"listener.security.protocol.map", protocols, ConfigType::kString,
        "Protocol of each listener."},
       {"listeners", binds, ConfigType::kString, "Where this broker listens."},
-      {"oauth.groups.claim", node.security.oauth.groups_claim, ConfigType::kString,
-       "The claim of a token that lists the groups of its user."},
       {"process.roles", "broker,controller", ConfigType::kList,
        "Every broker keeps the metadata, and may lead it."},
       {"security.acls",

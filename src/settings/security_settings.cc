@@ -343,9 +343,15 @@ std::vector<NodeSetting> gateway_settings() {
           [](auto& c) -> auto& { return c.gateway.console_read_only; },
           "Whether the gateway refuses every change from the console. Programs can still "
           "register schemas and write records."),
-      size_bytes({"gateway.memory_bytes"}, 0, int64_t{1} << 40, FIELD(gateway.memory),
-                 "The gateway's memory. With 0 it is three quarters of a container of its own, or "
-                 "else a quarter of the container or machine."),
+      plain({"gateway.memory_bytes"}, "bytes", "0, or at least 67108864", FIELD(gateway.memory),
+            "The gateway's memory. With 0 it is three quarters of a container of its own, or else "
+            "a quarter of the container or machine.",
+            [](ByteCount& into, const GivenSetting& given) -> Result<> {
+              into = static_cast<ByteCount>(TRY(number_of(given, 0, INT64_MAX)));
+              if (into > 0 && into < 64_MiB)
+                return refuse_setting(given, "0, or at least 67108864");
+              return {};
+            }),
   };
 }
 

@@ -92,7 +92,7 @@ class GatewayProcess {
       const Result<int64_t> given = parse_quantity(flags_.memory, BaseUnit::kBytes);
       if (!given) return fail(given.error(), "--memory");
       if (std::cmp_less(*given, 64_MiB))
-        return fail(Errc::kInvalid, "--memory or gateway.memory_bytes must be at least 64MiB");
+        return fail(Errc::kInvalid, "--memory must be at least 64MiB");
       return static_cast<ByteCount>(*given);
     }
     const Host& host = session_.host;

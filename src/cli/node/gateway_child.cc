@@ -85,7 +85,7 @@ GatewayChild::Orders GatewayChild::orders_of_node() const {
                                      "--log",     level};
   for (const std::string& host : config.gateway.hosts) arguments.push_back("--host=" + host);
   if (config.gateway.memory > 0)
-    arguments.push_back(fmt::format("--memory={}", config.gateway.memory));
+    arguments.push_back(fmt::format("--memory={}B", config.gateway.memory));
   if (!config.gateway.console) arguments.emplace_back("--no-console");
   if (config.gateway.console_read_only) arguments.emplace_back("--console-read-only");
   append_sso_flags(config.gateway.sso, arguments);

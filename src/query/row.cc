@@ -102,10 +102,9 @@ const std::optional<std::string>& Row::bytes_of(bool is_value) const {
 }
 
 void Row::count_decoding(Part& part) {
-  decoding_.engine.guard().work(part.decoded.size() * 8);
-  size_t held = 0;
+  size_t held = headers_.capacity();
   for (const Part& each : parts_) held += each.decoded.capacity() + each.for_sql.capacity();
-  charge_.set(held);
+  if (charge_.set(held)) decoding_.engine.guard().work(part.decoded.size() * 8);
 }
 
 bool Row::decode_connect(Part& part, std::string_view bytes) {
@@ -261,6 +260,14 @@ std::optional<std::string_view> Row::binary_type(Side side) const {
 Datum Row::headers() {
   headers_ = "{";
   for (const client::Header& header : record_->headers) {
+    // A byte takes up to six in JSON.
+    const size_t most = 6 * (header.key.size() + (header.value ? header.value->size() : 0)) + 32;
+    if (headers_.size() + most > headers_.capacity()) {
+      const size_t more = std::max(most, headers_.capacity());
+      if (!charge_.add(more)) return {};
+      headers_.reserve(headers_.capacity() + more);
+    }
+    decoding_.engine.guard().work(most);
     if (headers_.size() > 1) headers_ += ',';
     json::write_string(headers_, header.key);
     headers_ += ':';
@@ -271,7 +278,6 @@ Datum Row::headers() {
     else
       append_bytes_as_json(headers_, *header.value);
   }
-  decoding_.engine.guard().work(headers_.size());
   return Datum::text(headers_ += '}', kJsonSubtype);
 }
 

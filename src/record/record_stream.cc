@@ -113,7 +113,7 @@ Result<std::optional<RecordStream::Head>> RecordStream::seek(Offset from) {
 Result<RecordView> RecordStream::read() {
   const int32_t previous_delta = passed_delta_;
   TRY(finish_record(&record_));
-  return parse_record(batch_, as_bytes(record_), previous_delta);
+  return parse_record(batch_, as_bytes(record_), previous_delta, limits_);
 }
 
 Result<RecordView> RecordStream::read_or_cut() {
@@ -151,10 +151,9 @@ Result<ByteView> RecordStream::read_piece() {
 
 std::unique_ptr<RecordStream> UnfinishedStreams::begin(const BatchView& batch,
                                                        std::function<Result<>(size_t)> may_hold) {
-  constexpr size_t kPiecesPerTurn = 16;
   CodecLimits limits{.may_hold = std::move(may_hold)};
-  limits.keep_going = [this, count = size_t{0}]() mutable {
-    if (++count % kPiecesPerTurn == 0 && pause_) pause_();
+  limits.keep_going = [this] {
+    pause();
     return true;
   };
   const Slice copy(batch.bytes());

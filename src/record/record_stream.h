@@ -85,6 +85,9 @@ class UnfinishedStreams {
   /// The stream copies `batch`, and must not outlive this object. See CodecLimits for `may_hold`.
   std::unique_ptr<RecordStream> begin(const BatchView& batch,
                                       std::function<Result<>(size_t)> may_hold = nullptr);
+  void pause() const {
+    if (pause_) pause_();
+  }
   /// Null unless a stream can continue with `batch` at `from`.
   std::unique_ptr<RecordStream> take(const BatchView& batch, Offset from);
   /// Drops the oldest streams while there are more than 8, or while they hold more than 32 MiB.

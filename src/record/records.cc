@@ -113,14 +113,17 @@ void RecordWalk::rewind() {
   const int32_t length = read_varint32(reader_);
   if (!reader_.ok() || length < 0 || static_cast<size_t>(length) > reader_.left())
     return fail(Errc::kCorrupt, fmt::format("record {}: invalid length {}", read_, length));
-  auto record = parse_record(batch_, reader_.bytes(static_cast<size_t>(length)), last_delta_);
+  auto record =
+      parse_record(batch_, reader_.bytes(static_cast<size_t>(length)), last_delta_, limits_);
   if (!record) return fail(record.error(), fmt::format("record {}", read_));
   last_delta_ = record->offset_delta;
   ++read_;
   return *record;
 }
 
-Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta) {
+Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta,
+                                const CodecLimits& limits) {
+  constexpr int32_t kHeadersPerPause = 16 << 10;
   ByteReader body(bytes);
   RecordView r;
   r.length = static_cast<int32_t>(bytes.size());
@@ -136,7 +139,11 @@ Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t 
   // Validate the headers now, so that later iteration cannot fail.
   const size_t headers_size = body.left();
   const ByteView headers = ByteReader(body).bytes(headers_size);
-  for (int32_t i = 0; i < header_count && ok && body.ok(); ++i) read_header(body, ok);
+  for (int32_t i = 0; i < header_count && ok && body.ok(); ++i) {
+    read_header(body, ok);
+    if ((i + 1) % kHeadersPerPause == 0 && limits.keep_going && !limits.keep_going())
+      return fail(Errc::kCancelled);
+  }
   if (!ok || !body.done())
     return fail(Errc::kCorrupt, "the headers do not end where the record ends");
   r.headers = HeaderWalk(headers, header_count);

@@ -57,7 +57,9 @@ Result<int64_t> check_record_lengths(const BatchView& batch);
 
 /// Parses the bytes that follow a record's length. `previous_delta` is the offset delta of the
 /// record before it in `batch`, or -1. The result points into `bytes`. Errors: kCorrupt.
-Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta);
+/// A record may have millions of headers, so this makes the pauses of `limits` (kCancelled).
+Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t previous_delta,
+                                const CodecLimits& limits);
 
 /// Reads the records of one batch, one by one:
 ///

@@ -39,6 +39,8 @@ TEST(GatewayMemory, CountsQueriesAndParsedBodies) {
                     "select count(distinct randomblob(100000)) from n")
                   .body,
               HasSubstr(kMemorySetting));
+  w.write_records("t", 0, {{"k", "v", {{std::string(1_MiB, '\1'), "v"}}}}, /*compressed=*/true);
+  EXPECT_THAT(w.sql("select typeof(headers) from t").body, HasSubstr(kMemorySetting));
   std::string zeros = "[0";
   for (int i = 0; i < 100'000; ++i) zeros += ",0";
   EXPECT_THAT(w.post("/topics/t", R"({"records":[{"value":)" + zeros + "]}]}", "json").body,

@@ -15,14 +15,11 @@ namespace {
 constexpr int16_t kAbortMarker = 0;
 /// A batch with more bytes of records is decompressed in pieces.
 constexpr size_t kWholeBatchBytesMax = 16 << 20;
+/// The same for a reader with an account, which shares its thread with other users.
+constexpr size_t kSharedWholeBytesMax = 1280 << 10;
 // Fixed sizes, so that a simulated run is the same with every standard library.
 constexpr size_t kHeldPerRecord = 128;
 constexpr size_t kHeldPerHeader = 72;
-
-std::optional<std::string> text_of(const std::optional<ByteView>& bytes) {
-  if (!bytes) return std::nullopt;
-  return std::string(as_text(*bytes));
-}
 
 // Whether a control batch holds an abort marker; its key is version and type (KIP-98).
 Result<bool> aborts(const BatchView& batch) {
@@ -87,8 +84,9 @@ class Reader {
         return read_in_pieces(batch, std::move(begun));
     // A codec's context is not charged, so a reader with an account keeps none between its calls.
     if (memory_ != nullptr && !contexts_ && batch.codec() == Codec::kZstd) contexts_.emplace();
-    Result<RecordWalk> walk = RecordWalk::open(batch, {.max_bytes = kWholeBatchBytesMax},
-                                               contexts_ ? &*contexts_ : scratch_);
+    Result<RecordWalk> walk = RecordWalk::open(
+        batch, {.max_bytes = memory_ != nullptr ? kSharedWholeBytesMax : kWholeBatchBytesMax},
+        contexts_ ? &*contexts_ : scratch_);
     if (!walk && walk.error().code == Errc::kTooLarge)
       return read_in_pieces(batch, begin_stream(batch));
     if (!walk) return std::unexpected(walk.error());
@@ -152,6 +150,20 @@ class Reader {
 
   bool stops_before(Offset offset) const { return bytes_left_ == 0 || offset >= end_; }
 
+  void pause() {
+    if (scratch_ != nullptr) scratch_->unfinished().pause();
+  }
+
+  std::string copy_of(ByteView bytes) {
+    if (bytes.size() <= kSharedWholeBytesMax) [[likely]]
+      return std::string(as_text(bytes));
+    std::string copy;
+    copy.reserve(bytes.size());
+    for (; copy.size() < bytes.size(); pause())
+      copy += as_text(bytes).substr(copy.size(), kCodecPiece);
+    return copy;
+  }
+
   Result<> append(const BatchView& batch, const RecordView& record, size_t stream_bytes) {
     const auto header_count = static_cast<size_t>(record.headers.left());
     if (header_count > kReadHeadersMax)
@@ -169,10 +181,13 @@ class Reader {
     r.headers.reserve(header_count);
     r.offset = record.offset;
     r.timestamp_ms = record.timestamp;
-    if (record.key) r.key.emplace(as_text(*record.key));
-    if (record.value) r.value.emplace(as_text(*record.value));
-    for (HeaderWalk headers = record.headers; const auto h = headers.next();)
-      r.headers.push_back({std::string(as_text(h->key)), text_of(h->value)});
+    if (record.key) r.key.emplace(copy_of(*record.key));
+    if (record.value) r.value.emplace(copy_of(*record.value));
+    for (HeaderWalk headers = record.headers; const auto h = headers.next();) {
+      r.headers.push_back(
+          {copy_of(h->key), h->value ? std::optional(copy_of(*h->value)) : std::nullopt});
+      if (stream_bytes > 0 && r.headers.size() % (kCodecPiece / kHeldPerHeader) == 0) pause();
+    }
     r.leader_epoch = batch.leader_epoch();
     r.log_append_time = batch.timestamp_type() == TimestampType::kLogAppendTime;
     bytes_left_ -= std::min(bytes_left_, held_bytes(r));

@@ -288,6 +288,8 @@ Outcome<> TopicReader::absorb(const Exchange& exchange, std::vector<size_t>& out
                                         client::kNoEnd, cluster_.memory());
     if (!fetched) {
       postpone(index, fetched.error().text());
+      // Each attempt decompresses the record again.
+      if (fetched.error().code == Errc::kTooLarge) place.resume_at = runtime_.now() + kBrokerTime;
     } else if (!fetched->records.empty()) {
       for (const auto& record : fetched->records) held += client::held_bytes(record);
       keep(index, *std::move(fetched));

@@ -80,7 +80,7 @@ TEST(GatewayMemory, AnIdleConsumerHoldsOnlyItsOwnersShare) {
   SmallGateway w(/*logins=*/true);
   w.set_user("ann", "pw");
   w.grant("ann", security::Operation::kRead, "t");
-  w.write_large(4_MiB);
+  w.write_large(1800_KiB);  // It is held three times while it is read: a window and two copies.
   const std::string idle = w.consumer("g", "c", {}, w.basic());
   w.post(idle + "/subscription", R"({"topics":["t"]})", {}, w.basic());
   EXPECT_THAT(w.get(idle + "/records?timeout=20000", w.basic()).body, HasSubstr("not JSON"));

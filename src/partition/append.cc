@@ -464,6 +464,7 @@ void Appender::run_unpacker(Task& task) {
     Faulty<Appended> done = append_queued(task, next);
     // On cancellation, report any failure as kDeleted.
     if (task.cancelled() && !done) done = std::unexpected(Fault{PartitionFault::kDeleted, {}, {}});
+    CHECK(done || !done.error().batch.interrupted, "an interrupted check is run again");
     if (!done) note_refused(p_, next, done.error());
     next.finish(std::move(done));
     waiting_bytes_ -= next.bytes.size();

@@ -18,6 +18,11 @@ Refused refuse(BatchFault fault, std::string message) {
   return Refused(BatchRefusal{fault, std::move(message), {}});
 }
 
+Refused refuse_unread(const Error& why) {
+  return Refused(
+      BatchRefusal{BatchFault::kInvalidRecord, why.message, {}, why.code == Errc::kCancelled});
+}
+
 // Timestamps are a client's: a difference may not fit, and then it is certainly too far.
 bool is_before(int64_t timestamp, const ValidateOptions& o) {
   int64_t age = 0;
@@ -159,7 +164,7 @@ std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
                                                    const ValidateOptions& options,
                                                    std::optional<BatchRefusal>& schema_refusal) {
   auto walk = RecordWalk::open(batch, options.limits);
-  if (!walk) return refuse(BatchFault::kInvalidRecord, walk.error().message);
+  if (!walk) return refuse_unread(walk.error());
   const bool check_times = options.timestamp_type == TimestampType::kCreateTime;
   const bool check_ids = options.key_ids || options.value_ids;
   RecordFaults faults;
@@ -167,7 +172,7 @@ std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
   int64_t newest = -1;
   for (int32_t index = 0;; ++index) {
     const auto record = walk->next();
-    if (!record) return refuse(BatchFault::kInvalidRecord, record.error().message);
+    if (!record) return refuse_unread(record.error());
     if (!record->has_value()) break;
     const RecordView& r = **record;
     newest = std::max(newest, r.timestamp);

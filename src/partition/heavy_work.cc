@@ -27,7 +27,7 @@ Result<> HeavyWork::run(Task& task, std::string_view user, CodecLimits limits, c
       must_wait = !longer;
       if (longer) turn = *std::move(longer);
     }
-    must_wait = must_wait || runtime_.fault_point("records.job_waits");
+    must_wait = must_wait || runtime_.fault_point("records.in_pieces");
     return !must_wait && pausing.keep_going();
   };
   job(limits);

@@ -4,13 +4,16 @@
 
 #include "access/support/login_world.h"
 #include "api/access/audit.h"
+#include "api/access/security_notices.h"
 #include "base/base64.h"
+#include "client/admin/admin_calls.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/create_delegation_token.h"
 #include "protocol/messages/describe_delegation_token.h"
 #include "protocol/messages/describe_user_scram_credentials.h"
 #include "protocol/messages/expire_delegation_token.h"
 #include "protocol/messages/renew_delegation_token.h"
+#include "security/support/issuer.h"
 
 namespace taffrail::test {
 namespace accounts {
@@ -132,6 +135,154 @@ TEST(Accounts, ADelegationTokenIsForItsOwnerAndItsRenewers) {
     EXPECT_FALSE(w.is_served(task, c));
   });
   EXPECT_THAT(w.outcome(with_token(w, token)), HasSubstr("SASL_AUTHENTICATION_FAILED"));
+}
+
+/// Three brokers with tokens of both kinds, the super user "admin", and the stored user "ann".
+struct EndedLogins : testing::Test {
+  void start() {
+    w.keys.common.token_key = "the key of tokens";
+    w.keys.common.oauth_keys = issuer.key_set();
+    w.options.config.security.oauth = security::test::Issuer::config();
+    w.options.config.security.acls = security::AclMode::kEnforce;
+    w.options.config.security.super_users = {"User:admin"};
+    w.listener().mechanisms.push_back(security::Mechanism::kOauthBearer);
+    w.start();
+    alter(w, {{}, {upsertion("ann", "x")}});
+  }
+  int64_t now_s() { return w.world.runtime(w.cluster->broker(0)).wall_now().ms / 1000; }
+  LoginWorld::Security presenting(const std::string& token) {
+    auto made = w.as("", "", security::Mechanism::kOauthBearer);
+    made->bearer_token = [token](Task&) { return token; };
+    return made;
+  }
+  LoginWorld::Security issued(std::string_view user, int64_t lifetime_s = 3600) {
+    return presenting(issuer.token(user, now_s(), now_s() + lifetime_s));
+  }
+  bool is_refused(const LoginWorld::Security& who) {
+    return w.outcome(who, 2).starts_with("refused");
+  }
+  /// Whether a session at the last broker survives a request of the super user to the first.
+  bool survives(const LoginWorld::Security& who, const auto& request) {
+    bool is_served = false;
+    const auto session = [&](Task& task, KafkaConnection& c) {
+      w.connect(task, w.as(), [&](Task&, KafkaConnection& admin) {
+        EXPECT_TRUE(admin.call(task, request, Instant::never()));
+      });
+      w.pause(task, 1_s);
+      is_served = w.is_served(task, c);
+    };
+    w.run([&](Task& task, Runtime&) { EXPECT_FALSE(w.connect(task, who, session, 2)); });
+    return is_served;
+  }
+  void restart_brokers() {
+    for (uint32_t i = 0; i < 3; ++i) {
+      w.world.restart(w.cluster->broker(i));
+      ASSERT_TRUE(w.cluster->await_serving(60_s));
+    }
+    w.world.run_for(10_s);
+  }
+
+  const security::test::Issuer issuer{"one"};
+  LoginWorld w{security::Protocol::kSaslPlaintext, 3};
+  const LoginWorld::Security ann = w.as("ann", "x");
+};
+
+TEST_F(EndedLogins, ATokenEndsWithItsStoredUser) {
+  start();
+  const auto token = with_token(w, ask(w, ann, Create()));
+  EXPECT_TRUE(survives(token, Alter{{}, {upsertion("ann", "new")}}));
+  EXPECT_FALSE(survives(token, Alter{{{"ann", 1}}}));
+  alter(w, {{}, {upsertion("ann", "x")}});
+  EXPECT_TRUE(is_refused(token));
+}
+
+TEST_F(EndedLogins, ATokenEndsWithTheUserOfAFile) {
+  start();
+  const auto own = with_token(w, ask(w, w.as(), Create()));
+  const auto for_ann = with_token(w, ask(w, w.as(), Create{"User", "ann"}));
+  const auto of_ann = with_token(w, ask(w, ann, Create()));
+  EXPECT_FALSE(is_refused(own));
+  w.keys.common.users.clear();
+  restart_brokers();
+  EXPECT_TRUE(is_refused(own));
+  EXPECT_TRUE(is_refused(for_ann));
+  EXPECT_EQ(w.outcome(of_ann), "served");
+}
+
+TEST_F(EndedLogins, ATokenEndsWithTheIssuersToken) {
+  start();
+  const auto token = ask(w, issued("ann", 12), Create());
+  EXPECT_EQ(w.outcome(with_token(w, token)), "served");
+  EXPECT_EQ(ask(w, ann, Renew{token.hmac}).error_code, kNone);
+  w.world.run_for(60_s);
+  EXPECT_TRUE(is_refused(with_token(w, token)));
+}
+
+TEST_F(EndedLogins, AnAdministratorExpiresAnyToken) {
+  start();
+  const auto token = ask(w, ann, Create());
+  EXPECT_EQ(ask(w, issued("eve"), Expire{token.hmac, -1}).error_code,
+            kDelegationTokenOwnerMismatch);
+  EXPECT_EQ(ask(w, w.as(), Renew{token.hmac}).error_code, kDelegationTokenOwnerMismatch);
+  EXPECT_FALSE(survives(with_token(w, token), Expire{token.hmac, -1}));
+}
+
+TEST_F(EndedLogins, ALogoutEndsSessionsAndTokensOfOnlyItsUser) {
+  start();
+  const Alter logout{.logout = "ann"};
+  EXPECT_EQ(ask(w, ann, logout).results.at(0).error_code, kClusterAuthorizationFailed);
+  const auto bearer = issued("ann");
+  const auto token = with_token(w, ask(w, ann, Create()));
+  EXPECT_FALSE(survives(bearer, logout));
+  EXPECT_FALSE(survives(ann, logout));
+  EXPECT_TRUE(survives(issued("bob"), logout));
+  restart_brokers();
+  w.world.run_for(60_s);
+  EXPECT_TRUE(is_refused(bearer));
+  EXPECT_TRUE(is_refused(token));
+  EXPECT_TRUE(is_refused(presenting(issuer.token("ann", now_s() + 60)))) << "it has no iat";
+  EXPECT_EQ(w.outcome(issued("ann")), "served");
+  EXPECT_EQ(w.outcome(with_token(w, ask(w, ann, Create()))), "served");
+}
+
+TEST(Accounts, ALogoutClosesTheConnectionOfACertificate) {
+  LoginWorld w(security::Protocol::kSsl);
+  w.start();
+  w.with(w.keys.client("app"), [&](Task& task, KafkaConnection& c) {
+    EXPECT_TRUE(c.call(task, Alter{.logout = "CN=app"}, Instant::never()));
+    EXPECT_FALSE(w.is_served(task, c));
+  });
+  EXPECT_EQ(w.outcome(w.keys.client("app")), "served");
+}
+
+TEST_F(EndedLogins, AnIssuerCannotNameTheUserOfAFile) {
+  start();
+  EXPECT_TRUE(is_refused(issued("admin")));
+  EXPECT_THAT(w.warnings, HasSubstr("the token of admin names a user of security.users_file"));
+}
+
+TEST_F(EndedLogins, AnUpgradedClusterWarnsUntilItsOperatorOptsIn) {
+  w.options.config.format_limit = 4;
+  start();
+  EXPECT_EQ(w.outcome(issued("admin")), "served");
+  EXPECT_THAT(alter(w, {.logout = "ann"}), ElementsAre(kUnsupportedVersion));
+  for (uint32_t i = 0; i < 3; ++i) w.cluster->set_format_limit(i, 5);
+  restart_brokers();
+  EXPECT_THAT(alter(w, {.logout = "ann"}), ElementsAre(kNone));
+  w.warnings.clear();
+  EXPECT_GT(ask(w, issued("admin", 12), Create()).expiry_timestamp_ms / 1000, now_s() + 3600);
+  EXPECT_THAT(w.warnings, testing::AllOf(HasSubstr("would-refuse"), HasSubstr("users_file"),
+                                         HasSubstr("CreateDelegationToken")));
+  const auto reports = [&] {
+    return std::ranges::any_of(security_notices(w.cluster->node(0)->context()),
+                               [](const auto& notice) { return notice.why.contains("strict"); });
+  };
+  EXPECT_TRUE(reports());
+  ask(w, w.as(),
+      client::calls::alteration(protocol::ConfigResourceType::kBroker, "",
+                                {{"taffrail.strict", "true"}}));
+  EXPECT_TRUE(is_refused(issued("admin")));
+  EXPECT_FALSE(reports());
 }
 
 TEST(Accounts, ANewKeyEndsTheSessionsOfTokens) {

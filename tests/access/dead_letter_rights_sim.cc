@@ -5,6 +5,7 @@
 #include "controller/configs/group_configs.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/share_group_heartbeat.h"
 #include "security/identity.h"
 
 namespace taffrail::handlers {
@@ -72,10 +73,37 @@ TEST_F(DeadLetterRights, CopyingNeedsReadOnEveryTopic) {
   grant({on(kWrite, "dlq.mine"), on(kRead, "*"), secret});
   EXPECT_EQ(ask(request_of(both), 1).responses.at(0).error_message,
             "User:ANONYMOUS needs Read on every topic to use "
-            "errors.deadletterqueue.copy.record.enable.");
+            "errors.deadletterqueue.copy.record.enable, unless taffrail.share.copy.topics lists "
+            "the queue's topics.");
   grant({on(kWrite, "dlq.mine"), on(kRead, "*")});
   EXPECT_EQ(alter(both), Codes{});
   EXPECT_TRUE(stored().copies_dead_records);
+}
+
+TEST_F(DeadLetterRights, CopyingFromListedTopicsNeedsReadOnThose) {
+  grant({on(kWrite, "dlq.mine"), on(kRead, "t")});
+  EXPECT_EQ(alter({{kDeadLetterTopicConfig, "dlq.mine"},
+                   {kDeadLetterCopyConfig, "true"},
+                   {kCopiedTopicsConfig, "t"}}),
+            Codes{});
+  for (const char* wider : {"t, u", "", " ", ",", "*"})
+    EXPECT_EQ(alter({{kCopiedTopicsConfig, wider}}), Codes{29}) << wider;
+  EXPECT_EQ(alter({{kCopiedTopicsConfig, std::nullopt}}), Codes{29});
+  EXPECT_EQ(alter({{kDeadLetterCopyConfig, "false"}, {kCopiedTopicsConfig, "u"}}), Codes{});
+  EXPECT_EQ(alter({{kDeadLetterCopyConfig, "true"}}), Codes{29});
+}
+
+TEST_F(DeadLetterRights, OpeningAQueueNeedsReadInAStrictCluster) {
+  grant({on(kDescribe, "t"), allow(kRead, security::ResourceType::kGroup, "g")});
+  ShareGroupHeartbeatRequest join{"g", "member"};
+  join.subscribed_topic_names = {{"t"}};
+  EXPECT_EQ(ask(join, 1).error_message, "User:ANONYMOUS needs Read on Topic t.");
+  submit(AlterConfigsCommand{{{static_cast<int8_t>(ConfigResourceType::kBroker),
+                               "",
+                               {{"taffrail.strict", AlterConfigsCommand::Op::kSet, "false"}}}}});
+  world.run_for(1_s);
+  EXPECT_NE(ask(join, 1).error_code, ErrorCode::kTopicAuthorizationFailed);
+  EXPECT_EQ(lines_with("until taffrail.strict is true"), 1u);
 }
 
 TEST_F(DeadLetterRights, CopiesCannotBeRedirected) {

@@ -287,15 +287,24 @@ TEST(Logins, TheIssuersKeysAreFetchedSparinglyAndSurviveItsFailure) {
   fetches = 0;
   EXPECT_EQ(w.outcome(bearer_of(w, {"two"})), "served")
       << "a new key is fetched for its first token";
+  EXPECT_EQ(fetches, 1);
+  for (const char* key : {"three", "two"}) {
+    published.body = security::test::Issuer{key}.key_set();
+    EXPECT_EQ(w.outcome(bearer_of(w, {key})), "served") << "also directly after a fetch";
+  }
+  fetches = 0;
+  const Instant began = w.world.now();
   for (const char* key : {"one", "three", "four"})
     EXPECT_THAT(w.outcome(bearer_of(w, {key})), HasSubstr("invalid_token"));
-  EXPECT_EQ(fetches, 1);
+  EXPECT_LE(fetches, (w.world.now() - began).ms() / 1000 + 1);
+  fetches = 0;
   w.world.run_for(70_s);
-  EXPECT_EQ(fetches, 2);
+  EXPECT_EQ(fetches, 0);
 
   published.body = "{}";
   w.world.run_for(300_s);
-  EXPECT_EQ(fetches, 3);
+  EXPECT_LT(fetches, 10);
+  EXPECT_THAT(w.outcome(bearer_of(w, {"five"})), testing::StartsWith("closed")) << "not final";
   EXPECT_THAT(w.warnings, HasSubstr("The previous keys stay in use"));
   EXPECT_EQ(w.outcome(bearer_of(w, {"two"})), "served");
 }

@@ -7,7 +7,9 @@
 #include "base/base64.h"
 #include "monitoring/operations.h"
 #include "net/http/client.h"
+#include "security/directory.h"
 #include "security/scram.h"
+#include "security/support/issuer.h"
 
 namespace taffrail::http {
 namespace {
@@ -73,6 +75,38 @@ TEST_F(ProtectedSite, MetricsNeedTlsALoginAndTheRight) {
     EXPECT_THAT(response.body, testing::HasSubstr(sample));
   EXPECT_EQ(ask("https://n1:9644/health/ready").status, 200);
   EXPECT_EQ(ask("http://n1:9644/health/ready").status, 200);
+}
+
+TEST_F(ProtectedSite, MetricsTakeJaasUsersAndTokensUntilALogout) {
+  constexpr auto kHash = security::ScramHash::kSha256;
+  for (const char* listener : {"A", "B"})
+    keys.common.plain_users[listener]["ops"][kHash] =
+        security::make_scram_keys(kHash, listener, "salt", 4096);
+  const security::test::Issuer issuer{"one"};
+  keys.common.oauth_keys = issuer.key_set();
+  keys.common.token_key = "key";
+  options.config.security.oauth = security::test::Issuer::config();
+  options.config.security.super_users.emplace_back("User:ops");
+  start();
+  serve();
+  const auto submit = [&](const ControllerCommand& command) {
+    EXPECT_TRUE(world.run_fiber(cluster->broker(0), [&](Task& task, Runtime&) {
+      EXPECT_TRUE(cluster->node(0)->context().controller().submit(task, command, Instant::never()));
+    }));
+  };
+  constexpr WallTime kEnd = test::Keys::kFarFuture;
+  submit(CreateTokenCommand{{"id", "User:ops", "User:ops", {}, {1}, kEnd, kEnd}});
+  const std::string token = basic("id:" + to_base64(security::token_hmac("key", "id")));
+  const auto bearer = [&](const char* name) {
+    return "Bearer " + issuer.token(name, 1, kEnd.ms / 1000);
+  };
+  for (const std::string& login : {basic("ops:A"), basic("ops:B"), token, bearer("ops")})
+    EXPECT_EQ(ask(metrics, login).status, 200) << login;
+  for (const std::string& login : {basic("ops:C"), basic("id:A"), bearer("admin")})
+    EXPECT_EQ(ask(metrics, login).status, 401) << login;
+  submit(LogOutCommand{"User:ops", {2000}});
+  for (const std::string& login : {token, bearer("ops")})
+    EXPECT_EQ(ask(metrics, login).status, 401) << login;
 }
 
 TEST_F(ProtectedSite, MetricsOnLoopbackNeedNoLogin) {

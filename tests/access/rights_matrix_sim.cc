@@ -221,7 +221,7 @@ void Cases::add_groups() {
   add<StreamsGroupDescribeRequest>({group(kDescribe)},
                                    [](auto& r, int16_t) { r.group_ids = {"g"}; });
   add<DeleteGroupsRequest>({group(kDelete)}, [](auto& r, int16_t) { r.groups_names = {"g"}; });
-  add<ShareGroupHeartbeatRequest>({group(kRead), topic(kDescribe)},
+  add<ShareGroupHeartbeatRequest>({group(kRead), topic(kRead)},
                                   [](auto& r, int16_t) { r.subscribed_topic_names = {{"t"}}; });
   add<ShareGroupDescribeRequest>({group(kDescribe)}, [](auto& r, int16_t) { r.group_ids = {"g"}; });
   add<DescribeShareGroupOffsetsRequest>({group(kDescribe), topic(kDescribe)},

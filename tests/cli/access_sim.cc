@@ -115,11 +115,91 @@ TEST_F(AccessCommands, AUserLogsInWithBothHashesUntilItIsChangedOrRemoved) {
   EXPECT_EQ(as("ann", {"kafka-delegation-tokens", "--create", "--max-life-time-period", "-1"}).code,
             ExitCode::kOk);
   EXPECT_THAT(admin({"user", "rm", "ann", "--yes"}).error,
-              AllOf(HasSubstr("1 access rule"), HasSubstr("delegation token")));
+              AllOf(HasSubstr("1 access rule"), Not(HasSubstr("delegation token"))));
   EXPECT_EQ(as("ann", {"topic", "ls"}).code, ExitCode::kNotAllowed);
   EXPECT_EQ(as("admin", {"user", "rm", "ann", "--yes"}).code, ExitCode::kNotFound);
   // The user of the file hides the stored user, whose password therefore never works.
   EXPECT_THAT(as("admin", {"user", "add", "admin"}).error, HasSubstr("security.users_file"));
+}
+
+TEST_F(AccessCommands, ALogoutEndsTokensAndNamesTheBrokerThatIsCutOff) {
+  start();
+  add_user("ann");
+  as("ann", {"kafka-delegation-tokens", "--create", "--max-life-time-period", "-1"});
+  const Words tokens{"kafka-delegation-tokens", "--describe"};
+  EXPECT_THAT(admin(tokens).out, HasSubstr("User:ann"));
+  EXPECT_EQ(as("ann", {"user", "logout", "admin", "--yes"}).code, ExitCode::kNotAllowed);
+  for (const char* name : {"*", "temp-*", "ANONYMOUS", "Group:sales", "User:"})
+    EXPECT_EQ(as("admin", {"user", "logout", name, "--yes"}).code, ExitCode::kFailed) << name;
+  admin({"user", "logout", "ann", "--yes"});
+  EXPECT_THAT(admin(tokens).out, Not(HasSubstr("User:ann")));
+  admin({"user", "logout", "admin", "--yes"});
+  Terminal& t = *terminal;
+  for (const uint32_t i : {0u, 1u}) {
+    t.world.block(t.cluster.broker(i), t.cluster.broker(2));
+    t.world.block(t.cluster.broker(2), t.cluster.broker(i));
+  }
+  t.world.run_for(30_s);
+  const Said said = as(
+      "admin", {"-b", t.cluster.bootstrap().bootstrap[0].text(), "user", "logout", "ann", "--yes"});
+  EXPECT_EQ(said.code, ExitCode::kTimedOut);
+  EXPECT_THAT(said.error, ContainsRegex("broker 3 at .* still has the user's sessions"));
+}
+
+TEST_F(AccessCommands, ATeamCreatesItsOwnQueueAndGetsCopiesOnlyOfItsTopics) {
+  start();
+  add_user("team");
+  admin({"acl", "grant", "team", "--operation", "all", "--topic", "team-*", "--topic", "dlq.team-*",
+         "--group", "team-*"});
+  const Said made = as("team", {"queue", "create", "team-jobs", "-p", "1"});
+  ASSERT_EQ(made.code, ExitCode::kOk) << made.error;
+  admin({"queue", "seek", "team-jobs", "-t", "orders", "--to", "start"});
+  admin({"produce", "team-jobs", "-v", "own"});
+  admin({"produce", "orders", "-v", "foreign"});
+  admin({"queue", "take", "team-jobs", "-n", "2", "--reject"});
+  const auto letters = [&] {
+    terminal->world.run_for(20_s);
+    return as("team", {"consume", "dlq.team-jobs", "-e"}).out;
+  };
+  EXPECT_EQ(letters(), "own\n");
+  EXPECT_THAT(as("admin", {"cluster", "health"}).out, HasSubstr("taffrail.share.copy.topics"));
+  const Words widen{"queue", "alter", "team-jobs", "-C",
+                    "taffrail.share.copy.topics=team-jobs,orders"};
+  EXPECT_EQ(as("team", widen).code, ExitCode::kNotAllowed);
+  admin(widen);
+  EXPECT_EQ(letters(), "own\nforeign\n");
+}
+
+TEST_F(AccessCommands, AdviceNamesOnlyMissingRights) {
+  start();
+  add_user("team");
+  admin({"acl", "grant", "team", "--operation", "all", "--topic", "jobs"});
+  admin({"acl", "grant", "team", "--operation", "create", "--operation", "read", "--operation",
+         "describe-configs", "--topic", "dlq.jobs"});
+  admin({"acl", "grant", "team", "--group", "jobs"});
+  const Words create{"queue", "create", "jobs"};
+  for (const char* missing :
+       {"needs AlterConfigs on Group jobs. An", "needs Write on Topic dlq.jobs. An"}) {
+    const std::string advice = as("team", create).error;
+    EXPECT_THAT(advice, HasSubstr(missing));
+    EXPECT_EQ(paste(advice), 1u) << advice;
+  }
+  EXPECT_EQ(as("team", create).code, ExitCode::kOk);
+}
+
+TEST_F(AccessCommands, KafkasToolCannotStoreADenyThatMatchesNothing) {
+  start();
+  const auto deny = [&](const char* principal, const char* topic) {
+    return as("admin", {"kafka-acls", "--add", "--deny-principal", principal, "--topic", topic})
+        .code;
+  };
+  EXPECT_EQ(deny("User:temp-*", "orders"), ExitCode::kFailed);
+  EXPECT_EQ(deny("User:temp", "ord*"), ExitCode::kFailed);
+  EXPECT_EQ(deny("User:CN=*.example.org", "*"), ExitCode::kOk);
+  admin({"cluster", "config", "-C", "taffrail.strict=false"});
+  terminal->world.run_for(1_s);
+  EXPECT_EQ(deny("User:temp-*", "orders"), ExitCode::kOk);
+  admin({"acl", "revoke", "temp-*", "--all", "--deny"});
 }
 
 TEST_F(AccessCommands, TakeRejectsNothingIfItMayNotReadTheQueuesConfigs) {
@@ -366,6 +446,8 @@ TEST(AclFlags, AreRefusedIfTheyCouldNotMeanWhatTheySay) {
            {"acl", "grant", "a", "--operation", "write", "--group", "g"},
            {"acl", "revoke", "a", "--all", "--group", "g"},
            {"acl", "why", "a", "read", "t", "--group", "g"},
+           {"acl", "grant", "temp-*", "--consumer-of", "t", "--deny"},
+           {"acl", "grant", "Group:*", "--consumer-of", "t"},
            {"user", "add", "*"},
            {"user", "add", "a\x1b[2J"}})
     EXPECT_EQ(t.type(words).code, ExitCode::kUsage) << testing::PrintToString(words);

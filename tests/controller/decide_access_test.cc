@@ -96,6 +96,36 @@ TEST_F(DecideAccess, TokensAreRenewedByTheirRenewersUntilTheyExpire) {
   EXPECT_TRUE(image.accounts().tokens.empty());
 }
 
+TEST_F(DecideAccess, ASessionThatHasEndedGetsNoToken) {
+  EXPECT_EQ(codes(LogOutCommand{"User:q", {5}}), std::vector{35});
+  ASSERT_TRUE(image.apply(SetFeature{"taffrail.version", 5}, LogIndex(2)));
+  run(AlterCredentialsCommand{{password("q")}, salt_key});
+  CreateTokenCommand create = token("t", 0);
+  create.token.file_users = {"o"};
+  create.session = {0, std::nullopt};
+  EXPECT_EQ(codes(create), std::vector{0});
+  run(LogOutCommand{"User:q", {5}});
+  EXPECT_EQ(codes(create), std::vector{64});
+  create.session->logout = WallTime{5};
+  EXPECT_EQ(codes(create), std::vector{0});
+  run(LogOutCommand{"User:q", {5}});
+  EXPECT_TRUE(cluster.records.empty()) << "a repeated command spares newer tokens";
+  run(AlterCredentialsCommand{{{"q"}}, salt_key});
+  EXPECT_EQ(codes(create), std::vector{64});
+}
+
+TEST_F(DecideAccess, AFullTableOfLogoutsForgetsOnlyOldOnes) {
+  ASSERT_TRUE(image.apply(SetFeature{"taffrail.version", 5}, LogIndex(2)));
+  for (int64_t i = 0; i < int64_t{kLogoutsMax}; ++i)
+    ASSERT_TRUE(image.apply(SetLogout{"User:" + std::to_string(i), {{i}}}, LogIndex(2)));
+  constexpr int64_t kDayMs = 86'400'000;
+  EXPECT_EQ(codes(LogOutCommand{"User:new", {89 * kDayMs}}), std::vector{44});
+  EXPECT_EQ(codes(LogOutCommand{"User:0", {89 * kDayMs}}), std::vector{0});
+  EXPECT_EQ(codes(LogOutCommand{"User:new", {91 * kDayMs}}), std::vector{0});
+  EXPECT_FALSE(image.accounts().logout_of("User:1"));
+  EXPECT_EQ(image.accounts().logouts.size(), kLogoutsMax);
+}
+
 TEST_F(DecideAccess, NothingIsStoredBelowLevelThree) {
   ASSERT_TRUE(image.apply(SetFeature{"taffrail.version", 2}, LogIndex(2)));
   EXPECT_EQ(codes(CreateRulesCommand{{rule("a")}}), std::vector{35});

@@ -34,6 +34,11 @@ struct Issuer {
   std::string sign(std::string_view claims) const {
     return sign(fmt::format(R"({{"alg":"EdDSA","kid":"{}"}})", key_id), claims);
   }
+  std::string token(std::string_view subject, int64_t issued_s, int64_t expires_s) const {
+    return sign(
+        fmt::format(R"({{"iss":"https://issuer","aud":"kafka","sub":"{}","iat":{},"exp":{}}})",
+                    subject, issued_s, expires_s));
+  }
   std::string token(std::string_view subject, int64_t expires_s) const {
     return sign(fmt::format(R"({{"iss":"https://issuer","aud":"kafka","sub":"{}","exp":{}}})",
                             subject, expires_s));

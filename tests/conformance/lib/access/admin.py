@@ -205,8 +205,11 @@ def token_cases() -> Iterator[Case]:
     yield Case(api, "all tokens", "DescribeTokens User", owners)
     yield Case(api, "named owners", "DescribeTokens User", owners, OWNERS)
     yield Case(api, "by a rule for tokens", "Describe Token", owners)
-    for change in ("RenewDelegationToken", "ExpireDelegationToken"):
-        yield Case(change, "another user's token", "", of_another_user)
+    yield Case("RenewDelegationToken", "another user's token", "", of_another_user)
+    later = {"ExpiryTimePeriodMs": 3_600_000}  # Other cells still need the token.
+    yield Case(
+        "ExpireDelegationToken", "another user's token", "", lambda c: of_another_user(c) | later
+    )
     yield Case("CreateDelegationToken", "the user's own", "", lambda c: {})
     yield Case(
         "CreateDelegationToken",

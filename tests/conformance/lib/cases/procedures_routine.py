@@ -41,6 +41,7 @@ def rolling_restart(m: Machines) -> None:
 
 
 @covers("upgrading", "Upgrade the nodes", "Format levels", "From a version before 0.5")
+@covers("upgrading", "Strict mode")
 def upgrade(m: Machines) -> None:
     old = subprocess.check_output([TREE / "tests/released/program", LAST_RELEASE], text=True)
     new, m.binary = m.binary, old.strip()
@@ -48,6 +49,12 @@ def upgrade(m: Machines) -> None:
     m.binary = new
     m.roll()
     m.until(f"topic alter {TOPIC} --replicas 3")  # It needs the new format level.
+    deny = "kafka-acls --add --deny-principal User:temp-* --topic none"
+    m.run(deny)
+    m.finds("would be refused")
+    m.run("cluster config -C taffrail.strict=true")
+    m.roll()
+    require(not m.succeeds(deny), "the cluster is not strict")
 
 
 @covers("nodes", "Replace a disk")

@@ -36,6 +36,7 @@ def renew_certificates(m: Machines) -> None:
 @covers("security", "Users", "Access rules", "The audit log")
 @covers("logins", "Delegation tokens")
 def users_and_rules(m: Machines) -> None:
+    m.prepare(flags="--delegation-tokens")
     m.begin()
     m.traffic.start(add_application(m))
     m.run("topic create orders")
@@ -59,6 +60,9 @@ def users_and_rules(m: Machines) -> None:
     require(any("refused principal" in m.log(n).read_text() for n in SEEDS), "nothing is audited")
     m.run("user passwd billing")
     require(not m.succeeds(f"topic ls {billing}"), "the old password still works")
+    m.run(f"topic ls --command-config {worker}")
+    m.run("user logout billing --yes")
+    require(not m.succeeds(f"topic ls --command-config {worker}"), "the token still works")
     m.run("user rm billing --yes")
 
 

@@ -44,11 +44,14 @@ class SecureCluster(Cluster):
         number = base64url(bytes.fromhex(modulus.partition("=")[2]))
         key = {"kty": "RSA", "kid": "only", "use": "sig", "n": number, "e": "AQAB"}
         keys = self.save("keys.json", json.dumps({"keys": [key]}))
+        token_key = self.save("token.key", secrets.token_hex(32))
+        os.chmod(token_key, 0o600)
         for node, port in enumerate(self.certificate_ports, 1):
             with open(os.path.join(self.data, f"node-{node}", "node.toml"), "a") as file:
                 file.write(
                     f'\n[listen.SSL]\nbind = "127.0.0.1:{port}"\n'
                     f'[listen.SSL.tls]\nclient_auth = "required"\ntrusted = "{self.authority}"\n'
+                    f'[tokens]\nkey_file = "{token_key}"\n'
                     f'[oauth]\nissuer = "{ISSUER}"\naudiences = ["{AUDIENCE}"]\nkeys = "{keys}"\n'
                 )
         self.crash(list(self.pids), 0)

@@ -113,7 +113,7 @@ class AccessWorkload final : public ClientActivity {
   void change_rules(Prober& root);
   void set_password(Prober& root, const std::string& user);
   void delete_user(Prober& root, const std::string& user);
-  void log_out(Prober& root);
+  void log_out(Client& c, Prober& root);
   void switch_strictness(Prober& root);
   void expect(Prober& root, const std::function<bool(const AccessState&)>& has_effect);
   Proof drawn_proof(Client& c, bool may_be_certificate);
@@ -175,7 +175,7 @@ void AccessWorkload::administrate(Client& c) {
     } else if (step == 3) {
       probe_change_token(root);
     } else if (step == 12) {
-      log_out(root);
+      log_out(c, root);
     } else if (step == 13 && (present().is_lenient || root.one_in(2))) {
       switch_strictness(root);
     } else {
@@ -282,7 +282,8 @@ void AccessWorkload::delete_user(Prober& root, const std::string& user) {
   }
 }
 
-void AccessWorkload::log_out(Prober& root) {
+// The user then comes back with a token from just before the logout.
+void AccessWorkload::log_out(Client& c, Prober& root) {
   const std::string user = root.one_of(kZoneUsers);
   const auto response = root.ask(protocol::AlterUserScramCredentialsRequest{.logout = user}, {});
   if (!response || response->results.at(0).error_code != protocol::ErrorCode::kNone) return;
@@ -290,6 +291,15 @@ void AccessWorkload::log_out(Prober& root) {
   expect(root, [&](const AccessState& state) {
     return state.logout_of("User:" + user).ms == response->logout_ms;
   });
+  Prober late(zone_, c.task, c.runtime, c.draws,
+              {.kind = Proof::Kind::kBearer,
+               .user = user,
+               .mechanism = security::Mechanism::kOauthBearer,
+               .expires = zone_.keyring.never(),
+               .issued_s = response->logout_ms / 1000});
+  late.broker = any_broker(c);
+  late.ask(protocol::ApiVersionsRequest(), {});
+  late.close();
 }
 
 void AccessWorkload::switch_strictness(Prober& root) {
@@ -323,11 +333,12 @@ Proof AccessWorkload::drawn_proof(Client& c, bool may_be_certificate) {
     return *certificate_;
   }
   if (kind >= 7)
-    return {.kind = Proof::Kind::kBearer,
-            .user = user,
-            .mechanism = security::Mechanism::kOauthBearer,
-            .expires = {expires.ms + kBearerSkew.ms()},
-            .issued_s = std::max<int64_t>(now.ms / 1000, 1) + c.draws.draw_between(0, 2, "issued")};
+    return {
+        .kind = Proof::Kind::kBearer,
+        .user = user,
+        .mechanism = security::Mechanism::kOauthBearer,
+        .expires = {expires.ms + kBearerSkew.ms()},
+        .issued_s = std::max<int64_t>(now.ms / 1000, 4) + c.draws.draw_between(-3, 2, "issued")};
   return {.user = std::string(kFileUser), .password = Keyring::password_of(kFileUser)};
 }
 
@@ -335,6 +346,8 @@ void AccessWorkload::use(Client& c) {
   while (rest(c, pause_)) {
     if (!has_topics_) continue;
     Prober user(zone_, c.task, c.runtime, c.draws, drawn_proof(c, true));
+    // A login that is about to end tries to outlive itself.
+    if (user.proof().expires < zone_.keyring.never()) probe_create_token(user);
     int64_t left = c.draws.draw_between(5, 60, "requests of this user");
     for (; left > 0 && !user.was_refused() && rest(c, pause_); --left) {
       if (user.one_in(4) || !cluster_.serving(user.broker)) user.broker = any_broker(c);

@@ -133,8 +133,8 @@ void probe_copied_topics(Prober& p) {
   const std::string id = p.one_of(kZoneGroups);
   std::vector<Need> all{group(kAlterConfigs, id)};
   std::string listed;
-  for (const std::string& name : p.some_of(kZoneTopics)) {
-    listed += (listed.empty() ? "" : ",") + name;
+  for (const char* name : {kZoneTopics[1], p.one_of(kZoneTopics)}) {
+    listed += std::string(listed.empty() ? "" : ",") + name;
     all.push_back(topic(kRead, name));
   }
   protocol::AlterConfigsRequest request;
@@ -182,7 +182,7 @@ std::vector<AccessProbe> queue_probes() {
           {{ApiKey::kDescribeShareGroupOffsets}, probe_describe_share_offsets},
           {{ApiKey::kAlterShareGroupOffsets}, probe_alter_share_offsets},
           {{ApiKey::kDeleteShareGroupOffsets}, probe_delete_share_offsets},
-          {{ApiKey::kAlterConfigs}, probe_copied_topics},
+          {{ApiKey::kAlterConfigs}, probe_copied_topics, 3},
           {{ApiKey::kStreamsGroupHeartbeat}, probe_streams_heartbeat},
           {{ApiKey::kStreamsGroupDescribe}, probe_describe_streams_group}};
 }

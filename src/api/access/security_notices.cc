@@ -66,7 +66,7 @@ void add_link_notices(BrokerContext& broker, SecurityNotices& out) {
                                              fmt::join(others, ", "))});
   else if (config.security.internal_plaintext)
     out.push_back({"plain links allowed",
-                   "its links use the secret, but it still accepts links without it: remove "
+                   "it accepts links without a secret: give all nodes the same secret, and remove "
                    "internal.plaintext once no broker reports a plain link"});
 }
 

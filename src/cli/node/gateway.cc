@@ -110,11 +110,21 @@ class GatewayProcess {
     return {};
   }
 
-  /// Errors: kClosed once the node has ended.
+  /// Only keys and certificates can be replaced while the gateway runs.
+  bool needs_restart_for(const GatewayKeys& keys) const {
+    const security::GatewayAccess& next = keys.access;
+    return next.broker != access_.broker || next.mechanisms != access_.mechanisms ||
+           next.trusted_pem.empty() != access_.trusted_pem.empty() ||
+           next.key.empty() != access_.key.empty() || keys.https.has_value() != (https_ != nullptr);
+  }
+
+  /// Errors: kClosed once the node has ended, or has come back with other settings.
   Result<> take_keys(Task& task) {
     const std::optional<std::string> line = TRY(input_.next(task));
     if (!line) return fail(Errc::kClosed, "the node has closed the gateway's input");
     const GatewayKeys keys = TRY(GatewayKeys::decode(*line));
+    if (!access_.broker.host.empty() && needs_restart_for(keys))
+      return fail(Errc::kClosed, "the node has restarted with other settings");
     access_ = keys.access;
     own_ = TRY(client::options_for_schemas(runtime_.entropy(), [this] { return access_; }));
     callers_ = TRY(client::options_without_login(runtime_.entropy(), access_));

@@ -151,7 +151,7 @@ const Json* nested_claim(const Json& claims, std::string_view name) {
   if (const Json* whole = claims.find(name)) return whole;
   for (size_t dot = name.find('.'); dot != name.npos; dot = name.find('.', dot + 1))
     if (const Json* outer = claims.find(name.substr(0, dot)))
-      return nested_claim(*outer, name.substr(dot + 1));
+      if (const Json* inner = nested_claim(*outer, name.substr(dot + 1))) return inner;
   return nullptr;
 }
 

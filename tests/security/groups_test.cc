@@ -28,6 +28,7 @@ TEST(GroupsOfUsers, ComeFromTheConfiguredClaim) {
   EXPECT_EQ(groups_in_token("groups", R"("groups":["b","a"])"), "Group:a, Group:b");
   EXPECT_EQ(groups_in_token("groups", R"("groups":"a b")"), "Group:a b");
   EXPECT_EQ(groups_in_token("of.a.b.roles", R"("of":{"a.b":{"roles":["a"]}})"), "Group:a");
+  EXPECT_EQ(groups_in_token("a.b.roles", R"("a":{},"a.b":{"roles":["a"]})"), "Group:a");
   EXPECT_EQ(groups_in_token("https://x.test/g", R"("https://x.test/g":["a"])"), "Group:a");
   for (const char* doubtful : {R"("groups":["a",1])", R"("groups":{"a":1})", R"("hasgroups":true)",
                                R"("_claim_names":{"groups":"src1"})"})

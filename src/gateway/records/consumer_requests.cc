@@ -247,6 +247,14 @@ Outcome<http::Response> seek_to_end(Task& task, Call& call) {
   return seek_to_edge(task, call, kLatestOffset);
 }
 
+// The records may have been fetched with another login of the user, whose groups gave more rights.
+Outcome<> check_reader(Task& task, Caller& caller, const ConsumerInstance::Offer& offer) {
+  if (caller.name().empty()) return {};
+  for (const auto& [at, count] : offer.counts)
+    TRY(caller.require(task, security::Operation::kRead, at.topic + "-value"));
+  return {};
+}
+
 Outcome<http::Response> consume(Task& task, Call& call) {
   const InstancePtr instance = TRY(instance_of(call));
   const ConsumerSettings& settings = instance->settings();
@@ -263,6 +271,7 @@ Outcome<http::Response> consume(Task& task, Call& call) {
   auto offer =
       TRY(instance->offer(task, size_max > 0 ? static_cast<size_t>(size_max) : SIZE_MAX, until));
   if (offer.counts.empty()) return http::Response{.body = offer.json, .type = type};
+  TRY(check_reader(task, *call.caller, offer));
 
   // Only a streamed response learns whether it was sent. The offer's lock ends before the instance.
   const auto held =

@@ -61,6 +61,26 @@ std::string text(const json::Value& object, std::string_view name) {
   return value->string() != nullptr ? *value->string() : value->text();
 }
 
+/// The unverified claims of a token that came straight from the provider.
+json::Value claims_of(std::string_view token) {
+  const std::vector<std::string_view> parts = split_at(token, ".");
+  return parsed(parts.size() == 3 ? from_base64(parts[1], Base64::kUrl).value_or("") : "");
+}
+
+json::Array audiences_of(std::string_view token) {
+  const json::Value claims = claims_of(token);
+  const json::Value* named = claims.find("aud");
+  if (named == nullptr) return {};
+  return named->array() != nullptr ? *named->array() : json::Array{*named};
+}
+
+/// Brokers tell the two tokens apart only by their audiences.
+bool id_may_pass_for_bearer(const Tokens& tokens) {
+  const json::Array accepted = audiences_of(tokens.bearer);
+  return accepted.empty() ||
+         std::ranges::find_first_of(accepted, audiences_of(tokens.id)) != accepted.end();
+}
+
 /// An endpoint must be protected as well as the issuer's own address has to be.
 Result<std::string> endpoint(const json::Value& document, std::string_view name, bool is_required,
                              const security::SsoConfig& config) {
@@ -211,11 +231,11 @@ Outcome<> Provider::ask_for_tokens(Task& task, std::string form, Tokens& tokens)
     tokens.id = id;
   }
   const auto seconds = parse_number<int32_t>(oidc::text(answer, "expires_in"));
+  const auto claimed = parse_number<uint32_t>(oidc::text(oidc::claims_of(bearer), "exp"));
+  const int64_t end_ms = claimed ? int64_t{*claimed} * 1000 : tokens.user.expires.ms;
+  const int64_t left_ms = std::clamp<int64_t>(end_ms - runtime_.wall_now().ms, 1000, INT32_MAX);
   const Duration lifetime =
-      seconds && !config.use_id_token
-          ? 1_s * *seconds
-          : Duration::from_ms(std::clamp<int64_t>(tokens.user.expires.ms - runtime_.wall_now().ms,
-                                                  1000, INT32_MAX));
+      seconds > 0 && !config.use_id_token ? 1_s * *seconds : Duration::from_ms(left_ms);
   tokens.bearer = bearer;
   tokens.renew_at = asked_at + lifetime / 2;
   tokens.expires_at = asked_at + lifetime;
@@ -278,7 +298,7 @@ std::string Provider::log_out(Task& task, const std::string& origin, const Token
   std::string query = oidc::with("", {{"client_id", options_.config.client_id},
                                       {"post_logout_redirect_uri", origin + "/console/"}});
   // A token that the brokers accept must stay out of the browser's history.
-  if (!options_.config.use_id_token && tokens.id.size() <= oidc::kLogoutHintBytesMax)
+  if (!oidc::id_may_pass_for_bearer(tokens) && tokens.id.size() <= oidc::kLogoutHintBytesMax)
     query = oidc::with(std::move(query), {{"id_token_hint", tokens.id}});
   return oidc::address(known->end_session, query);
 }

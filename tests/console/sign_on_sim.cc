@@ -53,8 +53,8 @@ class SingleSignOn : public testing::Test {
     const std::string access = Issuer{"one"}.sign(
         fmt::format(R"({{"aud":"{}","sub":"ann","exp":{}}})", audience, expires));
     return {200, fmt::format(R"({{"id_token":"{}","access_token":"{}","expires_in":100,)"
-                             R"("refresh_token":"r{}"}})",
-                             id, access, asked["/token"])};
+                             R"("refresh_token":"r{}"{}}})",
+                             id, access, asked["/token"], grant)};
   }
 
   /// The second gateway begins the login, and the first finishes it.
@@ -94,6 +94,7 @@ class SingleSignOn : public testing::Test {
   // These members of JSON replace those of the same name.
   std::string metadata;
   std::string claims;
+  std::string grant;
   std::string audience = "kafka";
   std::string nonce;
   std::optional<http::Response> refusal;
@@ -108,6 +109,7 @@ class SingleSignOn : public testing::Test {
                                   security::Mechanism::kOauthBearer);
                               options.config.security.oauth.any_issuer = true;
                               options.config.security.oauth.audiences = {"kafka", "console"};
+                              options.config.security.oauth.groups_claim = "groups";
                               keys.oauth_keys = Issuer{"one"}.key_set();
                             },
                         .adjust_gateway =
@@ -204,6 +206,57 @@ TEST_F(SingleSignOn, AnIdTokenThatServesAsTheLoginIsNotShownToTheBrowser) {
   w.restart_gateway(0);
   EXPECT_THAT(w.send("DELETE", "/api/v1/session", "", log_in()).body,
               testing::AllOf(HasSubstr("/out?"), testing::Not(HasSubstr("id_token_hint"))));
+}
+
+TEST_F(SingleSignOn, AnIdTokenWithTheAudienceOfTheLoginIsNotShownToTheBrowser) {
+  const auto has_no_hint = testing::AllOf(HasSubstr("/out?"), testing::Not(HasSubstr("hint")));
+  audience = "console";
+  EXPECT_THAT(w.send("DELETE", "/api/v1/session", "", log_in()).body, has_no_hint);
+  audience = "kafka";
+  claims = R"(,"aud":["console","kafka"])";
+  EXPECT_THAT(w.send("DELETE", "/api/v1/session", "", log_in()).body, has_no_hint);
+}
+
+TEST_F(SingleSignOn, ARenewalNeedsNeitherALifetimeNorAnIdToken) {
+  const std::string session = log_in();
+  grant = R"(,"id_token":null,"expires_in":null)";
+  delay = 2_s;
+  for (const Duration pause : {200_s, 10_s}) {
+    w.world.run_for(pause);
+    EXPECT_EQ(w.get("/topics", session).status, 200);
+  }
+  EXPECT_EQ(asked["/token"], 2);
+}
+
+TEST_F(SingleSignOn, AConsumerDoesNotLendItsRightsToAnotherLoginOfItsUser) {
+  using security::Operation;
+  w.create_topic("pay");
+  w.set_user("ann", "pw");
+  w.grant("ann", Operation::kAll, "pay");
+  w.grant("ann", Operation::kRead, "g", security::ResourceType::kGroup);
+  w.add_rule(
+      {.name = "pay", .principal = "Group:interns", .permission = security::Permission::kDeny});
+  const auto post = [&](const std::string& path, const std::string& body) {
+    http::Request request{"POST", path, w.basic("ann", "pw")};
+    request.body = body;
+    request.headers = {{"Content-Type", "application/vnd.kafka.binary.v2+json"}};
+    const test::Reply reply = w.send(request);
+    EXPECT_EQ(reply.status / 100, 2) << reply.body;
+  };
+  post("/topics/pay", R"({"records":[{"value":"c2VjcmV0"}]})");
+  post("/consumers/g", R"({"name":"c","auto.offset.reset":"earliest"})");
+  post("/consumers/g/instances/c/assignments", R"({"partitions":[{"topic":"pay","partition":0}]})");
+  const auto read_as = [&](std::string_view group) {
+    const std::string token = signer.sign(
+        fmt::format(R"({{"aud":"kafka","sub":"ann","exp":9999999999,"groups":"{}"}})", group));
+    return w.get("/consumers/g/instances/c/records?timeout=9000", "Bearer " + token).body;
+  };
+  const test::Reply first =
+      w.get("/consumers/g/instances/c/records?timeout=9000", w.basic("ann", "pw"));
+  ASSERT_THAT(first.body, HasSubstr("c2VjcmV0"));
+  post("/topics/pay", R"({"records":[{"value":"bGF0ZXIh"}]})");
+  EXPECT_THAT(read_as("interns"), HasSubstr("40301"));
+  EXPECT_THAT(read_as("staff"), HasSubstr("bGF0ZXIh"));
 }
 
 TEST_F(SingleSignOn, StrangersCauseFewRequestsToTheProvider) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/login.h"
+#include "client/memory_account.h"
 #include "client/security.h"
 #include "net/tls.h"
 #include "protocol/messages/api_versions.h"
@@ -295,7 +296,15 @@ void KafkaConnection::run_writer(Task& task) {
 void KafkaConnection::run_reader(Task& task) {
   while (open_) {
     const Result<uint32_t> size = read_frame_size(task);
-    const Result<> fits = size ? charge_frame(task, *size) : Result<>();
+    Result<> fits = size ? charge_frame(task, *size) : Result<>();
+    // A fetch can be repeated, but the jobs of a dropped response would lose an attempt. Their
+    // consumer releases those that do not fit, and frees the response at once.
+    Result<Mutex::Lock> overdraft;
+    if (open_ && !fits && fits.error().code == Errc::kBusy &&
+        awaited_.front()->key == ApiKey::kShareFetch) {
+      overdraft = options_.memory->overdraft().lock(task);
+      if (overdraft) fits = {};
+    }
     if (!open_) return;
     Result<Slice> frame = !size  ? std::unexpected(size.error())
                           : fits ? read_frame(task, *size)
@@ -366,9 +375,7 @@ Result<> KafkaConnection::charge_frame(Task& task, size_t size) {
   const std::shared_ptr<PendingAnswer> pending = awaited_.front();
   if (pending->key != ApiKey::kFetch && pending->key != ApiKey::kShareFetch) return {};
   pending->memory = MemoryCharge(options_.memory.get());
-  // A fetch can be repeated, but the jobs of a dropped response lose an attempt.
-  const Duration patience = pending->key == ApiKey::kFetch ? 1_s : options_.request_timeout;
-  return pending->memory.resize(task, size, runtime_.now() + patience);
+  return pending->memory.resize(task, size, runtime_.now() + 1_s);
 }
 
 Result<Slice> KafkaConnection::skip_frame(Task& task, size_t size) {

@@ -75,6 +75,21 @@ std::string deliveries_in(const Reply& reply) {
   return text;
 }
 
+TEST(HttpJobs, LoseNoAttemptWhileMemoryIsShort) {
+  JobWorld w({.adjust_gateway = [](auto& options) { options.memory_bytes = 16_MiB; }});
+  w.set("taffrail.share.delivery.count.limit", "1");
+  w.create_topic("wide", 6);
+  for (int32_t p = 0; p < 6; ++p)
+    w.write_records("wide", p, {{std::nullopt, std::string(950_KiB, 'v')}}, /*compressed=*/true);
+  const std::string idle = w.consumer("g", "c");
+  w.post(idle + "/subscription", R"({"topics":["wide"]})");
+  EXPECT_THAT(w.get(idle + "/records?timeout=20000").body, HasSubstr("not JSON"));
+  w.write("t", 0, {std::string(600_KiB, 'j')});
+  for (int i = 0; i < 8; ++i) EXPECT_EQ(at(w.take(), "jobs/0/offset"), "missing");
+  EXPECT_EQ(w.send("DELETE", idle).status, 204);
+  EXPECT_EQ(at(w.take("wait_ms=40000"), "jobs/0/offset"), "0");
+}
+
 TEST(HttpJobs, KeepTheirBytesAndAreSettledOnce) {
   JobWorld w;
   w.write_records("t", 0,

@@ -156,7 +156,9 @@ class CodecPieces::Input {
       state_.work += std::min(size, block.size() * 32);
       large_ = {};
       TRY(hold(std::min(size, block.size() * 32)));
-      large_ = TRY(decompress(Codec::kSnappy, block, limits_));
+      CodecLimits of_block = limits_;  // decompress() reserves address space up to the limit.
+      of_block.max_bytes = std::min(size, limits_.max_bytes);
+      large_ = TRY(decompress(Codec::kSnappy, block, of_block));
       return large_.view();
     }
     if (!snappy::RawUncompress(bytes, block.size(), reinterpret_cast<char*>(state_.buffer.data())))

@@ -92,6 +92,7 @@ class UnfinishedStreams {
   std::unique_ptr<RecordStream> take(const BatchView& batch, Offset from);
   /// Drops the oldest streams while there are more than 8, or while they hold more than 32 MiB.
   void keep(std::unique_ptr<RecordStream> stream);
+  void clear() { streams_.clear(); }
 
  private:
   std::function<void()> pause_;

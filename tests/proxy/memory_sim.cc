@@ -90,6 +90,21 @@ TEST(GatewayMemory, AnIdleConsumerHoldsOnlyItsOwnersShare) {
   EXPECT_EQ(at(w.page("preview=9", w.basic()), "records/0/offset"), "0");
 }
 
+TEST(GatewayMemory, AConsumerDoesNotWaitForItsOwnBuffer) {
+  SmallGateway w;
+  w.create_topic("wide", 6);
+  for (int32_t p = 0; p < 6; ++p)
+    w.write_records("wide", p, {{std::nullopt, std::string(900_KiB, 'v')}}, /*compressed=*/true);
+  w.write("wide", 0, {"last"});
+  const std::string path = w.consumer("g", "c", R"("format":"binary")");
+  w.post(path + "/subscription", R"({"topics":["wide"]})");
+  Texts partitions;
+  for (int i = 0; i < 10; ++i)
+    if (const Reply read = w.get(path + "/records?timeout=20000"); read.status == 200)
+      std::ranges::copy(each(read, "", "partition"), std::back_inserter(partitions));
+  EXPECT_THAT(partitions, testing::UnorderedElementsAre("0", "0", "1", "2", "3", "4", "5"));
+}
+
 TEST(GatewayMemory, UnreadPagesDelayNoOtherRequest) {
   ProxyWorld w;
   w.create_topic("t");

@@ -113,6 +113,7 @@ void Consumer::assign(const TopicPartition& from, StartAt at) {
   made->first_found = first_found(from);
   if (at.kind == StartAt::kOffset) made->position = Offset(at.value);
   partitions_[from] = std::move(made);
+  scratch_.unfinished().clear();  // A stream at the old position would keep its memory for ever.
 }
 
 void Consumer::unassign(const TopicPartition& from) { partitions_.erase(from); }

@@ -241,6 +241,8 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
     if (!damage && reader.is_full()) return std::move(reader.out());
     if (!damage) continue;
     if (at > from) return std::move(reader.out());
+    // The reader must not wait for the memory of its own streams.
+    if (damage->code == Errc::kBusy && scratch != nullptr) scratch->unfinished().clear();
     if (damage->code == Errc::kTooLarge || damage->code == Errc::kBusy)
       return std::unexpected(*damage);
     return std::unexpected(

@@ -376,7 +376,7 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
         // The records before it are delivered. It stays first in the buffer until a seek.
         out.resize(before);
         if (!is_first) return {};
-        if (decoded.error().code == 503) return refuse(rest::kRetriable, decoded.error().message);
+        if (decoded.error().code == 503) return decoded;
         return refuse(
             decoded.error().code == rest::kRetriable ? rest::kRetriable : rest::kBrokerError,
             fmt::format("the {} at offset {} of {} cannot be read as {}: {}; to pass the "
@@ -389,6 +389,34 @@ Outcome<> ConsumerInstance::write_offer(Task& task, size_t size_max, Offer& offe
     }
   }
   return {};
+}
+
+void ConsumerInstance::put_back(bool keeps_first) {
+  for (auto& [at, records] : session_->buffer) {
+    const bool keeps = std::exchange(keeps_first, false);
+    const Offset next = records.front().offset + (keeps ? 1 : 0);
+    session_->member.consumer().assign(at, client::StartAt::offset(next));
+    records.resize(keeps ? 1 : 0);
+  }
+  std::erase_if(session_->buffer, [](const auto& each) { return each.second.empty(); });
+}
+
+// Only a delivery empties a buffer, and its text needs memory too. So a consumer that finds none
+// gives up its own: first for its next record, and then for the user's other consumers.
+Outcome<ConsumerInstance::Offer> ConsumerInstance::make_offer(Task& task, size_t size_max,
+                                                              Mutex::Lock held) {
+  Offer made{"[", {}, std::move(held)};
+  for (bool is_first = true;; is_first = false) {
+    const Outcome<> written = write_offer(task, size_max, made);
+    made.memory = decoder_.take_charge();
+    if (written) break;
+    if (written.error().code != 503) return std::unexpected(written.error());
+    made.memory.clear();
+    put_back(/*keeps_first=*/is_first);
+    if (!is_first) return refuse(rest::kRetriable, written.error().message);
+  }
+  made.json += ']';
+  return made;
 }
 
 Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size_max,
@@ -418,12 +446,7 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::offer(Task& task, size_t size
     }
     if (!needs_upkeep && !session_->buffer.empty()) {
       if (!TRY(commit_beginnings(task))) return Offer{"[]", {}, {}};
-      Offer made{"[", {}, *std::move(held)};
-      const Outcome<> written = write_offer(task, size_max, made);
-      made.memory = decoder_.take_charge();
-      TRY(written);
-      made.json += ']';
-      return made;
+      return make_offer(task, size_max, *std::move(held));
     }
     if (runtime_.now() >= until) return Offer{"[]", {}, {}};
     *held = {};

@@ -132,6 +132,9 @@ class ConsumerInstance {
   Outcome<bool> commit_beginnings(Task& task);
   Outcome<> fill_buffer(Task& task, Instant until);
   Outcome<> write_offer(Task& task, size_t size_max, Offer& offer);
+  Outcome<Offer> make_offer(Task& task, size_t size_max, Mutex::Lock held);
+  /// Frees the buffered records, which are then fetched again.
+  void put_back(bool keeps_first);
 
   Runtime& runtime_;
   CallerPtr owner_;

@@ -99,14 +99,19 @@ bool Volumes::misses_volume(const std::vector<std::string>& directories) const {
          intent_for(best.front()) == Intent::kKafka;
 }
 
+std::vector<std::string> Volumes::places_of_nodes(Task& task) const {
+  std::vector<std::string> places;
+  for (const char* place : kDefaultDataPlaces)
+    if ((is_image_ || intent_for(place) == Intent::kKafka) && has_run(task, host_, {place}))
+      places.emplace_back(place);
+  return places;
+}
+
 std::string Volumes::place_data(Task& task, std::vector<std::string>& directories,
                                 bool is_default) const {
   const std::vector<std::string> best = best_places();
   if (is_default && !has_run(task, host_, directories)) {
-    std::vector<std::string> choices;
-    for (const char* place : kDefaultDataPlaces)
-      if ((is_image_ || intent_for(place) == Intent::kKafka) && has_run(task, host_, {place}))
-        choices.emplace_back(place);
+    std::vector<std::string> choices = places_of_nodes(task);
     if (choices.empty()) choices = best;
     if (choices.size() > 1)
       return fmt::format(

@@ -22,6 +22,9 @@ class Volumes {
   /// mounted at another such default. Many compose files copy the two from different examples.
   bool misses_volume(const std::vector<std::string>& directories) const;
 
+  /// The default directories that hold the data of a node.
+  std::vector<std::string> places_of_nodes(Task& task) const;
+
   /// Replaces `directories` by the directory on a volume if they are only a default. A directory
   /// that holds a node is always kept. Returns an objection if the choice is ambiguous, or a volume
   /// stays unused while the data may be lost with the container; otherwise an empty text.

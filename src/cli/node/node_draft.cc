@@ -13,6 +13,14 @@
 namespace taffrail::cli {
 namespace {
 
+/// The directory was chosen in place of the one that log.dirs names.
+constexpr const char* kReplacesLogDirsMark = "replaces_log_dirs";
+
+bool sets_node_data(const Serve& options) {
+  return std::ranges::any_of(options.set,
+                             [](const auto& one) { return one.starts_with("node.data="); });
+}
+
 using DraftPtr = std::unique_ptr<NodeDraft>;
 
 /// Adds a hint if the file was meant to be read as Kafka's.
@@ -59,8 +67,7 @@ Result<DraftPtr> merge_node_sources(Task& task, Host& host, const Serve& options
   for (std::string& path : draft->config.data_dirs)
     if (!path.starts_with('/')) path.insert(0, draft->directory);
   draft->has_default_data =
-      std::ranges::none_of(options.set,
-                           [](const auto& one) { return one.starts_with("node.data="); }) &&
+      !sets_node_data(options) &&
       (kafka.is_whole ? !kafka.names_directories
                       : file == kInstalledFile &&
                             draft->config.data_dirs == std::vector<std::string>{kImageData});
@@ -76,12 +83,24 @@ Result<DraftPtr> draft_on_volumes(Task& task, Host& host, const Serve& options,
   std::vector<std::string>& directories = draft->config.data_dirs;
   KafkaSettings& said = draft->kafka.settings;
   const std::vector<std::string> named = directories;
-  const bool may_move = draft->has_default_data || volumes.misses_volume(named);
+  // Only Kafka's log.dirs yields, and not node.data.
+  const bool may_move =
+      draft->has_default_data ||
+      (draft->kafka.is_whole && !sets_node_data(options) && volumes.misses_volume(named));
   if (std::string why = volumes.place_data(task, directories, may_move); !why.empty())
     said.objections.push_back(std::move(why));
-  if (!draft->has_default_data && directories != named)
+  if (!draft->has_default_data && directories != named) {
     said.notes.push_back(fmt::format("{} is on no volume, so the data is kept in {}", named.front(),
                                      directories.front()));
+    draft->marks.emplace_back(kReplacesLogDirsMark);
+  }
+  if (!has_run(task, host, directories))
+    for (const std::string& place : volumes.places_of_nodes(task))
+      if (has_mark(task, host, {place}, kReplacesLogDirsMark))
+        said.objections.push_back(
+            fmt::format("this node's data is in {0}, because log.dirs was on no volume. Set "
+                        "log.dirs to {0}, or move the data to {1}",
+                        place, directories.front()));
   for (const std::string& directory : directories)
     if (volumes.is_image() && directory.starts_with('/') && !volumes.is_mounted(directory))
       said.notes.push_back(directory + " is on no volume, so its data ends with the container");

@@ -316,15 +316,15 @@ TEST_F(Secured, AProtectedListenerBetweenKafkasBrokersCallsForASecret) {
   EXPECT_EQ(open.error, "");
   EXPECT_FALSE(open.credentials.internal);
   EXPECT_THAT(with("SSL", "PLAINTEXT", ",2@b:1").error, HasSubstr("KAFKA_INTERNAL_SECRET"));
-  EXPECT_THAT(with("PLAINTEXT", "SASL_PLAINTEXT", ",2@b:1\ninternal.plaintext=false").error,
+  EXPECT_THAT(with("PLAINTEXT", "SASL_PLAINTEXT", ",2@b:1").error,
               HasSubstr("KAFKA_INTERNAL_SECRET"));
   EXPECT_TRUE(with("SSL", "PLAINTEXT", std::string(",2@b:1\ninternal.secret=") + kLongSecret)
                   .credentials.internal);
   EXPECT_TRUE(with("SSL", "PLAINTEXT", "").credentials.internal) << "the only voter";
 
-  const Started encrypted =
-      with("PLAINTEXT", "SSL", ",2@b:1\nssl.keystore.location=taffrail-secure/a/node.pem");
-  EXPECT_TRUE(encrypted.credentials.internal && encrypted.config.security.internal_plaintext);
+  EXPECT_THAT(
+      with("PLAINTEXT", "SSL", ",2@b:1\nssl.keystore.location=taffrail-secure/a/node.pem").error,
+      HasSubstr("KAFKA_INTERNAL_PLAINTEXT"));
   const auto by_password = [&](const std::string& rest) {
     return with("SASL_SSL", "SASL_PLAINTEXT",
                 std::string(",2@b:1\nsasl.mechanism.controller.protocol=PLAIN\nlistener.name.c."

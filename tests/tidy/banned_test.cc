@@ -93,6 +93,7 @@ constexpr Exception kExceptions[] = {
     {"src/base/text/numbers.h", "own parser of numbers", "it is the one parser"},
     {"src/client/errors.cc", "search in a message", "the words of brokers enter here"},
     {"net/peer_wire.cc", "search in a message", "the words of peers enter here"},
+    {"src/cli/security/missing_secret.cc", "search in a message", "the same"},
     {"src/query/rewrite.cc", "search in a message", "the words of SQLite are explained here"},
     {"src/schema/protobuf/load.cc", "search in a message", "it drops libprotobuf's final stop"},
     {"src/cli/schema/registry_client.cc", "search in a message",

@@ -143,25 +143,31 @@ class SecurityTranslation {
     return machine_.is_bitnami ? t_.use(key, otherwise) : "";
   }
 
-  /// Finds what may stand in for internal.secret. Without a find, that secret is asked for.
-  void read_controller_listener() {
-    const auto& [name, protocol] = *t_.listeners.of_controllers.begin();
-    KafkaSecurity& out = t_.out.security;
-    const auto between = t_.listeners.of_clients.find(t_.listeners.between);
-    if (protocol == security::Protocol::kPlaintext && between != t_.listeners.of_clients.end() &&
-        t_.get("internal.plaintext").empty())
-      out.beside_open_controllers = between->second;
-    if (!has_sasl(protocol)) return;
-    listener_ = name;
+  /// The password with which Kafka's nodes log in to `listener`; empty if none suffices there.
+  /// `role` is the listener's word in the names of properties.
+  std::string password_of_nodes(const std::string& listener, security::Protocol protocol,
+                                const std::string& role) {
+    if (!has_sasl(protocol)) return {};
+    listener_ = listener;
     TlsSources tls;
     const bool needs_certificate =
         has_tls(protocol) &&
         (!read_client_auth(protocol, tls) || tls.client_auth == crypto::ClientAuth::kRequired);
-    auto modules = login_modules(t_.use("sasl.mechanism.controller.protocol"));
-    if (modules && !needs_certificate)
-      out.controller_password = modules->empty() ? of_bitnami("controller.password")
-                                                 : modules->front().options["password"];
+    auto modules = login_modules(t_.use(fmt::format("sasl.mechanism.{}.protocol", role)));
     listener_.clear();
+    if (!modules || needs_certificate) return {};
+    return modules->empty() ? of_bitnami(role + ".password") : modules->front().options["password"];
+  }
+
+  /// What may stand in for internal.secret: a password whose holder gets all records from Kafka.
+  std::string find_link_password() {
+    const auto& [name, protocol] = *t_.listeners.of_controllers.begin();
+    if (protocol != security::Protocol::kPlaintext)
+      return password_of_nodes(name, protocol, "controller");
+    const auto between = t_.listeners.of_clients.find(t_.listeners.between);
+    // Separate controllers do not know the brokers' password.
+    if (between == t_.listeners.of_clients.end() || t_.get("process.roles") == "broker") return {};
+    return password_of_nodes(between->first, between->second, "inter.broker");
   }
 
   Result<> read_links() {
@@ -173,7 +179,7 @@ class SecurityTranslation {
     if (!t_.listeners.some_are_protected && upper_case(t_.get(between, "PLAINTEXT")) != "PLAINTEXT")
       TRY(reject(between, "no listener has this protocol"));
     if (!sources_.secret.is_set() && t_.listeners.of_controllers.size() == 1)
-      read_controller_listener();
+      t_.out.security.link_password = find_link_password();
     return set_flag("internal.plaintext", find("internal.plaintext"));
   }
 

@@ -7,10 +7,12 @@
 #include <array>
 #include <vector>
 
+#include "base/base64.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/properties.h"
 #include "cli/kafka/text.h"
 #include "cli/security/sources.h"
+#include "crypto/digest.h"
 
 namespace taffrail::cli {
 namespace {
@@ -27,8 +29,11 @@ constexpr Safeguard kRulesSafeguard{"acls", "access rules", true};
 constexpr Safeguard kFileSafeguard{"kafka-file", "a server.properties", false};
 constexpr Safeguard kVariablesSafeguard{"kafka-variables", "KAFKA_ variables", false};
 constexpr Safeguard kSecretSafeguard{"secret", "internal.secret", false};
-constexpr std::array kSafeguards{kTlsSafeguard,  kLoginsSafeguard,    kRulesSafeguard,
-                                 kFileSafeguard, kVariablesSafeguard, kSecretSafeguard};
+/// It is stored with a blank and a fingerprint, so another password does not keep it.
+constexpr Safeguard kPasswordSafeguard{"link-password", "a certain password between nodes", false};
+constexpr std::array kSafeguards{kTlsSafeguard,     kLoginsSafeguard,    kRulesSafeguard,
+                                 kFileSafeguard,    kVariablesSafeguard, kSecretSafeguard,
+                                 kPasswordSafeguard};
 
 /// A controller serves no clients, and keeps their safeguards for a later start as a broker.
 bool applies(const Safeguard& safeguard, const NodePlan& plan) {
@@ -55,25 +60,30 @@ std::set<std::string> safeguards_of(const NodePlan& plan, bool reads_kafka_file,
   if (plan.config.security.acls != security::AclMode::kOff) names.insert(kRulesSafeguard.name);
   if (plan.from_kafka && plan.credential_sources && plan.credential_sources->secret.is_set())
     names.insert(kSecretSafeguard.name);
+  if (plan.lacks_link_secret) {
+    const std::string fingerprint =
+        crypto::hmac(crypto::Hash::kSha256, plan.credential_sources->link_secret, "safeguard");
+    names.insert(
+        fmt::format("{} {}", kPasswordSafeguard.name, to_base64(fingerprint, Base64::kUrl)));
+  }
   if (reads_kafka_file) names.insert(kFileSafeguard.name);
   if (reads_kafka_variables) names.insert(kVariablesSafeguard.name);
   return names;
 }
 
 Result<> check_safeguards(Task& task, Host& host, const NodePlan& plan) {
-  std::set<std::string> stored;
+  std::set<std::string> lost;
   for (const std::string& directory : plan.config.data_dirs)
     if (has_run(task, host, {directory}))
-      for (std::string& name : pieces_of(stored_safeguards(task, host, directory), "\n"))
-        stored.insert(std::move(name));
+      for (const std::string& line : pieces_of(stored_safeguards(task, host, directory), "\n"))
+        if (!plan.safeguards.contains(line)) lost.insert(line.substr(0, line.find(' ')));
   const std::vector<std::string> consent =
       kafka_list(host.environment(kDropSafeguardsVariable).value_or(""));
   std::vector<std::string> names;
   std::vector<std::string> meanings;
   bool has_consent = true;
   for (const Safeguard& each : kSafeguards) {
-    if (!stored.contains(each.name) || plan.safeguards.contains(each.name)) continue;
-    if (!applies(each, plan)) continue;
+    if (!lost.contains(each.name) || !applies(each, plan)) continue;
     // In the other cases, the configuration itself says that links need no secret.
     if (std::string_view(each.name) == kSecretSafeguard.name && !plan.lacks_link_secret) continue;
     names.emplace_back(each.name);
@@ -81,12 +91,16 @@ Result<> check_safeguards(Task& task, Host& host, const NodePlan& plan) {
     has_consent = has_consent && std::ranges::count(consent, names.back()) > 0;
   }
   if (has_consent) return {};
-  return fail(Errc::kInvalid,
-              fmt::format("the data in {} was last served with {}, which this start lacks. Check "
-                          "the node's file, mounts and variables. If the change is intended, start "
-                          "the node once with {}={}",
-                          fmt::join(plan.config.data_dirs, ", "), fmt::join(meanings, ", "),
-                          kDropSafeguardsVariable, fmt::join(names, ",")));
+  return fail(
+      Errc::kInvalid,
+      fmt::format("the data in {} was last served with {}, which this start lacks. Check "
+                  "the node's file, mounts and variables. If the change is intended, {} "
+                  "once with {}={}",
+                  fmt::join(plan.config.data_dirs, ", "), fmt::join(meanings, ", "),
+                  lost.contains(kPasswordSafeguard.name)
+                      ? "stop all nodes, because the others would refuse this one, and start each"
+                      : "start the node",
+                  kDropSafeguardsVariable, fmt::join(names, ",")));
 }
 
 Result<> save_safeguards(Task& task, Host& host, const NodePlan& plan,

@@ -19,6 +19,7 @@
 #include "cli/node/safeguards.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
+#include "cli/security/missing_secret.h"
 #include "cli/security/own_certificate.h"
 #include "cli/version.h"
 #include "controller/configs/config_layers.h"
@@ -131,8 +132,7 @@ Result<> add_security(Task& task, Session& session, const std::string& directory
   NodeSecurity planned = TRY(
       plan_security(task, session.host, session.runtime.entropy(), plan.config, directory, kafka));
   TRY(plan_gateway(session.runtime.entropy(), directory, kafka, plan.config, planned));
-  plan.config.security.internal_plaintext |= planned.allows_plain_links;
-  plan.lacks_link_secret = planned.lacks_link_secret;
+  plan.lacks_link_secret = !planned.sources.link_secret.empty();
   planned.sources.first_users =
       TRY(read_formatted_users(task, session.host, plan.config.data_dirs));
   for (const std::string& warning : planned.warnings)
@@ -350,7 +350,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
   Scope starting;
   Result<> started = fail(Errc::kCancelled, "stopped before the node was ready");
   runtime.spawn(starting, "serve/start", [&](Task& t) {
-    started = node.start(t);
+    started = start_unless_secret_is_missing(t, session, plan, *loaded, node);
     stopping = !started;
     if (started) operations.set(http::Operations::State::kServing, &node.context());
     if (started) (void)session.host.tell_service_manager("READY=1");
@@ -413,7 +413,6 @@ void add_security_fields(const NodePlan& plan, Fields& fields) {
   fields.emplace_back(
       "links", std::string(sources.secret.is_set() ? (is_open ? "secret or plain text" : "secret")
                            : sources.link_secret.empty() ? "plain text"
-                           : is_open                     ? "encrypted, but open to all"
                                                          : "password"));
   fields.emplace_back("access rules",
                       std::string(settings.acls == security::AclMode::kOff    ? "off"

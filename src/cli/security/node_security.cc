@@ -251,32 +251,14 @@ class SecurityPlanner {
     return {};
   }
 
-  /// Admits to the internal port those whom Kafka's controllers would admit, if that can be done.
-  bool protect_links_as_controllers() {
+  void protect_links_by_password() {
     constexpr uint32_t kIterations = 200'000;
-    std::string risk;
-    if (!kafka_->controller_password.empty()) {
-      out_.sources.link_secret = crypto::pbkdf2(crypto::Hash::kSha256, kafka_->controller_password,
-                                                "taffrail controllers", kIterations);
-      risk =
-          "nodes prove the password of the listener for controllers to each other. It must be the "
-          "same on all nodes, and an eavesdropper can try to guess it";
-    } else if (kafka_->beside_open_controllers) {
-      // Each link has a fresh key exchange, so even a public secret keeps mere listeners out. A
-      // node that is only a controller knows nothing of the brokers' TLS, and gets no records.
-      out_.allows_plain_links = has_tls(*kafka_->beside_open_controllers);
-      if (out_.allows_plain_links)
-        out_.sources.link_secret = "This public text encrypts, and proves nothing.";
-      risk = fmt::format(
-          "the listener for controllers is PLAINTEXT, so whoever reaches {} bypasses "
-          "TLS, logins and access rules",
-          config_.internal.bind.text());
-    } else {
-      return false;
-    }
-    out_.warnings.push_back(risk +
-                            ". Give every node the same internal.secret (KAFKA_INTERNAL_SECRET)");
-    return true;
+    out_.sources.link_secret = crypto::pbkdf2(crypto::Hash::kSha256, kafka_->link_password,
+                                              "taffrail controllers", kIterations);
+    out_.warnings.emplace_back(
+        "nodes prove their SASL password to each other. It must be the same on all nodes, cannot "
+        "change in a rolling restart, and an eavesdropper can try to guess it. Give every node the "
+        "same internal.secret (KAFKA_INTERNAL_SECRET)");
   }
 
   Result<> plan_links(Entropy& entropy) {
@@ -308,15 +290,18 @@ class SecurityPlanner {
     const bool is_only_seed =
         config_.seeds ==
         std::vector{internal.advertised.host.empty() ? internal.bind : internal.advertised};
-    out_.lacks_link_secret =
-        (!is_only_seed || config_.controller_only) && protect_links_as_controllers();
-    if (out_.lacks_link_secret) return {};
+    if ((!is_only_seed || config_.controller_only) && !kafka_->link_password.empty()) {
+      protect_links_by_password();
+      return {};
+    }
     if (!is_only_seed)
       return refuse(
           "the listener for controllers or between brokers is protected, and nodes prove a shared "
           "secret to each other in its place: set internal.secret (KAFKA_INTERNAL_SECRET) on every "
           "node to the same output of `openssl rand -base64 32`, or name a file with it in "
-          "internal.secret.file");
+          "internal.secret.file. If whoever reaches {} may read and change all data, set "
+          "internal.plaintext=true (KAFKA_INTERNAL_PLAINTEXT) instead",
+          internal.bind.text());
     out_.sources.secret = {.setting = "internal.secret", .text = new_secret(entropy)};
     out_.warnings.emplace_back(
         "internal.secret is not set, so this node uses a random secret and no other node can "

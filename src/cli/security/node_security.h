@@ -18,18 +18,13 @@ struct KafkaSecurity {
   CredentialSources sources;
   /// The listeners for controllers and between brokers are PLAINTEXT, so links need no secret.
   bool has_plain_links = false;
-  /// Only the listener between brokers is protected, by this protocol. Whoever reaches Kafka's
-  /// controllers can then act as any user.
-  std::optional<security::Protocol> beside_open_controllers;
-  /// The password that alone protects the listener for controllers.
-  std::string controller_password;
+  /// The password with which Kafka's nodes log in to each other, if it can protect the links.
+  std::string link_password;
 };
 
 struct NodeSecurity {
   CredentialSources sources;
   std::vector<std::string> warnings;
-  bool allows_plain_links = false;  ///< The caller sets SecurityConfig::internal_plaintext.
-  bool lacks_link_secret = false;   ///< Something weaker stands in for internal.secret.
 };
 /// Lays the files that `config` names over the sources of `kafka`, which is null for a node.toml.
 /// `directory` is put before relative paths. Reads none of the files. Errors: kInvalid, with the

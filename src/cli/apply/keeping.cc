@@ -56,9 +56,11 @@ std::unexpected<Error> refuse_loss(const YamlNode& config, const NewValue& value
 /// The configs of brokers that act on all topics at once, or on the trash.
 Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& config,
                                  const NewValue& value) {
+  // These are the inputs of trash_retention_ms(), since a deleted topic goes on inheriting.
+  constexpr std::string_view kOfTrash[] = {"log.cleaner.max.compaction.lag.ms", "log.cleanup.policy", "log.retention.ms", "log.segment.delete.delay.ms", "taffrail.trash.retention.ms"};
   const bool is_cleaner = config.key == "log.cleaner.threads";
   const bool is_delay = config.key == "log.segment.delete.delay.ms";
-  if (!is_cleaner && !is_delay && config.key != "taffrail.trash.retention.ms") return {};
+  if (!is_cleaner && std::ranges::count(kOfTrash, config.key) == 0) return {};
   const Instant deadline = at.session.deadline();
   const auto all =
       TRY(client::ClusterAdmin(at.cluster).configs(task, at.cluster.controller(), deadline));
@@ -66,12 +68,12 @@ Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& config,
   // The delay limits the trash only where it is set.
   const bool acts = old != all.end() && old->value &&
                     !(is_delay && old->source == protocol::ConfigSource::kDefaultConfig);
-  const int64_t before = acts ? config_number(*old->value) : INT64_MAX;
+  const std::string before = acts ? *old->value : "-1";
   if (is_cleaner) {
-    if (before > 0 || value == "0") return {};
+    if (config_number(before) != 0 || value == "0") return {};
     return refuse_loss(config, value, "records of compacted topics", "cluster config");
   }
-  if (value && config_number(*value) >= before) return {};
+  if (value && keeping_both(config.key, *value, before) == *value) return {};
   const auto trash = admin::ask_every_trash(task, at.cluster, {}, deadline);
   if (trash && trash->logs.empty() && trash->failed.empty()) return {};
   return refuse_loss(config, value, "logs in the trash", "cluster config");
@@ -103,13 +105,14 @@ Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& config
   if (inherited.empty()) return {};
   TRY(client::AccessAdmin(at.cluster).check_that_all_is_visible(task, at.session.deadline()));
   for (const client::TopicView& topic : TRY(at.cluster.list_topics(task, at.session.deadline()))) {
-    if (is_system_topic(topic.name)) continue;
     const ActingConfigs now = TRY(configs_of_topic(task, at, topic.name));
-    for (const auto& [name, value] : inherited)
-      if (const TopicConfigKey& key = *find_topic_config_by_synonym(name);
-          !now.own.contains(key.name) && keeps_less(now.values, key, value))
-        return refuse_loss(configs[name], value, "records of topic " + topic.name,
-                           "cluster config");
+    for (const auto& [name, value] : inherited) {
+      // The cluster needs only the last record of each of its own keys.
+      if (is_system_topic(topic.name) && name.starts_with("log.cleaner.")) continue;
+      const TopicConfigKey& key = *find_topic_config_by_synonym(name);
+      if (!now.own.contains(key.name) && keeps_less(now.values, key, value))
+        return refuse_loss(configs[name], value, "records of topic " + topic.name, "cluster config");
+    }
   }
   return {};
 }

@@ -3,12 +3,15 @@
 #include <fmt/core.h>
 
 #include "admin/access/grants.h"
+#include "admin/queues.h"
 #include "admin/trash.h"
 #include "base/internal_topics.h"
+#include "base/text/strings.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/cluster_admin.h"
 #include "controller/configs/config_layers.h"
 #include "controller/configs/deletion_settings.h"
+#include "controller/configs/setting_keys.h"
 #include "security/identity.h"
 
 namespace taffrail::cli::declared {
@@ -92,6 +95,22 @@ Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic
   for (const auto& [name, value] : changes)
     if (keeps_less(now.values, *find_topic_config_key(name), value))
       return refuse_loss(configs[name], value, "records", "topic alter " + topic);
+  return {};
+}
+
+Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group, const YamlNode& configs, const ConfigChanges& changes) {
+  for (const auto& [name, value] : changes) {
+    const std::string text(without_blanks(value.value_or("")));
+    const bool filters = name == kShareFilterConfig && !text.empty();
+    const bool ends_letters = (name == kDeadLetterTopicConfig && text.empty()) ||
+                              (name == kDeadLetterCopyConfig && !equal_ignoring_case(text, "true"));
+    if (!filters && !ends_letters) continue;
+    const auto queue = admin::read_queue(task, at.cluster, group, at.session.deadline());
+    if (!queue && queue.error().code == Errc::kNotFound) return {};
+    TRY(configs.blame(queue));
+    if (filters || !queue->configs || !queue->dead_letter_topic().empty())
+      return refuse_loss(configs[name], value, "unfinished jobs", "queue alter " + admin::shell_word(group));
+  }
   return {};
 }
 

@@ -1,4 +1,4 @@
-// Refuses a declared change of configs by which existing topics or the trash would keep less.
+// Refuses a declared change of configs by which topics, queues or the trash would keep less.
 //
 // The check compares configs and does not count records, because a record may arrive or expire
 // just after the count. Each config is judged alone against the present state. That suffices for
@@ -18,6 +18,8 @@ bool is_system_topic(const std::string& name);
 
 Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic,
                                 const YamlNode& configs, const ConfigChanges& changes);
+/// `group` need not be a queue, nor exist.
+Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group, const YamlNode& configs, const ConfigChanges& changes);
 Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& configs,
                                   const ConfigChanges& changes);
 

@@ -1,8 +1,10 @@
 // The section "queues". A queue gets the defaults of `queue create`, and is never moved.
 #include <fmt/core.h>
 
+#include "admin/offset_reset.h"
 #include "base/text/strings.h"
 #include "cli/apply/configs.h"
+#include "cli/apply/keeping.h"
 #include "cli/queue/queue.h"
 #include "cli/queue/setup.h"
 #include "controller/configs/setting_keys.h"
@@ -47,6 +49,18 @@ Result<client::CreatedTopic> try_creation(Task& task, Plan& plan, const std::str
       .create_topic(task, {.name = topic, .validate_only = true}, plan.session.deadline());
 }
 
+/// Records may be history, or jobs that arrived before the queue, as after a run that was cut short.
+Result<> check_start_is_known(Task& task, Plan& plan, const YamlNode& entry, const std::string& topic) {
+  if (entry["from"] || plan.new_topics.contains(topic)) return {};
+  admin::ResetRequest request{.group = entry.key, .to = {}, .is_queue = true};
+  request.topics[topic];
+  const auto partitions = TRY(entry.blame(admin::plan_reset(task, plan.cluster, request, plan.session.deadline())));
+  for (const admin::OffsetChange& partition : partitions)
+    if (partition.log.begin < partition.log.end)
+      return entry.mistake(fmt::format("topic {} has records; add \"from: start\" to deliver them, or \"from: end\" to skip them", topic));
+  return {};
+}
+
 Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueChange& change) {
   const YamlNode& named = entry["topics"];
   if (!named && !change.topics.empty()) return {};
@@ -55,7 +69,10 @@ Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueC
     if (std::ranges::count(change.topics, topic) > 0) continue;
     change.topics.push_back(topic);
     change.added.push_back(topic);
-    if (!TRY(entry.blame(is_missing(task, plan, topic)))) continue;
+    if (!TRY(entry.blame(is_missing(task, plan, topic)))) {
+TRY(check_start_is_known(task, plan, entry, topic));
+continue;
+}
     if (named) return named.mistake(fmt::format("topic {} neither exists nor is declared", topic));
     TRY(entry.blame(try_creation(task, plan, topic)));
     change.makes_topic = true;
@@ -81,7 +98,7 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
   const std::string& name = entry.key;
   const ConfigChanges given = TRY(read_queue_entry(entry));
   QueueChange change{name};
-  const std::string from = entry["from"] ? TRY(entry["from"].text()) : "end";
+  const std::string from = entry["from"] ? TRY(entry["from"].text()) : "start";
   change.from = TRY(entry["from"].blame(parse_place(from, "from", session)));
   const auto queue = admin::read_queue(task, plan.cluster, name, session.deadline());
   if (queue || queue.error().code != Errc::kNotFound)
@@ -90,6 +107,8 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
 
   const EarlierQueue earlier{
       queue.has_value(), TRY(entry.blame(own_queue_configs(task, session, plan.cluster, name)))};
+  if (const std::string filter(kShareFilterConfig); !queue && earlier.configs.contains(filter) && !given.contains(filter))
+    return entry.mistake(fmt::format("{} was set for this name earlier, and would skip jobs; declare it, or reset it with null", filter));
   ConfigChanges wanted = given;
   if (!earlier.is_configured())
     wanted = with_queue_defaults(
@@ -105,6 +124,7 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
     return apply_queue_changes(task, session, plan.cluster, name, part, change.topics,
                                /*validate_only=*/true);
   }));
+  TRY(check_queue_keeps_data(task, plan, name, entry["configs"], change.configs));
   if (!change.dead_letters.empty() && TRY(entry.blame(is_missing(task, plan, change.dead_letters))))
     TRY(entry.blame(try_creation(task, plan, change.dead_letters)));
 

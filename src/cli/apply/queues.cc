@@ -44,9 +44,12 @@ Result<bool> is_missing(Task& task, Plan& plan, const std::string& topic) {
   return std::unexpected(found.error());
 }
 
-Result<client::CreatedTopic> try_creation(Task& task, Plan& plan, const std::string& topic) {
-  return client::Admin(plan.cluster)
-      .create_topic(task, {.name = topic, .validate_only = true}, plan.session.deadline());
+Result<> check_dead_letter_topic(Task& task, Plan& plan, const QueueChange& change) {
+  if (change.dead_letters.empty() || !TRY(is_missing(task, plan, change.dead_letters))) return {};
+  client::NewTopic topic = dead_letter_topic_for(task, plan.session, plan.cluster, change.dead_letters, change.topics);
+  topic.validate_only = true;
+  TRY(client::Admin(plan.cluster).create_topic(task, topic, plan.session.deadline()));
+  return {};
 }
 
 /// Records may be history, or jobs that arrived before the queue, as after a run that was cut short.
@@ -74,7 +77,7 @@ TRY(check_start_is_known(task, plan, entry, topic));
 continue;
 }
     if (named) return named.mistake(fmt::format("topic {} neither exists nor is declared", topic));
-    TRY(entry.blame(try_creation(task, plan, topic)));
+    TRY(entry.blame(create_queue_topic(task, plan.session, plan.cluster, topic, -1, /*validate_only=*/true)));
     change.makes_topic = true;
     plan.new_topics.insert(topic);
   }
@@ -125,8 +128,7 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
                                /*validate_only=*/true);
   }));
   TRY(check_queue_keeps_data(task, plan, name, entry["configs"], change.configs));
-  if (!change.dead_letters.empty() && TRY(entry.blame(is_missing(task, plan, change.dead_letters))))
-    TRY(entry.blame(try_creation(task, plan, change.dead_letters)));
+  TRY(entry.blame(check_dead_letter_topic(task, plan, change)));
 
   std::string details = joined(change.added, ", ", [&](const std::string& topic) {
     return plan.new_topics.contains(topic) ? "reads the new topic " + topic

@@ -23,27 +23,6 @@ bool deletes_dead_letters(const client::ConfigEntry& config) {
          !config.value->starts_with('-');
 }
 
-// A letter is larger than its record by its headers, and may be compressed less well.
-client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster,
-                                       const std::string& name,
-                                       const std::vector<std::string>& topics) {
-  client::NewTopic made{.name = name,
-                        .partitions = 1,
-                        .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}};
-  made.configs["compression.type"] = "producer";
-  int64_t largest = 0;
-  for (const std::string& topic : topics)
-    if (const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline()))
-      for (const client::ConfigEntry& config : *configs)
-        if (config.name == "max.message.bytes")
-          largest = std::max(largest, config_number(config.value.value_or("0")));
-  constexpr int64_t kMarginBytes = 1 << 20;
-  if (largest > 0)
-    made.configs["max.message.bytes"] =
-        std::to_string(std::min(largest, INT32_MAX - kMarginBytes) + kMarginBytes);
-  return made;
-}
-
 /// The config that can replace Kafka's config `name`, and has wider bounds; empty if there is none.
 std::string wider_config(const std::string& name) {
   const std::string wider = "taffrail." + name;
@@ -98,6 +77,27 @@ std::string dead_letters_of(const ConfigChanges& changes) {
   const auto found = changes.find(std::string(kDeadLetterTopicConfig));
   if (found == changes.end() || !found->second) return "";
   return std::string(dead_letter_topic_in(*found->second));
+}
+
+// A letter is larger than its record by its headers, and may be compressed less well.
+client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster,
+                                       const std::string& name,
+                                       const std::vector<std::string>& topics) {
+  client::NewTopic made{.name = name,
+                        .partitions = 1,
+                        .configs = {kDeadLetterConfigs.begin(), kDeadLetterConfigs.end()}};
+  made.configs["compression.type"] = "producer";
+  int64_t largest = 0;
+  for (const std::string& topic : topics)
+    if (const auto configs = client::Admin(cluster).describe_topic(task, topic, session.deadline()))
+      for (const client::ConfigEntry& config : *configs)
+        if (config.name == "max.message.bytes")
+          largest = std::max(largest, config_number(config.value.value_or("0")));
+  constexpr int64_t kMarginBytes = 1 << 20;
+  if (largest > 0)
+    made.configs["max.message.bytes"] =
+        std::to_string(std::min(largest, INT32_MAX - kMarginBytes) + kMarginBytes);
+  return made;
 }
 
 Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
@@ -192,14 +192,16 @@ ConfigChanges with_queue_defaults(ConfigChanges changes, const std::string& name
 }
 
 Result<> create_queue_topic(Task& task, Session& session, client::Cluster& cluster,
-                            const std::string& name, int32_t partitions) {
+                            const std::string& name, int32_t partitions, bool validate_only) {
   const client::NewTopic topic{.name = name,
                                .partitions = partitions,
                                .configs = {{"cleanup.policy", "delete"},
                                            {"taffrail.share.headers", "true"},
-                                           {"taffrail.share.retain", "true"}}};
+                                           {"taffrail.share.retain", "true"}},
+.validate_only = validate_only};
   const client::CreatedTopic made =
       TRY(client::Admin(cluster).create_topic(task, topic, session.deadline()));
+if (validate_only) return {};
   TRY(note_two_replicas(task, session, name, made));
   return admin::await_topic(task, cluster, name, session.deadline());
 }

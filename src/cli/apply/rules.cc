@@ -97,6 +97,9 @@ Result<> plan_rules(Task& task, Plan& plan, const YamlNode& section) {
         "the cluster does not use access rules; set security.acls on every node, or use `taffrail "
         "up --secure`");
   const std::vector<Rule> present = TRY(section.blame(stored));
+  const auto brokers = TRY(admin::registered_brokers(task, plan.cluster, plan.session.deadline()));
+  admin::AccessState state = admin::access_state(task, plan.cluster, brokers, present);
+  std::set<std::string> warnings;
   std::set<Rule> wanted;
   std::set<std::string> principals;
   auto next_denial = std::ssize(plan.steps);
@@ -104,10 +107,14 @@ Result<> plan_rules(Task& task, Plan& plan, const YamlNode& section) {
     std::vector<Rule> missing;
     for (const Rule& rule : TRY(read_grant(entry))) {
       principals.insert(rule.principal);
-      if (wanted.insert(rule).second && !std::ranges::binary_search(present, rule))
-        missing.push_back(rule);
+      wanted.insert(rule);
+      if (state.rules.add(rule)) missing.push_back(rule);
     }
     if (missing.empty()) continue;
+    // Mere notes advise on rules that a later entry may have.
+    for (const std::string& line : admin::notes_on_grant(state, missing, missing))
+      if (line.starts_with("warning") && warnings.insert(line).second)
+        TRY(plan.session.out.note(task, line));
     // Denials come first, so that nobody has a right between two steps that the file denies.
     const bool denies = missing.front().permission == security::Permission::kDeny;
     plan.steps.insert(

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
 
@@ -61,16 +63,17 @@ Result<ConnectionLimits> read_connection_limits(const ConfigMap& configs) {
                       kAddressOverrides, host));
     limits.addresses[*address] = count;
   }
-  const auto read = [&](ConnectionLimit& limit, bool has_overrides) -> Result<> {
+  const auto read = [&](ConnectionLimit& limit, bool has_exception) -> Result<> {
     if (const auto set = configs.find(limit.config); set != configs.end())
       limit.most = static_cast<int32_t>(config_number(set->second));
-    if (limit.most > 0 || has_overrides) return {};
+    if (limit.most > 0 || has_exception) return {};
     return fail(Errc::kInvalid, fmt::format("{}: 0 would shut out every client", limit.config));
   };
+  const auto admits = [](const auto& own) { return own.second > 0; };
   TRY(read(limits.in_all, false));
   TRY(read(limits.per_second, false));
-  TRY(read(limits.per_address, !limits.addresses.empty()));
-  TRY(read(limits.per_user, !limits.users.empty()));
+  TRY(read(limits.per_address, std::ranges::any_of(limits.addresses, admits)));
+  TRY(read(limits.per_user, std::ranges::any_of(limits.users, admits)));
   return limits;
 }
 

@@ -52,7 +52,7 @@ Result<> check_dead_letter_topic(Task& task, Plan& plan, const QueueChange& chan
   return {};
 }
 
-/// Records may be history, or jobs that arrived before the queue, as after a run that was cut short.
+/// Records may be history, or jobs that arrived before the queue, as after an interrupted run.
 Result<> check_start_is_known(Task& task, Plan& plan, const YamlNode& entry, const std::string& topic) {
   if (entry["from"] || plan.new_topics.contains(topic)) return {};
   admin::ResetRequest request{.group = entry.key, .to = {}, .is_queue = true};

@@ -151,7 +151,8 @@ TEST(Tenants, ALimitOfConnectionsThatCannotActOrBeLiftedIsRefused) {
     EXPECT_THAT(w.set(overrides, value), HasSubstr(overrides)) << value;
   EXPECT_EQ(w.set(overrides, "192.0.2.1:0"), "");
   EXPECT_EQ(w.set("taffrail.max.connections.per.user.overrides", "ann:0"), "");
-  for (const char* name : {"max.connections", "max.connections.per.ip", "taffrail.max.connections.per.user"})
+  for (const char* name :
+       {"max.connections", "max.connections.per.ip", "taffrail.max.connections.per.user"})
     EXPECT_THAT(w.set(name, "0"), HasSubstr("every client"));
   EXPECT_EQ(w.set(overrides, "192.0.2.1:1, [::1]:2,2001:db8::1:3,localhost:4"), "");
   EXPECT_EQ(w.set("max.connections.per.ip", "0"), "");

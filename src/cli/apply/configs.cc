@@ -143,7 +143,8 @@ Result<> plan_groups(Task& task, Plan& plan, const YamlNode& section) {
     if (plan.file["queues"][group.key])
       return group.mistake("this group is also declared as a queue; set its configs there");
     const ConfigChanges wanted = TRY(read_configs(group["configs"]));
-    const ConfigChanges changes = TRY(plan_configs(task, plan, group, "group", {ConfigResourceType::kGroup, group.key}, wanted));
+    const ConfigChanges changes = TRY(
+        plan_configs(task, plan, group, "group", {ConfigResourceType::kGroup, group.key}, wanted));
     TRY(check_queue_keeps_data(task, plan, group.key, group["configs"], changes));
   }
   return {};

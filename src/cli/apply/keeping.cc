@@ -60,7 +60,9 @@ std::unexpected<Error> refuse_loss(const YamlNode& config, const NewValue& value
 Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& config,
                                  const NewValue& value) {
   // These are the inputs of trash_retention_ms(), since a deleted topic goes on inheriting.
-  constexpr std::string_view kOfTrash[] = {"log.cleaner.max.compaction.lag.ms", "log.cleanup.policy", "log.retention.ms", "log.segment.delete.delay.ms", "taffrail.trash.retention.ms"};
+  constexpr std::string_view kOfTrash[] = {
+      "log.cleaner.max.compaction.lag.ms", "log.cleanup.policy", "log.retention.ms",
+      "log.segment.delete.delay.ms", "taffrail.trash.retention.ms"};
   const bool is_cleaner = config.key == "log.cleaner.threads";
   const bool is_delay = config.key == "log.segment.delete.delay.ms";
   if (!is_cleaner && std::ranges::count(kOfTrash, config.key) == 0) return {};
@@ -98,7 +100,8 @@ Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic
   return {};
 }
 
-Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group, const YamlNode& configs, const ConfigChanges& changes) {
+Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group,
+                                const YamlNode& configs, const ConfigChanges& changes) {
   for (const auto& [name, value] : changes) {
     const std::string text(without_blanks(value.value_or("")));
     const bool filters = name == kShareFilterConfig && !text.empty();
@@ -109,7 +112,8 @@ Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group
     if (!queue && queue.error().code == Errc::kNotFound) return {};
     TRY(configs.blame(queue));
     if (filters || !queue->configs || !queue->dead_letter_topic().empty())
-      return refuse_loss(configs[name], value, "unfinished jobs", "queue alter " + admin::shell_word(group));
+      return refuse_loss(configs[name], value, "unfinished jobs",
+                         "queue alter " + admin::shell_word(group));
   }
   return {};
 }
@@ -130,7 +134,8 @@ Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& config
       if (is_system_topic(topic.name) && name.starts_with("log.cleaner.")) continue;
       const TopicConfigKey& key = *find_topic_config_by_synonym(name);
       if (!now.own.contains(key.name) && keeps_less(now.values, key, value))
-        return refuse_loss(configs[name], value, "records of topic " + topic.name, "cluster config");
+        return refuse_loss(configs[name], value, "records of topic " + topic.name,
+                           "cluster config");
     }
   }
   return {};

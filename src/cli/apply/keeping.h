@@ -19,7 +19,8 @@ bool is_system_topic(const std::string& name);
 Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic,
                                 const YamlNode& configs, const ConfigChanges& changes);
 /// `group` need not be a queue, nor exist.
-Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group, const YamlNode& configs, const ConfigChanges& changes);
+Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group,
+                                const YamlNode& configs, const ConfigChanges& changes);
 Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& configs,
                                   const ConfigChanges& changes);
 

@@ -46,21 +46,27 @@ Result<bool> is_missing(Task& task, Plan& plan, const std::string& topic) {
 
 Result<> check_dead_letter_topic(Task& task, Plan& plan, const QueueChange& change) {
   if (change.dead_letters.empty() || !TRY(is_missing(task, plan, change.dead_letters))) return {};
-  client::NewTopic topic = dead_letter_topic_for(task, plan.session, plan.cluster, change.dead_letters, change.topics);
+  client::NewTopic topic =
+      dead_letter_topic_for(task, plan.session, plan.cluster, change.dead_letters, change.topics);
   topic.validate_only = true;
   TRY(client::Admin(plan.cluster).create_topic(task, topic, plan.session.deadline()));
   return {};
 }
 
 /// Records may be history, or jobs that arrived before the queue, as after an interrupted run.
-Result<> check_start_is_known(Task& task, Plan& plan, const YamlNode& entry, const std::string& topic) {
+Result<> check_start_is_known(Task& task, Plan& plan, const YamlNode& entry,
+                              const std::string& topic) {
   if (entry["from"] || plan.new_topics.contains(topic)) return {};
   admin::ResetRequest request{.group = entry.key, .to = {}, .is_queue = true};
   request.topics[topic];
-  const auto partitions = TRY(entry.blame(admin::plan_reset(task, plan.cluster, request, plan.session.deadline())));
+  const auto partitions =
+      TRY(entry.blame(admin::plan_reset(task, plan.cluster, request, plan.session.deadline())));
   for (const admin::OffsetChange& partition : partitions)
     if (partition.log.begin < partition.log.end)
-      return entry.mistake(fmt::format("topic {} has records; add \"from: start\" to deliver them, or \"from: end\" to skip them", topic));
+      return entry.mistake(
+          fmt::format("topic {} has records; add \"from: start\" to deliver them, or \"from: end\" "
+                      "to skip them",
+                      topic));
   return {};
 }
 
@@ -73,11 +79,12 @@ Result<> plan_queue_topics(Task& task, Plan& plan, const YamlNode& entry, QueueC
     change.topics.push_back(topic);
     change.added.push_back(topic);
     if (!TRY(entry.blame(is_missing(task, plan, topic)))) {
-TRY(check_start_is_known(task, plan, entry, topic));
-continue;
-}
+      TRY(check_start_is_known(task, plan, entry, topic));
+      continue;
+    }
     if (named) return named.mistake(fmt::format("topic {} neither exists nor is declared", topic));
-    TRY(entry.blame(create_queue_topic(task, plan.session, plan.cluster, topic, -1, /*validate_only=*/true)));
+    TRY(entry.blame(
+        create_queue_topic(task, plan.session, plan.cluster, topic, -1, /*validate_only=*/true)));
     change.makes_topic = true;
     plan.new_topics.insert(topic);
   }
@@ -110,8 +117,11 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
 
   const EarlierQueue earlier{
       queue.has_value(), TRY(entry.blame(own_queue_configs(task, session, plan.cluster, name)))};
-  if (const std::string filter(kShareFilterConfig); !queue && earlier.configs.contains(filter) && !given.contains(filter))
-    return entry.mistake(fmt::format("{} was set for this name earlier, and would skip jobs; declare it, or reset it with null", filter));
+  if (const std::string filter(kShareFilterConfig);
+      !queue && earlier.configs.contains(filter) && !given.contains(filter))
+    return entry.mistake(fmt::format(
+        "{} was set for this name earlier, and would skip jobs; declare it, or reset it with null",
+        filter));
   ConfigChanges wanted = given;
   if (!earlier.is_configured())
     wanted = with_queue_defaults(

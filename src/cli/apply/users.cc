@@ -53,10 +53,14 @@ Result<bool> has_password(Task& task, Plan& plan, const admin::NewPassword& chan
     return true;
   }
   const auto connection = TRY(plan.cluster.connect_any(task, plan.session.deadline()));
-  const Result<bool> has = accepted->is_applied(task, {kNoBroker, connection->peer(), {}}, plan.session.deadline());
+  const Result<bool> has =
+      accepted->is_applied(task, {kNoBroker, connection->peer(), {}}, plan.session.deadline());
   if (has || has.error().code != Errc::kClosed) return has;
   // One user must not hold up the whole file. A wrong password is refused even at the limit.
-  TRY(plan.session.out.note(task, fmt::format("warning: user {} keeps its password, because the broker closed the login that compares it; the user may be at its limit of connections", printable(change.user))));
+  TRY(plan.session.out.note(
+      task, fmt::format("warning: user {} keeps its password, because the broker closed the login "
+                        "that compares it; the user may be at its limit of connections",
+                        printable(change.user))));
   return true;
 }
 

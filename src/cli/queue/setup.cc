@@ -198,10 +198,10 @@ Result<> create_queue_topic(Task& task, Session& session, client::Cluster& clust
                                .configs = {{"cleanup.policy", "delete"},
                                            {"taffrail.share.headers", "true"},
                                            {"taffrail.share.retain", "true"}},
-.validate_only = validate_only};
+                               .validate_only = validate_only};
   const client::CreatedTopic made =
       TRY(client::Admin(cluster).create_topic(task, topic, session.deadline()));
-if (validate_only) return {};
+  if (validate_only) return {};
   TRY(note_two_replicas(task, session, name, made));
   return admin::await_topic(task, cluster, name, session.deadline());
 }

@@ -36,9 +36,12 @@ Result<> apply_queue_changes(Task& task, Session& session, client::Cluster& clus
                              const std::vector<std::string>& topics, bool validate_only = false);
 /// Creates a topic that keeps unfinished records. With -1 the cluster chooses the partitions.
 Result<> create_queue_topic(Task& task, Session& session, client::Cluster& cluster,
-                            const std::string& name, int32_t partitions, bool validate_only = false);
+                            const std::string& name, int32_t partitions,
+                            bool validate_only = false);
 /// The topic that prepare_dead_letter_topic() would create.
-client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster, const std::string& name, const std::vector<std::string>& topics);
+client::NewTopic dead_letter_topic_for(Task& task, Session& session, client::Cluster& cluster,
+                                       const std::string& name,
+                                       const std::vector<std::string>& topics);
 /// Creates the topic for the letters of `topics`, or lets it accept letters. `name` may be empty.
 Result<> prepare_dead_letter_topic(Task& task, Session& session, client::Cluster& cluster,
                                    const std::string& name, const std::vector<std::string>& topics);

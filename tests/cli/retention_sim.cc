@@ -187,6 +187,28 @@ TEST(DifferingSettings, AnUpgradeThatReplacesAllBrokersPausesRetention) {
   EXPECT_EQ(records_after_a_while(t, "t"), "");
 }
 
+// A node may register before it has applied its earlier registration.
+TEST(DifferingSettings, AnUpgradeOfAllBrokersAtOnceIsRecognized) {
+  for (const uint32_t brokers : {1U, 3U}) {
+    SCOPED_TRACE(brokers);
+    Terminal t(7, [&](sim::World&) {
+      sim::ClusterOptions options{.brokers = brokers, .seeds = brokers, .config = {}};
+      options.config.format_limit = 4;
+      return options;
+    });
+    for (uint32_t i = 0; i < brokers; ++i) {
+      t.cluster.set_format_limit(i, INT16_MAX);
+      t.world.kill(t.cluster.broker(i));
+      t.world.restart(t.cluster.broker(i));
+    }
+    ASSERT_TRUE(t.cluster.await_serving(60_s));
+    t.world.run_for(5_s);
+    const std::string configs = t.ok({"cluster", "config"});
+    EXPECT_THAT(configs, ContainsRegex("taffrail.strict +false"));
+    EXPECT_FALSE(configs.contains("taffrail.retention.paused"));
+  }
+}
+
 TEST(DifferingSettings, AReplacedMachineShortensNothing) {
   bool keeps = true;
   Terminal t = with_odd_broker([&](NodeConfig& c) {

@@ -7,6 +7,7 @@
 #include "controller/configs/deletion_settings.h"
 #include "controller/configs/features.h"
 #include "controller/image/assignments.h"
+#include "controller/newcomers.h"
 #include "controller/roles.h"
 
 namespace taffrail {
@@ -54,8 +55,14 @@ Decision decide_register_broker(const ClusterImage& image, const RegisterBrokerC
     refuse(reply, ErrorCode::kInvalidRegistration, *why);
     return out;
   }
-  if (known == nullptr || *known != command.broker)
-    out.records.push_back(RegisterBroker{command.broker});
+  // A node may register before it has applied its earlier registration. If it is the only node,
+  // nothing else shows that the cluster is being upgraded.
+  BrokerRecord broker = command.broker;
+  if (known != nullptr && known->replica == replica && predates_settings(*known) &&
+      !broker.settings.empty() && is_upgrading(image))
+    broker.settings[kUpgradedSetting] = "true";
+  if (known == nullptr || *known != broker)
+    out.records.push_back(RegisterBroker{std::move(broker)});
   return out;
 }
 

@@ -362,6 +362,15 @@ TEST_F(AccessCommands, AGrantToAMistypedUserSaysSo) {
               Not(HasSubstr("stored user")));
 }
 
+TEST_F(AccessCommands, ALogoutNotesAMistypedUserAndAGroupIsNotTakenForOne) {
+  start();
+  admin({"user", "add", "billing"});
+  EXPECT_THAT(admin({"user", "logout", "biling", "--yes"}).error,
+              HasSubstr("did you mean billing?"));
+  EXPECT_THAT(admin({"acl", "grant", "Group:sales", "--producer-of", "orders"}).error,
+              Not(HasSubstr("stored user")));
+}
+
 TEST_F(AccessCommands, WhyNamesTheDecidingRuleOrTheMissingGrant) {
   start();
   const Words why{"acl", "why", "app", "write", "orders"};

@@ -57,6 +57,7 @@ AccessState access_state(Task& task, client::Cluster& cluster,
 std::optional<std::string> note_on_unknown_user(Task& task, client::Cluster& cluster,
                                                 const std::string& principal) {
   if (principal == security::kEveryUser || principal == security::kAnonymous) return std::nullopt;
+  if (principal.starts_with(security::kGroupPrefix)) return std::nullopt;
   const std::string name = principal.substr(principal.find(':') + 1);
   const auto users = client::AccessAdmin(cluster).users(task, {}, cluster.runtime().now() + 2_s);
   if (!users || users->empty() || users->contains(name)) return std::nullopt;
@@ -67,7 +68,7 @@ std::optional<std::string> note_on_unknown_user(Task& task, client::Cluster& clu
   std::string meant;
   cluster.runtime().compute(task, [&] { meant = nearest_name(name, names); });
   return fmt::format("note: {} is not a stored user; {}", printable(name),
-                     meant.empty() ? "the rules apply if it is added, or logs in another way"
+                     meant.empty() ? "it may log in another way, or be added later"
                                    : fmt::format("did you mean {}?", printable(meant)));
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "admin/access/grants.h"
+#include "admin/access/rules.h"
 #include "admin/access/users.h"
 #include "base/base64.h"
 #include "cli/access/every_broker.h"
@@ -156,6 +157,9 @@ Result<ExitCode> user_logout(Task& task, Session& session, const std::string& ty
       task, session, needs_on_cluster(security::Operation::kAlter),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const auto brokers = TRY(admin::registered_brokers(task, cluster, deadline));
+        const std::string principal = std::string(security::kUserPrefix) + name;
+        if (const auto note = admin::note_on_unknown_user(task, cluster, principal))
+          TRY(session.out.note(task, *note));
         const admin::AwaitedChange ended = TRY(admin::end_logins(task, cluster, name, deadline));
         TRY(session.out.fields(task, {{"logged out", name}}));
         TRY(await_every_broker(task, session, brokers, ended));

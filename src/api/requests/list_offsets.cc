@@ -67,6 +67,19 @@ std::expected<Partition*, ErrorCode> find_leader_with_cached(
                              : error_of(*fault));
 }
 
+void note_listed_offset(Runtime& runtime, const PartitionKey& key, const ReadView& view,
+                        int64_t timestamp, bool committed_only, Offset offset) {
+  runtime.note(kNoteListOffsets, [&](Note& note) {
+    note.says(
+            "reports offset {} of {} for timestamp {} ({}): log start {}, last stable offset {}, "
+            "high watermark {}",
+            offset.value, key.text(), timestamp,
+            committed_only ? "read_committed" : "read_uncommitted", view.log_start.value,
+            view.last_stable.value, view.high_watermark.value)
+        .about(subject::offsets(key.text(), offset.value, offset.value));
+  });
+}
+
 void answer(Task& task, BrokerContext& broker, std::string_view principal, bool takes_answers,
             int16_t version, bool committed_only, const CachedRecords& cached,
             Instant cached_deadline, const std::string& name,
@@ -110,15 +123,7 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
   const auto report = [&](Offset offset, Term epoch) {
     out.offset = offset;
     if (version >= 4) out.leader_epoch = static_cast<int32_t>(epoch.value);
-    broker.runtime().note(kNoteListOffsets, [&](Note& note) {
-      note.says(
-              "reports offset {} of {} for timestamp {} ({}): log start {}, last stable offset {}, "
-              "high watermark {}",
-              offset.value, key.text(), asked.timestamp,
-              committed_only ? "read_committed" : "read_uncommitted", view.log_start.value,
-              view.last_stable.value, view.high_watermark.value)
-          .about(subject::offsets(key.text(), offset.value, offset.value));
-    });
+    note_listed_offset(broker.runtime(), key, view, asked.timestamp, committed_only, offset);
   };
   Faulty<Partition::TimedOffset> found;
   switch (asked.timestamp) {

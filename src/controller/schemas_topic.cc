@@ -16,8 +16,9 @@ std::optional<std::string> shape_schemas_topic(NewTopic& topic) {
   if (topic.assignments.empty() && topic.partition_count == -1) topic.partition_count = 1;
   if (topic.configs.emplace("cleanup.policy", "compact").first->second.contains("delete"))
     return "The topic _schemas holds the schema registry, and must have cleanup.policy=compact.";
-  return bad_partitions_of_schemas(
-      topic.name, topic.assignments.empty() ? topic.partition_count : std::ssize(topic.assignments));
+  return bad_partitions_of_schemas(topic.name, topic.assignments.empty()
+                                                   ? topic.partition_count
+                                                   : std::ssize(topic.assignments));
 }
 
 }  // namespace taffrail

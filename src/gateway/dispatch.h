@@ -40,7 +40,7 @@ class Dispatcher {
   const std::vector<std::string> hosts_;
   Shares requests_{kRequestsOfUserMax};
   Shares streams_{kStreamsOfUserMax};
-  FairTurns body_bytes_;  ///< Of large bodies. The server bounds those of all users together.
+  FairTurns body_bytes_;  ///< Only large bodies count. The server bounds their total.
 };
 
 }  // namespace taffrail::gateway

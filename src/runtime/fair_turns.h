@@ -20,7 +20,7 @@ class FairTurns {
 
   FairTurns(size_t in_all, size_t of_user);
 
-  /// Of the waiting users, the one that holds least goes first, and among equals the one that has
+  /// The waiting user that holds least goes first, and among equals the one that has
   /// waited longest since its last turn. A user's requests keep their order. `units` is at most
   /// both limits. Cost: linear in the users that hold or wait. Errors: kTimedOut, kCancelled.
   Result<Held> take(Task& task, const std::string& user, Instant deadline, size_t units = 1);

@@ -12,7 +12,7 @@ namespace {
 struct TurnWish {
   std::string user;
   size_t units = 1;
-  Duration patience = 100_s;
+  Duration timeout = 100_s;
 };
 
 // A wish that timed out appears as "-".
@@ -23,7 +23,7 @@ std::string order_of_turns(FairTurns turns, const std::vector<TurnWish>& wishes)
   std::string order;
   for (const TurnWish& wish : wishes) {
     world.spawn(node, "user", [&](Task& task, Runtime& runtime) {
-      const auto turn = turns.take(task, wish.user, runtime.now() + wish.patience, wish.units);
+      const auto turn = turns.take(task, wish.user, runtime.now() + wish.timeout, wish.units);
       order += turn ? wish.user : "-";
       (void)runtime.sleep_for(task, 1_s);
     });

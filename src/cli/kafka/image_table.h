@@ -28,7 +28,7 @@ struct ImageVariable {
   std::string_view detail = {};
   bool has_file = false;  ///< NAME_FILE may name a file with the value, as in Bitnami's image.
 };
-/// Of the rows of kind kJava, later ones take precedence.
+/// Later rows of kind kJava take precedence.
 std::span<const ImageVariable> image_variables();
 /// The first row that matches; null if none does.
 const ImageVariable* find_image_variable(std::string_view name);

@@ -17,7 +17,7 @@ namespace {
 
 constexpr Duration kRequestTime = 10_s;
 constexpr Duration kMetadataAgeMax = 10_min;
-/// However many strangers ask, a discovery that has failed is repeated only this often.
+/// However many clients ask, a discovery that has failed is repeated only this often.
 constexpr Duration kRetryPause = 2_s;
 /// A longer ID token would not fit into the address of the provider's page.
 constexpr size_t kLogoutHintBytesMax = 6_KiB;
@@ -201,7 +201,7 @@ Outcome<json::Value> Provider::post(Task& task, const Metadata& known, const std
 
 Outcome<security::IdToken> Provider::verify(Task& task, const std::string& id_token) {
   MetadataPtr known = metadata_;
-  // The token comes from the provider, so no stranger can cause this discovery.
+  // The token comes from the provider, so no client can cause this discovery.
   if (known->keys.lacks_key_for(id_token)) known = TRY(metadata(task, {}));
   Result<security::IdToken> user;
   const WallTime now = runtime_.wall_now();

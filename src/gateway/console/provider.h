@@ -78,7 +78,7 @@ class Provider {
   MetadataPtr metadata_;
   std::optional<Instant> discovery_ended_;
   std::string discovery_trouble_;
-  Instant quiet_until_{INT64_MIN};  ///< Strangers must not fill the log.
+  Instant quiet_until_{INT64_MIN};  ///< Anonymous clients must not fill the log.
 };
 
 /// Errors: kInvalid unless `parameter` is NAME=VALUE with a name that the gateway does not set.

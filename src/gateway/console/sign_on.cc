@@ -23,7 +23,7 @@ std::string origin_of_console(const Call& call) {
 }  // namespace
 
 Outcome<FairTurns::Held> SignOn::take_turn(Task& task, const Call& call) {
-  auto turn = strangers_.take(task, call.request.peer.host, runtime_.now() + kSignOnQueueTime);
+  auto turn = steps_.take(task, call.request.peer.host, runtime_.now() + kSignOnQueueTime);
   if (!turn) return refuse(429, "Too many logins are under way. Try again later.");
   return *std::move(turn);
 }

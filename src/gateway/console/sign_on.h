@@ -48,7 +48,7 @@ class SignOn {
   Callers& callers_;
   Sessions& sessions_;
   Provider provider_;
-  FairTurns strangers_{16, 4};  ///< By address.
+  FairTurns steps_{16, 4};  ///< By address.
 };
 
 }  // namespace taffrail::gateway::console

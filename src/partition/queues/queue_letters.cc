@@ -207,7 +207,7 @@ Result<> QueueLeader::write_letters(Task& task, const Led& led) {
   if (led->is_closed) return {};
   const queue::Config config = led->decider.config();
   if (config.dead_letter_topic.empty()) return end_without_letters(task, led, dying);
-  // Whoever directed the copies has shown a right to read only the listed topics.
+  // The user who directed the copies has shown a right to read only the listed topics.
   if (const auto listed = config_list(config.copied_topics);
       config.copies_dead_records && !listed.empty() &&
       std::ranges::count(listed, p_.topic_name) == 0)

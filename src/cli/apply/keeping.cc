@@ -6,82 +6,89 @@
 #include "admin/queues.h"
 #include "admin/trash.h"
 #include "base/internal_topics.h"
-#include "base/text/strings.h"
+#include "cli/apply/losses.h"
+#include "cli/queue/setup.h"
 #include "client/admin/access_admin.h"
-#include "client/admin/cluster_admin.h"
-#include "controller/configs/config_layers.h"
-#include "controller/configs/deletion_settings.h"
+#include "client/admin/config_admin.h"
 #include "controller/configs/setting_keys.h"
 #include "security/identity.h"
 
 namespace taffrail::cli::declared {
 namespace {
 
-using NewValue = std::optional<std::string>;
+using ChangedConfig = ConfigChanges::value_type;
 
 struct ActingConfigs {
   ConfigMap values;
   std::set<std::string, std::less<>> own;
+
+  bool is_worsened_by(const Loss& loss, const ChangedConfig& change) const {
+    const auto old = values.find(loss.config);
+    return old == values.end() || loss.follows(old->second, change.second);
+  }
 };
 
-Result<ActingConfigs> configs_of_topic(Task& task, Target& at, const std::string& topic) {
+/// The values stand under the names of Loss::config.
+Result<ActingConfigs> describe_acting(Task& task, Target& at, const client::ConfigResource& of) {
   ActingConfigs configs;
   for (const auto& config :
-       TRY(client::Admin(at.cluster).describe_topic(task, topic, at.session.deadline()))) {
-    if (config.value) configs.values[config.name] = *config.value;
-    if (config.is_set()) configs.own.insert(config.name);
+       TRY(client::ConfigAdmin(at.cluster).describe(task, of, at.session.deadline()))) {
+    const Loss* loss = find_loss(config.name);
+    if (loss == nullptr) continue;
+    using enum protocol::ConfigSource;
+    const std::string name(loss->config);
+    const bool is_own =
+        config.config_source == kTopicConfig || config.config_source == kGroupConfig;
+    if (is_own) configs.own.insert(name);
+    // A wider config follows Kafka's in the list, and replaces it only if it is set.
+    if (is_own || !configs.values.contains(name)) configs.values[name] = config.value.value_or("");
+    // The delay limits the trash only where it is set.
+    if (name == "file.delete.delay.ms" && config.config_source == kDefaultConfig)
+      configs.values[name] = "-1";
   }
   return configs;
 }
 
-bool keeps_less(const ConfigMap& now, const TopicConfigKey& key, const NewValue& value) {
-  const TopicConfig acting = TopicConfig::from(now);
-  if (key.name == "taffrail.share.retain")
-    return acting.keeps_unfinished &&
-           !is_config_true({{std::string(key.name), value.value_or("")}}, key.name);
-  const std::string_view setting = key.broker_synonym;
-  if (!decides_deletion(setting)) return false;
-  if (setting.starts_with("log.retention.") && !acting.deleted) return false;
-  if (setting.starts_with("log.cleaner.") && !acting.compacted) return false;
-  const auto old = now.find(key.name);
-  return !value || old == now.end() || keeping_both(setting, *value, old->second) != *value;
+bool has_records_to_lose(const ActingConfigs& topic, const Loss& loss) {
+  const TopicConfig config = TopicConfig::from(topic.values);
+  if (loss.of == Loss::kExpiredRecords) return config.deleted;
+  return loss.of == Loss::kCompactedRecords ? config.compacted : loss.of != Loss::kNoRecords;
 }
 
-std::unexpected<Error> refuse_loss(const YamlNode& config, const NewValue& value,
+/// An empty `topic` stands for all.
+bool may_have_trash(Task& task, Target& at, std::string_view topic) {
+  const auto trash = admin::ask_every_trash(task, at.cluster, {}, at.session.deadline());
+  return !trash || !trash->failed.empty() ||
+         std::ranges::any_of(
+             trash->logs, [&](const ClosedLog& log) { return topic.empty() || log.name == topic; });
+}
+
+std::unexpected<Error> refuse_loss(const YamlNode& configs, const ChangedConfig& change,
                                    std::string_view what, std::string_view command) {
-  return config.mistake(fmt::format(
-      "this change of {} could delete {}, which apply never does. If that is intended, first run "
-      "`taffrail {} {}`",
-      config.key, what, command,
-      value ? "-C " + config.key + "=" + admin::shell_word(*value) : "--default " + config.key));
+  const auto& [name, value] = change;
+  return (configs[name] ? configs[name] : configs)
+      .mistake(fmt::format(
+          "this change of {} could delete {}, which apply never does. If that is intended, first "
+          "run "
+          "`taffrail {} {}`",
+          name, what, command,
+          value ? "-C " + name + "=" + admin::shell_word(*value) : "--default " + name));
 }
 
-/// The configs of brokers that act on all topics at once, or on the trash.
-Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& config,
-                                 const NewValue& value) {
-  // These are the inputs of trash_retention_ms(), since a deleted topic goes on inheriting.
-  constexpr std::string_view kOfTrash[] = {
-      "log.cleaner.max.compaction.lag.ms", "log.cleanup.policy", "log.retention.ms",
-      "log.segment.delete.delay.ms", "taffrail.trash.retention.ms"};
-  const bool is_cleaner = config.key == "log.cleaner.threads";
-  const bool is_delay = config.key == "log.segment.delete.delay.ms";
-  if (!is_cleaner && std::ranges::count(kOfTrash, config.key) == 0) return {};
-  const Instant deadline = at.session.deadline();
-  const auto all =
-      TRY(client::ClusterAdmin(at.cluster).configs(task, at.cluster.controller(), deadline));
-  const auto old = std::ranges::find(all, config.key, &client::ConfigEntry::name);
-  // The delay limits the trash only where it is set.
-  const bool acts = old != all.end() && old->value &&
-                    !(is_delay && old->source == protocol::ConfigSource::kDefaultConfig);
-  const std::string before = acts ? *old->value : "-1";
-  if (is_cleaner) {
-    if (config_number(before) != 0 || value == "0") return {};
-    return refuse_loss(config, value, "records of compacted topics", "cluster config");
+/// Checks what no topic can override: the brokers' own configs, and what the trash inherits.
+Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& configs,
+                                 const ChangedConfig& change, const Loss& loss) {
+  if (!loss.shortens_trash && find_topic_config_key(loss.config) != nullptr) return {};
+  // A request may refresh the list.
+  for (const auto brokers = at.cluster.brokers(); const auto& [id, broker] : brokers) {
+    const client::ConfigResource of{protocol::ConfigResourceType::kBroker,
+                                    std::to_string(id.value)};
+    if (!TRY(describe_acting(task, at, of)).is_worsened_by(loss, change)) continue;
+    if (loss.shortens_trash && !may_have_trash(task, at, "")) break;
+    return refuse_loss(configs, change, loss.shortens_trash ? "logs in the trash" : "records",
+                       "cluster config");
   }
-  if (value && keeping_both(config.key, *value, before) == *value) return {};
-  const auto trash = admin::ask_every_trash(task, at.cluster, {}, deadline);
-  if (trash && trash->logs.empty() && trash->failed.empty()) return {};
-  return refuse_loss(config, value, "logs in the trash", "cluster config");
+  return {};
 }
 
 }  // namespace
@@ -93,27 +100,37 @@ bool is_system_topic(const std::string& name) {
 Result<> check_topic_keeps_data(Task& task, Target& at, const std::string& topic,
                                 const YamlNode& configs, const ConfigChanges& changes) {
   if (changes.empty()) return {};
-  const ActingConfigs now = TRY(configs_of_topic(task, at, topic));
-  for (const auto& [name, value] : changes)
-    if (keeps_less(now.values, *find_topic_config_key(name), value))
-      return refuse_loss(configs[name], value, "records", "topic alter " + topic);
+  const ActingConfigs now = TRY(describe_acting(task, at, {.name = topic}));
+  for (const ChangedConfig& change : changes) {
+    const Loss* loss = find_loss(change.first);
+    if (loss == nullptr || !now.is_worsened_by(*loss, change)) continue;
+    const std::string command = "topic alter " + topic;
+    if (has_records_to_lose(now, *loss))
+      return refuse_loss(configs, change, loss->of == Loss::kJobs ? "unfinished jobs" : "records",
+                         command);
+    if (loss->of == Loss::kNoRecords && may_have_trash(task, at, topic))
+      return refuse_loss(configs, change, "logs in the trash", command);
+  }
   return {};
 }
 
 Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group,
                                 const YamlNode& configs, const ConfigChanges& changes) {
-  for (const auto& [name, value] : changes) {
-    const std::string text(without_blanks(value.value_or("")));
-    const bool filters = name == kShareFilterConfig && !text.empty();
-    const bool ends_letters = (name == kDeadLetterTopicConfig && text.empty()) ||
-                              (name == kDeadLetterCopyConfig && !equal_ignoring_case(text, "true"));
-    if (!filters && !ends_letters) continue;
-    const auto queue = admin::read_queue(task, at.cluster, group, at.session.deadline());
-    if (!queue && queue.error().code == Errc::kNotFound) return {};
+  if (changes.empty()) return {};
+  const ActingConfigs now =
+      TRY(describe_acting(task, at, {protocol::ConfigResourceType::kGroup, group}));
+  const bool has_letters = !dead_letters_of({now.values.begin(), now.values.end()}).empty() ||
+                           !dead_letters_of(changes).empty();
+  for (const ChangedConfig& change : changes) {
+    const Loss* loss = find_loss(change.first);
+    if (loss == nullptr || !now.is_worsened_by(*loss, change)) continue;
+    if (has_letters ? loss->of == Loss::kFailedJobs : loss->config == kDeadLetterCopyConfig)
+      continue;
+    const auto queue = admin::describe_queue(task, at.cluster, group, at.session.deadline());
+    if (!queue && queue.error().code == Errc::kNotFound) break;
     TRY(configs.blame(queue));
-    if (filters || !queue->configs || !queue->dead_letter_topic().empty())
-      return refuse_loss(configs[name], value, "unfinished jobs",
-                         "queue alter " + admin::shell_word(group));
+    return refuse_loss(configs, change, "unfinished jobs",
+                       "queue alter " + admin::shell_word(group));
   }
   return {};
 }
@@ -121,21 +138,24 @@ Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group
 Result<> check_cluster_keeps_data(Task& task, Target& at, const YamlNode& configs,
                                   const ConfigChanges& changes) {
   ConfigChanges inherited;
-  for (const auto& [name, value] : changes) {
-    TRY(check_brokers_keep_data(task, at, configs[name], value));
-    if (decides_deletion(name)) inherited[name] = value;
+  for (const ChangedConfig& change : changes) {
+    const Loss* loss = find_loss(change.first);
+    if (loss == nullptr) continue;
+    TRY(check_brokers_keep_data(task, at, configs, change, *loss));
+    if (loss->of != Loss::kNoRecords && find_topic_config_key(loss->config) != nullptr)
+      inherited.insert(change);
   }
   if (inherited.empty()) return {};
   TRY(client::AccessAdmin(at.cluster).check_that_all_is_visible(task, at.session.deadline()));
   for (const client::TopicView& topic : TRY(at.cluster.list_topics(task, at.session.deadline()))) {
-    const ActingConfigs now = TRY(configs_of_topic(task, at, topic.name));
-    for (const auto& [name, value] : inherited) {
+    const ActingConfigs now = TRY(describe_acting(task, at, {.name = topic.name}));
+    for (const ChangedConfig& change : inherited) {
+      const Loss& loss = *find_loss(change.first);
       // The cluster needs only the last record of each of its own keys.
-      if (is_system_topic(topic.name) && name.starts_with("log.cleaner.")) continue;
-      const TopicConfigKey& key = *find_topic_config_by_synonym(name);
-      if (!now.own.contains(key.name) && keeps_less(now.values, key, value))
-        return refuse_loss(configs[name], value, "records of topic " + topic.name,
-                           "cluster config");
+      if (is_system_topic(topic.name) && loss.of == Loss::kCompactedRecords) continue;
+      if (!now.own.contains(loss.config) && has_records_to_lose(now, loss) &&
+          now.is_worsened_by(loss, change))
+        return refuse_loss(configs, change, "records of topic " + topic.name, "cluster config");
     }
   }
   return {};

@@ -3,7 +3,7 @@
 // The check compares configs and does not count records, because a record may arrive or expire
 // just after the count. Each config is judged alone against the present state. That suffices for
 // any order of the steps: no cleanup policy can be added, so a limit that is idle now stays idle.
-// A reset counts as keeping less, since the value beneath it may change in the same run.
+// losses.h has the rule of each config.
 #pragma once
 
 #include "cli/apply/plan.h"

@@ -17,6 +17,15 @@ namespace {
 constexpr ShardId kCountingShard(0);
 constexpr const char* kLimitsNotice = "connection limits";
 
+// Other loopback addresses do not count, because a service mesh forwards all clients from one.
+bool comes_from_own_machine(const BrokerContext& broker, const ConnectionInfo& connection) {
+  const std::optional<IpAddress> peer = parse_ip(connection.peer.host);
+  const auto& listeners = broker.config().listeners;
+  const auto listener = listeners.find(connection.listener);
+  return peer && (peer == parse_ip("127.0.0.1") || peer == parse_ip("::1") ||
+                  (listener != listeners.end() && peer == parse_ip(listener->second.bind.host)));
+}
+
 }  // namespace
 
 void Connections::configure(const ConfigMap& configs) {
@@ -32,8 +41,11 @@ void Connections::configure(const ConfigMap& configs) {
 
 Duration Connections::admit(Task& task, ConnectionInfo& connection) {
   const std::string& host = connection.peer.host;
+  // Other clients can use up the shared limits, and an operator must get in to raise them.
+  const bool is_exempt = comes_from_own_machine(broker_, connection);
+  const ConnectionLimit in_all = is_exempt ? ConnectionLimit{} : limits_.in_all;
   for (const auto& [count, limit] :
-       {std::pair(kOfAddress, limits_.of_address(host)), std::pair(kOfBroker, limits_.in_all)}) {
+       {std::pair(kOfAddress, limits_.of_address(host)), std::pair(kOfBroker, in_all)}) {
     if (take(task, connection, count, limit)) continue;
     if (refuses(connection, limit)) return {};
     take(task, connection, count, {});
@@ -43,7 +55,7 @@ Duration Connections::admit(Task& task, ConnectionInfo& connection) {
     if (const Duration wait = take_quota(task, broker_, *own, {1}).throttle; wait > Duration{})
       return wait;
   const ConnectionLimit rate = limits_.per_second;
-  if (!rate.is_set()) return {};
+  if (!rate.is_set() || is_exempt) return {};
   const QuotaLimit shared{QuotaKind::kConnection, "", int64_t{rate.most} * 1000};
   const Duration wait = take_quota(task, broker_, shared, {1}).throttle;
   return wait > Duration{} && refuses(connection, rate) ? wait : Duration{};

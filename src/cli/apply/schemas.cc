@@ -49,7 +49,9 @@ Result<registry::Config> stored_settings(Task& task, RegistryClient& from,
 
 Result<registry::Config> with_declared_settings(registry::Config config, const YamlNode& entry) {
   if (entry["normalize"]) config.normalize = TRY(entry["normalize"].flag());
-  if (const YamlNode& level = entry["compatibility"]) {
+  if (const YamlNode& level = entry["compatibility"]; level.kind == YamlNode::kNull) {
+    config.level.reset();
+  } else if (level) {
     config.level = registry::parse_level(TRY(level.text()));
     if (!config.level)
       return level.mistake(
@@ -67,7 +69,8 @@ json::Object settings_json(const registry::Config& config) {
 }
 
 Result<> store_settings(Task& task, RegistryClient& to, const SubjectName& subject,
-                        const registry::Config& config) {
+                        const registry::Config& config, bool resets_level = false) {
+  if (resets_level) TRY(to.call(task, "DELETE", setting_path("config", subject)));
   if (config != registry::Config())
     TRY(to.call(task, "PUT", setting_path("config", subject), settings_json(config)));
   return {};
@@ -86,15 +89,19 @@ Result<> check_writable(Task& task, RegistryClient& at, const SubjectName& subje
 Result<registry::Config> plan_settings(Task& task, Plan& plan, const SharedRegistry& to,
                                        const YamlNode& entry, const SubjectName& subject) {
   const registry::Config present = TRY(entry.blame(stored_settings(task, *to, subject)));
-  const registry::Config wanted = TRY(with_declared_settings(present, entry));
+  registry::Config wanted = TRY(with_declared_settings(present, entry));
+  if (!subject && present.level && !wanted.level) wanted.level = Level::kBackward;
   if (wanted == present) return wanted;
   TRY(entry.blame(check_writable(task, *to, subject)));
-  const std::string details = joined(settings_json(wanted), ", ", [](const json::Member& member) {
+  std::string details = joined(settings_json(wanted), ", ", [](const json::Member& member) {
     return member.first + "=" +
            (member.second.string() ? *member.second.string() : member.second.text());
   });
-  plan.steps.push_back({&entry, "change", subject ? "subject" : "registry", subject.value_or(""),
-                        details, [=](Task& t) { return store_settings(t, *to, subject, wanted); }});
+  const bool resets_level = present.level && !wanted.level;
+  if (resets_level) append_item(details, "compatibility=(default)");
+  plan.steps.push_back(
+      {&entry, "change", subject ? "subject" : "registry", subject.value_or(""), details,
+       [=](Task& t) { return store_settings(t, *to, subject, wanted, resets_level); }});
   return wanted;
 }
 
@@ -207,6 +214,11 @@ class SchemaPlanner : public std::enable_shared_from_this<SchemaPlanner> {
                         const registry::Definition& definition) {
     DeclaredSubject& subject = subjects_.at(name);
     const bool is_unchecked = TRY(entry["unchecked"].flag());
+    // A run may be killed while the check is off, and the next must know what to restore.
+    if (is_unchecked && !plan_.file["schemas"][name]["compatibility"])
+      return entry.mistake(
+          "an unchecked version needs the subject's key compatibility; null stands for the "
+          "registry's");
     const std::optional<int32_t> number = TRY(entry.blame(look_up(task, name, definition)));
     if (!number) {
       const schema::SchemaPtr parsed = TRY(entry.blame(parse(task, definition)));
@@ -298,8 +310,7 @@ class SchemaPlanner : public std::enable_shared_from_this<SchemaPlanner> {
                  /*normalize=*/false);
     if (is_unchecked) {
       const registry::Config& settings = subjects_.at(name).settings;
-      if (!settings.level) TRY(to_->call(task, "DELETE", setting_path("config", name)));
-      TRY(store_settings(task, *to_, name, settings));
+      TRY(store_settings(task, *to_, name, settings, /*resets_level=*/!settings.level));
     }
     version.number = TRY(added).version;
     return {};
@@ -366,8 +377,13 @@ Result<json::Value> export_schemas(Task& task, Target& from) {
   for (const std::string& subject : TRY(source->subjects(task, /*deleted=*/false))) {
     const registry::Config own = TRY(stored_settings(task, *source, subject));
     json::Object entry = settings_json(own);
-    entry.emplace_back("versions",
-                       TRY(export_versions(task, *source, subject, own.level.value_or(level))));
+    json::Array versions = TRY(export_versions(task, *source, subject, own.level.value_or(level)));
+    const auto is_unchecked = [](const json::Value& one) {
+      return one.find("unchecked") != nullptr;
+    };
+    if (!own.level && std::ranges::any_of(versions, is_unchecked))
+      entry.emplace_back("compatibility", json::Value());
+    entry.emplace_back("versions", std::move(versions));
     subjects.emplace_back(subject, std::move(entry));
   }
   return subjects;

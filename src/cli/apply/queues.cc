@@ -103,6 +103,17 @@ Result<ConfigChanges> read_queue_entry(const YamlNode& entry) {
   return given;
 }
 
+/// Dead letters of a topic that is missing from the list would wait for ever.
+void extend_copied_topics(const ConfigChanges& present, const std::vector<std::string>& added,
+                          ConfigChanges& wanted) {
+  const auto stored = present.find(std::string(kCopiedTopicsConfig));
+  std::string list = stored == present.end() ? "" : stored->second.value_or("");
+  if (config_list(list).empty()) return;
+  for (const std::string& topic : added)
+    if (std::ranges::count(config_list(list), topic) == 0) append_item(list, topic, ",");
+  wanted.try_emplace(stored->first, list);
+}
+
 Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
   Session& session = plan.session;
   const std::string& name = entry.key;
@@ -123,9 +134,10 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
         "{} was set for this name earlier, and would skip jobs; declare it, or reset it with null",
         filter));
   ConfigChanges wanted = given;
+  extend_copied_topics(earlier.configs, change.added, wanted);
   if (!earlier.is_configured())
     wanted = with_queue_defaults(
-        given, name, earlier,
+        wanted, name, earlier,
         TRY(client::QueueAdmin(plan.cluster).has_operations(task, name, session.deadline())));
   change.dead_letters = dead_letters_of(wanted);
   if (const std::string copy(kDeadLetterCopyConfig);

@@ -6,6 +6,7 @@
 #include "cli/apply/keeping.h"
 #include "client/admin/group_admin.h"
 #include "controller/configs/group_configs.h"
+#include "controller/configs/strictness.h"
 #include "controller/image/rewinds.h"
 
 namespace taffrail::cli::declared {
@@ -17,7 +18,7 @@ using protocol::ConfigResourceType;
 constexpr std::string_view kRecoveryConfigs[] = {kRetentionPausedConfig, kUnconfirmedLossConfig};
 
 bool limits_topics(const ConfigChanges::value_type& config) {
-  return config.first.starts_with("taffrail.topic.limits");
+  return is_topic_limits_config(config.first);
 }
 
 }  // namespace
@@ -117,6 +118,15 @@ Result<> plan_cluster(Task& task, Plan& plan, const YamlNode& section) {
       return configs[name].mistake(fmt::format(
           "{} protects data after a recovery; change it with `taffrail cluster config`", name));
   ConfigChanges wanted = TRY(read_configs(configs));
+  if ((plan.file["topics"] || plan.file["queues"]) && std::ranges::any_of(wanted, limits_topics)) {
+    const auto present =
+        TRY(section.blame(own_configs(task, plan, {ConfigResourceType::kBroker, ""})));
+    if (std::ranges::any_of(differences(wanted, present), limits_topics))
+      TRY(plan.session.out.note(
+          task,
+          "note: the file's topics are checked against the present limits, not against its new "
+          "ones; to use a higher limit, apply that first"));
+  }
   std::erase_if(wanted, limits_topics);
   const ConfigChanges changes =
       TRY(plan_configs(task, plan, section, "cluster", {ConfigResourceType::kBroker, ""}, wanted));
@@ -134,6 +144,8 @@ Result<> plan_topic_limits(Task& task, Plan& plan, const YamlNode& section) {
 Result<json::Value> export_cluster(Task& task, Target& from) {
   ConfigChanges configs = TRY(own_configs(task, from, {ConfigResourceType::kBroker, ""}));
   for (const std::string_view name : kRecoveryConfigs) configs.erase(std::string(name));
+  // An upgrade turns this off for the clients of that cluster, and a copy should not inherit that.
+  configs.erase(std::string(kStrictConfig));
   return with_configs({}, configs);
 }
 

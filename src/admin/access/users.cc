@@ -35,8 +35,9 @@ Result<> check_new_user_name(const std::string& name) {
     return fail(
         Errc::kInvalid,
         fmt::format("{} has a special meaning in access rules, and cannot be a user", name));
-  if (name.empty() || printable(name) != name || name.starts_with(' ') || name.ends_with(' ') ||
-      name.starts_with(security::kUserPrefix))
+  if (name.starts_with(security::kUserPrefix))
+    return fail(Errc::kInvalid, "write the user's name without \"User:\"");
+  if (name.empty() || printable(name) != name || name.starts_with(' ') || name.ends_with(' '))
     return fail(Errc::kInvalid, "a user's name must be printable UTF-8 without spaces at its ends");
   return {};
 }

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "cli/apply/configs.h"
+#include "security/identity.h"
 
 namespace taffrail::cli::declared {
 namespace {
@@ -44,6 +45,13 @@ Result<> plan_quotas(Task& task, Plan& plan, const YamlNode& section) {
     const admin::QuotaLimits& before = present[owner];
     const admin::QuotaLimits changes = differences(wanted, before);
     if (changes.empty()) continue;
+    // Kafka's tools store such names too, so an export may have one.
+    if (const std::string& user = entry["user"].scalar;
+        user.starts_with(security::kUserPrefix) || user.starts_with(security::kGroupPrefix))
+      TRY(plan.session.out.note(
+          task, printable(fmt::format("warning: {}: this limits only a user whose name is \"{}\"; "
+                                      "quotas take bare names, and no groups",
+                                      entry.place, user))));
     const auto alter = [&plan, owner](Task& t, const admin::QuotaLimits& part, bool validate_only) {
       return admin::change_quota(t, plan.cluster, owner, part, plan.session.deadline(),
                                  validate_only);

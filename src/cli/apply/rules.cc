@@ -111,6 +111,10 @@ Result<> plan_rules(Task& task, Plan& plan, const YamlNode& section) {
       if (state.rules.add(rule)) missing.push_back(rule);
     }
     if (missing.empty()) continue;
+    if (lower_case(missing.front().principal).starts_with("user:group:"))
+      TRY(plan.session.out.note(
+          task, fmt::format("warning: {}: this names a user; a group begins with \"Group:\"",
+                            printable(entry.place))));
     // Mere notes advise on rules that a later entry may have.
     for (const std::string& line : admin::notes_on_grant(state, missing, missing))
       if (line.starts_with("warning") && warnings.insert(line).second)

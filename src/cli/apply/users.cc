@@ -79,20 +79,26 @@ Result<> store_user(Task& task, Plan& plan, const admin::NewPassword& change) {
 Result<> plan_users(Task& task, Plan& plan, const YamlNode& section) {
   const client::StoredUsers stored = TRY(
       section.blame(client::AccessAdmin(plan.cluster).users(task, {}, plan.session.deadline())));
+  std::string unread;
   for (const YamlNode& entry : TRY(section.members())) {
     const YamlNode& source = *TRY(password_source(entry));
     const auto found = stored.find(entry.key);
     const bool is_new = found == stored.end();
     if (!is_new && entry["initial-password"]) continue;
     if (is_new) TRY(entry.blame(admin::check_new_user_name(entry.key)));
-    const std::string password = TRY(read_password(task, plan, source));
-    const admin::NewPassword change{entry.key, password, is_new};
+    const Result<std::string> password = read_password(task, plan, source);
+    if (!password) {
+      append_item(unread, password.error().message, "; ");
+      continue;
+    }
+    const admin::NewPassword change{entry.key, *password, is_new};
     if (!is_new && found->second.size() > 1 && TRY(entry.blame(has_password(task, plan, change))))
       continue;
     plan.steps.push_back({&entry, is_new ? "create" : "change", "user", entry.key,
                           "password from " + source.scalar,
                           [&plan, change](Task& t) { return store_user(t, plan, change); }});
   }
+  if (!unread.empty()) return fail(Errc::kInvalid, unread);
   // The command cannot log in again once its own password has changed.
   std::ranges::stable_partition(plan.steps, [&](const Step& step) {
     return step.kind != "user" || !admin::is_own_user(plan.cluster, step.name);

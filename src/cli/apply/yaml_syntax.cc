@@ -63,6 +63,7 @@ class YamlReader {
     }
     if (parser_.context != nullptr)
       problem += fmt::format(" {} from line {}", parser_.context, parser_.context_mark.line + 1);
+    if (problem.contains("scanning an alias")) problem += "; write \"*\" in quotes";
     if (text_.contains("\n\t")) problem += "; YAML is indented with spaces, not with tabs";
     if (text_.contains("\u00a0")) problem += "; the file has no-break spaces (U+00A0)";
     if (text_.starts_with("```")) problem += "; remove the lines with ```";

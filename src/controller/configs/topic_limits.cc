@@ -58,9 +58,13 @@ Result<std::pair<int64_t, int64_t>> read_allowed_range(const TopicConfigKey& key
   const std::vector<std::string_view> ends = split_at(text, "..");
   const int64_t least = TRY(read_range_end(key, ends.front(), INT64_MIN));
   const int64_t most = TRY(read_range_end(key, ends.back(), INT64_MAX));
-  if (without_blanks(text).empty() || ends.size() > 2 || least > most)
+  if (without_blanks(text).empty() || ends.size() > 2)
     return fail(Errc::kInvalid,
                 fmt::format("{}: \"{:.64}\" is neither a number nor LEAST..MOST", key.name, text));
+  if (least > most)
+    return fail(Errc::kInvalid,
+                fmt::format("{}: \"{:.64}\" must be LEAST..MOST, with the smaller end first",
+                            key.name, text));
   return std::pair(least, most);
 }
 

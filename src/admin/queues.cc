@@ -47,7 +47,8 @@ constexpr KnownStall kKnownStalls[] = {
     {"filter", true, "The config taffrail.share.filter is invalid.",
      "Correct it with `taffrail queue alter`."},
     {"unreadable", true, "The log is damaged where the queue reads.",
-     "The damage is repaired from the other replicas. Start the brokers that are down."},
+     "If the leader names a limit, raise it. Damage is repaired from the other replicas, so start "
+     "the brokers that are down."},
     {"disk_full", true, "The leader's disk is full, so deliveries cannot be recorded.",
      "Free space with `taffrail topic trim`, a shorter retention, or a larger disk."},
     {"dead_letters", true, "Dead letters cannot be written, so their records stay unfinished.",

@@ -35,6 +35,18 @@ TEST(Queues, OrderPerKeyWaitsAtABatchThatIsTooLargeToDecompress) {
   EXPECT_EQ(w.take("y"), "1");
 }
 
+TEST(Queues, OrderPerKeyNamesTheBrokersLimitOfMemory) {
+  QueueWorld w(340, {{"max.message.bytes", "200000000"}});
+  BatchBuilder builder({.codec = Codec::kZstd});
+  builder.add(w.wall_ms(0), std::string(129_MiB, 'k'), "v");
+  ASSERT_FALSE(w.write(*w.leader(), builder.finish()));
+  w.group_config.orders_by_key = true;
+  w.reconfigure();
+  EXPECT_EQ(w.take("x"), "fault");
+  EXPECT_THAT(w.describe().why,
+              testing::HasSubstr("offset 0; raise the broker's limits.decompressed_bytes"));
+}
+
 TEST(Queues, AFailoverRedeliversOnlyTheLockedRecords) {
   QueueWorld w(301);
   w.produce("abcdef");

@@ -68,7 +68,10 @@ Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batc
     if (facts)
       for (queue::Run& run : facts->runs) run.can_park = false;
   }
-  if (!facts && facts.error().code == Errc::kTooLarge) oversized_ = attempt;
+  if (!facts && facts.error().code == Errc::kTooLarge) {
+    oversized_ = attempt;
+    lacks_memory_ = facts.error().cause == Cause::kMemoryLimit;
+  }
   return facts;
 }
 

@@ -33,6 +33,8 @@ class QueueReader {
   std::optional<Offset> oversized() const {
     return failed_by_size_ ? std::optional(oversized_.first) : std::nullopt;
   }
+  /// Whether that batch exceeds the broker's limit of memory, and not the topic's limit.
+  bool lacks_memory() const { return lacks_memory_; }
 
   ByteCount kept_bytes() const;
   /// When the first of the kept batches are too old; never() if there are none.
@@ -74,6 +76,7 @@ class QueueReader {
   /// A batch, and the limit that it exceeds. Otherwise every fetch would decompress it again.
   std::pair<Offset, size_t> oversized_{kNoOffset, 0};
   bool failed_by_size_ = false;
+  bool lacks_memory_ = false;
 };
 
 }  // namespace taffrail

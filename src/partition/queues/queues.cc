@@ -31,6 +31,18 @@ std::unexpected<QueueError> not_open(const queue::Table& table, std::string_view
   return std::unexpected(QueueError{QueueFault::kNotOpen, why});
 }
 
+std::string explain_unreadable(const QueueReader& reader) {
+  const std::optional<Offset> batch = reader.oversized();
+  if (!batch)
+    return "the leader cannot read the next records; they are delivered once they are repaired";
+  const std::string need =
+      fmt::format("order per key needs the keys of the batch at offset {}", batch->value);
+  if (reader.lacks_memory()) return need + "; raise the broker's limits.decompressed_bytes";
+  return fmt::format(
+      "{}; raise the topic's max.message.bytes above its decompressed size, which exceeds {} MiB",
+      need, kUnpackedMax >> 20);
+}
+
 std::string explain_stall(queue::Stall stall, const LedQueue* led) {
   using queue::Stall;
   switch (stall) {
@@ -58,13 +70,7 @@ std::string explain_stall(queue::Stall stall, const LedQueue* led) {
       return fmt::format("taffrail.share.filter is invalid: {}",
                          led->decider.rules()->filter_error);
     case Stall::kUnreadable:
-      if (const std::optional<Offset> batch = led->reader.oversized())
-        return fmt::format(
-            "order per key needs the keys of the batch at offset {}; raise the topic's "
-            "max.message.bytes above its decompressed size, which exceeds {} MiB, and if that does "
-            "not help, the broker's limits.decompressed_bytes",
-            batch->value, kUnpackedMax >> 20);
-      return "the leader cannot read the next records; they are delivered once they are repaired";
+      return explain_unreadable(led->reader);
     case Stall::kDiskFull:
       return "the leader's disk is full; free some space";
     case Stall::kDeadLetters:

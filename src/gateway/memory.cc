@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/metadata.h"
+#include "gateway/records/brokers.h"
 #include "json/json.h"
 
 namespace taffrail::gateway {
@@ -15,11 +16,17 @@ constexpr size_t kChargedPieceBytes = 96_KiB;
 
 client::MemoryAccount* memory_of(Caller& caller) { return caller.cluster().memory(); }
 
+Refusal refusal_of_shortage(const Error& error) {
+  return {error.code == Errc::kBusy ? 503 : 413, error.message};
+}
+
+Outcome<> check_fits_share(Caller& caller, size_t bytes) {
+  return as_outcome(client::check_fits_alone(memory_of(caller), bytes), refusal_of_shortage);
+}
+
 Outcome<> reserve_memory(Task& task, Runtime& runtime, client::MemoryCharge& charge, size_t bytes) {
   constexpr Duration kMemoryWait = 5_s;
-  const Result<> done = charge.resize(task, bytes, runtime.now() + kMemoryWait);
-  if (done) return {};
-  return refuse(done.error().code == Errc::kTooLarge ? 413 : 503, done.error().message);
+  return as_outcome(charge.resize(task, bytes, runtime.now() + kMemoryWait), refusal_of_shortage);
 }
 
 Result<> send_charged(Task& task, Runtime& runtime, http::BodyWriter& out, std::string_view text) {

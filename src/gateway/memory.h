@@ -11,8 +11,13 @@ namespace taffrail::gateway {
 
 /// It is valid while the caller lives.
 client::MemoryAccount* memory_of(Caller& caller);
+/// For an error with the cause kMemoryLimit: 413 if the memory can never suffice, or else 503.
+Refusal refusal_of_shortage(const Error& error);
+/// A request with several charges asks about their sum first, so that it does not wait for its own
+/// memory. Errors: 413.
+Outcome<> check_fits_share(Caller& caller, size_t bytes);
 /// Resizes `charge`, and waits a few seconds for memory that is in use. The wait is short because
-/// requests may wait for each other. Errors, which name the setting: 413 if it can never fit; 503.
+/// requests may wait for each other. Errors, which name the setting: as refusal_of_shortage().
 Outcome<> reserve_memory(Task& task, Runtime& runtime, client::MemoryCharge& charge, size_t bytes);
 /// Writes text that is charged to its caller, within 30 seconds. The server would count one large
 /// write against its own limit, beyond which the requests of all users wait.

@@ -50,6 +50,34 @@ TEST(GatewayMemory, CountsQueriesAndParsedBodies) {
       HasSubstr(kMemorySetting));
 }
 
+TEST(GatewayMemory, RefusesAWriteWhosePartsFitOnlyOneByOne) {
+  SmallGateway w;
+  const auto text = [](size_t size) { return '"' + std::string(size, 'v') + '"'; };
+  EXPECT_EQ(w.post("/topics/t", R"({"records":[{"value":)" + text(2_MiB) + "}]}", "json").code(),
+            413);
+  for (const size_t size : {2_MiB, 4_MiB}) {
+    const std::string record = R"({"value":{"type":"JSON","data":)" + text(size) + "}}";
+    EXPECT_EQ(at(w.send("POST", w.v3_path("t"), record), "error_code"), "413");
+  }
+}
+
+TEST(GatewayMemory, CommitsNoRecordThatWasPutBack) {
+  SmallGateway w;
+  w.create_topic("wide", 6);
+  for (int32_t p = 0; p < 6; ++p)
+    w.write_records("wide", p, {{std::nullopt, std::string(900_KiB, 'v')}}, /*compressed=*/true);
+  Texts partitions;
+  for (int i = 0; i < 7; ++i) {
+    const std::string path = w.consumer("g", "c", R"("format":"binary")");
+    w.post(path + "/subscription", R"({"topics":["wide"]})");
+    std::ranges::copy(each(w.get(path + "/records?timeout=20000"), "", "partition"),
+                      std::back_inserter(partitions));
+    EXPECT_EQ(w.post(path + "/offsets", "{}").status, 200);
+    EXPECT_EQ(w.send("DELETE", path).status, 204);
+  }
+  EXPECT_THAT(partitions, testing::UnorderedElementsAre("0", "1", "2", "3", "4", "5"));
+}
+
 TEST(GatewayMemory, DropsAResponseBeyondTheShare) {
   SmallGateway w;
   w.configure("t", "max.message.bytes", "20000000");

@@ -116,7 +116,10 @@ void Consumer::assign(const TopicPartition& from, StartAt at) {
   scratch_.unfinished().clear();  // A stream at the old position would keep its memory for ever.
 }
 
-void Consumer::unassign(const TopicPartition& from) { partitions_.erase(from); }
+void Consumer::unassign(const TopicPartition& from) {
+  partitions_.erase(from);
+  scratch_.unfinished().clear();
+}
 
 Offset Consumer::position(const TopicPartition& of) const {
   const Partition* p = find(of);

@@ -114,6 +114,10 @@ class Reader {
   Result<Offset> read_in_pieces(const BatchView& batch, std::unique_ptr<RecordStream> stream) {
     for (;;) {
       const auto found = stream->seek(from_);
+      // The memory may be in use by the records that were just read.
+      if (!found && found.error().cause == Cause::kMemoryLimit && !out_.records.empty() &&
+          out_.records.back().offset >= batch.base_offset())
+        return stop_at(out_.records.back().offset + 1, found.error());
       // The limits of a codec keep every later record of the batch from being read too.
       if (!found && found.error().code == Errc::kTooLarge)
         return fail(Errc::kUnsupported, found.error());
@@ -245,8 +249,7 @@ Result<Fetched> read_fetched(ByteView bytes, Offset from, std::span<const Aborte
     if (damage->code == Errc::kBusy && scratch != nullptr) scratch->unfinished().clear();
     if (damage->code == Errc::kTooLarge || damage->code == Errc::kBusy)
       return std::unexpected(*damage);
-    return std::unexpected(
-        Error{damage->code, fmt::format("the batch at offset {}: {}", at.value, damage->message)});
+    return fail(*damage, fmt::format("the batch at offset {}", at.value));
   }
 }
 

@@ -407,6 +407,7 @@ Outcome<ConsumerInstance::Offer> ConsumerInstance::make_offer(Task& task, size_t
                                                               Mutex::Lock held) {
   Offer made{"[", {}, std::move(held)};
   for (bool is_first = true;; is_first = false) {
+    decoder_.set_waits_for_memory(!is_first);
     const Outcome<> written = write_offer(task, size_max, made);
     made.memory = decoder_.take_charge();
     if (written) break;

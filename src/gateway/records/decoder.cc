@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/text/utf8.h"
+#include "gateway/records/brokers.h"
 #include "gateway/registry_routes.h"
 
 namespace taffrail::gateway {
@@ -73,9 +74,9 @@ Outcome<> Decoder::write_charged(Task& task, const client::ConsumedRecord& recor
   for (size_t least = 0; !write(); least = text_charge_.size_bytes() / 4 * 5) {
     out.resize(before);
     const size_t needed = std::max(text_needs_bytes_, least);
-    const Result<> fits = client::check_fits_alone(memory(), needed + record.memory.size_bytes());
-    if (!fits) return refuse(413, fits.error().message);
-    TRY(reserve_memory(task, runtime_, text_charge_, needed));
+    TRY(check_fits_share(*caller_, needed + record.memory.size_bytes()));
+    TRY(waits_for_memory_ ? reserve_memory(task, runtime_, text_charge_, needed)
+                          : as_outcome(text_charge_.resize(needed), refusal_of_shortage));
   }
   return {};
 }

@@ -50,6 +50,8 @@ class Decoder {
   /// text takes the charge, and keeps it until the text is freed.
   client::MemoryCharge take_charge() { return std::move(text_charge_); }
   client::MemoryAccount* memory() const { return memory_of(*caller_); }
+  /// A reader that holds locks, or that can free memory itself, is better refused at once.
+  void set_waits_for_memory(bool waits) { waits_for_memory_ = waits; }
 
  private:
   struct Found {
@@ -86,6 +88,7 @@ class Decoder {
   size_t decoded_since_yield_ = 0;
   client::MemoryCharge text_charge_{memory()};
   size_t text_needs_bytes_ = 0;
+  bool waits_for_memory_ = true;
 };
 
 }  // namespace taffrail::gateway

@@ -74,8 +74,12 @@ Outcome<std::vector<client::PlacedRecord>> v2_records(Task& task, const Call& ca
   if (given.empty()) return refuse(422, "records must not be empty");
   if (given.size() > kRecordsPerRequestMax)
     return refuse(413, fmt::format("a request may have at most {} records", kRecordsPerRequestMax));
-  TRY(reserve_memory(task, call.services.runtime, charge,
-                     bytes_for_writing(given.size(), call.request.body.size())));
+  const std::string& body = call.request.body;
+  const size_t needed = bytes_for_writing(given.size(), body.size());
+  if (!charge.resize(needed)) {
+    TRY(check_fits_share(*call.caller, body.size() + parsed_bytes(body) + needed));
+    TRY(reserve_memory(task, call.services.runtime, charge, needed));
+  }
   std::vector<client::PlacedRecord> converted(given.size());
   size_t size = 0;
   for (size_t i = 0; i < given.size(); ++i) {

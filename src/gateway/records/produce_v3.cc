@@ -218,7 +218,9 @@ std::string v3_description(std::string_view side, const Encoder& encoder,
 Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
                                            client::PlacedRecord& placed) {
   client::MemoryCharge parsed(memory_of(*caller_));
-  TRY(reserve_memory(task, runtime_, parsed, parsed_bytes(text)));
+  const size_t parsed_size = parsed_bytes(text);
+  TRY(check_fits_share(*caller_, text.size() + parsed_size));
+  TRY(reserve_memory(task, runtime_, parsed, parsed_size));
   auto given = json::parse(text);
   if (!given) return refuse(400, given.error().message);
   TRY(check_fields(*given, v3_record_fields(), Dialect::kProxyV3));
@@ -237,6 +239,8 @@ Outcome<std::string> RecordStream::convert(Task& task, std::string_view text,
     side.bytes = *std::move(bytes);
     if (size_of(placed.record) > kConvertedSizeMax)
       return refuse(413, fmt::format("the encoded record exceeds {} bytes", kConvertedSizeMax));
+    TRY(check_fits_share(*caller_,
+                         text.size() + parsed_size + bytes_for_writing(1, size_of(placed.record))));
     TRY(from_brokers(
         charge_.resize(bytes_for_writing(records_.size() + 1, size_ + size_of(placed.record)))));
   }

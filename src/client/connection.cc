@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "client/login.h"
-#include "client/memory_account.h"
 #include "client/security.h"
 #include "net/tls.h"
 #include "protocol/messages/api_versions.h"
@@ -296,15 +295,7 @@ void KafkaConnection::run_writer(Task& task) {
 void KafkaConnection::run_reader(Task& task) {
   while (open_) {
     const Result<uint32_t> size = read_frame_size(task);
-    Result<> fits = size ? charge_frame(task, *size) : Result<>();
-    // A fetch can be repeated, but the jobs of a dropped response would lose an attempt. Their
-    // consumer releases those that do not fit, and frees the response at once.
-    Result<Mutex::Lock> overdraft;
-    if (open_ && !fits && fits.error().code == Errc::kBusy &&
-        awaited_.front()->key == ApiKey::kShareFetch) {
-      overdraft = options_.memory->overdraft().lock(task);
-      if (overdraft) fits = {};
-    }
+    const Result<> fits = size ? charge_frame(task, *size) : Result<>();
     if (!open_) return;
     Result<Slice> frame = !size  ? std::unexpected(size.error())
                           : fits ? read_frame(task, *size)

@@ -21,8 +21,6 @@ class MemoryAccount {
   /// kept, or while anything is charged to it.
   std::shared_ptr<MemoryAccount> share_of(const std::string& user);
   size_t used_bytes() const { return used_bytes_; }
-  /// Its holder may briefly use memory that was refused with kBusy. All shares have the same one.
-  Mutex& overdraft() { return whole_ == nullptr ? overdraft_ : whole_->overdraft(); }
 
  private:
   friend class MemoryCharge;
@@ -36,7 +34,6 @@ class MemoryAccount {
   size_t used_bytes_ = 0;
   std::map<std::string, std::shared_ptr<MemoryAccount>> shares_;
   WaitQueue freed_;
-  Mutex overdraft_;
 };
 
 }  // namespace taffrail::client

@@ -4,7 +4,6 @@
 #include "client/share/consumer.h"
 #include "gateway/jobs/desk.h"
 #include "gateway/records/read_request.h"
-#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::gateway {
 namespace job_api {
@@ -37,36 +36,74 @@ Outcome<int64_t> integer_within(const Call& call, std::string_view name, int64_t
                 fmt::format("The query parameter \"{}\" must be from {} to {}.", name, min, max));
 }
 
-// A schema can decode a few bytes to megabytes, so the limit on a take applies to the text too.
-Outcome<std::string> jobs_as_json(Task& task, Call& call, Decoder& decoder, std::vector<Job> jobs,
+Outcome<> append_job(Task& task, Decoder& decoder, const Job& job, const Showing& showing,
+                     std::string& text) {
+  const size_t before = text.size();
+  if (!text.ends_with('[')) text += ',';
+  text += fmt::format(R"({{"receipt":"{}","delivery_count":{},"lock_ms":{},"topic":)", job.receipt,
+                      job.delivery_count, job.lock.ms());
+  json::write_string(text, job.from.topic);
+  const size_t brace = text.size();
+  Outcome<> shown = decoder.describe_record(task, job.from.partition, job.record, showing, text);
+  if (shown)
+    text[brace] = ',';  // The record's members continue the job's object.
+  else
+    text.resize(before);
+  return shown;
+}
+
+// Leaves in `jobs` those that the text has. A schema can decode a few bytes to megabytes, so the
+// limit on a take applies to the text too.
+Outcome<std::string> jobs_as_json(Task& task, Decoder& decoder, std::vector<Job>& jobs,
                                   const Showing& showing) {
   std::string text = R"({"jobs":[)";
   Outcome<> shown;
   size_t count = 0;
-  for (; count < jobs.size() && text.size() < JobDesk::kTakeBytesMax; ++count) {
-    const Job& job = jobs[count];
-    const size_t before = text.size();
-    if (count > 0) text += ',';
-    text += fmt::format(R"({{"receipt":"{}","delivery_count":{},"lock_ms":{},"topic":)",
-                        job.receipt, job.delivery_count, job.lock.ms());
-    json::write_string(text, job.from.topic);
-    const size_t brace = text.size();
-    shown = decoder.describe_record(task, job.from.partition, job.record, showing, text);
-    if (!shown) {
-      text.resize(before);
-      break;
-    }
-    text[brace] = ',';  // The record's members continue the job's object.
+  while (count < jobs.size() && text.size() < JobDesk::kTakeBytesMax) {
+    shown = append_job(task, decoder, jobs[count], showing, text);
+    if (shown)
+      ++count;
+    else
+      jobs.resize((count + jobs.size()) / 2);  // The later jobs may hold the memory that it needs.
   }
-  for (size_t i = count; i < jobs.size(); ++i) {
-    // A job that can never be shown must use up its attempts, or it would block its queue.
-    const bool has_failed = i == 0 && !shown && shown.error().code == 413;
-    (void)call.services.jobs.acknowledge(
-        task, {call.caller, call.part("queue"), jobs[i].receipt, AcknowledgeType::kRelease,
-               has_failed ? std::nullopt : std::optional(1_ms * protocol::kUnseenRelease)});
-  }
+  jobs.resize(count);
   if (count == 0) TRY(shown);
   return std::move(text.append("]}"));
+}
+
+/// The dispatcher and the server may refuse a streamed response after its handler has returned.
+struct UnsentJobs {
+  UnsentJobs(JobDesk& its_desk, JobDesk::Take take) : desk(its_desk), asked(std::move(take)) {}
+  UnsentJobs(const UnsentJobs&) = delete;
+  ~UnsentJobs() {
+    if (!receipts.empty()) desk.give_back_later(std::move(asked), std::move(receipts));
+  }
+
+  JobDesk& desk;
+  JobDesk::Take asked;
+  std::vector<std::string> receipts;
+};
+
+Outcome<http::Response> deliver(Task& task, Call& call, const JobDesk::Take& asked,
+                                std::vector<Job> jobs, const Showing& showing) {
+  Services& services = call.services;
+  std::vector<std::string> receipts;
+  for (const Job& job : jobs) receipts.push_back(job.receipt);
+  Decoder decoder(services.runtime, services.registry, call.caller);
+  decoder.set_waits_for_memory(false);
+  Outcome<std::string> text = jobs_as_json(task, decoder, jobs, showing);
+  services.jobs.give_back(task, asked, {receipts.begin() + std::ssize(jobs), receipts.end()});
+  receipts.resize(jobs.size());
+  http::Response response = call.reply_text(TRY(std::move(text)));
+  response = with_charge(services.runtime, std::move(response), decoder.take_charge());
+  if (!response.stream) return response;
+  const auto unsent = std::make_shared<UnsentJobs>(services.jobs, asked);
+  unsent->receipts = std::move(receipts);
+  response.stream = [unsent, send = std::move(response.stream)](Task& t, http::BodyWriter& out) {
+    unsent->receipts.clear();
+    return send(t, out);
+  };
+  return response;
 }
 
 Outcome<http::Response> take(Task& task, Call& call) {
@@ -80,10 +117,7 @@ Outcome<http::Response> take(Task& task, Call& call) {
   call.request.watch->while_connected(
       task, [&](Task& inner) { jobs = call.services.jobs.take(inner, asked); });
   if (!jobs) return std::unexpected(jobs.error());
-  Decoder decoder(call.services.runtime, call.services.registry, call.caller);
-  http::Response response =
-      call.reply_text(TRY(jobs_as_json(task, call, decoder, *std::move(jobs), showing)));
-  return with_charge(call.services.runtime, std::move(response), decoder.take_charge());
+  return deliver(task, call, asked, *std::move(jobs), showing);
 }
 
 template <AcknowledgeType kType>

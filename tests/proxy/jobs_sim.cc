@@ -75,9 +75,85 @@ std::string deliveries_in(const Reply& reply) {
   return text;
 }
 
+// A user has 6 MiB, and a job has one attempt.
+struct TightJobWorld : JobWorld {
+  explicit TightJobWorld(int32_t partitions = 1)
+      : JobWorld({.adjust_gateway = [](auto& options) { options.memory_bytes = 16_MiB; }},
+                 partitions) {
+    set("taffrail.share.delivery.count.limit", "1");
+  }
+  void write_batch(size_t count, size_t size) {
+    write_records("t", 0, std::vector<client::Record>(count, {{}, std::string(size, 'v')}), true);
+  }
+  void expect_shortage(int code, const std::string& query) {
+    const Reply reply = take(query);
+    EXPECT_EQ(reply.code(), code);
+    EXPECT_THAT(at(reply, "message"), HasSubstr("gateway.memory_bytes"));
+  }
+  /// The first job of partition 0 that a worker without a limit of memory gets.
+  Offset first_job() {
+    Offset first = kNoOffset;
+    with_kafka([&](Task& task, client::Cluster& kafka) {
+      EXPECT_TRUE(kafka.refresh(task, {"t"}, Instant::never()));
+      client::ShareConsumer worker(kafka, {.group = "q", .topics = {}});
+      const auto taken = worker.take(task, {{"t", 0}}, 1, kafka.runtime().now() + 2_s).value();
+      if (!taken.empty()) first = taken[0].records[0].offset;
+      worker.close(task);
+    });
+    return first;
+  }
+};
+
+TEST(HttpJobs, BeyondTheMemoryWaitForAnotherWorker) {
+  // What does not fit is the text, the record, or the broker's response.
+  for (const size_t size : {1900_KiB, 7_MiB, 8_MiB}) {
+    SCOPED_TRACE(size);
+    TightJobWorld w(2);
+    w.configure("t", "max.message.bytes", "20000000");
+    if (size == 8_MiB) w.configure("t", "compression.type", "uncompressed");
+    w.write_batch(1, size);
+    for (const char* wait : {"wait_ms=60000", "wait_ms=0", "wait_ms=60000"})
+      w.expect_shortage(413, std::string("format=base64&") + wait);
+    w.write("t", 1, {"other"});
+    EXPECT_THAT(
+        (Texts{deliveries_in(w.take("format=base64")), deliveries_in(w.take("format=base64"))}),
+        testing::Contains(HasSubstr("b3RoZXI=")));
+    EXPECT_EQ(w.first_job(), Offset(0));
+  }
+}
+
+TEST(HttpJobs, LoseNoAttemptToTheWindowOfTheirBatch) {
+  JobWorld w({.adjust_gateway = [](auto& options) { options.memory_bytes = 4_MiB; }});
+  w.set("share.delivery.count.limit", "2");
+  w.write_records("t", 0, std::vector<client::Record>(40, {{}, std::string(100'000, 'v')}), true);
+  for (int i = 0; i < 100; ++i) (void)w.tell("accept", w.take("wait_ms=2000"));
+  EXPECT_EQ(w.take("wait_ms=2000").code(), 413);
+}
+
+TEST(HttpJobs, DoNotWaitForTheMemoryOfTheirOwnTake) {
+  TightJobWorld w;
+  w.set("taffrail.share.delivery.count.limit", "5");
+  for (int i = 0; i < 10; ++i) w.write_batch(1, 700_KiB);
+  EXPECT_EQ(at(w.take("limit=100"), "jobs/0/offset"), "0");
+}
+
+TEST(HttpJobs, LoseNoAttemptIfTheirResponseIsRefused) {
+  TightJobWorld w;
+  w.create_topic("quiet");
+  w.write_batch(1, 200_KiB);
+  std::vector<Background> streams;
+  for (int i = 0; i < 512; ++i)
+    streams.emplace_back(w, http::Request{.method = "GET",
+                                          .path = "/api/v1/topics/quiet/records",
+                                          .headers = {{"Accept", "text/event-stream"}}});
+  for (const Background& stream : streams)
+    ASSERT_TRUE(w.world.run_until([&] { return stream.state->reply.status == 200; }, 20_s));
+  EXPECT_EQ(w.take().status, 503);
+  EXPECT_EQ(w.first_job(), Offset(0));
+}
+
 TEST(HttpJobs, LoseNoAttemptWhileMemoryIsShort) {
-  JobWorld w({.adjust_gateway = [](auto& options) { options.memory_bytes = 16_MiB; }});
-  w.set("taffrail.share.delivery.count.limit", "1");
+  TightJobWorld w;
   w.create_topic("wide", 6);
   for (int32_t p = 0; p < 6; ++p)
     w.write_records("wide", p, {{std::nullopt, std::string(950_KiB, 'v')}}, /*compressed=*/true);
@@ -85,7 +161,7 @@ TEST(HttpJobs, LoseNoAttemptWhileMemoryIsShort) {
   w.post(idle + "/subscription", R"({"topics":["wide"]})");
   EXPECT_THAT(w.get(idle + "/records?timeout=20000").body, HasSubstr("not JSON"));
   w.write("t", 0, {std::string(600_KiB, 'j')});
-  for (int i = 0; i < 8; ++i) EXPECT_EQ(at(w.take(), "jobs/0/offset"), "missing");
+  for (int i = 0; i < 8; ++i) w.expect_shortage(503, i % 2 == 0 ? "" : "wait_ms=3000");
   EXPECT_EQ(w.send("DELETE", idle).status, 204);
   EXPECT_EQ(at(w.take("wait_ms=40000"), "jobs/0/offset"), "0");
 }
@@ -331,18 +407,6 @@ TEST(HttpJobs, AStoppingGatewayWaitsForRunningJobs) {
   EXPECT_EQ(w.tell("accept", job).code(), 204);
   w.world.run_for(1_s);
   EXPECT_EQ(w.take().status, 0);
-}
-
-TEST(HttpJobs, AJobBeyondTheMemoryUsesUpItsAttempts) {
-  // A user has 6 MiB. The first job fits as a record or as text, but not as both.
-  for (const size_t size : {2500_KiB, 7_MiB}) {
-    JobWorld w({.adjust_gateway = [](gateway::GatewayOptions& o) { o.memory_bytes = 16_MiB; }});
-    w.set("share.delivery.count.limit", "2");
-    w.write_records("t", 0, {{std::nullopt, std::string(size, 'v')}}, /*compressed=*/true);
-    for (int attempt = 0; attempt < 2; ++attempt)
-      EXPECT_THAT(at(w.take("wait_ms=60000"), "message"), HasSubstr("gateway.memory_bytes"));
-    w.new_job("small");
-  }
 }
 
 }  // namespace

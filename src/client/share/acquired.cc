@@ -60,9 +60,10 @@ Result<> read_acquired(const protocol::ShareFetchResponse::Partition& part, Shar
   Result<> result;
   while (!at.ranges.empty() && bytes_left > 0) {
     Result<Fetched> read = read_fetched(bytes, at.next, {}, &scratch, bytes_left, end, memory);
-    if (!read && read.error().code == Errc::kBusy) bytes_left = 0;
     if (!read) result = std::unexpected(read.error());
-    if (!read && read.error().code == Errc::kTooLarge) {
+    if (!read && read.error().cause == Cause::kMemoryLimit) {
+      at.acknowledge_before(end, AcknowledgeType::kRelease, protocol::kUnseenRelease);
+    } else if (!read && read.error().code == Errc::kTooLarge) {
       at.acknowledge_before(at.next + 1, AcknowledgeType::kRelease);
       continue;
     }

@@ -22,6 +22,8 @@ namespace {
 constexpr Duration kShareOverdue = 500_ms;
 /// How long an idle leader keeps its part of a total limit from the other leaders.
 constexpr Duration kShareTurn = 100_ms;
+/// The pause after a response that did not fit into the memory.
+constexpr Duration kShareShortagePause = 1_s;
 /// From this level of taffrail.version on, every broker reads the delay of a release.
 constexpr int16_t kReleaseDelayLevel = 5;
 
@@ -138,6 +140,7 @@ class ShareConsumer::State {
   void report(Acknowledgements acknowledgements, const Result<>& result);
   void lose_partition(Leader& leader, const ShareKey& key, const protocol::ShareLeader& hint);
   void lose_session(Leader& leader, const Error& why);
+  void lose_response(Leader& leader, const Error& why);
 
   Cluster& cluster_;
   Runtime& runtime_;
@@ -149,6 +152,9 @@ class ShareConsumer::State {
   std::map<ShareKey, Result<>> results_;  ///< For commit().
   std::optional<Error> postponed_;        ///< For poll().
   std::optional<Error> silence_;          ///< Why no leader has responded to the present take().
+  /// Why records were given back for lack of memory. It holds until they are fetched again.
+  std::optional<Error> shortage_;
+  Instant shortage_until_;
   bool may_delay_ = false;
   Duration lock_duration_ = {};
   uint64_t turns_ = 0;
@@ -183,6 +189,7 @@ Result<std::vector<SharedRecords>> ShareConsumer::State::take_in_turn(Task& task
   const uint64_t turns_before = turns_;
   const Instant give_up = std::max(deadline, runtime_.now() + options_.request_timeout);
   silence_ = Error{Errc::kUnavailable, "no partition of the queue has a leader"};
+  if (runtime_.now() >= shortage_until_) shortage_.reset();
   for (;;) {
     TRY(finish_requests(task));
     scratch_.reset();  // A codec's window may be large, and a process may have many such consumers.
@@ -194,6 +201,9 @@ Result<std::vector<SharedRecords>> ShareConsumer::State::take_in_turn(Task& task
     const Instant until = silence_ ? give_up : deadline;
     if (!ready.empty() && ready.front()->turn <= turns_before) {
       start_fetch(*ready.front(), records_max, Duration());
+    } else if (shortage_ && !silence_ &&
+               (shortage_->code != Errc::kBusy || runtime_.now() >= until)) {
+      return std::unexpected(*shortage_);
     } else if (runtime_.now() >= until) {
       if (silence_) return fail(Errc::kUnavailable, *silence_);
       return std::vector<SharedRecords>();
@@ -390,7 +400,7 @@ void ShareConsumer::State::start(Leader& leader, Request request, Duration wait)
   runtime_.spawn(scope_, "client/share-request",
                  [this, &leader, request = std::move(request), deadline](Task& task) {
                    if (const Result<> done = exchange(task, leader, request, deadline); !done)
-                     lose_session(leader, done.error());
+                     lose_response(leader, done.error());
                    leader.is_busy = false;
                    leader.records_max = 0;
                    changed_.notify_all();
@@ -449,13 +459,18 @@ void ShareConsumer::State::take(Leader& leader, const ShareKey& key,
         share_error(part.error_code, member_.name_of(key).text(), part.error_message));
   else if (!part.acquired_records.empty())
     taken = take_records(leader, key, part);
-  if (!taken && !postponed_ && concerns_the_application(taken.error())) postponed_ = taken.error();
+  const bool lacks_memory = !taken && taken.error().cause == Cause::kMemoryLimit;
+  if (!taken && !lacks_memory && !postponed_ && concerns_the_application(taken.error()))
+    postponed_ = taken.error();
   const auto route = member_.routes().find(key);
   if (route == member_.routes().end()) return;
   if (taken)
     route->second.pause.reset();
   else
     route->second.resume_at = runtime_.now() + route->second.pause.next();
+  if (!lacks_memory) return;
+  shortage_ = taken.error();
+  shortage_until_ = route->second.resume_at;
 }
 
 Result<> ShareConsumer::State::take_records(Leader& leader, const ShareKey& key,
@@ -499,6 +514,23 @@ void ShareConsumer::State::lose_partition(Leader& leader, const ShareKey& key,
          fail(Errc::kFenced, fmt::format("broker {} no longer leads partition {}", leader.id.value,
                                          member_.name_of(key).text())));
   member_.redirect(key, hint);
+}
+
+// The end of the session would cost an attempt for each record of a response that was dropped for
+// lack of memory. Their offsets are unknown, but a release of unseen records may name any range.
+void ShareConsumer::State::lose_response(Leader& leader, const Error& why) {
+  if (why.cause != Cause::kMemoryLimit || !leader.sent.empty() ||
+      !leader.session.held_partitions().empty())
+    return lose_session(leader, why);
+  constexpr Offset kBeyondAnyLog(int64_t{1} << 60);
+  for (const ShareKey& key : leader.wanted) {
+    leader.session.hold(key, Offset(0), kBeyondAnyLog);
+    leader.session.acknowledge(key, Offset(0), kBeyondAnyLog, AcknowledgeType::kRelease,
+                               protocol::kUnseenRelease);
+  }
+  silence_.reset();
+  shortage_ = why;
+  shortage_until_ = leader.resume_at = runtime_.now() + kShareShortagePause;
 }
 
 // Closing the connection makes the broker release what the session may still hold.

@@ -91,7 +91,9 @@ class ShareConsumer {
   /// It asks one leader at a time, and each at least once even if `deadline` has passed. It returns
   /// the first records that arrive. Unless it is cancelled, no request stays in flight, so nothing
   /// else is locked and no acknowledgement waits behind a fetch. Errors: as poll(); kUnavailable if
-  /// no leader has responded by `deadline`, nor within the request timeout.
+  /// no leader has responded by `deadline`, nor within the request timeout. If it has no records
+  /// because it gave some back for lack of memory, the cause is kMemoryLimit; the code is kBusy, at
+  /// `deadline`, if they may fit later.
   Result<std::vector<SharedRecords>> take(Task& task, const std::vector<TopicPartition>& partitions,
                                           int32_t records_max, Instant deadline);
 

@@ -6,7 +6,9 @@
 
 #include "client/share/consumer.h"
 #include "gateway/jobs/known_queue.h"
+#include "gateway/memory.h"
 #include "gateway/records/brokers.h"
+#include "protocol/messages/unseen_release.h"
 
 namespace taffrail::gateway {
 
@@ -119,23 +121,29 @@ Outcome<std::vector<Job>> JobDesk::take(Task& task, const Take& asked) {
   holder->user = asked.user;
   Outcome<std::vector<Job>> jobs = fetch(task, holder, asked);
   holder->used_at = runtime_.now();
-  if (!jobs) holder->retire();
+  // After a shortage, the session knows which partitions to pause, and whose turn it is.
+  const bool is_shortage = !jobs && (jobs.error().code == 413 || jobs.error().code == 503);
+  if (!jobs && !is_shortage) holder->retire();
   return jobs;
 }
 
 Outcome<std::vector<Job>> JobDesk::fetch(Task& task, const HolderPtr& holder, const Take& asked) {
-  std::vector<client::SharedRecords> taken;
+  Result<std::vector<client::SharedRecords>> taken;
   do {
     if (is_draining_) return refuse(503, "The gateway is stopping. Try again later.");
     const auto partitions = TRY(holder->queue->partitions(task));
     if (asked.caller->has_ended()) return refuse(401, "The brokers no longer accept this login.");
     if (task.cancelled()) return refuse(rest::kRetriable, "The request was cancelled.");
     const Instant until = std::min(asked.until, runtime_.now() + JobHolder::kCheckInterval);
-    taken = TRY(from_brokers(holder->consumer.take(task, partitions, asked.limit, until)));
-  } while (taken.empty() && runtime_.now() < asked.until);
+    taken = holder->consumer.take(task, partitions, asked.limit, until);
+    if (!taken && taken.error().cause != Cause::kMemoryLimit)
+      return std::unexpected(refusal_of(taken.error()));
+  } while ((taken ? taken->empty() : taken.error().code == Errc::kBusy) &&
+           runtime_.now() < asked.until);
+  if (!taken) return std::unexpected(refusal_of_shortage(taken.error()));
   const Duration lock = holder->consumer.lock_duration();
   std::vector<Job> jobs;
-  for (client::SharedRecords& part : taken) {
+  for (client::SharedRecords& part : *taken) {
     std::vector<client::ConsumedRecord> records = std::exchange(part.records, {});
     const std::vector<int16_t> counts = std::exchange(part.delivery_counts, {});
     for (size_t i = 0; i < records.size(); ++i) {
@@ -176,6 +184,19 @@ Outcome<> JobDesk::acknowledge(Task& task, const Acknowledgement& asked) {
   else if (done)
     job.expires_at = runtime_.now() + consumer.lock_duration();
   return as_outcome(done, refusal_of_acknowledgement);
+}
+
+void JobDesk::give_back(Task& task, const Take& asked, const std::vector<std::string>& receipts) {
+  for (const std::string& receipt : receipts)
+    (void)acknowledge(task, {asked.caller, asked.queue, receipt,
+                             protocol::AcknowledgeType::kRelease, 1_ms * protocol::kUnseenRelease});
+}
+
+void JobDesk::give_back_later(Take asked, std::vector<std::string> receipts) {
+  runtime_.spawn(scope_, "gateway/unsent-jobs",
+                 [this, of = std::move(asked), unsent = std::move(receipts)](Task& task) {
+                   give_back(task, of, unsent);
+                 });
 }
 
 void JobDesk::end_job(JobHolder& holder, const std::string& receipt, JobEnd how) {

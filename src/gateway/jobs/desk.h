@@ -59,11 +59,15 @@ class JobDesk {
 
   /// Returns as soon as it has a job, and without any at `until`. If `task` is cancelled, its fetch
   /// is broken off. Errors: 429 beyond a limit; 503 after drain(); 401; as
-  /// KnownQueue::partitions().
+  /// KnownQueue::partitions() and refusal_of_shortage().
   Outcome<std::vector<Job>> take(Task& task, const Take& asked);
   /// Returns when the partition has committed it. Errors: as Receipts::find(); 400 for another
   /// queue; 422 if the cluster cannot delay; 410 if the broker has ended the lock; as refusal_of().
   Outcome<> acknowledge(Task& task, const Acknowledgement& asked);
+  /// Releases jobs that no worker has seen, which costs them no attempt.
+  void give_back(Task& task, const Take& asked, const std::vector<std::string>& receipts);
+  /// The same without waiting.
+  void give_back_later(Take asked, std::vector<std::string> receipts);
   /// Hands out no more jobs, and waits up to kDrainTime until those that are running have ended.
   void drain(Task& task);
   /// Drops all locks. Call it after the last request has ended, and before callers are closed.

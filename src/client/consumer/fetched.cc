@@ -161,6 +161,10 @@ class Reader {
   std::string copy_of(ByteView bytes) {
     if (bytes.size() <= kSharedWholeBytesMax) [[likely]]
       return std::string(as_text(bytes));
+    return copy_with_pauses(bytes);
+  }
+
+  [[gnu::noinline]] std::string copy_with_pauses(ByteView bytes) {
     std::string copy;
     copy.reserve(bytes.size());
     for (; copy.size() < bytes.size(); pause())

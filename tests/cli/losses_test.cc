@@ -30,10 +30,9 @@ constexpr std::string_view kConfigsWithoutLoss =
     "follower.replication.throttled.replicas leader.replication.throttled.replicas "
     "follower.replication.throttled.rate leader.replication.throttled.rate taffrail.balance "
     "taffrail.balance.disk.percent taffrail.retire "
-    // Jobs and dead letters only wait.
-    "errors.deadletterqueue.group.enable errors.deadletterqueue.auto.create.topics.enable "
-    "share.partition.max.record.locks taffrail.share.acquire.mode taffrail.share.copy.topics "
-    "taffrail.share.delay.ms taffrail.share.max.waiting taffrail.share.order "
+    // Jobs wait only for workers, and dead letters only for a missing topic.
+    "errors.deadletterqueue.auto.create.topics.enable share.partition.max.record.locks "
+    "taffrail.share.acquire.mode taffrail.share.max.waiting taffrail.share.order "
     // Only records that their producer has aborted are skipped.
     "share.isolation.level "
     // These direct clients and the members of groups.

@@ -91,6 +91,25 @@ Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& configs
   return {};
 }
 
+bool expires_unfinished_jobs(const ActingConfigs& topic) {
+  const TopicConfig config = TopicConfig::from(topic.values);
+  return config.deleted && (config.retention_ms >= 0 || config.retention_bytes >= 0) &&
+         !config.keeps_unfinished;
+}
+
+/// Some changes only make jobs or dead letters wait, which loses them where a topic does not wait.
+Result<bool> endangers_jobs(Task& task, Target& at, const std::vector<std::string>& topics,
+                            const ChangedConfig& change) {
+  const auto& [name, value] = change;
+  if (name != "taffrail.share.delay.ms" && name != kCopiedTopicsConfig) return true;
+  for (const std::string& topic : topics) {
+    if (name == kCopiedTopicsConfig && value && std::ranges::count(config_list(*value), topic) > 0)
+      continue;
+    if (expires_unfinished_jobs(TRY(describe_acting(task, at, {.name = topic})))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 bool is_system_topic(const std::string& name) {
@@ -121,14 +140,18 @@ Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group
       TRY(describe_acting(task, at, {protocol::ConfigResourceType::kGroup, group}));
   const bool has_letters = !dead_letters_of({now.values.begin(), now.values.end()}).empty() ||
                            !dead_letters_of(changes).empty();
+  ConfigMap after = now.values;
+  for (const auto& [name, value] : changes) after[name] = value.value_or("");
+  const bool keeps_failed_jobs = has_letters && is_config_true(after, kDeadLetterCopyConfig);
   for (const ChangedConfig& change : changes) {
     const Loss* loss = find_loss(change.first);
     if (loss == nullptr || !now.is_worsened_by(*loss, change)) continue;
-    if (has_letters ? loss->of == Loss::kFailedJobs : loss->config == kDeadLetterCopyConfig)
-      continue;
-    const auto queue = admin::describe_queue(task, at.cluster, group, at.session.deadline());
+    if (keeps_failed_jobs && loss->of == Loss::kFailedJobs) continue;
+    if (!has_letters && loss->config == kDeadLetterCopyConfig) continue;
+    const auto queue = admin::read_queue(task, at.cluster, group, at.session.deadline());
     if (!queue && queue.error().code == Errc::kNotFound) break;
     TRY(configs.blame(queue));
+    if (!TRY(endangers_jobs(task, at, queue->topics(), change))) continue;
     return refuse_loss(configs, change, "unfinished jobs",
                        "queue alter " + admin::shell_word(group));
   }

@@ -29,6 +29,10 @@ constexpr Loss kLosses[] = {
     // Another topic may keep less, and a redrive reads only the present one.
     {kDeadLetterTopicConfig, Loss::kJobs, nullptr, ""},
     {kDeadLetterCopyConfig, Loss::kJobs, "true", "false"},
+    // Jobs and dead letters that must wait can expire meanwhile.
+    {"errors.deadletterqueue.group.enable", Loss::kJobs, "true", "false"},
+    {kCopiedTopicsConfig, Loss::kJobs, ""},
+    {"taffrail.share.delay.ms", Loss::kJobs},
     {"share.auto.offset.reset", Loss::kJobs, "earliest", "latest"},
     {"share.delivery.count.limit", Loss::kFailedJobs},
     {"share.record.lock.duration.ms", Loss::kFailedJobs},
@@ -50,6 +54,7 @@ bool Loss::follows(std::string_view before, const std::optional<std::string>& af
   if (config == "log.cleaner.threads") return config_number(before) == 0 && after != "0";
   if (!after && is_inherited) return true;
   const std::string_view value = after ? without_blanks(*after) : key->default_value;
+  if (config == "taffrail.share.delay.ms") return config_number(value) > config_number(before);
   if (safest != nullptr || worst != nullptr)
     return value != without_blanks(before) && !is(value, safest);
   return keeping_both(key == nullptr ? config : key->broker_synonym, value, before) != value;

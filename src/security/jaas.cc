@@ -60,6 +60,8 @@ class JaasReader {
   }
 
   std::unexpected<Error> expected(std::string_view what) const {
+    if (text_.substr(at_).starts_with('#') && (at_ == 0 || is_blank(text_[at_ - 1])))
+      return refuse("a comment must begin with //, not with #");
     return refuse(fmt::format("expected {}", what));
   }
 
@@ -84,6 +86,8 @@ class JaasReader {
     return {};
   }
 
+  static bool is_blank(char c) { return static_cast<unsigned char>(c) <= ' '; }
+
   static bool is_in_word(char c) {
     return is_alphanumeric(c) || static_cast<unsigned char>(c) > 127 ||
            std::string_view("._-$*").contains(c);
@@ -93,7 +97,7 @@ class JaasReader {
   void skip_blanks() {
     while (at_ < text_.size()) {
       const std::string_view rest = text_.substr(at_);
-      if (static_cast<unsigned char>(rest.front()) <= ' ')
+      if (is_blank(rest.front()))
         ++at_;
       else if (rest.starts_with("//"))
         at_ += std::min(rest.find_first_of("\r\n"), rest.size());

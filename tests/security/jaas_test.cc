@@ -52,6 +52,15 @@ TEST(Jaas, AnErrorGivesThePlaceAndNoneOfTheText) {
   EXPECT_NE(jaas_error_of("M required; /* open"), "accepted");
 }
 
+TEST(Jaas, AHashThatBeginsAWordIsExplained) {
+  EXPECT_EQ(jaas_error_of("# users\nM required;"),
+            "line 1, column 1: a comment must begin with //, not with #");
+  EXPECT_EQ(jaas_error_of("M required\n # users\n;"),
+            "line 2, column 2: a comment must begin with //, not with #");
+  EXPECT_EQ(jaas_error_of("M required p=hunter#2;"),
+            "line 1, column 20: expected an option or a semicolon");
+}
+
 TEST(Jaas, ReadsTheSectionsOfAFile) {
   const auto file = parse_jaas_file(
       "// users\nKafkaServer {\n A required user_a=\"1\";\n B required;\n};\nssl.KafkaServer {};");

@@ -290,6 +290,7 @@ TEST(KafkaSettings, BrokersOfOneZooKeeperAreNotTakenForClustersOfTheirOwn) {
   };
   EXPECT_EQ(objection({{"broker.id", "1"}, {"offsets.topic.replication.factor", "1"}}), "");
   EXPECT_THAT(objection({{"broker.id", "2"}}), HasSubstr("the broker id 2 suggests several"));
+  EXPECT_THAT(objection({{"broker.id", "2"}}), HasSubstr("with empty data directories"));
   EXPECT_THAT(objection({{"broker.id", "1"}, {"default.replication.factor", "3"}}),
               HasSubstr("default.replication.factor=3 suggests several"));
   EXPECT_EQ(objection({{"broker.id", "2"}, {"controller.quorum.voters", "1@a:1,2@b:1"}}), "");

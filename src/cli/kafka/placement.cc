@@ -324,8 +324,9 @@ class Placement {
     t_.object(
         kProperty,
         fmt::format("{} suggests several brokers, but Taffrail does not use ZooKeeper, so each is "
-                    "a cluster of its own. For one cluster, start new nodes that name each other "
-                    "in controller.quorum.voters, with a free port: give each the same "
+                    "a cluster of its own. For one cluster, start new nodes, all with empty data "
+                    "directories, and name them in controller.quorum.voters, with a free port: "
+                    "give each the same "
                     "KAFKA_CONTROLLER_QUORUM_VOTERS=1@HOST1:9099,2@HOST2:9099,...{}. For a single "
                     "broker, remove this property",
                     sign, t_.listeners.links_are_protected ? " and KAFKA_INTERNAL_SECRET" : ""));

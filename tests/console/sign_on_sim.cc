@@ -1,5 +1,5 @@
 // Goal: single sign-on trusts only what the provider has issued for this very login, survives the
-// provider's outages, and lets visitors cause little work. Method: simulated gateways, and a
+// provider's outages, and lets callers cause little work. Method: simulated gateways, and a
 // provider whose responses the tests change. sign_on_test.js uses a real provider.
 #include <gmock/gmock.h>
 
@@ -259,7 +259,7 @@ TEST_F(SingleSignOn, AConsumerDoesNotLendItsRightsToAnotherLoginOfItsUser) {
   EXPECT_THAT(read_as("staff"), HasSubstr("bGF0ZXIh"));
 }
 
-TEST_F(SingleSignOn, VisitorsCauseFewRequestsToTheProvider) {
+TEST_F(SingleSignOn, AnonymousCallersCauseFewRequestsToTheProvider) {
   EXPECT_TRUE(asked.empty());
   refusal = http::Response{500};
   EXPECT_EQ(send_at_once(100, {"POST", "/api/v1/sso"})[503], 100);

@@ -106,7 +106,11 @@ void Store::recover(Task& task, client::Cluster& cluster, const Error& error, In
 }
 
 Result<> Store::read(Task& task, std::optional<uint64_t> ticket, Duration wait, Instant deadline) {
-  const auto is_served = [&] { return ticket && last_catch_up_done_ > *ticket; };
+  // A read that waits for records holds up all others, so it is left out if they have arrived.
+  const auto is_served = [&, began_at = follower_.position()] {
+    if (ticket) return last_catch_up_done_ > *ticket;
+    return wait > Duration() && follower_.position() > began_at;
+  };
   while (is_reading_ && !is_served())
     if (const Result<> woken = readers_.wait(task, deadline); !woken)
       return fail(woken.error().code, "it has not been read to its end yet");

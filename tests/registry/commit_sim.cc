@@ -68,6 +68,33 @@ TEST(RegistryCommits, CompetingGatewaysGiveNothingTwiceThroughFailovers) {
   EXPECT_GT(conflicts, 0u);
 }
 
+TEST(RegistryCommits, AWriterDoesNotWaitForABatchThatAReaderHasFetched) {
+  RegistryWorld w({.gateways = 1});
+  w.add("first", order_with("f"));
+  w.run([&](Task& task, Runtime& runtime) {
+    Scope scope;
+    Duration longest;
+    runtime.spawn(scope, "reader", [&](Task& reader) {
+      http::Client client(runtime, w.url(0));
+      for (Instant began = runtime.now();
+           client.send(reader, {.method = "GET", .path = "/subjects"}, w.soon());)
+        longest = std::max(longest, runtime.now() - std::exchange(began, runtime.now()));
+    });
+    http::Client client(runtime, w.url(0));
+    for (int i = 0; i < 40; ++i)
+      EXPECT_TRUE(client.send(task,
+                              {.method = "POST",
+                               .path = fmt::format("/subjects/s{}/versions", i),
+                               .headers = {{"Content-Type", "application/json"}},
+                               .body = schema_body(order_with("f"))},
+                              w.soon()));
+    scope.cancel();
+    scope.join(task);
+    EXPECT_GT(longest, Duration());
+    EXPECT_LT(longest.ms(), 80);
+  });
+}
+
 TEST(RegistryCommits, OnlyOneOfSeveralIncompatibleSchemasFollowsAVersion) {
   RegistryWorld w({.gateways = 2});
   w.add("a", order_with("first"));

@@ -10,7 +10,8 @@
 namespace taffrail::query {
 namespace {
 
-constexpr Duration kTurn = 2_ms;
+/// Another user's request waits for one turn at each of its steps.
+constexpr Duration kTurn = 200_us;
 constexpr Duration kProgressInterval = 200_ms;
 /// SQLite limits the depth of an expression, but not of the trees that it builds from several. It
 /// allocates while it descends to build them, and later needs some times more stack for each level.

@@ -65,8 +65,9 @@ TEST_F(BeforeQueues, NewGroupConfigsWaitForTheirLevel) {
       newer.push_back(key.name);
     }
   EXPECT_THAT(newer, testing::ElementsAre(
-                         "taffrail.share.acquire.mode", "taffrail.share.delivery.count.limit",
-                         "taffrail.share.free.closes", "taffrail.share.record.lock.duration.ms"));
+                         "taffrail.share.acquire.mode", "taffrail.share.copy.topics",
+                         "taffrail.share.delivery.count.limit", "taffrail.share.free.closes",
+                         "taffrail.share.record.lock.duration.ms"));
   queue::Config other{.lock_duration = 1_s, .delivery_limit = 9, .locks_max = 1, .waiting_max = 1};
   EXPECT_TRUE(queue_config(image, "g", other) == queue::Config()) << "the defaults agree";
 }

@@ -17,6 +17,7 @@
 #include "controller/configs/features.h"
 #include "controller/configs/group_configs.h"
 #include "controller/configs/setting_keys.h"
+#include "controller/configs/strictness.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/image/rewinds.h"
@@ -170,7 +171,9 @@ Result<> check_changed_limits(const ClusterImage& image, const std::vector<Chang
         (is_cluster_restriction(name) || name.starts_with(ConnectionLimits().per_user.config)))
       return fail(Errc::kInvalid,
                   fmt::format("{} can be set once every broker runs version 0.5 or later.", name));
-  if (std::ranges::none_of(changes, limits_connections, &Change::name)) return {};
+  // An upgraded cluster accepts what its release did, and `cluster health` reports the flaw.
+  if (!is_strict(image) || std::ranges::none_of(changes, limits_connections, &Change::name))
+    return {};
   if (kind.of == Kind::kOneBroker) configs.insert(kind.cluster.begin(), kind.cluster.end());
   configs.insert(statics.begin(), statics.end());
   TRY(read_connection_limits(configs));

@@ -18,11 +18,14 @@ COVERED: set[str] = set()
 NO_STEPS = "it describes what the cluster does, and has no steps for an operator"
 OLD_RELEASE = "the procedure upgrades only from the last release"
 PAGES_NOT_RUN = {
+    "apply": "tests/cli/apply_command runs it",
     "containers": "tests/conformance/kubernetes runs the compose file under load",
     "kubernetes": "tests/conformance/kubernetes runs it",
     "monitoring": "tests/conformance/dashboards runs it",
     "performance": NO_STEPS,
+    "single-sign-on": "tests/console/sign_on_test.js runs it",
     "sizing": NO_STEPS,
+    "tenants": "tests/access/tenants_sim.cc and simulated runs set those limits",
 }
 NOT_RUN = {
     "backups: Back up without downtime": "tests/conformance/run mirrors a topic",
@@ -34,6 +37,7 @@ NOT_RUN = {
     "logins: Client properties": NO_STEPS,
     "logins: OAuth": "tests/conformance/run --secure-only runs it",
     "logins: Kafka's configuration": "tests/conformance/rights runs it",
+    "nodes: Running jobs": "tests/conformance/queues once runs it",
     "security: Required rights": "tests/conformance/rights runs it",
     "security: What rules do not prevent": NO_STEPS,
     "trash: When a log leaves the trash": NO_STEPS,

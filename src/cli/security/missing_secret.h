@@ -3,6 +3,7 @@
 
 #include "cli/command.h"
 #include "node/node.h"
+#include "security/credentials.h"
 
 namespace taffrail::cli {
 

@@ -100,7 +100,7 @@ test('a missing dead-letter topic is named, and is no link', async (t) => {
 
 test('dead letters are redriven once, with the rights of the user', async (t) => {
   const cluster = await t.secureCluster();
-  const login = {user: 'watcher', password: 'a long password'};
+  const login = {user: 'redriver', password: 'a long password'};
   const lag = async () => (await t.http('GET', '/api/v1/queues/failed', undefined, cluster)).lag;
   const submit = () => t.page.getByRole('button', {name: 'Redrive', exact: true}).click();
   const redrive = async (limit = '') => {

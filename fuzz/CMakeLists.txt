@@ -23,7 +23,7 @@ endfunction()
 taffrail_fuzz(fuzz_batch SHARES record/support/batch_body.cc NEEDS record)
 taffrail_fuzz(fuzz_gateway NEEDS registry schema json net_http)
 # These parsers need only base, so the rest of the gateway is not built for them.
-foreach(parser cursor splitter times)
+foreach(parser cursor splitter)
   target_sources(fuzz_gateway PRIVATE ${PROJECT_SOURCE_DIR}/src/gateway/records/${parser}.cc)
 endforeach()
 taffrail_fuzz(fuzz_request SHARES protocol/support/request_body.cc NEEDS protocol_testing protocol)

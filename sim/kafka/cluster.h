@@ -61,6 +61,7 @@ class SimCluster {
   void set_unclean(uint32_t i, bool unclean) { unclean_[i] = unclean; }
   /// From its next start on: NodeConfig::format_limit.
   void set_format_limit(uint32_t i, int16_t level) { format_limits_[i] = level; }
+  int16_t format_limit(uint32_t i) const { return format_limits_[i]; }
   /// From the next start of each broker on: NodeConfig::static_configs.
   void set_static_configs(decltype(NodeConfig::static_configs) configs) {
     options_.config.static_configs = std::move(configs);

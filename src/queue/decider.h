@@ -217,7 +217,8 @@ class Decider {
   void settle(Span span, const Lock& lock, AcknowledgeType type, int64_t delay_ms,
               const Conditions& at);
   void release(Span span, bool is_failure, const Conditions& at, int64_t delay_ms = -1);
-  void take_back(Span span, int32_t free_deliveries, const Conditions& at);
+  void take_back(Span span, const Conditions& at);
+  void return_unfailed(Span span, const Conditions& at);
   void give_up(Span span, Status status, Reason reason);
 
   // decider_fetch.cc

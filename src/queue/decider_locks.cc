@@ -159,13 +159,21 @@ void Decider::expire_locks(const Conditions& at) {
 
 // A member that stops in order has mostly not begun its records. But a record that throws an
 // exception may also close the consumer, so only a few such deliveries are free.
-void Decider::take_back(Span span, int32_t free_deliveries, const Conditions& at) {
+void Decider::take_back(Span span, const Conditions& at) {
   queue_.locked.for_each(span, [&](Span locked, const Status& before) {
-    if (!at.may_park || before.deliveries - before.failures > free_deliveries ||
+    if (!at.may_park || before.deliveries - before.failures > config_.free_closes ||
         before.deliveries == INT16_MAX)
       return release(locked, /*is_failure=*/true, at);
-    unlock(locked);
-    record(locked, {State::kWaiting, Reason::kReturned, before.deliveries, before.failures});
+    return_unfailed(locked, at);
+  });
+}
+
+// Below format level 5 the return is stored like the release by a new leader, without a reason.
+void Decider::return_unfailed(Span span, const Conditions& at) {
+  const Reason reason = at.may_park ? Reason::kReturned : Reason::kNone;
+  unlock(span);
+  queue_.locked.for_each(span, [&](Span locked, const Status& before) {
+    record(locked, {State::kWaiting, reason, before.deliveries, before.failures});
     refresh_ready(locked);
   });
 }
@@ -175,7 +183,7 @@ void Decider::end_session(Member member, SessionEnd how, const Conditions& at) {
   locks_.for_each(kAllOffsets, [&](Span span, const Lock& lock) {
     if (lock.owner != member) return;
     counters_.releases += static_cast<uint64_t>(span.size());
-    if (how == SessionEnd::kClosed) return take_back(span, config_.free_closes, at);
+    if (how == SessionEnd::kClosed) return take_back(span, at);
     release(span, /*is_failure=*/true, at);
   });
   follow_log_start(at);
@@ -185,7 +193,7 @@ void Decider::give_back(Member member, Span span, const Conditions& at) {
   locks_.for_each(span, [&](Span held, const Lock& lock) {
     if (!lock.is_known_to(member)) return;
     counters_.releases += static_cast<uint64_t>(held.size());
-    take_back(held, INT16_MAX, at);
+    return_unfailed(held, at);
   });
   follow_log_start(at);
 }

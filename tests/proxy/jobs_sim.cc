@@ -216,13 +216,14 @@ TEST(HttpJobs, ThatDoNotFitIntoAResponseLoseNoAttempt) {
   EXPECT_EQ(each(w.take("limit=100&wait_ms=2000"), "jobs", "receipt").size(), 24 - first);
 }
 
-TEST(HttpJobs, StayLockedIfTheClusterCannotDelay) {
+TEST(HttpJobs, AreNotTakenWhileABrokerMayBeTooOldToTakeThemBack) {
   JobWorld w({.adjust_cluster = [](sim::ClusterOptions& options, security::Credentials&) {
     options.config.format_limit = 4;
   }});
-  const Reply job = w.new_job("a");
-  EXPECT_EQ(w.tell("release", job, "&delay_ms=1").code(), 422);
-  EXPECT_EQ(w.tell("release", job).code(), 204);
+  w.write("t", 0, {"a"});
+  const Reply refused = w.take("wait_ms=5000");
+  EXPECT_EQ(refused.code(), 503);
+  EXPECT_THAT(at(refused, "message"), HasSubstr("taffrail.version 5"));
 }
 
 TEST(HttpJobs, ExpireUnlessTheyAreRenewed) {

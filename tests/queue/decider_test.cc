@@ -220,6 +220,20 @@ TEST(Locks, AFailoverRedeliversOnlyLockedRecordsAndUsesUpNoAttempt) {
   }
 }
 
+TEST(Failures, AnUnseenRecordKeepsItsAttemptsAtAnyLevelAndDeliveryCount) {
+  for (const bool is_level_5 : {false, true}) {
+    QueueWorld w({.delivery_limit = 1});
+    w.at.may_park = is_level_5;
+    w.produce_many(1);
+    for (int i = 0; i < (is_level_5 ? INT16_MAX + 2 : 3); ++i) {
+      ASSERT_NE(w.take("a"), "") << i;
+      w.decider->give_back(member_of("a"), kAllOffsets, w.at);
+      w.settle();
+    }
+    EXPECT_EQ(w.lag(), 1);
+  }
+}
+
 TEST(Failures, AWorkerThatAlwaysCrashesReachesTheLimit) {
   QueueWorld w;
   w.produce_many(1);

@@ -1,5 +1,6 @@
 #include "sim/kafka/queues/queue_watch.h"
 
+#include "controller/configs/features.h"
 #include "partition/command.h"
 #include "partition/queues/queues.h"
 #include "sim/kafka/checkers/facts.h"
@@ -66,6 +67,7 @@ void QueueReplay::follow_locks(const EntryMeta& entry, const std::string& group,
     const Lock& lock = ended.mapped();
     const bool has_failed = lock.term == entry.term && status.reason != queue::Reason::kReturned;
     if (status.failures == lock.failures + (has_failed ? 1 : 0)) continue;
+    if (status.failures == lock.failures && !are_returns_marked_) continue;
     miscounted_ = violated("I-Q1 all finish",
                            "in group {}, offset {} was locked in term {} with {} failures, and is "
                            "released in term {} with {}",
@@ -105,7 +107,13 @@ std::optional<Violation> QueueReplay::compare(const queue::Table& live, LogIndex
 }
 
 void QueueWatch::follow() {
-  for (const auto& [key, log] : applied_) replays_[key].extend(log);
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    has_seen_level_4_ |= cluster_.format_limit(i) == kQueueFormatLevel;
+  for (const auto& [key, log] : applied_) {
+    QueueReplay& replay = replays_[key];
+    if (has_seen_level_4_) replay.allow_unmarked_returns();
+    replay.extend(log);
+  }
 }
 
 std::optional<Violation> QueueWatch::check_now() {
@@ -149,9 +157,8 @@ std::optional<Violation> QueueWatch::find_queue_of(const std::string& group) {
 }
 
 bool QueueWatch::has_ever_opened(const std::string& group, const PartitionKey& key) {
-  const auto log = applied_.find(key);
-  if (log == applied_.end()) return false;
-  replays_[key].extend(log->second);
+  if (!applied_.contains(key)) return false;
+  follow();
   return replays_[key].has_ever_opened(group);
 }
 

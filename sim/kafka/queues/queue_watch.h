@@ -21,6 +21,8 @@ class QueueReplay {
  public:
   /// Takes the entries of `log` beyond those that it has.
   void extend(const AppliedLog& log);
+  /// At format level 4, an entry does not tell the return of an unseen record from a failure.
+  void allow_unmarked_returns() { are_returns_marked_ = false; }
   const queue::Table& at(LogIndex index) const;
   const queue::Table& newest() const { return tables_.rbegin()->second; }
   /// `live` is what the broker, numbered from 0, has after entry `index`. The violation names no
@@ -48,6 +50,7 @@ class QueueReplay {
   std::optional<Violation> miscounted_;
   std::optional<Violation> reopened_;
   std::set<std::string> opened_;
+  bool are_returns_marked_ = true;
   LogIndex last_;
   std::map<LogIndex, queue::Table> tables_{{LogIndex{}, {}}};
   std::map<queue::Reason, uint64_t> endings_;
@@ -74,6 +77,7 @@ class QueueWatch {
   SimCluster& cluster_;
   const AppliedLogs& applied_;
   std::map<PartitionKey, QueueReplay> replays_;
+  bool has_seen_level_4_ = false;
 };
 
 }  // namespace taffrail::sim

@@ -127,11 +127,25 @@ Outcome<std::vector<Job>> JobDesk::take(Task& task, const Take& asked) {
   return jobs;
 }
 
+// An older broker would count a job that the gateway gives back unseen as a failed attempt. The
+// level that brought such releases also brought delays, and it never falls.
+Outcome<> JobDesk::check_format_level(Task& task, JobHolder& holder) {
+  if (has_format_level_) return {};
+  const Result<> checked =
+      holder.consumer.check_delay(task, Duration(), runtime_.now() + JobHolder::kBrokerTime);
+  if (!checked && checked.error().code == Errc::kUnsupported)
+    return refuse(503, "Jobs over HTTP need taffrail.version 5. Finish upgrading the brokers.");
+  TRY(from_brokers(checked));
+  has_format_level_ = true;
+  return {};
+}
+
 Outcome<std::vector<Job>> JobDesk::fetch(Task& task, const HolderPtr& holder, const Take& asked) {
   Result<std::vector<client::SharedRecords>> taken;
   do {
     if (is_draining_) return refuse(503, "The gateway is stopping. Try again later.");
     const auto partitions = TRY(holder->queue->partitions(task));
+    TRY(check_format_level(task, *holder));
     if (asked.caller->has_ended()) return refuse(401, "The brokers no longer accept this login.");
     if (task.cancelled()) return refuse(rest::kRetriable, "The request was cancelled.");
     const Instant until = std::min(asked.until, runtime_.now() + JobHolder::kCheckInterval);

@@ -77,6 +77,7 @@ class JobDesk {
   using HolderPtr = std::shared_ptr<JobHolder>;
 
   Outcome<HolderPtr> free_holder(const Take& asked);
+  Outcome<> check_format_level(Task& task, JobHolder& holder);
   Outcome<std::vector<Job>> fetch(Task& task, const HolderPtr& holder, const Take& asked);
   void end_job(JobHolder& holder, const std::string& receipt, JobEnd how);
   void expire_jobs(JobHolder& holder);
@@ -85,6 +86,7 @@ class JobDesk {
   Runtime& runtime_;
   Receipts receipts_;
   std::vector<HolderPtr> holders_;
+  bool has_format_level_ = false;
   bool is_draining_ = false;
   Scope scope_;
 };

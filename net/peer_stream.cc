@@ -47,6 +47,8 @@ Result<> write_in_steps(Task& task, Runtime& runtime, Connection& socket, Chain&
   }
 }
 constexpr size_t kGatherMax = 64_KiB;
+// An idle link keeps the memory in which it has gathered up to so many bytes.
+constexpr size_t kGatherKept = 2_KiB;
 // Most reads wait, which yields anyway.
 constexpr uint32_t kPeerReadsPerTurn = 8;
 constexpr size_t kFrameHeadBytes = 5;
@@ -87,12 +89,14 @@ void Outbox::add(PeerKind kind, Chain parts, bool summed) {
 void Outbox::gather() {
   if (small_.size() == 0) return;
   ready_.push_back(Slice(small_.view()));
-  small_ = ByteWriter();
+  if (small_.size() > kGatherKept) small_ = ByteWriter();
+  small_.clear();
 }
 
 Chain Outbox::take(size_t max) {
   gather();
   Chain taken;
+  taken.reserve(std::min(ready_.size(), max / kCopyMax + 1));
   size_t left = max;
   while (!ready_.empty() && left > 0) {
     Slice& first = ready_.front();

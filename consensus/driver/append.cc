@@ -41,7 +41,8 @@ void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind k
                           [this, node = to.node, kind, &sender](Task& task) {
                             run_sender(task, node, kind, sender);
                           });
-  if (!sender.queued.insert({key, to}).second) return;
+  if (!sender.work.empty() && sender.work.back() == std::pair(key, to)) return;
+  if (!driver_.peers.connected(to.node) || !sender.queued.insert({key, to}).second) return;
   sender.work.push_back({key, to});
   sender.wake.notify_one();
 }
@@ -159,11 +160,11 @@ bool AppendSenders::send_next(Task& task, const PartitionKey& key, const Replica
   std::vector<EntryMeta> metas;
   metas.reserve(entries.size());
   for (const Entry& entry : entries) metas.push_back(entry.meta);
-  const auto request = g->raft.make_append(*plan, metas, driver_.runtime.now());
+  auto request = g->raft.make_append(*plan, metas, driver_.runtime.now());
   driver_.deadlines.update(*g);
   if (request) {
     driver_.outbox.cancel_commit_notice(key, to);  // The request carries the commit index.
-    driver_.outbox.send(key, to, *request, entries);
+    driver_.outbox.send(key, to, *std::move(request), entries);
     for (const Entry& entry : entries) budget += entry.payload.size();
   }
   return g->raft.next_append(to).has_value();

@@ -35,7 +35,7 @@ Result<> verify_batches(const AppendRequest& request, std::span<const Slice> pay
   for (size_t i = 0; i < payloads.size(); ++i) {
     const EntryMeta& meta = request.entries[i];
     if (meta.kind != EntryKind::kBatch) continue;
-    const Result<BatchView> batch = BatchView::parse(payloads[i]);
+    const std::optional<BatchView> batch = BatchView::of(payloads[i]);
     if (!batch || batch->size_bytes() != payloads[i].size() || !batch->check_crc() ||
         batch->base_offset() != meta.base_offset || batch->next_offset() != meta.next_offset() ||
         batch->leader_epoch() != meta.term.value || batch->max_timestamp() != meta.max_timestamp)
@@ -328,7 +328,7 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition &&
       store.wal().queued_bytes() > kQueuedGroupsMax * store.options().wal_group_bytes_max)
     return;
-  Effects effects;
+  Effects effects = new_effects();
   // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
   // leader that cannot be heard must step down.
   if (std::holds_alternative<AppendReply>(envelope->message) ||

@@ -91,7 +91,7 @@ class GroupEvents {
   virtual void on_truncate(LogIndex from) = 0;
   /// A follower took the leader's entries up to `last`: not committed yet.
   virtual void on_appended(LogIndex last) = 0;
-  /// Leader only: a member's durable position moved.
+  /// Leader only: a member's durable or held position, its contact or the time may have moved.
   virtual void on_progress() = 0;
   /// Replaces the state by a snapshot that the leader sent; the log begins after `last`, where
   /// `members` is in force.
@@ -169,6 +169,8 @@ class RaftGroup {
   };
   /// Leader only, itself included; empty elsewhere.
   std::vector<MemberView> members() const;
+  /// The element of members() for an element of Raft::progress().
+  MemberView member(const Progress& progress) const;
   /// Returns once a quorum is known to have followed this leader at some time after `asked`: every
   /// commit acknowledged before then is committed here (thesis, 6.4, with heartbeats for a round).
   /// The group outlives the call. Errors: kNotLeader, also if the term has changed; kTimedOut,

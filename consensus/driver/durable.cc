@@ -5,7 +5,10 @@
 namespace taffrail {
 
 void DurableQueue::send_once_durable(RaftGroupState& g, const effect::SendOnceDurable& message) {
-  pending_.push_back({g.log.last_sequence(), g.key, g.incarnation, g.raft.term(), message});
+  pending_.push_back({g.log.last_sequence(), g.key, g.incarnation, std::nullopt});
+  messages_.push_back({g.raft.term(), message});
+  if (const auto* ack = std::get_if<AppendReply>(&message.message))
+    g.last_ack = {pending_.back().sequence, ack->serial, ack->match};
   release_if_durable();
 }
 
@@ -13,7 +16,7 @@ void DurableQueue::mark(RaftGroupState& g) {
   if (g.log.last_sequence() == g.marked) return;
   g.marked = g.log.last_sequence();
   if (g.log.promise().caching()) g.caching.on_queued(g.log, driver_.runtime.now());
-  pending_.push_back({g.marked, g.key, g.incarnation, g.raft.term(), g.raft.persist_mark()});
+  pending_.push_back({g.marked, g.key, g.incarnation, g.raft.persist_mark()});
   release_if_durable();
 }
 
@@ -30,36 +33,51 @@ void DurableQueue::on_durable(WalSequence sequence) {
   if (releasing_) return;
   releasing_ = true;
   while (!pending_.empty() && pending_.front().sequence <= sequence) {
-    const Pending item = std::move(pending_.front());
+    const Pending item = pending_.front();
     pending_.pop_front();
-    RaftGroupState* g = driver_.find(item.key, item.incarnation);
-    if (g == nullptr || !g->quarantine.empty()) continue;
-    Effects effects;
-    if (const auto* mark = std::get_if<Raft::PersistMark>(&item.what)) {
-      // A later mark of the same sync commits all of a leader's entries in one step.
-      if (item.sequence < g->marked && g->marked <= sequence && g->raft.role() == Role::kLeader)
-        continue;
-      g->raft.on_persisted(*mark, driver_.runtime.now(), effects);
-      driver_.carry_out(*g, effects);
-      if (g->raft.durable() > g->reported_durable) {
-        g->reported_durable = g->raft.durable();
-        g->events.on_durable(g->reported_durable);
-      }
-      continue;
-    }
-    // Do not send an acknowledgement from an earlier term: its entries may have been truncated.
-    const auto& promise = std::get<effect::SendOnceDurable>(item.what);
-    if (item.term != g->raft.term()) continue;
-    if (promise.to == driver_.self) {
-      g->raft.step(driver_.self, promise.message, driver_.runtime.now(), effects);
-      driver_.carry_out(*g, effects);
-    } else if (const auto* poll = std::get_if<Poll>(&promise.message)) {
-      driver_.doubts.send_poll(g->key, promise.to, *poll);
-    } else {
-      driver_.outbox.send(g->key, promise.to, promise.message);
-    }
+    if (item.mark)
+      release_mark(item, sequence);
+    else
+      release_message(item, sequence);
   }
   releasing_ = false;
+}
+
+void DurableQueue::release_mark(const Pending& item, WalSequence durable) {
+  RaftGroupState* g = driver_.find(item.key, item.incarnation);
+  if (g == nullptr || !g->quarantine.empty()) return;
+  // A later mark of the same sync commits all of a leader's entries in one step.
+  if (item.sequence < g->marked && g->marked <= durable && g->raft.role() == Role::kLeader) return;
+  Effects effects = driver_.new_effects();
+  g->raft.on_persisted(*item.mark, driver_.runtime.now(), effects);
+  driver_.carry_out(*g, effects);
+  if (g->raft.durable() > g->reported_durable) {
+    g->reported_durable = g->raft.durable();
+    g->events.on_durable(g->reported_durable);
+  }
+}
+
+void DurableQueue::release_message(const Pending& item, WalSequence durable) {
+  const auto [term, promise] = std::move(messages_.front());
+  messages_.pop_front();
+  RaftGroupState* g = driver_.find(item.key, item.incarnation);
+  // Do not send an acknowledgement from an earlier term: its entries may have been truncated.
+  if (g == nullptr || !g->quarantine.empty() || term != g->raft.term()) return;
+  // A later acknowledgement of the same sync says all that this one would. To leave a message out
+  // is safe, because the network may lose it too.
+  if (const auto* ack = std::get_if<AppendReply>(&promise.message);
+      ack != nullptr && ack->serial < g->last_ack.serial && ack->match < g->last_ack.match &&
+      g->last_ack.sequence <= durable)
+    return;
+  if (promise.to == driver_.self) {
+    Effects effects = driver_.new_effects();
+    g->raft.step(driver_.self, promise.message, driver_.runtime.now(), effects);
+    driver_.carry_out(*g, effects);
+  } else if (const auto* poll = std::get_if<Poll>(&promise.message)) {
+    driver_.doubts.send_poll(g->key, promise.to, *poll);
+  } else {
+    driver_.outbox.send(g->key, promise.to, promise.message);
+  }
 }
 
 }  // namespace taffrail

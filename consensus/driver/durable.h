@@ -3,7 +3,7 @@
 #pragma once
 
 #include <deque>
-#include <variant>
+#include <optional>
 
 #include "consensus/driver/group.h"
 
@@ -25,14 +25,20 @@ class DurableQueue {
     WalSequence sequence;
     PartitionKey key;
     uint64_t incarnation = 0;
-    Term term;  ///< A message is dropped if this term has ended.
-    std::variant<Raft::PersistMark, effect::SendOnceDurable> what;
+    std::optional<Raft::PersistMark> mark;  ///< If empty, this stands for the next of `messages_`.
+  };
+  struct PendingMessage {
+    Term term;  ///< The message is dropped if this term has ended.
+    effect::SendOnceDurable what;
   };
   void release_if_durable();
+  void release_mark(const Pending& item, WalSequence durable);
+  void release_message(const Pending& item, WalSequence durable);
 
   DriverState& driver_;
   std::deque<Pending> pending_;  ///< In the order of the write-ahead log.
-  bool releasing_ = false;       ///< on_durable() is running.
+  std::deque<PendingMessage> messages_;
+  bool releasing_ = false;  ///< on_durable() is running.
 };
 
 }  // namespace taffrail

@@ -72,11 +72,12 @@ void note_members(const RaftGroupState& g, const EntryMeta& entry, const Configu
 void accept_entries(RaftGroupState& g, const effect::Accept& accept, const AppendRequest& request,
                     std::span<const Slice> payloads) {
   std::vector<Entry> entries;
+  entries.reserve(payloads.size());
   for (LogIndex index = accept.first; index <= accept.last; ++index) {
     const auto at = static_cast<size_t>(index - request.prev.index - 1);
     entries.push_back({request.entries[at], payloads[at]});
     if (entries.back().meta.kind == EntryKind::kBatch)
-      if (const Result<BatchView> batch = BatchView::parse(payloads[at]))
+      if (const std::optional<BatchView> batch = BatchView::of(payloads[at]))
         entries.back().crc = batch->crc_of_all();
     // Offsets are dense at append: an entry that says otherwise comes from a history that is not
     // ours.
@@ -237,6 +238,7 @@ void carry_out_one(RaftGroupState& g, const Effect& e, const AppendRequest* requ
     d.senders.want(g.key, want->to);
   } else if (const auto* snapshot = std::get_if<effect::WantSnapshot>(&e)) {
     d.snapshots.offer(g.key, snapshot->to);
+    d.deadlines.update(g);
   } else if (const auto* fetch = std::get_if<effect::FetchSnapshot>(&e)) {
     d.snapshots.fetch(g.key, *fetch);
   } else if (std::holds_alternative<effect::DoubtEnded>(e)) {
@@ -264,16 +266,22 @@ void put_in_quarantine(RaftGroupState& g, std::string_view invariant, const std:
   if (d.owner.on_quarantine) d.owner.on_quarantine(g.key, g.quarantine);
 }
 
-void DriverState::carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request,
-                            std::span<const Slice> payloads) {
-  const std::vector<Effect> list = effects.take();
-  for (const Effect& e : list) {
+void DriverState::run_effects(RaftGroupState& g, Effects& effects, const AppendRequest* request,
+                              std::span<const Slice> payloads) {
+  for (const Effect& e : effects.list()) {
     if (!g.quarantine.empty()) break;
     carry_out_one(g, e, request, payloads);
   }
+  effects.clear();
+  if (spare_effects.list().capacity() == 0) spare_effects = std::move(effects);
   durable.mark(g);
-  deadlines.update(g);
   if (owner.on_step) owner.on_step(g.key, nullptr);
+}
+
+void DriverState::carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request,
+                            std::span<const Slice> payloads) {
+  run_effects(g, effects, request, payloads);
+  deadlines.update(g);
   if (g.raft.role() == Role::kLeader && g.quarantine.empty()) g.events.on_progress();
 }
 

@@ -138,28 +138,29 @@ Result<EntryId> RaftGroup::propose(std::span<Entry> entries) {
   RaftGroupState& g = *state_;
   if (!g.quarantine.empty() || !g.raft.accepts_appends()) return fail(Errc::kNotLeader);
   CHECK(!entries.empty());
+  DriverState& d = g.driver;
+  const Instant now = d.runtime.now();
+  Effects effects = d.new_effects();
   LogIndex index = g.log.last_index();
-  std::vector<EntryMeta> metas;
-  metas.reserve(entries.size());
   for (Entry& e : entries) {
     e.meta.index = ++index;
     e.meta.term = g.raft.term();
-    metas.push_back(e.meta);
     g.uncommitted.push_back(e.meta);
   }
   g.log.append(entries);
-  g.driver.runtime.note(kNotePropose, [&](Note& note) {
-    note.says("proposes {} of {} in term {}", entries_text(metas.front(), metas.back()),
+  const EntryMeta& last = entries.back().meta;
+  d.runtime.note(kNotePropose, [&](Note& note) {
+    note.says("proposes {} of {} in term {}", entries_text(entries.front().meta, last),
               g.key.text(), g.raft.term().value)
         .value("last", index.value);
-    about_entries(note, g.key, metas.front(), metas.back());
+    about_entries(note, g.key, entries.front().meta, last);
   });
-  Effects effects;
-  const Instant now = g.driver.runtime.now();
-  g.raft.append(metas, now, effects);
-  if (g.caching.allows(g.log, now)) g.raft.hold_own();
-  g.driver.carry_out(g, effects);
-  return metas.back().id();
+  for (const Entry& e : entries) g.raft.append(std::span(&e.meta, 1), now, effects);
+  const bool is_held = g.caching.allows(g.log, now);
+  if (is_held) g.raft.hold_own();
+  d.run_effects(g, effects);
+  if (is_held) g.events.on_progress();
+  return last.id();
 }
 
 std::vector<RaftGroup::MemberView> RaftGroup::members() const {
@@ -170,16 +171,22 @@ std::vector<RaftGroup::MemberView> RaftGroup::members() const {
   out.reserve(raft.progress().size() + 1);
   out.push_back({raft.self(), raft.durable(), state_->driver.runtime.now(),
                  configuration.is_voter(raft.self()), false, false});
-  // Raft learns of heartbeat responses lazily, so look up the latest contact for the caller.
-  DriverState& d = state_->driver;
-  for (const Progress& p : raft.progress()) {
-    Instant contact = p.contact;
-    if (const auto* answer = d.heartbeats.answer_of(state_->key, p.replica))
-      contact = std::max(contact, answer->sent);
-    out.push_back({p.replica, p.match, contact, configuration.is_voter(p.replica),
-                   d.contacts.is_replaced(p.replica), p.match < p.refilled_at});
-  }
+  for (const Progress& progress : raft.progress()) out.push_back(member(progress));
   return out;
+}
+
+RaftGroup::MemberView RaftGroup::member(const Progress& progress) const {
+  const DriverState& d = state_->driver;
+  // Raft learns of heartbeat responses lazily, so look up the latest contact for the caller.
+  Instant contact = progress.contact;
+  if (const auto* answer = d.heartbeats.answer_of(state_->key, progress.replica))
+    contact = std::max(contact, answer->sent);
+  return {progress.replica,
+          progress.match,
+          contact,
+          configuration().is_voter(progress.replica),
+          d.contacts.is_replaced(progress.replica),
+          progress.match < progress.refilled_at};
 }
 
 Result<> RaftGroup::confirm_leads(Task& task, Instant asked, Instant deadline) {

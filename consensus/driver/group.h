@@ -53,6 +53,12 @@ struct RaftGroupState {
   Term opened_term;    ///< Leader: the term whose first entry is committed,
   LogIndex opened_at;  ///< and that entry's index.
   WalSequence marked;  ///< The log's sequence at the last persist mark.
+  /// Follower: the last acknowledgement that was queued, and the sequence that it waits for.
+  struct {
+    WalSequence sequence;
+    uint64_t serial = 0;
+    LogIndex match;
+  } last_ack;
   std::string quarantine;
   Instant deadline = Instant::never();  ///< Its key in RaftDeadlines.
   bool fetching_snapshot = false;

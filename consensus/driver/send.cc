@@ -14,15 +14,16 @@ void RaftOutbox::send(const PartitionKey& group, const ReplicaId& to, const Mess
     const RaftSent sent{driver_.self, to, message};
     driver_.owner.on_step(group, &sent);
   }
-  RaftEnvelope envelope{group, driver_.self, to, message, {}};
+  payload_sizes_.clear();
   for (const Entry& entry : entries)
-    envelope.payload_sizes.push_back(static_cast<uint32_t>(entry.payload.size()));
-  const std::string encoded = encode_envelope(envelope);
-  ByteWriter head;
-  head.sized(encoded);
+    payload_sizes_.push_back(static_cast<uint32_t>(entry.payload.size()));
+  head_.clear();
+  head_.u32(0);
+  write_envelope(head_, group, driver_.self, to, message, payload_sizes_);
+  head_.patch_u32(0, static_cast<uint32_t>(head_.size() - 4));
   Chain parts;
   parts.reserve(2 + entries.size());
-  parts.push_back(Slice(head.view()));
+  parts.push_back(Slice(head_.view()));
   // The follower verifies batches (I-R17), so the link need not read the last run of them again.
   size_t summed = entries.size();
   while (summed > 0 && entries[summed - 1].meta.kind == EntryKind::kBatch) --summed;

@@ -27,6 +27,9 @@ class RaftOutbox {
   DriverState& driver_;
   std::map<std::pair<ReplicaId, PartitionKey>, CommitNotice> notices_;
   WaitQueue wake_;
+  // send() reuses the memory of these two.
+  ByteWriter head_;
+  std::vector<uint32_t> payload_sizes_;
 };
 
 }  // namespace taffrail

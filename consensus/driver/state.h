@@ -37,6 +37,12 @@ struct DriverState {
   /// `request` and `payloads` are given if the effects come from an AppendRequest.
   void carry_out(RaftGroupState& g, Effects& effects, const AppendRequest* request = nullptr,
                  std::span<const Slice> payloads = {});
+  /// The part of carry_out() that suffices for a proposal, which moves no deadline and no member's
+  /// position.
+  void run_effects(RaftGroupState& g, Effects& effects, const AppendRequest* request = nullptr,
+                   std::span<const Slice> payloads = {});
+  /// An empty list, in the memory of the last one that was carried out.
+  Effects new_effects() { return std::move(spare_effects); }
 
   RaftDriver& owner;
   Runtime& runtime;
@@ -49,6 +55,7 @@ struct DriverState {
   uint64_t next_incarnation = 1;
   bool stopping = false;
   DriverCounts counts;
+  Effects spare_effects;
 
   DurableQueue durable{*this};
   RaftOutbox outbox{*this};

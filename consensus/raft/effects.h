@@ -161,9 +161,10 @@ class Effects {
   void clear() { list_.clear(); }
 
  private:
-  void add(Effect effect) {
+  template <class One>
+  void add(One&& effect) {
     if (list_.capacity() == 0) list_.reserve(4);
-    list_.push_back(std::move(effect));
+    list_.emplace_back(std::forward<One>(effect));
   }
   std::vector<Effect> list_;
 };

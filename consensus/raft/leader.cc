@@ -10,10 +10,9 @@
 namespace taffrail {
 
 const Progress* Raft::find_progress(ReplicaId replica) const {
-  const auto at =
-      std::lower_bound(progress_.begin(), progress_.end(), replica,
-                       [](const Progress& p, const ReplicaId& r) { return p.replica < r; });
-  return at != progress_.end() && at->replica == replica ? &*at : nullptr;
+  for (const Progress& progress : progress_)
+    if (progress.replica == replica) return &progress;
+  return nullptr;
 }
 
 Progress* Raft::find_progress(ReplicaId replica) {
@@ -185,7 +184,8 @@ void Raft::on_append_reply(ReplicaId from, const AppendReply& reply, Instant now
   if (reply.ok) {
     // Replies come in order, so earlier requests will get none.
     auto& flying = progress->in_flight;
-    while (!flying.empty() && flying.front().serial <= reply.serial) flying.pop_front();
+    flying.erase(flying.begin(),
+                 std::ranges::upper_bound(flying, reply.serial, {}, &Progress::InFlight::serial));
     if (progress->state == Progress::State::kProbe && reply.serial >= progress->stream_serial) {
       progress->state = Progress::State::kStream;
     }

@@ -11,11 +11,6 @@ LogView::LogView(EntryId prefix, Configuration at_prefix) : prefix_(prefix), las
   configurations_.push_back({prefix.index, std::move(at_prefix)});
 }
 
-EntryId LogView::last() const {
-  if (last_ == prefix_.index) return prefix_;
-  return {last_, runs_.back().term};
-}
-
 std::optional<Term> LogView::term_at(LogIndex index) const {
   if (index < known_from() || index > last_) return std::nullopt;
   return run_at(index);
@@ -23,6 +18,7 @@ std::optional<Term> LogView::term_at(LogIndex index) const {
 
 Term LogView::run_at(LogIndex index) const {
   if (index == prefix_.index) return prefix_.term;
+  if (index >= runs_.back().first) return runs_.back().term;
   const auto after = std::upper_bound(runs_.begin(), runs_.end(), index,
                                       [](LogIndex i, const Run& run) { return i < run.first; });
   return std::prev(after)->term;

@@ -24,7 +24,9 @@ class LogView {
 
   EntryId prefix() const { return prefix_; }
   LogIndex first() const { return prefix_.index + 1; }
-  EntryId last() const;
+  EntryId last() const {
+    return last_ == prefix_.index ? prefix_ : EntryId{last_, runs_.back().term};
+  }
 
   /// The term at `index`; nothing if the log does not reach there or the entry's term was
   /// forgotten. Never zero in place of "unknown": a leader that sent it as a previous term would be

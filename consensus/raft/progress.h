@@ -1,8 +1,8 @@
 // What a leader knows of one other replica.
 #pragma once
 
-#include <deque>
 #include <optional>
+#include <vector>
 
 #include "base/entry.h"
 #include "base/units.h"
@@ -44,8 +44,8 @@ struct Progress {
   uint64_t stream_serial = 1;
   /// In kSnapshot: when the offer was first seen to be unanswered.
   std::optional<Instant> offered;
-  std::deque<InFlight> in_flight;  ///< Ascending by serial; not yet answered.
-  Instant contact;                 ///< When its node last showed that it is alive.
+  std::vector<InFlight> in_flight;  ///< Ascending by serial; not yet answered.
+  Instant contact;                  ///< When its node last showed that it is alive.
 
   /// Drops the requests in flight and probes from `from`.
   void probe_from(LogIndex from) {

@@ -31,13 +31,17 @@ template <class Value, class Reached>
 Value majority_value(std::span<const ReplicaId> voters, Reached&& reached) {
   // Avoids allocation for any realistic number of voters.
   std::array<Value, 9> few;
-  std::vector<Value> many(voters.size() > few.size() ? voters.size() : 0);
-  const std::span<Value> values = std::span(many.empty() ? few.data() : many.data(), voters.size());
-  std::ranges::transform(voters, values.begin(), reached);
+  std::vector<Value> many;
+  if (voters.size() > few.size()) many.resize(voters.size());
+  Value* sorted = many.empty() ? few.data() : many.data();
+  for (size_t count = 0; count < voters.size(); ++count) {
+    const Value value = reached(voters[count]);
+    size_t at = count;
+    for (; at > 0 && value < sorted[at - 1]; --at) sorted[at] = sorted[at - 1];
+    sorted[at] = value;
+  }
   // In 2k+1 sorted values, the one at k is reached by k+1 of them; in 2k+2 values, by k+2.
-  const auto middle = values.begin() + static_cast<ptrdiff_t>((values.size() - 1) / 2);
-  std::nth_element(values.begin(), middle, values.end());
-  return *middle;
+  return sorted[(voters.size() - 1) / 2];
 }
 
 /// The largest value that a quorum has reached, `none` if there are no voters at all.

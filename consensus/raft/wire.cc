@@ -149,7 +149,7 @@ bool known_kind(uint8_t kind) {
 
 // Indices are not written: they continue from `prev`.
 void write_entries(ByteWriter& out, const AppendRequest& request,
-                   const std::vector<uint32_t>& payload_sizes) {
+                   std::span<const uint32_t> payload_sizes) {
   CHECK(payload_sizes.size() == request.entries.size(), "one payload size for each entry");
   out.u32(static_cast<uint32_t>(request.entries.size()));
   for (size_t i = 0; i < request.entries.size(); ++i) {
@@ -198,18 +198,24 @@ Result<> read_entries(Reader& read, AppendRequest& request, std::vector<uint32_t
 
 }  // namespace
 
+void write_envelope(ByteWriter& out, const PartitionKey& group, const ReplicaId& from,
+                    const ReplicaId& to, const Message& message,
+                    std::span<const uint32_t> payload_sizes) {
+  out.u8(kFormat);
+  out.u8(static_cast<uint8_t>(message.index()));
+  write_key(out, group);
+  write_replica(out, from);
+  write_replica(out, to);
+  Writer write(out);
+  std::visit([&](const auto& m) { fields(m, write); }, message);
+  if (const auto* append = std::get_if<AppendRequest>(&message))
+    write_entries(out, *append, payload_sizes);
+}
+
 std::string encode_envelope(const RaftEnvelope& envelope) {
   ByteWriter out;
-  out.u8(kFormat);
-  out.u8(static_cast<uint8_t>(envelope.message.index()));
-  write_key(out, envelope.group);
-  write_replica(out, envelope.from);
-  write_replica(out, envelope.to);
-  Writer write(out);
-  std::visit([&](const auto& m) { fields(m, write); }, envelope.message);
-  if (const auto* append = std::get_if<AppendRequest>(&envelope.message)) {
-    write_entries(out, *append, envelope.payload_sizes);
-  }
+  write_envelope(out, envelope.group, envelope.from, envelope.to, envelope.message,
+                 envelope.payload_sizes);
   return out.take();
 }
 

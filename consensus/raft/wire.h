@@ -30,6 +30,10 @@ inline constexpr size_t kMaxEntriesPerAppend = 65536;
 /// Precondition: payload_sizes has one element for each entry. AppendRequest::configurations stays
 /// behind.
 std::string encode_envelope(const RaftEnvelope& envelope);
+/// Appends the same bytes to `out`, without a copy of the message.
+void write_envelope(ByteWriter& out, const PartitionKey& group, const ReplicaId& from,
+                    const ReplicaId& to, const Message& message,
+                    std::span<const uint32_t> payload_sizes);
 
 /// The inverse. Terms fit into Kafka's leader epoch, indices are not negative, entries continue
 /// each other in index and term. Errors: kCorrupt, kTooLarge, kUnsupported (a newer format).

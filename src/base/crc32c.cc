@@ -1,10 +1,12 @@
 #include "base/crc32c.h"
 
+#include <algorithm>
 #include <array>
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#define TAFFRAIL_CRC_TARGET __attribute__((target("sse4.2")))
+#include <wmmintrin.h>
+#define TAFFRAIL_CRC_TARGET __attribute__((target("sse4.2,pclmul")))
 #elif defined(__aarch64__)
 #include <arm_acle.h>
 #include <sys/auxv.h>
@@ -76,9 +78,9 @@ constexpr std::array<std::array<uint32_t, 256>, 4> make_powers() {
 }
 constexpr auto kPowers = make_powers();
 
+template <auto kMultiply>
 constexpr uint32_t over_zeros(uint32_t crc, uint32_t count) {
-  for (size_t k = 0; count != 0; ++k, count >>= 8)
-    crc = multiply_polynomials(kPowers[k][count & 0xff], crc);
+  for (size_t k = 0; count != 0; ++k, count >>= 8) crc = kMultiply(kPowers[k][count & 0xff], crc);
   return crc;
 }
 
@@ -90,40 +92,45 @@ TAFFRAIL_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
 TAFFRAIL_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) {
   return _mm_crc32_u8(crc, byte);
 }
+TAFFRAIL_CRC_TARGET uint32_t multiply_by_instruction(uint32_t a, uint32_t b) {
+  const __m128i wide = _mm_clmulepi64_si128(_mm_cvtsi64_si128(a), _mm_cvtsi64_si128(b), 0);
+  const uint64_t product = static_cast<uint64_t>(_mm_cvtsi128_si64(wide)) << 1;
+  return static_cast<uint32_t>(product >> 32) ^ _mm_crc32_u32(0, static_cast<uint32_t>(product));
+}
 #elif defined(__aarch64__)
 // The instructions are optional in ARMv8.0.
-bool has_instruction() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+bool has_instruction() {
+  static const bool has = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  return has;
+}
 TAFFRAIL_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
   return __crc32cd(static_cast<uint32_t>(crc), word);
 }
 TAFFRAIL_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) { return __crc32cb(crc, byte); }
 #endif
 
+uint32_t multiply_crc(uint32_t a, uint32_t b) {
+#if defined(__x86_64__)
+  // Some virtual machines offer the CRC instruction without the multiplication.
+  if (has_instruction() && __builtin_cpu_supports("pclmul")) return multiply_by_instruction(a, b);
+#endif
+  return multiply_polynomials(a, b);
+}
+
 #if defined(TAFFRAIL_CRC_TARGET)
-// Advances a CRC over `kBlock` zero bytes, by four table look-ups: what lets three streams run side
-// by side and be joined. The instruction has a latency of three cycles and a throughput of one.
-constexpr size_t kBlock = 1024;
+// The instruction has a latency of three cycles and a throughput of one. Three streams therefore
+// run side by side, each over a third of the bytes, and are then joined.
+constexpr size_t kStepBytes = 64;
+constexpr size_t kStepsMin = 2;
+constexpr size_t kStepsMax = 127;
 
-constexpr std::array<std::array<uint32_t, 256>, 4> make_shift() {
-  // The map is linear over bits: 32 single bits give all 1,024 table entries.
-  std::array<uint32_t, 32> bit{};
-  for (uint32_t i = 0; i < 32; ++i) bit[i] = over_zeros(1u << i, kBlock);
-  std::array<std::array<uint32_t, 256>, 4> t{};
-  for (size_t k = 0; k < 4; ++k)
-    for (uint32_t v = 0; v < 256; ++v) {
-      uint32_t sum = 0;
-      for (uint32_t b = 0; b < 8; ++b)
-        if ((v >> b & 1) != 0) sum ^= bit[k * 8 + b];
-      t[k][v] = sum;
-    }
-  return t;
-}
-constexpr auto kShift = make_shift();
-
-uint32_t shift(uint32_t crc) {
-  return kShift[0][crc & 0xff] ^ kShift[1][(crc >> 8) & 0xff] ^ kShift[2][(crc >> 16) & 0xff] ^
-         kShift[3][crc >> 24];
-}
+// [n] multiplies a CRC as n steps of zero bytes would.
+constexpr auto kStepPowers = [] {
+  std::array<uint32_t, kStepsMax + 1> powers{};
+  for (uint32_t n = 0; n <= kStepsMax; ++n)
+    powers[n] = over_zeros<multiply_polynomials>(1u << 31, n * kStepBytes);
+  return powers;
+}();
 
 uint64_t load(const uint8_t* p) {
   uint64_t word;
@@ -131,39 +138,53 @@ uint64_t load(const uint8_t* p) {
   return word;
 }
 
-TAFFRAIL_CRC_TARGET uint32_t by_instruction(ByteView bytes, uint32_t crc) {
-  const uint8_t* p = bytes.data();
-  size_t n = bytes.size();
-  for (; n >= 3 * kBlock; p += 3 * kBlock, n -= 3 * kBlock) {
-    uint64_t a = crc, b = 0, c = 0;
-    for (size_t i = 0; i < kBlock; i += 8) {
-      a = add_word(a, load(p + i));
-      b = add_word(b, load(p + kBlock + i));
-      c = add_word(c, load(p + 2 * kBlock + i));
-    }
-    crc = shift(shift(static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
-          static_cast<uint32_t>(c);
+TAFFRAIL_CRC_TARGET uint32_t in_one_stream(const uint8_t* p, size_t n, uint64_t word) {
+  for (; n >= 32; p += 32, n -= 32) {
+#pragma GCC unroll 4
+    for (size_t i = 0; i < 32; i += 8) word = add_word(word, load(p + i));
   }
-  uint64_t word = crc;
   for (; n >= 8; p += 8, n -= 8) word = add_word(word, load(p));
-  crc = static_cast<uint32_t>(word);
+  auto crc = static_cast<uint32_t>(word);
   for (; n > 0; ++p, --n) crc = add_byte(crc, *p);
   return crc;
+}
+
+TAFFRAIL_CRC_TARGET uint32_t in_three_streams(const uint8_t* p, size_t n, uint32_t crc) {
+  while (n >= 3 * kStepsMin * kStepBytes) {
+    const size_t steps = std::min(n / (3 * kStepBytes), kStepsMax);
+    const size_t third = steps * kStepBytes;
+    uint64_t a = crc, b = 0, c = 0;
+    for (const uint8_t* end = p + third; p != end; p += kStepBytes) {
+#pragma GCC unroll 8
+      for (size_t i = 0; i < kStepBytes; i += 8) {
+        a = add_word(a, load(p + i));
+        b = add_word(b, load(p + third + i));
+        c = add_word(c, load(p + 2 * third + i));
+      }
+    }
+    crc = multiply_crc(kStepPowers[steps], static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b);
+    crc = multiply_crc(kStepPowers[steps], crc) ^ static_cast<uint32_t>(c);
+    p += 2 * third;
+    n -= 3 * third;
+  }
+  return in_one_stream(p, n, crc);
 }
 #endif
 
 }  // namespace
 
 uint32_t crc32c_combine(uint32_t of_a, uint32_t of_b, uint32_t size_of_b) {
-  return over_zeros(of_a, size_of_b) ^ of_b;
+  return over_zeros<multiply_crc>(of_a, size_of_b) ^ of_b;
 }
 
 uint32_t crc32c_portable(ByteView bytes, uint32_t before) { return ~by_table(bytes, ~before); }
 
 uint32_t crc32c(ByteView bytes, uint32_t before) {
 #if defined(TAFFRAIL_CRC_TARGET)
-  static const bool use_instruction = has_instruction();
-  if (use_instruction) return ~by_instruction(bytes, ~before);
+  if (has_instruction())
+    return bytes.size() < 3 * kStepsMin * kStepBytes
+               ? ~in_one_stream(bytes.data(), bytes.size(), ~before)
+               : ~in_three_streams(bytes.data(), bytes.size(), ~before);
 #endif
   return crc32c_portable(bytes, before);
 }

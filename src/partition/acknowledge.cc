@@ -55,17 +55,24 @@ std::optional<LogIndex> held_for_all(const PartitionState& s) {
 
 }  // namespace
 
+IndexGate::Waiters::iterator IndexGate::enter(LogIndex index, Waiter& waiter) {
+  if (spare_.empty()) return waiters_.emplace(index, &waiter);
+  spare_.key() = index;
+  spare_.mapped() = &waiter;
+  return waiters_.insert(std::move(spare_));
+}
+
 Result<bool> IndexGate::wait(Task& task, LogIndex index, Instant deadline) {
   if (index <= reached_) return true;
   Waiter waiter;
   struct Registration {
-    std::multimap<LogIndex, Waiter*>& map;
-    std::multimap<LogIndex, Waiter*>::iterator at;
+    Waiters& map;
+    Waiters::iterator at;
     Waiter& waiter;
     ~Registration() {
       if (!waiter.done) map.erase(at);
     }
-  } registration{waiters_, waiters_.emplace(index, &waiter), waiter};
+  } registration{waiters_, enter(index, waiter), waiter};
   while (!waiter.done) TRY(waiter.queue.wait(task, deadline));
   return !waiter.failed;
 }
@@ -76,7 +83,7 @@ void IndexGate::raise(LogIndex reached) {
   while (!waiters_.empty() && waiters_.begin()->first <= reached) {
     Waiter* waiter = waiters_.begin()->second;
     CHECK(!waiter->done, "a waiter is woken once");
-    waiters_.erase(waiters_.begin());
+    spare_ = waiters_.extract(waiters_.begin());
     waiter->done = true;
     waiter->queue.notify_all();
   }
@@ -131,8 +138,8 @@ std::optional<Fault> Acknowledger::wait(Task& task, const Appended& appended, Ac
                                         Instant deadline) {
   CHECK(p_.uses > 0, "a partition outlives the requests that wait for it");
   const bool from_memory = appended.cacheable && wait_until_held(task, appended, acks, deadline);
-  std::optional<Fault> fault;
-  if (!from_memory) fault = wait_for_copies(task, appended, acks, deadline);
+  std::optional<Fault> fault =
+      from_memory ? std::nullopt : wait_for_copies(task, appended, acks, deadline);
   note_outcome(p_, appended, acks, fault, durable_.reached());
   if (!fault && p_.owner.on_acknowledge) p_.owner.on_acknowledge(appended, acks, from_memory);
   return fault;
@@ -163,7 +170,8 @@ std::optional<Fault> Acknowledger::wait_for_copies(Task& task, const Appended& a
 
   // Committed is on a majority; min.insync.replicas may ask for more.
   const auto asks_for_more = [&] {
-    return p_.copies_needed() > p_.group->configuration().voters.size() / 2 + 1;
+    return p_.config.min_insync_replicas > 1 &&
+           p_.copies_needed() > p_.group->configuration().voters.size() / 2 + 1;
   };
   // The members may change meanwhile, and the config.
   while (p_.role == Role::kLeader && asks_for_more() &&

@@ -31,8 +31,12 @@ class IndexGate {
     bool done = false;
     bool failed = false;
   };
+  using Waiters = std::multimap<LogIndex, Waiter*>;
+  Waiters::iterator enter(LogIndex index, Waiter& waiter);
+
   LogIndex reached_;
-  std::multimap<LogIndex, Waiter*> waiters_;
+  Waiters waiters_;
+  Waiters::node_type spare_;  ///< The memory of the last waiter that was woken.
 };
 
 class Acknowledger {

@@ -48,16 +48,23 @@ void note_placed(const NoteKind& kind, const PartitionState& s, const char* verb
   });
 }
 
-void note_refused(const PartitionState& s, const IncomingBatch& batch, const Fault& fault) {
+[[gnu::cold]] void note_refused(const PartitionState& s, const IncomingBatch& batch,
+                                const Fault& fault) {
   s.runtime.note(kNoteRefuseBatch, [&](Note& note) {
     // The header of an invalid batch may hold anything.
-    const Result<BatchView> view = BatchView::parse(batch.bytes);
+    const std::optional<BatchView>& view = batch.view;
     const bool readable = view && fault.what != PartitionFault::kBatch && view->check_crc();
     note.says("refuses a batch for {}{}: {}", s.key.text(),
               readable ? " from " + describe_sender(note, *view) : "",
               fault.what == PartitionFault::kDeleted ? "the replica is closing" : fault.message)
         .about(subject::log(s.key.text()));
   });
+}
+
+BatchView view_of_made(const Slice& batch) {
+  const std::optional<BatchView> view = BatchView::of(batch);
+  CHECK(view.has_value(), "a batch that the broker has made or checked parses");
+  return *view;
 }
 
 // The sizes come from `check`; `limits` only decides whether other fibers run meanwhile.
@@ -250,20 +257,19 @@ std::optional<Codec> Appender::forced_codec(const BatchView& sent) const {
   return p_.config.compression >= 0 && sent.codec() != codec ? std::optional(codec) : std::nullopt;
 }
 
-Faulty<Appended> Appender::store(const Slice& batch, int64_t now_ms) {
+Faulty<Appended> Appender::store(const Slice& batch, const BatchView& view, int64_t now_ms) {
   Appended appended;
   if (p_.config.timestamp_type == TimestampType::kLogAppendTime) {
     appended.append_time_ms = now_ms;
     set_log_append_time(batch.mutable_view(), now_ms);
   }
-  const Result<EntryId> place = put(batch);
+  const Result<EntryId> place = put(batch, view);
   if (!place) return std::unexpected(p_.not_leader());
-  const BatchView stored = *BatchView::parse(batch);
   appended.entry = *place;
   appended.decided_in = p_.term;
   appended.cacheable = p_.config.write_caching;
-  appended.base_offset = stored.base_offset();
-  appended.transactional = stored.is_transactional();
+  appended.base_offset = view.base_offset();
+  appended.transactional = view.is_transactional();
   appended.log_start = p_.log_start.visible();
   return appended;
 }
@@ -276,13 +282,13 @@ Faulty<Appended> Appender::append(const IncomingBatch& batch) {
     if (batch.writer != Writer::kBroker)
       check.limits.keep_going = [this] { return p_.options.scans->allows(0); };
   }
-  const auto valid = validate_produced(batch.bytes, check);
+  const auto valid = validate_produced(batch.bytes, batch.view, check);
   if (auto settled = admit(batch, valid)) return *std::move(settled);
   const std::optional<Codec> codec = forced_codec(valid->view);
-  if (!codec) return store(batch.bytes, check.now_ms);
+  if (!codec) return store(batch.bytes, valid->view, check.now_ms);
   const Faulty<Slice> recompressed = recompress_to_fit(valid->view, *codec, check, {});
   if (!recompressed) return std::unexpected(recompressed.error());
-  return store(*recompressed, check.now_ms);
+  return store(*recompressed, view_of_made(*recompressed), check.now_ms);
 }
 
 Faulty<Appended> Appender::append_while_others_run(const IncomingBatch& batch,
@@ -293,7 +299,7 @@ Faulty<Appended> Appender::append_while_others_run(const IncomingBatch& batch,
   // A scan that waits cannot use the shard's scanner, which others need meanwhile.
   std::optional<RecordScanner> own_scanner;
   if (p_.options.check_compressed) check.scanner = &own_scanner.emplace();
-  const auto valid = validate_produced(batch.bytes, check);
+  const auto valid = validate_produced(batch.bytes, batch.view, check);
   if (auto settled = admit(batch, valid)) return *std::move(settled);
   Faulty<Slice> stored = batch.bytes;
   if (const std::optional<Codec> codec = forced_codec(valid->view))
@@ -301,53 +307,53 @@ Faulty<Appended> Appender::append_while_others_run(const IncomingBatch& batch,
   if (!stored) return std::unexpected(std::move(stored.error()));
   // The leadership, the producer's state and the log's end may have changed during the waits.
   if (auto refused = refuse_all()) return std::unexpected(*std::move(refused));
-  if (auto settled = settle(*BatchView::parse(*stored), batch.acks)) return *std::move(settled);
-  return store(*stored, check.now_ms);
+  const BatchView view = view_of_made(*stored);
+  if (auto settled = settle(view, batch.acks)) return *std::move(settled);
+  return store(*stored, view, check.now_ms);
 }
 
-Result<EntryId> Appender::put(const Slice& batch) {
+Result<EntryId> Appender::put(const Slice& batch) { return put(batch, view_of_made(batch)); }
+
+Result<EntryId> Appender::put(const Slice& batch, const BatchView& view) {
   CHECK(p_.group != nullptr, "only a replica in its Raft group appends");
   set_base_offset(batch.mutable_view(), p_.log.next_offset());
   set_leader_epoch(batch.mutable_view(), static_cast<int32_t>(p_.group->term().value));
 
-  const Result<BatchView> view = BatchView::parse(batch);
-  CHECK(view.has_value(), "a batch that was just checked parses");
-  Entry entry;
-  entry.meta.kind = EntryKind::kBatch;
-  entry.meta.base_offset = p_.log.next_offset();
-  entry.meta.offset_count = view->last_offset_delta() + 1;
-  entry.meta.max_timestamp = view->max_timestamp();
-  entry.payload = batch;
-  entry.crc = view->crc_of_all();
+  Entry entry{{.index = {},
+               .term = {},
+               .kind = EntryKind::kBatch,
+               .base_offset = p_.log.next_offset(),
+               .offset_count = view.last_offset_delta() + 1,
+               .max_timestamp = view.max_timestamp()},
+              batch,
+              view.crc_of_all()};
   CHECK(entry.meta.offset_count > 0, "I-S2 a checked batch takes an offset");
   const Offset base = entry.meta.base_offset;
   // Raft refuses during a leadership transfer. Appends resume if the transfer fails.
   const EntryId place = TRY(p_.group->propose(std::span(&entry, 1)));
   // Nothing waits in between: what is committed already is applied by a fiber that runs later.
-  CHECK(p_.log.term_at(place.index) == place.term &&
-            p_.log.next_offset() == base + entry.meta.offset_count,
+  CHECK(p_.log.last() == place && p_.log.next_offset() == base + entry.meta.offset_count,
         "I-S2 the batch stands where its client is told");
-  p_.producers.speculate(*view, place);
+  p_.producers.speculate(view, place);
   if (p_.owner.on_append) p_.owner.on_append(entry);
-  if (!view->is_control()) note_placed(kNoteAppend, p_, "appends", *view, base, place);
-  if (view->max_timestamp() < 0) p_.retention.on_untimed_batch();
-  if (view->has_producer()) first_batches_.forget(view->producer_id());
+  if (!view.is_control()) note_placed(kNoteAppend, p_, "appends", view, base, place);
+  if (view.max_timestamp() < 0) p_.retention.on_untimed_batch();
+  if (view.has_producer()) first_batches_.forget(view.producer_id());
   return place;
 }
 
-bool Appender::has_to_unpack(ByteView batch) const {
+bool Appender::has_to_unpack(const BatchView& batch) const {
   const bool by_record = p_.config.compacted || p_.config.timestamp_before_max_ms != INT64_MAX ||
                          p_.config.validates();
-  const Result<BatchView> view = BatchView::parse(batch);
-  const std::optional<Codec> codec = view ? view->codec() : std::nullopt;
+  const std::optional<Codec> codec = batch.codec();
   if (!codec) return false;
   if (*codec != Codec::kNone && p_.options.check_compressed) {
     constexpr uint64_t kUsualRatio = 4;
-    if (!p_.options.scans->allows(batch.size() * kUsualRatio * RecordScanner::weight(*codec)))
+    if (!p_.options.scans->allows(batch.size_bytes() * kUsualRatio * RecordScanner::weight(*codec)))
       return true;
   } else if (*codec != Codec::kNone &&
-             has_doubtful_time(batch, {.timestamp_type = p_.config.timestamp_type,
-                                       .now_ms = p_.options.clearances->stamp().ms})) {
+             has_doubtful_time(batch.bytes(), {.timestamp_type = p_.config.timestamp_type,
+                                               .now_ms = p_.options.clearances->stamp().ms})) {
     return true;
   }
   return (by_record && *codec != Codec::kNone) ||
@@ -379,7 +385,7 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
   if (transaction != nullptr && !p_.transactions.has_coordinators())
     return refuse(
         {PartitionFault::kNoTransactions, "transactions are not enabled in this cluster", {}});
-  const Result<BatchView> sent = BatchView::parse(incoming.bytes);
+  const std::optional<BatchView>& sent = incoming.view;
   if (sent && sent->has_producer() && p_.role == Role::kLeader &&
       p_.producers.find(sent->producer_id()) == nullptr)
     first_batches_.note(*sent, p_.runtime.now());
@@ -398,7 +404,7 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
 }
 
 std::optional<Faulty<Appended>> Appender::append_in_turn(IncomingBatch& batch) {
-  if (p_.stopping || (waiting_.empty() && !has_to_unpack(batch.bytes))) {
+  if (p_.stopping || (waiting_.empty() && !(batch.view && has_to_unpack(*batch.view)))) {
     Faulty<Appended> done = append(batch);
     if (done) return done;
     const BatchRefusal& refusal = done.error().batch;

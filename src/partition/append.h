@@ -30,6 +30,7 @@ struct IncomingBatch {
   std::string_view principal = {};              ///< It points into `pending` once that is set.
   std::shared_ptr<PendingAppend> pending = {};  ///< Set once the batch is queued.
   uint64_t schema_request = 0;  ///< SchemaIdCache::next_request() when the batch was queued.
+  std::optional<BatchView> view = BatchView::of(bytes);  ///< Empty if the header is malformed.
 
   void make_pending() {
     pending = std::make_shared<PendingAppend>();
@@ -72,7 +73,7 @@ class Appender {
  private:
   /// Like append(), but other fibers run in the pauses of `limits`.
   Faulty<Appended> append_while_others_run(const IncomingBatch& batch, const CodecLimits& limits);
-  bool has_to_unpack(ByteView batch) const;
+  bool has_to_unpack(const BatchView& batch) const;
   void run_unpacker(Task& task);
   /// Appends the first batch of the queue. If it has an unknown schema id, this waits for one
   /// catch-up with the registry, and then validates it again.
@@ -88,7 +89,8 @@ class Appender {
   /// The topic's compression.type, if the batch has another codec.
   std::optional<Codec> forced_codec(const BatchView& sent) const;
   /// Appends an admitted batch, with `now_ms` as its timestamp under LogAppendTime.
-  Faulty<Appended> store(const Slice& batch, int64_t now_ms);
+  Faulty<Appended> store(const Slice& batch, const BatchView& view, int64_t now_ms);
+  Result<EntryId> put(const Slice& batch, const BatchView& view);
 
   PartitionState& p_;
   FirstBatches first_batches_;  ///< Leader, this term.

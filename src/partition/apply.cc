@@ -107,13 +107,14 @@ void Applier::run(Task& task) {
 
 Result<> Applier::apply_through(Task& task, LogIndex end) {
   while (applied_.index < end && applied_.index >= p_.log.prefix().index) {
-    const std::vector<Entry> entries = TRY(p_.log.read_entries(
-        task, applied_.index + 1, 1_MiB, drawn_limit(p_.runtime, "log.reads", 1024, 1)));
+    const auto most = static_cast<size_t>(
+        std::min(end - applied_.index, drawn_limit<int64_t>(p_.runtime, "log.reads", 1024, 1)));
+    const std::vector<Entry> entries =
+        TRY(p_.log.read_entries(task, applied_.index + 1, 1_MiB, most));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = p_.producers.oldest_open();
     bool concerns_readers = false;
     for (const Entry& entry : entries) {
-      if (entry.meta.index > end) break;
       // A snapshot may have been installed during the read.
       if (entry.meta.index != applied_.index + 1) break;
       CHECK(p_.group == nullptr || entry.meta.index <= p_.group->commit(),

@@ -2,6 +2,7 @@
 // committed. One that falls behind keeps its place for replica.lag.time.max.ms, unless its link
 // breaks, because it may then be another run of its broker that has much to catch up.
 #include <algorithm>
+#include <bit>
 
 #include "partition/partition_state.h"
 
@@ -16,6 +17,75 @@ constexpr Duration kKeepsUpWithin = 500_ms;
 /// For so long a new leader takes writes although too few replicas have answered it. They are
 /// acknowledged only with enough copies all the same.
 constexpr Duration kOpeningGrace = 2_s;
+
+using Pace = PartitionState::Pace;
+
+void follow_pace(const PartitionState& s, const RaftGroup::MemberView& member, Pace& pace,
+                 Instant now) {
+  if (pace.broke && member.last_contact <= *pace.broke) return;
+  const LogIndex needed = s.needed_in_sync();
+  const bool has_goal = pace.goal > LogIndex{} && now - pace.goal_set <= kKeepsUpWithin;
+  const bool keeps_up = member.match >= needed || (has_goal && member.match >= pace.goal);
+  if (keeps_up) pace.caught_up = std::max(pace.caught_up, std::optional(member.last_contact));
+  // Every replica holds all of an empty log, even one that is down. It has to answer soon.
+  if (s.inherited == LogIndex{} && member.match == LogIndex{} &&
+      now - s.elected_at > kKeepsUpWithin)
+    pace.caught_up.reset();
+  if (keeps_up || !has_goal) {
+    pace.goal = member.match < needed ? needed : LogIndex{};
+    pace.goal_set = now;
+  }
+}
+
+// A silent voter drops out as soon as a lagging one, since the two are indistinguishable.
+bool is_follower_in_sync(const PartitionState& s, const RaftGroup::MemberView& member,
+                         const Pace& pace, Instant now) {
+  if (member.replaced || member.refilling) return false;
+  const Duration lag_max = s.options.replica_lag_max;
+  return (pace.caught_up && now - *pace.caught_up <= lag_max) ||
+         (member.match >= s.needed_in_sync() && now - member.last_contact <= lag_max);
+}
+
+// Updates the paces, and returns true if the in-sync set is certain to be still right.
+bool review_in_sync(PartitionState& s) {
+  bool has_newcomer = false;
+  uint64_t confirmed = 0;  // A bit for each place in the set.
+  const auto confirm = [&](BrokerId node) {
+    const auto found = std::ranges::find(s.in_sync, node);
+    if (found == s.in_sync.end())
+      has_newcomer = true;
+    else
+      confirmed |= uint64_t{1} << (found - s.in_sync.begin()) % 64;
+  };
+  const Raft& raft = s.group->raft();
+  if (raft.role() != Role::kLeader) return false;
+  if (raft.configuration().is_voter(raft.self())) confirm(raft.self().node);
+  const Instant now = s.runtime.now();
+  for (const Progress& progress : raft.progress()) {
+    const RaftGroup::MemberView member = s.group->member(progress);
+    if (!member.voter) continue;
+    Pace& pace = s.paces[member.replica];
+    follow_pace(s, member, pace, now);
+    if (is_follower_in_sync(s, member, pace, now)) confirm(member.replica.node);
+  }
+  return !has_newcomer && std::countr_one(confirmed) == std::ssize(s.in_sync);
+}
+
+[[gnu::noinline]] void rebuild_in_sync(PartitionState& s) {
+  std::vector<BrokerId> current = s.compute_in_sync();
+  if (current == s.in_sync) return;
+  s.in_sync = std::move(current);
+  s.runtime.note(kNoteInSync, [&](Note& note) {
+    note.says("changes the in-sync replicas of {}, which must hold entry {}", s.key.text(),
+              s.needed_in_sync().value)
+        .about(subject::log(s.key.text()));
+    for (const RaftGroup::MemberView& member : s.group->members())
+      note.text +=
+          fmt::format("; n{} has {} and is {}", member.replica.node.value, member.match.value,
+                      std::ranges::binary_search(s.in_sync, member.replica.node) ? "in" : "out");
+  });
+  if (s.serving == s.term) s.leadership_changed();
+}
 
 }  // namespace
 
@@ -52,24 +122,15 @@ bool PartitionState::has_too_few_in_sync() const {
 
 std::vector<BrokerId> PartitionState::compute_in_sync() const {
   if (role != Role::kLeader || group == nullptr) return {};
-  return in_sync_among(group->members());
-}
-
-// A silent voter drops out as soon as a lagging one, since the two are indistinguishable.
-std::vector<BrokerId> PartitionState::in_sync_among(
-    std::span<const RaftGroup::MemberView> members) const {
+  const std::vector<RaftGroup::MemberView> members = group->members();
   std::vector<BrokerId> out;
-  const Instant now = runtime.now();
   out.reserve(members.size());
   for (const RaftGroup::MemberView& member : members) {
-    if (!member.voter || member.replaced) continue;
-    if (member.refilling) continue;
+    if (!member.voter) continue;
     const auto it = paces.find(member.replica);
-    const bool recent = it != paces.end() && it->second.caught_up &&
-                        now - *it->second.caught_up <= options.replica_lag_max;
-    const bool holds_all =
-        member.match >= needed_in_sync() && now - member.last_contact <= options.replica_lag_max;
-    if (holds_all || recent || member.replica == driver.self()) out.push_back(member.replica.node);
+    if (member.replica == driver.self() ||
+        is_follower_in_sync(*this, member, it == paces.end() ? Pace{} : it->second, runtime.now()))
+      out.push_back(member.replica.node);
   }
   std::sort(out.begin(), out.end());
   // A broker's old disk and its new one may both be members for a while.
@@ -81,37 +142,8 @@ void PartitionState::on_progress() {
   acknowledger.on_progress();
   if (role != Role::kLeader || group == nullptr) return;
   if (config.write_caching) acknowledger.wake_held();
-  const Instant now = runtime.now();
-  const LogIndex needed = needed_in_sync();
-  const std::vector<RaftGroup::MemberView> members = group->members();
-  for (const RaftGroup::MemberView& member : members) {
-    if (!member.voter) continue;
-    Pace& pace = paces[member.replica];
-    if (pace.broke && member.last_contact <= *pace.broke) continue;
-    const bool has_goal = pace.goal > LogIndex{} && now - pace.goal_set <= kKeepsUpWithin;
-    const bool keeps_up = member.match >= needed || (has_goal && member.match >= pace.goal);
-    if (keeps_up) pace.caught_up = std::max(pace.caught_up, std::optional(member.last_contact));
-    // Every replica holds all of an empty log, even one that is down. It has to answer soon.
-    if (inherited == LogIndex{} && member.match == LogIndex{} && now - elected_at > kKeepsUpWithin)
-      pace.caught_up.reset();
-    if (keeps_up || !has_goal) {
-      pace.goal = member.match < needed ? needed : LogIndex{};
-      pace.goal_set = now;
-    }
-  }
-  std::vector<BrokerId> current = in_sync_among(members);
-  if (current == in_sync) return;
-  in_sync = std::move(current);
-  runtime.note(kNoteInSync, [&](Note& note) {
-    note.says("changes the in-sync replicas of {}, which must hold entry {}", key.text(),
-              needed.value)
-        .about(subject::log(key.text()));
-    for (const RaftGroup::MemberView& member : members)
-      note.text +=
-          fmt::format("; n{} has {} and is {}", member.replica.node.value, member.match.value,
-                      std::ranges::binary_search(in_sync, member.replica.node) ? "in" : "out");
-  });
-  if (serving == term) leadership_changed();
+  if (!review_in_sync(*this)) rebuild_in_sync(*this);
+  if (owner.on_in_sync_review) owner.on_in_sync_review(compute_in_sync());
 }
 
 }  // namespace taffrail

@@ -302,6 +302,8 @@ class Partition {
   /// that it acknowledges.
   std::function<void(const Entry&)> on_append;
   std::function<void(const Appended&, Acks, bool from_memory)> on_acknowledge;
+  /// For checkers: called whenever the leader has reviewed in_sync(), with a fresh computation.
+  std::function<void(const std::vector<BrokerId>& fresh)> on_in_sync_review;
 
  private:
   struct State;

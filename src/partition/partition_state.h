@@ -81,7 +81,6 @@ struct PartitionState : GroupEvents {
   size_t copies_needed() const;
   bool has_too_few_in_sync() const;
   std::vector<BrokerId> compute_in_sync() const;
-  std::vector<BrokerId> in_sync_among(std::span<const RaftGroup::MemberView> members) const;
 
   // partition.cc
   /// "orders-3", for log lines.
@@ -144,7 +143,7 @@ struct PartitionState : GroupEvents {
   Role role = Role::kFollower;
   Term term;
   BrokerId leader = kNoBroker;
-  /// Leader, this term: how each voter keeps up.
+  /// Leader, this term: how each other voter keeps up.
   struct Pace {
     std::optional<Instant> caught_up = {};  ///< When it last held what was committed.
     std::optional<Instant> broke = {};      ///< When its link last broke.

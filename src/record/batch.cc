@@ -14,6 +14,12 @@ constexpr int32_t kMinLengthV2 = BatchLayout::kHeaderSize - BatchLayout::kLogOve
 
 uint32_t crc_of(ByteView batch) { return crc32c(batch.subspan(BatchLayout::kAttributes)); }
 
+bool has_valid_offsets(const BatchView& batch) {
+  const int64_t delta = batch.last_offset_delta();
+  int64_t next = 0;
+  return delta >= 0 && !__builtin_add_overflow(batch.base_offset().value, delta + 1, &next);
+}
+
 template <class T>
 void put(MutableBytes batch, size_t at, T v) {
   CHECK(batch.size() >= BatchLayout::kHeaderSize);
@@ -29,19 +35,34 @@ std::string_view timestamp_type_name(TimestampType type) {
   return type == TimestampType::kCreateTime ? "CreateTime" : "LogAppendTime";
 }
 
-Result<BatchView> BatchView::parse(ByteView bytes) {
-  if (bytes.size() < BatchLayout::kLogOverhead)
-    return fail(Errc::kOutOfRange,
-                fmt::format("the batch is truncated: it has only {} bytes", bytes.size()));
+std::optional<BatchView> BatchView::of(ByteView bytes) {
+  if (bytes.size() < BatchLayout::kHeaderSize) return std::nullopt;
   const BatchView view(bytes);
   const int32_t length = view.get<int32_t>(BatchLayout::kLength);
+  const size_t size = BatchLayout::kLogOverhead + static_cast<size_t>(length);
+  if (length < kMinLengthV2 || view.get<int8_t>(BatchLayout::kMagic) != 2 || bytes.size() < size ||
+      !has_valid_offsets(view) || view.record_count() < 0)
+    return std::nullopt;
+  return BatchView(bytes.first(size));
+}
+
+Result<BatchView> BatchView::parse(ByteView bytes) {
+  if (const std::optional<BatchView> view = of(bytes)) return *view;
+  return BatchView(bytes).explain();
+}
+
+[[gnu::cold]] std::unexpected<Error> BatchView::explain() const {
+  if (bytes_.size() < BatchLayout::kLogOverhead)
+    return fail(Errc::kOutOfRange,
+                fmt::format("the batch is truncated: it has only {} bytes", bytes_.size()));
+  const int32_t length = get<int32_t>(BatchLayout::kLength);
   if (length < kMinLengthV0)
     return fail(Errc::kCorrupt, fmt::format("the batch has the invalid length {}", length));
 
   // All three formats have their magic byte here, and the length before it covers that byte.
   const size_t size = BatchLayout::kLogOverhead + static_cast<size_t>(length);
-  if (bytes.size() > BatchLayout::kMagic) {
-    const int8_t magic = view.get<int8_t>(BatchLayout::kMagic);
+  if (bytes_.size() > BatchLayout::kMagic) {
+    const int8_t magic = get<int8_t>(BatchLayout::kMagic);
     if (magic == 0 || magic == 1)
       return fail(Errc::kUnsupported, fmt::format("message format v{}", magic));
     if (magic != 2)
@@ -49,20 +70,15 @@ Result<BatchView> BatchView::parse(ByteView bytes) {
     if (length < kMinLengthV2)
       return fail(Errc::kCorrupt, fmt::format("the batch has the invalid length {}", length));
   }
-  if (bytes.size() < size)
+  if (bytes_.size() < size)
     return fail(Errc::kOutOfRange, fmt::format("the batch is truncated: it has {} of its {} bytes",
-                                               bytes.size(), size));
-
-  const int32_t delta = view.last_offset_delta();
-  int64_t next = 0;
-  if (delta < 0 || __builtin_add_overflow(view.base_offset().value, int64_t{delta} + 1, &next))
+                                               bytes_.size(), size));
+  if (!has_valid_offsets(*this))
     return fail(Errc::kCorrupt,
                 fmt::format("the batch has invalid offsets: base offset {}, last offset delta {}",
-                            view.base_offset().value, delta));
-  if (view.record_count() < 0)
-    return fail(Errc::kCorrupt,
-                fmt::format("the batch has the invalid record count {}", view.record_count()));
-  return BatchView(bytes.first(size));
+                            base_offset().value, last_offset_delta()));
+  return fail(Errc::kCorrupt,
+              fmt::format("the batch has the invalid record count {}", record_count()));
 }
 
 BatchHeader BatchView::header() const {
@@ -86,12 +102,6 @@ bool BatchView::check_crc() const { return crc() == crc_of(bytes_); }
 uint32_t BatchView::crc_of_all() const {
   return crc32c_combine(crc32c(bytes_.first(BatchLayout::kAttributes)), crc(),
                         static_cast<uint32_t>(bytes_.size() - BatchLayout::kAttributes));
-}
-
-std::optional<Codec> BatchView::codec() const {
-  const int number = attributes() & BatchAttributes::kCodecMask;
-  if (number > static_cast<int>(Codec::kZstd)) return {};
-  return static_cast<Codec>(number);
 }
 
 std::optional<int64_t> BatchView::delete_horizon_ms() const {

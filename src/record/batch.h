@@ -92,6 +92,8 @@ class BatchView {
   /// Errors: kCorrupt; kUnsupported for message formats v0 and v1; kOutOfRange if `bytes` end
   /// before the batch does, which at the end of a fetched range is no damage.
   static Result<BatchView> parse(ByteView bytes);
+  /// Like parse(), for callers that do not need the reason of a failure.
+  static std::optional<BatchView> of(ByteView bytes);
 
   ByteView bytes() const { return bytes_; }
   size_t size_bytes() const { return bytes_.size(); }
@@ -113,7 +115,11 @@ class BatchView {
 
   uint16_t attributes() const { return get<uint16_t>(BatchLayout::kAttributes); }
   /// Empty for the three numbers that no codec has.
-  std::optional<Codec> codec() const;
+  std::optional<Codec> codec() const {
+    const int number = attributes() & BatchAttributes::kCodecMask;
+    if (number > static_cast<int>(Codec::kZstd)) return {};
+    return static_cast<Codec>(number);
+  }
   TimestampType timestamp_type() const {
     return has(BatchAttributes::kLogAppendTime) ? TimestampType::kLogAppendTime
                                                 : TimestampType::kCreateTime;
@@ -141,6 +147,8 @@ class BatchView {
 
  private:
   explicit BatchView(ByteView bytes) : bytes_(bytes) {}
+  /// Why of() has refused these bytes.
+  std::unexpected<Error> explain() const;
   bool has(uint16_t bit) const { return (attributes() & bit) != 0; }
   template <class T>
   T get(size_t at) const {

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 
 #include "base/check.h"
 #include "base/varint.h"
@@ -41,6 +42,25 @@ int64_t wrapping_add(int64_t a, int64_t b) {
 [[gnu::noinline, gnu::cold]] std::unexpected<Error> bad_lengths(const char* format, int64_t a,
                                                                 int64_t b, int64_t c = 0) {
   return fail(Errc::kCorrupt, fmt::format(fmt::runtime(format), a, b, c));
+}
+
+// The longest forms of a record's length, attributes, timestamp delta and offset delta.
+constexpr ptrdiff_t kRecordHeadMax = 5 + 1 + 10 + 5;
+
+// Reads a varint without undoing its zigzag. All the bytes of its longest form must be readable.
+// Returns false if it does not end within them.
+template <class T>
+bool take_zigzag(const uint8_t*& at, T& value) {
+  value = *at++;
+  if (value < 0x80) return true;
+#pragma GCC unroll 9
+  for (unsigned shift = 7; shift < 8 * sizeof(T); shift += 7) {
+    const T group = *at++;
+    value += (group - 1) << shift;  // The subtraction clears the previous group's top bit.
+    if (group < 0x80) [[likely]]
+      return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -162,28 +182,36 @@ Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t 
 // Runs for every produced record, so all that it calls is inlined.
 [[gnu::flatten]] Result<int64_t> check_record_lengths(const BatchView& batch) {
   CHECK(batch.codec() == Codec::kNone, "what is compressed has no lengths to be read");
-  ByteView rest = batch.payload();
+  const uint8_t* at = batch.payload().data();
+  const uint8_t* end = at + batch.payload().size();
+  // The last bytes are read from a padded copy, so bounds are checked once for each record's head.
+  std::array<uint8_t, 2 * kRecordHeadMax> padded{};
   const int64_t base_timestamp = batch.base_timestamp();
   int64_t newest = -1;
-  const int32_t count = batch.record_count();
-  for (int32_t i = 0; i < count; ++i) {
-    ByteReader in(rest);
-    const int32_t length = read_varint32(in);
-    if (!in.ok() || length < 0 || static_cast<size_t>(length) > in.left())
-      return bad_lengths("record {}: invalid length {}, with {} bytes left in the batch", i, length,
-                         static_cast<int64_t>(in.left()));
-    rest = rest.last(in.left());
-    ByteReader body(rest.first(static_cast<size_t>(length)));
-    rest = rest.subspan(static_cast<size_t>(length));
-    body.i8();
-    const int64_t timestamp_delta = read_varint64(body);
-    const int32_t offset_delta = read_varint32(body);
-    if (!body.ok() || offset_delta != i)
-      return bad_lengths("record {}: unexpected offset delta {}", i, offset_delta);
-    newest = std::max(newest, wrapping_add(base_timestamp, timestamp_delta));
+  const auto count = static_cast<uint32_t>(batch.record_count());
+  for (uint32_t expected = 0; expected != 2 * count; expected += 2) {
+    if (const ptrdiff_t left = end - at; left < kRecordHeadMax) [[unlikely]] {
+      std::memmove(padded.data(), at, static_cast<size_t>(left));
+      at = padded.data();
+      end = at + left;
+      padded[static_cast<size_t>(left)] = 0;
+    }
+    uint32_t length = 0;
+    if (!take_zigzag(at, length) || length % 2 != 0 || ptrdiff_t{length / 2} > end - at)
+      return bad_lengths("record {}: invalid length {}, with {} bytes left in the batch",
+                         expected / 2, unzigzag(length), std::max<int64_t>(end - at, 0));
+    const uint8_t* field = at + 1;
+    at += length / 2;
+    uint64_t timestamp_delta = 0;
+    uint32_t offset_delta = 0;
+    if (!take_zigzag(field, timestamp_delta) || !take_zigzag(field, offset_delta) || field > at)
+      return bad_lengths("record {} is malformed", expected / 2, 0);
+    if (offset_delta != expected)
+      return bad_lengths("record {}: unexpected offset delta {}", expected / 2,
+                         unzigzag(offset_delta));
+    newest = std::max(newest, wrapping_add(base_timestamp, unzigzag(timestamp_delta)));
   }
-  if (!rest.empty())
-    return bad_lengths("{} unexpected bytes after record {}", std::ssize(rest), count);
+  if (at != end) return bad_lengths("{} unexpected bytes after record {}", end - at, count);
   return newest;
 }
 

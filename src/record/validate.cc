@@ -14,7 +14,7 @@ namespace {
 
 using Refused = std::unexpected<BatchRefusal>;
 
-Refused refuse(BatchFault fault, std::string message) {
+[[gnu::cold]] Refused refuse(BatchFault fault, std::string message) {
   return Refused(BatchRefusal{fault, std::move(message), {}});
 }
 
@@ -35,7 +35,8 @@ bool is_after(int64_t timestamp, const ValidateOptions& o) {
                                                             : lead > o.after_max_ms;
 }
 
-std::expected<BatchView, BatchRefusal> one_batch(ByteView records) {
+// For bytes that are not exactly one batch.
+[[gnu::cold]] Refused refuse_framing(ByteView records) {
   if (records.empty())
     return refuse(BatchFault::kInvalidRecord, "the request has no record batch for this partition");
   auto batch = BatchView::parse(records);
@@ -47,12 +48,9 @@ std::expected<BatchView, BatchRefusal> one_batch(ByteView records) {
     if (error.code == Errc::kOutOfRange) return refuse(BatchFault::kInvalidRecord, error.message);
     return refuse(BatchFault::kCorrupt, error.message);
   }
-  if (batch->size_bytes() != records.size())
-    return refuse(
-        BatchFault::kInvalidRecord,
-        fmt::format("{} bytes after the batch: exactly one batch per partition is allowed",
-                    records.size() - batch->size_bytes()));
-  return *batch;
+  return refuse(BatchFault::kInvalidRecord,
+                fmt::format("{} bytes after the batch: exactly one batch per partition is allowed",
+                            records.size() - batch->size_bytes()));
 }
 
 std::expected<void, BatchRefusal> check_header(const BatchView& batch,
@@ -160,9 +158,9 @@ class SchemaIdFaults {
 };
 
 // Gives the largest timestamp.
-std::expected<int64_t, BatchRefusal> check_records(const BatchView& batch,
-                                                   const ValidateOptions& options,
-                                                   std::optional<BatchRefusal>& schema_refusal) {
+[[gnu::noinline]] std::expected<int64_t, BatchRefusal> check_records(
+    const BatchView& batch, const ValidateOptions& options,
+    std::optional<BatchRefusal>& schema_refusal) {
   auto walk = RecordWalk::open(batch, options.limits);
   if (!walk) return refuse_unread(walk.error());
   const bool check_times = options.timestamp_type == TimestampType::kCreateTime;
@@ -225,8 +223,13 @@ bool has_doubtful_time(ByteView records, const ValidateOptions& options) {
 
 std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                                                              const ValidateOptions& options) {
-  const auto parsed = one_batch(records);
-  if (!parsed) return Refused(parsed.error());
+  return validate_produced(records, BatchView::of(records), options);
+}
+
+std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
+                                                             const std::optional<BatchView>& parsed,
+                                                             const ValidateOptions& options) {
+  if (!parsed || parsed->size_bytes() != records.size()) return refuse_framing(records);
   const BatchView batch = *parsed;
 
   const std::optional<Codec> codec = batch.codec();

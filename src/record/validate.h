@@ -98,6 +98,10 @@ struct ProducedBatch {
 /// producer's epoch or sequence beyond whether it has one: that takes state.
 std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
                                                              const ValidateOptions& options);
+/// The same for a caller that has `parsed` = BatchView::of(records) already.
+std::expected<ProducedBatch, BatchRefusal> validate_produced(ByteView records,
+                                                             const std::optional<BatchView>& parsed,
+                                                             const ValidateOptions& options);
 
 /// Whether the records of a compressed batch have to be read to know the largest of their
 /// timestamps. Its header may have none, or one before that of the first record; or it looks as

@@ -49,8 +49,8 @@ WalSequence Log::append(std::span<const Entry> entries) {
     CHECK(entry.meta.offset_count >= 0, "I-S2 offsets never fall");
     const uint32_t crc = entry.crc ? *entry.crc : crc32c(entry.payload.view());
     ++sequence;
-    tail_.append(entry, sequence, crc);
-    frames_.queue({.meta = entry.meta, .payload = entry.payload, .payload_crc = crc});
+    const Slice& kept = tail_.append(entry, sequence, crc);
+    frames_.queue({.meta = entry.meta, .payload = kept, .payload_crc = crc});
     if (promise_.follow_config()) frames_.record_promise();
   }
 
@@ -212,6 +212,7 @@ bool Log::in_hole(LogIndex index) const {
 std::optional<Term> Log::term_at(LogIndex index) const {
   if (index == prefix().index) return prefix().term;
   if (index == last_index()) return last().term;
+  if (const TailEntry* t = tail_.at(index)) return t->meta.term;
   if (index < prefix().index || index > last_index() || in_hole(index)) return std::nullopt;
   const auto after = std::upper_bound(term_runs().begin(), term_runs().end(), index,
                                       [](LogIndex i, const TermRun& run) { return i < run.first; });

@@ -320,9 +320,11 @@ class Log {
   /// The repaired entries from the log's start on that no chunk of a segment describes, ascending.
   std::vector<ChunkRef> patched_chunks() const;
   Result<> check_fits(std::span<const Entry> entries, LogIndex hole_end) const;
-  /// False if the log was truncated meanwhile, which invalidates the entries read.
+  /// False if the log was truncated meanwhile, which invalidates the entries read. `Taken` is
+  /// Entry, or Slice for the payloads alone.
+  template <class Taken>
   Result<bool> read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
-                        std::vector<Entry>& out);
+                        std::vector<Taken>& out);
   static PickedRun pick_run(std::span<const Envelope> envelopes, size_t from, Seek seek,
                             const Picker& pick);
   /// An entry that stands for the run without batches that begins at `index`, and the index after

@@ -7,6 +7,21 @@
 #include "storage/log/parts.h"
 
 namespace taffrail {
+namespace {
+
+void add_taken(std::vector<Entry>& out, const EntryMeta& meta, Slice payload) {
+  out.emplace_back(meta, std::move(payload), std::nullopt);
+}
+void add_taken(std::vector<Slice>& out, const EntryMeta&, Slice payload) {
+  out.push_back(std::move(payload));
+}
+
+// How many of `available` entries a read makes space for beforehand.
+size_t reserved_for(int64_t available) {
+  return static_cast<size_t>(std::clamp<int64_t>(available, 0, 16));
+}
+
+}  // namespace
 
 std::optional<std::pair<EntryMeta, LogIndex>> Log::run_without_batches(LogIndex index) const {
   if (const TailEntry* t = tail_.at(index)) {
@@ -54,19 +69,22 @@ Log::PickedRun Log::pick_run(std::span<const Envelope> envelopes, size_t from, S
 
 // Takes what `pick` wants from `from` on. Everything is looked up again after each wait: meanwhile
 // the tail may have been evicted, flushed and dropped, and segments removed.
+template <class Taken>
 Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& pick,
-                           std::vector<Entry>& out) {
+                           std::vector<Taken>& out) {
   const uint64_t cuts = outline_.cuts();
   LogIndex index = from;
   while (index <= last_index()) {
     // Compaction took the entry during a wait: its records are in another file now.
-    if (compacted() && index < first_index()) return false;
-    if (const auto run = seek == Seek::kBatches ? run_without_batches(index) : std::nullopt) {
+    if (index < first_index() && compacted()) return false;
+    const TailEntry* t = tail_.at(index);
+    const bool may_skip =
+        seek == Seek::kBatches && (t == nullptr || t->meta.kind != EntryKind::kBatch);
+    if (const auto run = may_skip ? run_without_batches(index) : std::nullopt) {
       if (pick(run->first, 0) == Pick::kStop) return true;
       index = run->second;
       continue;
     }
-    const TailEntry* t = tail_.at(index);
     if (t != nullptr && (t->in_memory || t->size == 0 || index > segments_.flushed().last.index)) {
       const EntryMeta meta = t->meta;
       const Pick picked = pick(meta, t->size);
@@ -74,20 +92,21 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
       ++index;
       if (picked == Pick::kSkip) continue;
       if (t->in_memory || t->size == 0) {
-        out.push_back({meta, t->payload});
+        add_taken(out, meta, t->payload);
         continue;
       }
       Result<Slice> payload = tail_.read_payload(task, meta.index);
       if (outline_.cuts() != cuts || (compacted() && meta.index < first_index())) return false;
-      out.push_back({meta, TRY(std::move(payload))});
+      add_taken(out, meta, TRY(std::move(payload)));
       continue;
     }
 
     const std::shared_ptr<Segment> segment = segments_.segment_of(index);
     Result<std::shared_ptr<const ChunkDirectory>> directory =
-        fail(Errc::kCorrupt, fmt::format("{}: cannot read entry {} of {}: its segment is missing",
-                                         home_.directory(), index.value, key_.text()));
-    if (segment) directory = segment->read_directory(task, index);
+        segment ? segment->read_directory(task, index)
+                : fail(Errc::kCorrupt,
+                       fmt::format("{}: cannot read entry {} of {}: its segment is missing",
+                                   home_.directory(), index.value, key_.text()));
     if (outline_.cuts() != cuts) return false;
     if (segment && !directory && directory.error().code == Errc::kCorrupt)
       segments_.record_damage(*segment, index);
@@ -108,7 +127,7 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
         std::vector<Entry> entries = TRY(std::move(read));
         for (Entry& entry : entries)
           if (seek == Seek::kEntries || entry.meta.kind == EntryKind::kBatch)
-            out.push_back(std::move(entry));
+            add_taken(out, entry.meta, std::move(entry.payload));
         if (entries.size() < run.end - at) return true;
       }
       if (run.stops) return true;
@@ -128,27 +147,29 @@ Result<std::vector<Entry>> Log::read_entries(Task& task, LogIndex from, ByteCoun
                   fmt::format("{} holds entries {} to {}, but entry {} was requested", key_.text(),
                               first_index().value, last_index().value, from.value));
     out.clear();
+    out.reserve(std::min(max_entries, reserved_for(last_index() + 1 - from)));
     ByteCount bytes = 0;
     size_t taken = 0;
-    const bool whole = TRY(read_run(
-        task, from, Seek::kEntries,
-        [&](const EntryMeta&, uint32_t size) {
-          if (taken > 0 && (taken >= max_entries || bytes + size > max_bytes)) return Pick::kStop;
-          ++taken;
-          bytes += size;
-          return Pick::kTake;
-        },
-        out));
-    if (whole) return out;
+    const auto pick = [&](const EntryMeta&, uint32_t size) {
+      if (taken > 0 && (taken >= max_entries || bytes + size > max_bytes)) return Pick::kStop;
+      ++taken;
+      bytes += size;
+      return Pick::kTake;
+    };
+    if (TRY(read_run(task, from, Seek::kEntries, std::ref(pick), out))) return out;
   }
 }
 
 LogIndex Log::find_index(Offset offset) const {
   // The tail first: consumers mostly read near the end.
   if (!tail_.entries().empty() && tail_.entries().front().meta.base_offset <= offset) {
-    const auto found = std::ranges::partition_point(
-        tail_.entries(), [&](const TailEntry& t) { return t.meta.next_offset() <= offset; });
-    return found == tail_.entries().end() ? last_index() + 1 : found->meta.index;
+    const auto is_before = [&](const TailEntry& t) { return t.meta.next_offset() <= offset; };
+    const auto end = tail_.entries().end();
+    const std::ptrdiff_t all = std::ssize(tail_.entries());
+    std::ptrdiff_t span = 2;
+    while (span < all && !is_before(end[-span])) span *= 8;
+    const auto found = std::partition_point(end - std::min(span, all), end, is_before);
+    return found == end ? last_index() + 1 : found->meta.index;
   }
   for (const auto& patch : segments_.patches()) {
     if (offset < patch->base() || patch->next_offset() <= offset || patch->next() <= first_index())
@@ -179,32 +200,25 @@ LogIndex Log::find_index(Offset offset) const {
 }
 
 Result<std::vector<Slice>> Log::read_batches(Task& task, Offset from, Offset end, ByteCount max) {
-  std::vector<Entry> entries;
   for (;;) {
     if (from < start_offset() || from > next_offset())
       return fail(Errc::kOutOfRange,
                   fmt::format("{} holds offsets {} to {}, but offset {} was requested", key_.text(),
                               start_offset().value, next_offset().value, from.value));
     if (compacted() && from < prefix_offset()) return read_compacted(task, from, end, max);
-    entries.clear();
     ByteCount bytes = 0;
     const LogIndex begin = std::max(find_index(from), first_index());
-    const bool whole = TRY(read_run(
-        task, begin, Seek::kBatches,
-        [&](const EntryMeta& meta, uint32_t size) {
-          if (meta.kind != EntryKind::kBatch || meta.next_offset() <= from)
-            return meta.base_offset >= end ? Pick::kStop : Pick::kSkip;
-          if (meta.base_offset >= end || meta.next_offset() > end) return Pick::kStop;
-          if (bytes > 0 && bytes + size > max) return Pick::kStop;
-          bytes += size;
-          return Pick::kTake;
-        },
-        entries));
-    if (!whole) continue;
+    const auto pick = [&](const EntryMeta& meta, uint32_t size) {
+      if (meta.kind != EntryKind::kBatch || meta.next_offset() <= from)
+        return meta.base_offset >= end ? Pick::kStop : Pick::kSkip;
+      if (meta.base_offset >= end || meta.next_offset() > end) return Pick::kStop;
+      if (bytes > 0 && bytes + size > max) return Pick::kStop;
+      bytes += size;
+      return Pick::kTake;
+    };
     std::vector<Slice> batches;
-    batches.reserve(entries.size());
-    for (Entry& entry : entries) batches.push_back(std::move(entry.payload));
-    return batches;
+    batches.reserve(reserved_for(last_index() + 1 - begin));
+    if (TRY(read_run(task, begin, Seek::kBatches, std::ref(pick), batches))) return batches;
   }
 }
 

@@ -116,28 +116,23 @@ ByteCount LogTail::rewrite_bytes() const {
 
 // --- Adding and dropping entries. ---
 
-void LogTail::append(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place) {
-  const EntryMeta meta = entry.meta;
+const Slice& LogTail::append(const Entry& entry, WalSequence original, uint32_t crc,
+                             const DataPlace& place) {
+  const EntryMeta& meta = entry.meta;
   CHECK(entries_.empty() || entries_.back().meta.index + 1 == meta.index,
         "entries of the tail are found by their distance from its front");
   const bool in_memory = place.file == 0;
   const uint32_t size = !in_memory ? place.size : static_cast<uint32_t>(entry.payload.size());
   outline_.append(meta, entry.payload);
-  if (in_memory)
-    entry.payload =
-        store_.cache().add(home_.slot(), meta.index, original, std::move(entry.payload));
-  else
-    placed_.push_back({meta.index, place});
-  entries_.push_back({.meta = meta,
-                      .payload = std::move(entry.payload),
-                      .sequence = original,
-                      .at = {},
-                      .size = size,
-                      .crc = crc,
-                      .in_memory = in_memory});
+  if (!in_memory) placed_.push_back({meta.index, place});
+  const TailEntry& added = entries_.emplace_back(
+      meta,
+      in_memory ? store_.cache().add(home_.slot(), meta.index, original, entry.payload) : Slice(),
+      original, WalPosition{}, size, crc, in_memory, /*copied=*/false);
   uncommitted_bytes_ += size;
-  uncommitted_batch_bytes_ += entries_.back().batch_size();
-  unflushed_batch_bytes_ += entries_.back().batch_size();
+  uncommitted_batch_bytes_ += added.batch_size();
+  unflushed_batch_bytes_ += added.batch_size();
+  return added.payload;
 }
 
 void LogTail::on_placed(const WalFrame& frame, WalPosition position) {
@@ -163,8 +158,8 @@ void LogTail::on_placed(const WalFrame& frame, WalPosition position) {
 }
 
 // Retention by size uses these sums: an underflow would delete everything.
-void LogTail::take(ByteCount& sum, ByteCount bytes) const {
-  CHECK(sum >= bytes, fmt::format("{} counts {} bytes, and {} go", home_.key().text(), sum, bytes));
+void LogTail::take(ByteCount& sum, ByteCount bytes) {
+  CHECK(sum >= bytes, "no more bytes leave the tail than it counts");
   sum -= bytes;
 }
 

@@ -52,8 +52,9 @@ class LogTail {
   ByteCount rewrite_bytes() const;
 
   /// Appends an entry that was first written at `original`. An entry with a `place` in a data file
-  /// has no payload.
-  void append(Entry entry, WalSequence original, uint32_t crc, const DataPlace& place = {});
+  /// has no payload. Returns the payload as the tail keeps it.
+  const Slice& append(const Entry& entry, WalSequence original, uint32_t crc,
+                      const DataPlace& place = {});
   /// Records where a frame of this log was written.
   void on_placed(const WalFrame& frame, WalPosition position);
   /// `index` is at most the last entry. Asks for a flush once a whole chunk is committed.
@@ -89,7 +90,7 @@ class LogTail {
   };
 
   TailEntry* find(LogIndex index) { return const_cast<TailEntry*>(at(index)); }
-  void take(ByteCount& sum, ByteCount bytes) const;
+  static void take(ByteCount& sum, ByteCount bytes);
   void uncount(const TailEntry& entry);
   void drop_flushed_front();
   void release_dropped_places();

@@ -12,21 +12,45 @@ namespace {
 
 // The memory that an entry takes besides its payload.
 constexpr ByteCount kTailOverhead = 192;
-constexpr size_t kCopiedPayloadMax = 4096;
+constexpr size_t kPackedAbove = 512;
+constexpr size_t kPackedMax = 4096;
+constexpr size_t kPackedBlockBytes = 32 * kPackedAbove;
 // An earlier payload of the same buffer is looked for among so many items. If it is not found, the
 // buffer is counted again, which errs on the safe side.
 constexpr size_t kItemsSearched = 128;
 
+// A smaller payload has its own memory, so a slow reader pins at most 32 times what it reads.
+bool is_packed_size(size_t size) { return size > kPackedAbove && size <= kPackedMax; }
+
+// The bytes that are free as soon as a log drops a payload.
+ByteCount own_bytes(size_t size) { return kTailOverhead + (is_packed_size(size) ? 0 : size); }
+
 }  // namespace
 
-Slice TailCache::add(uint32_t slot, LogIndex index, WalSequence sequence, Slice payload) {
-  if (payload.size() <= kCopiedPayloadMax && payload.pinned_size() > 4 * payload.size())
-    payload = Slice(payload.view());
-  const ByteCount excess = take_over_excess(payload);
-  size_bytes_ += payload.size() + kTailOverhead + excess;
+Slice TailCache::add(uint32_t slot, LogIndex index, WalSequence sequence, const Slice& payload) {
+  const size_t size = payload.size();
+  const bool packs = is_packed_size(size);
+  const size_t block_left = block_.size() - block_used_;
+  Slice kept = packs                                                      ? pack(payload)
+               : size <= kPackedAbove && payload.pinned_size() > 4 * size ? Slice(payload.view())
+                                                                          : payload;
+  // A payload that begins a block also pays for the unused end of the previous block.
+  const ByteCount excess =
+      packs ? size + (size > block_left ? block_left : 0) : take_over_excess(kept);
+  size_bytes_ += own_bytes(size) + excess;
   ++live_;
-  items_.push_back({slot, index, sequence, payload.buffer_identity(), excess});
-  return payload;
+  items_.push_back({slot, packs, index, sequence, kept.buffer_identity(), excess});
+  return kept;
+}
+
+Slice TailCache::pack(ByteView payload) {
+  if (payload.size() > block_.size() - block_used_) {
+    // Batches tend to be alike, so a multiple of this size leaves the least unused.
+    block_ = Slice::make(kPackedBlockBytes / payload.size() * payload.size(), [](MutableBytes) {});
+    block_used_ = 0;
+  }
+  std::memcpy(block_.mutable_view().data() + block_used_, payload.data(), payload.size());
+  return block_.sub(std::exchange(block_used_, block_used_ + payload.size()), payload.size());
 }
 
 ByteCount TailCache::take_over_excess(const Slice& payload) {
@@ -42,8 +66,8 @@ ByteCount TailCache::take_over_excess(const Slice& payload) {
 }
 
 void TailCache::remove(ByteCount size) {
-  CHECK(live_ > 0 && size_bytes_ >= size + kTailOverhead, "every cached entry is counted");
-  size_bytes_ -= size + kTailOverhead;
+  CHECK(live_ > 0 && size_bytes_ >= own_bytes(size), "every cached entry is counted");
+  size_bytes_ -= own_bytes(size);
   --live_;
 }
 
@@ -60,7 +84,23 @@ void TailCache::evict() {
     items_.pop_front();
   }
   // Drop stale items before they outgrow the live ones.
-  if (items_.size() <= 2 * live_ + 1024) return;
+  if (items_.size() > 2 * live_ + 1024) drop_stale_items();
+}
+
+[[gnu::noinline]] void TailCache::drop_stale_items() {
+  // A block stays counted while one of its payloads lives: the last live item takes over its bytes.
+  Item* heir = nullptr;
+  for (Item& item : items_) {
+    if (!item.is_packed) continue;
+    if (heir == nullptr || heir->buffer != item.buffer) {
+      heir = &item;
+    } else if (is_live(item)) {
+      item.excess += std::exchange(heir->excess, 0);
+      heir = &item;
+    } else {
+      heir->excess += std::exchange(item.excess, 0);
+    }
+  }
   std::erase_if(items_, [this](const Item& item) {
     if (is_live(item)) return false;
     size_bytes_ -= item.excess;

@@ -25,7 +25,10 @@ WhiteBox::WhiteBox(SimCluster& cluster, bool prompt) : cluster_(cluster), prompt
   };
 }
 
-WhiteBox::~WhiteBox() { cluster_.on_step = nullptr; }
+WhiteBox::~WhiteBox() {
+  cluster_.on_step = nullptr;
+  *self_ = nullptr;
+}
 
 namespace {
 
@@ -290,8 +293,16 @@ void WhiteBox::blame(Violation violation, const PartitionKey& key) {
 }
 
 // A replica takes its first step of Raft before it applies anything.
-void WhiteBox::keep_applied(Partition* partition) {
+void WhiteBox::attach(Partition* partition) {
   if (partition == nullptr || partition->on_apply) return;
+  partition->on_in_sync_review = [self = self_, partition](const std::vector<BrokerId>& fresh) {
+    if (*self == nullptr || partition->in_sync() == fresh) return;
+    (*self)->blame(violated("stale-in-sync",
+                            "broker {} keeps an in-sync set of {} replicas, but a fresh "
+                            "computation gives another set, of {}",
+                            partition->leader().value, partition->in_sync().size(), fresh.size()),
+                   partition->key());
+  };
   // Any topic may become compacted later.
   partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
     // The first version stays, because an unclean election puts stand-ins into holes.
@@ -314,7 +325,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     taffrail::Node* node = cluster_.node(i);
     RaftGroup* group = node == nullptr ? nullptr : node->find_group(key);
     if (group == nullptr) continue;
-    if (sent == nullptr) keep_applied(node->find_partition(key));
+    if (sent == nullptr) attach(node->find_partition(key));
     if (sent == nullptr && (unharmed(disk_of(i, key)) || shows_no_damage(*group)))
       if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),

@@ -100,7 +100,7 @@ class WhiteBox {
     void restart_checks(std::optional<LogIndex> cut);
   };
   void look(const PartitionKey& key, const RaftSent* sent);
-  void keep_applied(Partition* partition);
+  void attach(Partition* partition);
   Result<std::optional<Violation>> check_compacted(Task& task, uint32_t broker,
                                                    const Partition& partition,
                                                    std::vector<EntryMeta>& walked);
@@ -150,6 +150,8 @@ class WhiteBox {
   /// By broker and shard whose directory failed, with replicas: since when.
   std::map<std::pair<uint32_t, uint32_t>, Instant> failing_;
   size_t stops_seen_ = 0;
+  /// Partitions may outlive this checker, so their hooks reach it through this pointer.
+  const std::shared_ptr<WhiteBox*> self_ = std::make_shared<WhiteBox*>(this);
   /// By broker: its incarnation, and the brokers it has seen registered.
   std::map<uint32_t, std::pair<uint64_t, std::set<BrokerId>>> registered_;
   struct BadDisk {

@@ -5,7 +5,9 @@ option(TAFFRAIL_PLANTS "Compile the planted bugs in (tests/plants/README.md); ne
 option(TAFFRAIL_QUICK "The first build of ./dev run: no simulator, and at most -O1; it cannot be installed" OFF)
 option(TAFFRAIL_COVERAGE "Count the branches that run (./dev sim-coverage; g++ only)" OFF)
 option(TAFFRAIL_FUZZ "Build the fuzz targets (clang only)" OFF)
-set(TAFFRAIL_PROFILE "" CACHE STRING "The stage of ./dev sim-build: generate or use (g++ only)")
+option(TAFFRAIL_PACKAGE "The profile is for brokers (./dev package), not for campaigns" OFF)
+set(TAFFRAIL_PROFILE "" CACHE STRING "The stage of ./dev package or ./dev sim-build: generate or use (g++ only)")
+set(TAFFRAIL_PROFILED "" CACHE STRING "A pattern for the start of the names of the batches that are optimised by the profile")
 set(TAFFRAIL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them: address,undefined or thread")
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)

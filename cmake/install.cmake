@@ -20,7 +20,7 @@ install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")\nset(made \"${PROJECT_BINARY
 install(CODE "set(program \"$<TARGET_FILE:taffrail>\")")
 install(SCRIPT ${PROJECT_SOURCE_DIR}/cmake/install_files.cmake)
 
-# cpack --config build/release/CPackConfig.cmake: a package for the Debian that it is built on.
+# ./dev package runs cpack, which makes a package for the Debian that it is built on.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME taffrail)
 set(CPACK_PACKAGE_CONTACT "The Taffrail maintainers")
@@ -29,7 +29,9 @@ set(CPACK_PACKAGE_DESCRIPTION "A broker for Kafka's clients, its command line, a
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR})
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
-set(CPACK_STRIP_FILES ON)
+if(NOT TAFFRAIL_PACKAGE)
+  set(CPACK_STRIP_FILES ON)
+endif()
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)

@@ -1,24 +1,65 @@
-# The build for campaigns (./dev sim-build). It is compiled twice in one folder: with TAFFRAIL_PROFILE=generate the program
-# counts what some seeds run, and with TAFFRAIL_PROFILE=use it is optimised by those counts, across its libraries.
-# The cold batches and all other libraries are compiled as in the release, so ccache serves them.
+# The builds that are optimised by a profile: ./dev package and ./dev sim-build. Each is compiled twice in one folder. With
+# TAFFRAIL_PROFILE=generate the program counts what it runs, and with TAFFRAIL_PROFILE=use it is optimised by those counts,
+# across its libraries. Only the batches that match TAFFRAIL_PROFILED take part. All others are compiled as in the release,
+# so ccache serves them. No other program can be linked in such a folder.
+if(NOT TAFFRAIL_PROFILE)
+  return()
+endif()
 
+if(TAFFRAIL_PACKAGE)
+  set(flags -O2 -g0 -fno-plt)
+  # A broker has several threads. Fibers need no care, because they never change their thread.
+  set(flags_generate -fprofile-update=atomic)
+  # No training covers every use of a broker. By default g++ optimises for size what has run rarely or never.
+  set(flags_use -fprofile-partial-training --param=hot-bb-count-ws-permille=1000)
+else()
+  set(flags -O2 -g0 -fno-plt -fomit-frame-pointer)
+  set(flags_generate -fprofile-update=single)
+  set(flags_use)
+endif()
 if(TAFFRAIL_PROFILE STREQUAL "generate")
-  set(flags -fprofile-generate -fprofile-update=single)
+  list(APPEND flags -fprofile-generate ${flags_generate})
+  install(CODE [[message(FATAL_ERROR "This program is instrumented. Run ./dev package to its end.")]] ALL_COMPONENTS)
 elseif(TAFFRAIL_PROFILE STREQUAL "use")
-  set(flags -fprofile-use -fprofile-correction -flto=auto)
-elseif(TAFFRAIL_PROFILE)
+  list(APPEND flags -fprofile-use -fprofile-correction -flto=auto ${flags_use})
+else()
   message(FATAL_ERROR "TAFFRAIL_PROFILE is generate, use or empty")
 endif()
 
-if(TAFFRAIL_PROFILE)
-  foreach(library main base runtime record protocol posix net storage consensus queue partition controller coordinator group txn
-      api node client sim_world sim_faults sim)
-    get_target_property(batches ${library} SOURCES)
-    list(FILTER batches INCLUDE REGEX "\\.cc$")
-    list(FILTER batches EXCLUDE REGEX "_cold_")
-    # This drops the precompiled header, with which g++ 12 ignores the profile of a batch that uses intrinsics.
-    set_property(SOURCE ${batches} PROPERTY COMPILE_OPTIONS -O2 -g0 -fomit-frame-pointer -fno-plt ${flags})
+# The linker keeps the first copy of an inline function that it meets, and another batch's copy would be neither counted nor
+# optimised. So the profiled batches leave their libraries, and become the program's own sources.
+set(empty_source ${PROJECT_BINARY_DIR}/batches/empty.cc)
+file(CONFIGURE OUTPUT ${empty_source} CONTENT "")
+set(profiled)
+get_directory_property(targets BUILDSYSTEM_TARGETS)
+foreach(target IN LISTS targets)
+  get_target_property(sources ${target} SOURCES)
+  set(moved ${sources})
+  list(FILTER moved INCLUDE REGEX "/(${TAFFRAIL_PROFILED})[^/]*\\.cc$")
+  if(moved)
+    list(REMOVE_ITEM sources ${moved})
+    set_property(TARGET ${target} PROPERTY SOURCES ${sources} ${empty_source})
+    list(APPEND profiled ${moved})
+  endif()
+endforeach()
+target_sources(taffrail PRIVATE ${profiled})
+# This drops the precompiled header, with which g++ 12 ignores the profile of a batch that uses intrinsics.
+set_source_files_properties(${profiled} PROPERTIES COMPILE_OPTIONS "${flags}" OBJECT_DEPENDS "")
+# g++ 12 crashes if the link asks for debug information that the objects lack, and warns wrongly of short strings.
+target_link_options(taffrail PRIVATE ${flags} -Wno-stringop-overflow)
+
+if(TAFFRAIL_PROFILE STREQUAL "use")
+  foreach(source IN LISTS profiled)
+    string(REPLACE "${PROJECT_BINARY_DIR}/" "" name ${source})
+    set(counts ${PROJECT_BINARY_DIR}/CMakeFiles/taffrail.dir/${name}.gcda)
+    if(NOT EXISTS ${counts})
+      message(FATAL_ERROR "The training left no profile of ${name}: ${counts} is missing.")
+    endif()
+    set_property(SOURCE ${source} PROPERTY OBJECT_DEPENDS ${counts})
   endforeach()
-  # g++ 12 crashes if the link asks for debug information that the objects lack, and warns wrongly of short strings.
-  target_link_options(taffrail PRIVATE -g0 -Wno-stringop-overflow ${flags})
+  if(TAFFRAIL_PACKAGE)
+    # The symbols and the frame pointers stay, for backtraces and perf.
+    target_link_options(taffrail PRIVATE LINKER:--strip-debug)
+    include(portable)
+  endif()
 endif()

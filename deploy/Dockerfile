@@ -6,7 +6,7 @@ FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
 RUN apt-get update && apt-get install -y --no-install-recommends curl net-tools netcat-openbsd procps \
- && ./dev build taffrail && deploy/rootfs build/release/taffrail /rootfs
+ && ./dev package --program-only && deploy/rootfs build/package/taffrail /rootfs
 
 FROM scratch
 COPY --from=build /rootfs/ /

@@ -179,7 +179,7 @@ Result<> Checkpointer::round(Task& task) {
   for (const uint32_t slot : flush_now) {
     TRY(flush(task, slot, std::nullopt));
     const LogParts* log = store_.slots()[slot];
-    if (log == nullptr || !log->tail.has_whole_chunk()) flush_.erase(slot);
+    if (log == nullptr || !log->tail.is_flush_due()) flush_.erase(slot);
   }
   const std::set<uint32_t> unlink = unlink_;
   for (const uint32_t slot : unlink) {
@@ -219,7 +219,7 @@ Result<> Checkpointer::round(Task& task) {
   return {};
 }
 
-// Flushes the chunks that are large enough, or all entries through `up_to`.
+// Flushes the entries that are worth a write, or all entries through `up_to`.
 Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> up_to) {
   // Fix the goal once: chasing new commits might never end.
   std::optional<LogIndex> goal = up_to;
@@ -229,8 +229,8 @@ Result<> Checkpointer::flush(Task& task, uint32_t slot, std::optional<LogIndex> 
     if (log == nullptr) return {};
     if (!goal) goal = log->outline.committed();
     if (std::min(*goal, log->outline.committed()) <= log->segments.flushed_index()) return {};
-    if (!up_to && !log->tail.has_whole_chunk()) return {};
-    TRY(log->tail.flush_chunk(task, up_to.value_or(LogIndex{})));
+    if (!up_to && !log->tail.is_flush_due()) return {};
+    TRY(log->tail.flush_chunks(task, up_to.value_or(LogIndex{})));
     store_.wal().moved_on();
     limit_ = kept_;
   }

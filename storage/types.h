@@ -74,7 +74,7 @@ struct StoreOptions {
   /// The batches that one log has in a group are a long run from this size on.
   ByteCount run_bytes_min = 12_KiB;
   /// The long runs of a group are worth a sync of their own from this size on.
-  ByteCount runs_bytes_min = 256_KiB;
+  ByteCount runs_bytes_min = 64_KiB;
   /// A dead data file waits so long to be used again before it is removed.
   Duration spare_kept = 5_s;
   /// Dead ranges between live ones wait so long, since the rest of their file may die too.

@@ -1,5 +1,6 @@
 #include "base/ids.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include "base/base64.h"
@@ -28,6 +29,12 @@ uint64_t place_of(const PartitionKey& key) {
   return mix64(key.topic.high, key.topic.low) + static_cast<uint32_t>(key.partition);
 }
 
+// Packed partitions take one turn together, and partitions that were added later take the next.
+int32_t position_in_turn(const PartitionKey& key) {
+  const bool packed = (key.topic.high >> 12 & 0xf) == kPackedIdVersion;
+  return packed ? std::max(key.partition, kPackedPartitions - 1) : key.partition;
+}
+
 }  // namespace
 
 uint32_t directory_of(const PartitionKey& key, uint32_t directories) {
@@ -41,7 +48,7 @@ ShardId shard_of(const PartitionKey& key, NodeShape shape) {
   const uint32_t directory = directory_of(key, shape.directories);
   // Shards with this directory: directory, directory + directories, ...
   const uint32_t sharing = (shape.shards - directory + shape.directories - 1) / shape.directories;
-  const uint64_t round = place_of(key) / shape.directories;
+  const uint64_t round = place_of({key.topic, position_in_turn(key)}) / shape.directories;
   return ShardId(directory + shape.directories * static_cast<uint32_t>(round % sharing));
 }
 

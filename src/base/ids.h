@@ -103,9 +103,15 @@ struct NodeShape {
   constexpr bool is_first_of_directory(ShardId shard) const { return shard.value < directories; }
 };
 
+/// A topic that is created with at most so many partitions may be packed.
+inline constexpr int32_t kPackedPartitions = 8;
+/// The id of a packed topic is a UUID of this version; that of any other topic has version 4.
+inline constexpr uint64_t kPackedIdVersion = 8;
+
 /// The shard that holds a partition. A topic's partitions are spread round-robin, over the
-/// directories first. Group 0 lives on shard 0. With another number of shards a partition stays in
-/// its directory.
+/// directories first. The first kPackedPartitions of a packed topic share one shard in each
+/// directory, and so share its syncs. Group 0 lives on shard 0. With another number of shards a
+/// partition stays in its directory.
 ShardId shard_of(const PartitionKey& key, NodeShape shape);
 /// The data directory of the partition's shard.
 uint32_t directory_of(const PartitionKey& key, uint32_t directories);

@@ -274,6 +274,7 @@ struct DecisionContext {
   std::vector<BrokerId> unfit = {};  ///< Controller::unfit.
   WallTime agreed_time = {};         ///< Controller::agreed_time.
   bool owes_rewind = false;          ///< Controller::owes_rewind.
+  bool pack_small_topics = false;    ///< topics.pack_small.
 };
 
 /// How many replicas a topic gets that does not say: `wanted`, and not more than there are brokers

@@ -374,6 +374,7 @@ DecisionContext Controller::State::decision_context() {
   context.agreed_time = self.agreed_time ? self.agreed_time() : runtime.wall_now();
   context.default_partitions = options.default_partitions;
   context.default_replicas = options.default_replicas;
+  context.pack_small_topics = options.pack_small_topics;
   context.random = &runtime.random();
   context.limits = options.limits;
   context.static_configs = options.static_configs;

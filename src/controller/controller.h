@@ -19,6 +19,7 @@ namespace taffrail {
 struct ControllerOptions {
   int32_t default_partitions = 1;    ///< num.partitions.
   int16_t default_replicas = 3;      ///< default.replication.factor.
+  bool pack_small_topics = false;    ///< topics.pack_small.
   uint64_t snapshot_every = 10'000;  ///< Entries between two snapshots of the image.
   /// The interval between integrity checks of the snapshot.
   Duration scrub_round = 604'800_s;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <utility>
 
 #include "base/check.h"
 #include "posix/staging_buffer.h"
@@ -134,7 +135,11 @@ void perform(DiskOp& op) {
 }
 
 ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads, Use use)
-    : loop_(loop), readings_max_(threads > 1 ? threads - 1 : 1), started_(threads) {
+    : loop_(loop),
+      readings_max_(threads > 1 ? threads - 1 : 1),
+      background_max_(threads),
+      workers_(use == Use::kDisk ? threads + 1 : threads),
+      started_(std::ssize(workers_)) {
   CHECK(threads > 0);
   if (use == Use::kDisk) loop.set_disk_queue(*this);
   // Signals are for the threads that run loops; a thread inherits its mask.
@@ -142,9 +147,11 @@ ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads, Use use)
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  for (uint32_t i = 0; i < threads; ++i) {
-    threads_.emplace_back([this, use] { work(use); });
-    pthread_setname_np(threads_.back().native_handle(), use == Use::kDisk ? "disk" : "compute");
+  for (Worker& worker : workers_) {
+    sem_init(&worker.wake, 0, 0);
+    idle_.push_back(&worker);
+    worker.thread = std::thread([this, &worker, use] { work(worker, use); });
+    pthread_setname_np(worker.thread.native_handle(), use == Use::kDisk ? "disk" : "compute");
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   // A thread that is still starting needs memory, and cannot report that there is none.
@@ -154,12 +161,11 @@ ThreadDiskQueue::ThreadDiskQueue(Loop& loop, uint32_t threads, Use use)
 ThreadDiskQueue::~ThreadDiskQueue() {
   {
     const std::lock_guard lock(mutex_);
-    CHECK(reads_.first == nullptr && others_.first == nullptr,
-          "a disk outlives what was asked of it");
-    stopping_ = true;
+    CHECK(idle_.size() == workers_.size(), "a disk outlives what was asked of it");
   }
-  more_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
+  for (Worker& worker : workers_) sem_post(&worker.wake);
+  for (Worker& worker : workers_) worker.thread.join();
+  for (Worker& worker : workers_) sem_destroy(&worker.wake);
 }
 
 void ThreadDiskQueue::List::push(DiskOp& op) {
@@ -179,39 +185,53 @@ DiskOp* ThreadDiskQueue::List::pop() {
 
 void ThreadDiskQueue::submit(DiskOp& op) {
   loop_.handed_over();
-  {
-    const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
+  if (op.kind == DiskOp::Kind::kWriteAndSync)
+    durable_.push(op);
+  else
     (op.kind == DiskOp::Kind::kRead ? reads_ : others_).push(op);
-  }
-  more_.notify_one();
+  dispatch(std::move(lock));
+}
+
+// Each submission and each completion lets at most one more operation begin.
+void ThreadDiskQueue::dispatch(std::unique_lock<std::mutex> lock) {
+  DiskOp* op = idle_.empty() ? nullptr : next();
+  if (op == nullptr) return;
+  Worker& worker = *idle_.back();
+  idle_.pop_back();
+  worker.op = op;
+  lock.unlock();
+  sem_post(&worker.wake);
 }
 
 // With the lock held; null if there is nothing that may be begun.
 DiskOp* ThreadDiskQueue::next() {
+  if (durable_.first != nullptr) return durable_.pop();
+  const bool may_read = reads_.first != nullptr && readings_ < readings_max_;
+  if (background_ == background_max_ || (others_.first == nullptr && !may_read)) return nullptr;
+  ++background_;
   if (others_.first != nullptr) return others_.pop();
-  if (reads_.first == nullptr || readings_ == readings_max_) return nullptr;
   ++readings_;
   return reads_.pop();
 }
 
-void ThreadDiskQueue::work(Use use) {
+void ThreadDiskQueue::work(Worker& self, Use use) {
   if (use == Use::kDisk)
     take_short_turns();
   else
     stand_back_from_loops();
   started_.count_down();
   for (;;) {
-    DiskOp* op = nullptr;
-    {
-      std::unique_lock lock(mutex_);
-      more_.wait(lock, [&] { return (op = next()) != nullptr || stopping_; });
-      if (op == nullptr) return;
-    }
+    while (sem_wait(&self.wake) != 0) CHECK(errno == EINTR);
+    DiskOp* op = std::exchange(self.op, nullptr);
+    if (op == nullptr) return;
     perform(*op);
-    if (op->kind == DiskOp::Kind::kRead) {
-      const std::lock_guard lock(mutex_);
-      --readings_;
-    }
+    // The thread is idle before it reports, so that it also gets the fiber's next operation.
+    std::unique_lock lock(mutex_);
+    if (op->kind == DiskOp::Kind::kRead) --readings_;
+    if (op->kind != DiskOp::Kind::kWriteAndSync) --background_;
+    idle_.push_back(&self);
+    dispatch(std::move(lock));
     loop_.complete(*op);
   }
 }

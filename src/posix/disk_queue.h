@@ -5,7 +5,8 @@
 // workers do the same hop), and a shard's log has one group in flight.
 #pragma once
 
-#include <condition_variable>
+#include <semaphore.h>
+
 #include <cstdint>
 #include <latch>
 #include <memory>
@@ -71,9 +72,10 @@ class DiskQueue {
   }
 };
 
-/// A few threads. Operations start in order, several are under way at once; but nobody's write or
-/// sync waits for a crowd of reads: these have an order of their own, are begun when nothing else
-/// waits, and leave a thread free.
+/// A few threads, with three classes of operations: durable writes, which acknowledgements wait
+/// for; reads; and all others. Each class starts in order. Durable writes come first, and have one
+/// thread more than `threads`, so that they never wait for a checkpoint's syncs. Reads come last,
+/// and have one thread less.
 class ThreadDiskQueue final : public DiskQueue {
  public:
   enum class Use : uint8_t {
@@ -92,19 +94,27 @@ class ThreadDiskQueue final : public DiskQueue {
     void push(DiskOp& op);
     DiskOp* pop();
   };
-  void work(Use use);
+  struct Worker {
+    sem_t wake;            // Unlike std::binary_semaphore, it does not spin.
+    DiskOp* op = nullptr;  // Set before the wake. Null ends the thread.
+    std::thread thread;
+  };
+  void work(Worker& self, Use use);
+  void dispatch(std::unique_lock<std::mutex> lock);
   DiskOp* next();
 
   Loop& loop_;
   const uint32_t readings_max_;
+  const uint32_t background_max_;
+  std::vector<Worker> workers_;
   std::latch started_;
   std::mutex mutex_;
-  std::condition_variable more_;
+  List durable_;
   List reads_;
   List others_;
   uint32_t readings_ = 0;
-  bool stopping_ = false;
-  std::vector<std::thread> threads_;
+  uint32_t background_ = 0;    ///< Operations under way that are not durable writes.
+  std::vector<Worker*> idle_;  ///< The last one ran last, and is warm in the caches.
 };
 
 /// Does `op` on the calling thread: what the threads of the queue run.

@@ -131,6 +131,7 @@ struct NodeConfig {
   int16_t default_replication_factor = 3;  ///< Fewer in a cluster of fewer brokers.
   bool auto_create_topics = true;          ///< auto.create.topics.enable.
   bool may_delete_topics = true;           ///< delete.topic.enable.
+  bool pack_small_topics = true;           ///< See shard_of().
   /// Broker configs from Kafka's configuration, by Kafka's names ("log.retention.ms"). They apply
   /// where no value is set in the cluster (controller/configs/config_layers.h).
   std::map<std::string, std::string, std::less<>> static_configs;

@@ -334,6 +334,10 @@ std::vector<NodeSetting> node_settings() {
              FIELD(default_replication_factor),
              "Default number of replicas of a new topic. A cluster with fewer nodes uses fewer "
              "replicas."),
+      flag({"topics.pack_small"}, FIELD(pack_small_topics),
+           "Whether a new topic of up to 8 partitions uses one shard of each data directory, so "
+           "that its partitions share their syncs. If false, it is spread over the shards, as "
+           "larger topics are."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
            FIELD(auto_create_topics),
            "Whether a topic is created automatically when a client asks for it."),

@@ -95,10 +95,11 @@ Result<> SegmentSet::roll_segment(Task& task, const EntryMeta& first, bool with_
   return {};
 }
 
-Result<> SegmentSet::append(Task& task, const Chunk& chunk) {
+Result<> SegmentSet::append(Task& task, const Chunks& chunks) {
   CHECK(store_.checkpointer().files_are_locked(), "one fiber at a time changes files");
-  const std::vector<Entry>& entries = chunk.entries;
-  const bool any_placed = std::ranges::any_of(chunk.places, &DataPlace::file);
+  std::span<const Entry> entries = chunks.entries;
+  const Chunks::Extent& first = chunks.extents.front();
+  const bool any_placed = std::ranges::any_of(chunks.places, &DataPlace::file);
   CHECK(entries.back().meta.index <= outline_.committed(),
         "I-R4 segments are never cut, so they take committed entries only");
 
@@ -106,12 +107,27 @@ Result<> SegmentSet::append(Task& task, const Chunk& chunk) {
   // If the newest segment is lost, the one before it stays closed: a start trusts all of its
   // chunks.
   const bool full = !segments_.empty() && (segments_.back()->next() != entries.front().meta.index ||
-                                           ends_segment(chunk.bytes, chunk.began_ms) ||
+                                           ends_segment(first.bytes, first.began_ms) ||
                                            (any_placed && !segments_.back()->takes_places()));
   if (full || segments_.empty()) TRY(roll_segment(task, entries.front().meta, any_placed));
   const std::shared_ptr<Segment> segment = segments_.back();
-  // Limit the note to a small fraction of the write.
-  const size_t note_max = std::min<size_t>(std::max<size_t>(chunk.bytes / 8, 512), kNoteBytesMax);
+  std::vector<ChunkContent> contents;
+  contents.reserve(chunks.extents.size());
+  size_t count = 0;
+  ByteCount bytes = 0;
+  for (const Chunks::Extent& chunk : chunks.extents) {
+    const ByteCount with_it = bytes + chunk.bytes;
+    // ends_segment() judges only a segment that has batches already.
+    if (count > 0 && (segment->batch_bytes() == 0 || ends_segment(with_it, chunk.began_ms))) break;
+    contents.push_back({entries.subspan(count, chunk.count),
+                        std::span(chunks.crcs).subspan(count, chunk.count),
+                        std::span(chunks.places).subspan(count, chunk.count)});
+    count += chunk.count;
+    bytes = with_it;
+  }
+  entries = entries.first(count);
+  // Limit the note to a small fraction of the entries.
+  const size_t note_max = std::min<size_t>(std::max<size_t>(bytes / 8, 512), kNoteBytesMax);
   const Slice note = note_source_ ? note_source_(note_max) : Slice();
   store_.runtime().note(kNoteSegmentWrite, [&](Note& step) {
     step.says("writes {} of {} to {} at byte {}",
@@ -120,7 +136,7 @@ Result<> SegmentSet::append(Task& task, const Chunk& chunk) {
         .about(subject::file(segment->path(), static_cast<int64_t>(segment->end())));
     about_entries(step, home_.key(), entries.front().meta, entries.back().meta);
   });
-  TRY(segment->append(task, entries, chunk.crcs, note, chunk.places));
+  TRY(segment->append(task, contents, note));
   flushed_ = {entries.back().meta.id(), entries.back().meta.next_offset(), segment->first(),
               segment->end()};
   return {};

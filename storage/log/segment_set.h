@@ -26,13 +26,19 @@ class SegmentSet {
     LogIndex segment;  ///< First index of the segment that holds it; 0: none.
     uint64_t segment_end = 0;
   };
-  /// Consecutive committed entries. One with a place in a data file needs no payload.
-  struct Chunk {
+  /// Consecutive committed entries, divided into chunks. An entry with a place in a data file needs
+  /// no payload.
+  struct Chunks {
+    struct Extent {
+      size_t count = 0;  ///< Of entries.
+      ByteCount bytes = 0;
+      int64_t began_ms = -1;  ///< The timestamp of the first batch that has one.
+    };
     std::vector<Entry> entries;
     std::vector<uint32_t> crcs;
     std::vector<DataPlace> places;
-    ByteCount bytes = 0;
-    int64_t began_ms = -1;  ///< The timestamp of the first batch that has one.
+    std::vector<Extent> extents;
+    ByteCount copied_bytes = 0;  ///< The payloads without a place.
   };
 
   SegmentSet(LogHome& home, const LogOutline& outline) : home_(home), outline_(outline) {}
@@ -59,8 +65,9 @@ class SegmentSet {
   void set_note_source(std::function<Slice(size_t)> source) { note_source_ = std::move(source); }
   /// The longest time that the records of one chunk may span.
   int64_t chunk_span_ms() const;
-  /// Writes the chunk, to a new segment if a limit says so. After an error flushed() is unchanged.
-  Result<> append(Task& task, const Chunk& chunk);
+  /// Writes the first chunk, to a new segment if a limit says so, and with it the following chunks
+  /// that belong in the same segment. flushed() tells how many; after an error it is unchanged.
+  Result<> append(Task& task, const Chunks& chunks);
   Result<> sync(Task& task);
   /// Creates an empty file under the next unused number. Errors: kNoSpace, kIo.
   Result<std::unique_ptr<Segment>> create_compacted_file(Task& task);

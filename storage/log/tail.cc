@@ -15,6 +15,8 @@ namespace {
 
 /// Commands lie in a chunk's header, which is read and parsed for any batch of the chunk.
 constexpr size_t kChunkCommandsMax = 2048;
+/// A chunk of references takes a few hundred bytes, so this many share a write.
+constexpr size_t kChunksPerWrite = 32;
 
 }  // namespace
 
@@ -109,9 +111,8 @@ LogIndex LogTail::durable_index() const {
 ByteCount LogTail::rewrite_bytes() const {
   constexpr ByteCount kStateBytes = 512;
   const auto entries = static_cast<ByteCount>(outline_.last().index - segments_.flushed_index());
-  ByteCount all = kStateBytes + entries * kWalFrameHeaderSize + unflushed_bytes();
-  for (const Placed& placed : placed_) all = all + kPlaceSize + 4 - placed.place.size;
-  return all;
+  return kStateBytes + entries * kWalFrameHeaderSize + unflushed_bytes() +
+         placed_.size() * (kPlaceSize + 4) - placed_bytes_;
 }
 
 // --- Adding and dropping entries. ---
@@ -124,7 +125,7 @@ const Slice& LogTail::append(const Entry& entry, WalSequence original, uint32_t 
   const bool in_memory = place.file == 0;
   const uint32_t size = !in_memory ? place.size : static_cast<uint32_t>(entry.payload.size());
   outline_.append(meta, entry.payload);
-  if (!in_memory) placed_.push_back({meta.index, place});
+  if (!in_memory) add_place(meta.index, place);
   const TailEntry& added = entries_.emplace_back(
       meta,
       in_memory ? store_.cache().add(home_.slot(), meta.index, original, entry.payload) : Slice(),
@@ -133,6 +134,12 @@ const Slice& LogTail::append(const Entry& entry, WalSequence original, uint32_t 
   uncommitted_batch_bytes_ += added.batch_size();
   unflushed_batch_bytes_ += added.batch_size();
   return added.payload;
+}
+
+void LogTail::add_place(LogIndex index, const DataPlace& place) {
+  CHECK(placed_.empty() || placed_.back().index < index, "places ascend by entry");
+  placed_.push_back({index, place});
+  placed_bytes_ += place.size;
 }
 
 void LogTail::on_placed(const WalFrame& frame, WalPosition position) {
@@ -146,12 +153,11 @@ void LogTail::on_placed(const WalFrame& frame, WalPosition position) {
     if (gone || index <= segments_.flushed().last.index) {
       store_.data_files().release_after_checkpoint(place.file);
     } else {
-      CHECK(placed_.empty() || placed_.back().index < index, "places ascend by entry");
-      placed_.push_back({index, place});
+      add_place(index, place);
     }
   }
   if (gone) return;
-  if (index <= outline_.committed() && committed_unflushed_bytes_ >= store_.options().chunk_bytes)
+  if (index <= outline_.committed() && is_worth_a_write(committed_unflushed_bytes_))
     store_.checkpointer().want_flush(home_.slot());
   t->at = position;
   t->copied = frame.sequence != frame.original;
@@ -171,8 +177,7 @@ void LogTail::commit(LogIndex index) {
     take(uncommitted_batch_bytes_, t->batch_size());
     committed_unflushed_bytes_ += t->size;
   }
-  if (committed_unflushed_bytes_ >= store_.options().chunk_bytes)
-    store_.checkpointer().want_flush(home_.slot());
+  if (is_worth_a_write(committed_unflushed_bytes_)) store_.checkpointer().want_flush(home_.slot());
 }
 
 void LogTail::uncount(const TailEntry& entry) {
@@ -197,7 +202,8 @@ void LogTail::drop_through(LogIndex index) {
   for (; !entries_.empty() && entries_.front().meta.index <= index; entries_.pop_front())
     uncount(entries_.front());
   release_dropped_places();
-  CHECK(!entries_.empty() || placed_.empty(), "I-S16 places leave with their entries");
+  CHECK(!entries_.empty() || (placed_.empty() && placed_bytes_ == 0),
+        "I-S16 places leave with their entries");
   CHECK(!entries_.empty() || unflushed_bytes() == 0, "bytes leave with their entries");
 }
 
@@ -211,6 +217,7 @@ void LogTail::drop_flushed_front() {
 void LogTail::release_dropped_places() {
   std::erase_if(placed_, [this](const Placed& placed) {
     if (at(placed.index) != nullptr) return false;
+    take(placed_bytes_, placed.place.size);
     store_.data_files().release_after_checkpoint(placed.place.file);
     return true;
   });
@@ -235,7 +242,7 @@ bool LogTail::evict(LogIndex index) {
 
 bool LogTail::awaits_flush(LogIndex index) const {
   return index > segments_.flushed().last.index && index <= outline_.committed() &&
-         data_place(index).file == 0 && committed_unflushed_bytes_ >= store_.options().chunk_bytes;
+         data_place(index).file == 0 && is_flush_due();
 }
 
 // Others may commit an entry before it has its place here. A chunk would write it a second time.
@@ -244,11 +251,17 @@ LogIndex LogTail::last_flushable() const {
                                           : outline_.committed();
 }
 
-bool LogTail::has_whole_chunk() const {
+// Uncommitted entries may have places too, which at worst delays the write until their commit.
+bool LogTail::is_worth_a_write(ByteCount bytes) const {
+  const ByteCount chunk = store_.options().chunk_bytes;
+  return bytes >= chunk + placed_bytes_ || bytes / kChunksPerWrite >= chunk;
+}
+
+bool LogTail::is_flush_due() const {
   ByteCount bytes = committed_unflushed_bytes_;
   const LogIndex last = std::max(last_flushable(), segments_.flushed_index());
   for (LogIndex i = last + 1; i <= outline_.committed(); ++i) take(bytes, at(i)->size);
-  return bytes >= store_.options().chunk_bytes;
+  return is_worth_a_write(bytes);
 }
 
 // Committed entries go to a segment if they are worth a chunk, or were copied forward before.
@@ -264,47 +277,62 @@ std::optional<LogIndex> LogTail::flush_due_before(WalPosition end) const {
 }
 
 // A chunk takes up to options.chunk_bytes, or one entry if that is larger. Batches in data files
-// stay there.
-Result<> LogTail::flush_chunk(Task& task, LogIndex at_least) {
-  SegmentSet::Chunk chunk;
-  std::vector<Entry>& entries = chunk.entries;
+// stay there. Returns false if the log's start moved past an entry while an earlier one was read.
+Result<bool> LogTail::add_chunk(Task& task, SegmentSet::Chunks& chunks, LogIndex from,
+                                LogIndex last) {
+  SegmentSet::Chunks::Extent& chunk = chunks.extents.emplace_back();
   size_t commands = 0;
   const int64_t span = segments_.chunk_span_ms();
-  const LogIndex end = std::min(std::max(last_flushable(), at_least), outline_.committed());
-  for (LogIndex i = segments_.flushed_index() + 1; i <= end; ++i) {
+  for (LogIndex i = from; i <= last; ++i, ++chunk.count) {
     const TailEntry* t = at(i);
-    if (t == nullptr) return {};  // The log's start moved past it while an earlier one was read.
+    if (t == nullptr) return false;
     const int64_t time =
         t->meta.kind == EntryKind::kBatch ? std::max<int64_t>(t->meta.max_timestamp, -1) : -1;
-    if (!entries.empty() && (chunk.bytes + t->size > store_.options().chunk_bytes ||
-                             entries.size() >= kChunkEntriesMax || commands >= kChunkCommandsMax ||
-                             (chunk.began_ms >= 0 && time - chunk.began_ms > span)))
+    if (chunk.count > 0 &&
+        (chunk.bytes + t->size > store_.options().chunk_bytes || chunk.count >= kChunkEntriesMax ||
+         commands >= kChunkCommandsMax || (chunk.began_ms >= 0 && time - chunk.began_ms > span)))
       break;
     if (t->meta.kind == EntryKind::kCommand) ++commands;
     if (chunk.began_ms < 0) chunk.began_ms = time;
     chunk.bytes += t->size;
-    chunk.crcs.push_back(t->crc);
-    const bool placed = chunk.places.emplace_back(data_place(i)).file != 0;
-    Entry entry{t->meta, t->payload};
-    if (!t->in_memory && t->size != 0 && !placed) {
-      Result<Slice> payload = read_payload(task, i);
-      if (!payload && payload.error().code == Errc::kOutOfRange) return {};
-      entry.payload = TRY(std::move(payload));
-    }
-    entries.push_back(std::move(entry));
+    chunks.crcs.push_back(t->crc);
+    Entry& entry = chunks.entries.emplace_back(Entry{t->meta, {}});
+    if (chunks.places.emplace_back(data_place(i)).file != 0) continue;
+    chunks.copied_bytes += t->size;
+    entry.payload = t->payload;
+    if (t->in_memory || t->size == 0) continue;
+    Result<Slice> payload = read_payload(task, i);
+    if (!payload && payload.error().code == Errc::kOutOfRange) return false;
+    entry.payload = TRY(std::move(payload));
   }
-  if (entries.empty()) return {};
-  TRY(segments_.append(task, chunk));
-  for (const Entry& entry : entries)
-    if (const TailEntry* t = at(entry.meta.index)) {
+  return true;
+}
+
+Result<> LogTail::flush_chunks(Task& task, LogIndex at_least) {
+  const LogIndex first = segments_.flushed_index() + 1;
+  const LogIndex last = std::min(std::max(last_flushable(), at_least), outline_.committed());
+  if (first > last) return {};
+  SegmentSet::Chunks chunks;
+  // The write takes further chunks as long as it is small, and there are references left.
+  for (LogIndex next = first; next <= last;) {
+    if (!TRY(add_chunk(task, chunks, next, last))) return {};
+    next = chunks.entries.back().meta.index + 1;
+    const ByteCount size = chunks.copied_bytes + chunks.entries.size() * kEnvelopeSize;
+    if (size >= store_.options().chunk_bytes / 2 || placed_.empty() || placed_.back().index < next)
+      break;
+  }
+  TRY(segments_.append(task, chunks));
+  const LogIndex flushed = segments_.flushed().last.index;
+  for (LogIndex i = first; i <= flushed; ++i)
+    if (const TailEntry* t = at(i)) {
       take(committed_unflushed_bytes_, t->size);
       take(unflushed_batch_bytes_, t->batch_size());
     }
   std::erase_if(placed_, [&](const Placed& placed) {
-    if (placed.index > segments_.flushed().last.index) return false;
+    if (placed.index > flushed) return false;
+    take(placed_bytes_, placed.place.size);
     // The batch got its place while the chunk was written with a copy of it.
-    if (chunk.places[static_cast<size_t>(placed.index - entries.front().meta.index)] !=
-        placed.place)
+    if (chunks.places[static_cast<size_t>(placed.index - first)] != placed.place)
       store_.data_files().release_after_checkpoint(placed.place.file);
     return true;
   });
@@ -316,13 +344,15 @@ Result<> LogTail::restore_to_segments(Task& task, bool damaged) {
   const auto lock = TRY(store_.checkpointer().lock_files(task));
   commit(outline_.last().index);
   while (segments_.flushed_index() < outline_.last().index) {
-    const Result<> flushed = flush_chunk(task, outline_.last().index);
+    const LogIndex first = segments_.flushed_index() + 1;
+    const Result<> flushed = flush_chunks(task, outline_.last().index);
     // The reserve is kept for rewriting these entries, which a chunk makes needless.
     if (!flushed && flushed.error().code == Errc::kNoSpace &&
         TRY(store_.wal().files().give_up_reserve(task, 64_KiB)))
       continue;
     TRY(flushed);
-    if (damaged) segments_.all().back()->add_hole_at(segments_.flushed().last.index);
+    for (LogIndex i = first; damaged && i <= segments_.flushed_index(); ++i)
+      segments_.all().back()->add_hole_at(i);
   }
   drop_through(outline_.last().index);
   return segments_.sync(task);

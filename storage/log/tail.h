@@ -57,7 +57,7 @@ class LogTail {
                       const DataPlace& place = {});
   /// Records where a frame of this log was written.
   void on_placed(const WalFrame& frame, WalPosition position);
-  /// `index` is at most the last entry. Asks for a flush once a whole chunk is committed.
+  /// `index` is at most the last entry. Asks for a flush once one is due.
   void commit(LogIndex index);
   void truncate_from(LogIndex from);
   void drop_through(LogIndex index);
@@ -69,12 +69,12 @@ class LogTail {
   /// True if a flush is due that would have to read this entry back, were it evicted now.
   bool awaits_flush(LogIndex index) const;
 
-  /// A chunk's worth of entries can be flushed.
-  bool has_whole_chunk() const;
-  /// Moves one chunk of committed entries to a segment. Entries that are not yet durable here are
-  /// included only up to `at_least`. After an error nothing has changed. Requires
-  /// Checkpointer::lock_files().
-  Result<> flush_chunk(Task& task, LogIndex at_least);
+  /// Enough entries can be flushed to be worth a write.
+  bool is_flush_due() const;
+  /// Moves committed entries to a segment, in one write: one chunk, or many that consist mostly of
+  /// references. Entries that are not yet durable here are included only up to `at_least`. After an
+  /// error nothing has changed. Requires Checkpointer::lock_files().
+  Result<> flush_chunks(Task& task, LogIndex at_least);
   /// The entry through which to flush before the write-ahead log is released up to `end`. Returns
   /// nothing if copying the entries forward is cheaper.
   std::optional<LogIndex> flush_due_before(WalPosition end) const;
@@ -94,7 +94,10 @@ class LogTail {
   void uncount(const TailEntry& entry);
   void drop_flushed_front();
   void release_dropped_places();
+  void add_place(LogIndex index, const DataPlace& place);
   LogIndex last_flushable() const;
+  bool is_worth_a_write(ByteCount bytes) const;
+  Result<bool> add_chunk(Task& task, SegmentSet::Chunks& chunks, LogIndex from, LogIndex last);
   Result<Slice> read_placed(Task& task, const TailEntry& seen);
 
   const LogHome& home_;
@@ -103,6 +106,7 @@ class LogTail {
   SegmentSet& segments_;
   std::deque<TailEntry> entries_;
   std::vector<Placed> placed_;  ///< Ascending.
+  ByteCount placed_bytes_ = 0;
   ByteCount uncommitted_bytes_ = 0;
   ByteCount committed_unflushed_bytes_ = 0;
   ByteCount uncommitted_batch_bytes_ = 0;

@@ -37,7 +37,7 @@ class DataFiles {
 
   struct Run {
     RunHeader header;  ///< write() fills in the place.
-    std::vector<ByteView> batches;
+    std::span<const ByteView> batches;
   };
   /// Returns when the runs are durable (I-S14). One call at a time. Errors: kNoSpace and
   /// kUnsupported, which do no harm; kIo.

@@ -125,16 +125,30 @@ Result<std::unique_ptr<Segment>> Segment::open(Task& task, Disk& disk, const Par
 
 Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<const uint32_t> crcs,
                          ByteView note, std::span<const DataPlace> places) {
-  CHECK(!entries.empty() && entries.front().meta.index >= next_,
-        "chunks are found by their first entry");
-  EncodedChunk chunk = encode_chunk(key_, end_, entries, crcs, note, places, seal_);
-  CHECK(takes_places() || chunk.ref.placed_bytes == 0,
-        "no chunk is of a later format than its file");
+  const ChunkContent chunk{entries, crcs, places};
+  return append(task, std::span(&chunk, 1), note);
+}
+
+Result<> Segment::append(Task& task, std::span<const ChunkContent> chunks, ByteView note) {
+  std::vector<EncodedChunk> encoded;
+  encoded.reserve(chunks.size());  // `parts` points into it.
   std::vector<ByteView> parts;
-  parts.reserve(chunk.data.size() + 1);
-  parts.push_back(as_bytes(chunk.header));
-  for (const Slice& batch : chunk.data)
-    if (!batch.empty()) parts.push_back(batch.view());
+  uint64_t end = end_;
+  LogIndex next = next_;
+  for (const ChunkContent& content : chunks) {
+    CHECK(!content.entries.empty() && content.entries.front().meta.index >= next,
+          "chunks are found by their first entry");
+    const EncodedChunk& chunk = encoded.emplace_back(
+        encode_chunk(key_, end, content.entries, content.crcs,
+                     &content == &chunks.back() ? note : ByteView(), content.places, seal_));
+    CHECK(takes_places() || chunk.ref.placed_bytes == 0,
+          "no chunk is of a later format than its file");
+    parts.push_back(as_bytes(chunk.header));
+    for (const Slice& batch : chunk.data)
+      if (!batch.empty()) parts.push_back(batch.view());
+    end = chunk.ref.end();
+    next = chunk.ref.next_index;
+  }
   const Result<> written = file_->write_at(task, end_, parts);
   if (!written) {
     // The next chunk may be another one, in another segment: nothing stays behind this one's end.
@@ -142,11 +156,10 @@ Result<> Segment::append(Task& task, std::span<const Entry> entries, std::span<c
     cut_ = true;
     return written;
   }
-  end_ = chunk.ref.end();
-
-  ChunkDirectory directory =
-      TRY(parse_chunk(key_, chunk.ref.position, Slice(std::string_view(chunk.header))));
-  note_chunk(chunk.ref, directory);
+  end_ = end;
+  for (const EncodedChunk& chunk : encoded)
+    note_chunk(chunk.ref,
+               TRY(parse_chunk(key_, chunk.ref.position, Slice(as_bytes(chunk.header)))));
   return {};
 }
 

@@ -72,6 +72,13 @@ struct ChunkRef {
   bool operator==(const ChunkRef&) const = default;
 };
 
+/// The entries of one chunk, as encode_chunk() takes them.
+struct ChunkContent {
+  std::span<const Entry> entries;
+  std::span<const uint32_t> crcs;
+  std::span<const DataPlace> places;
+};
+
 /// A chunk ready to be written: `header`, then the payloads of `data`, back to back.
 struct EncodedChunk {
   std::string header;
@@ -159,6 +166,8 @@ class Segment {
   /// changed, and the next chunk goes to the same place. Errors: kIo, kNoSpace.
   Result<> append(Task& task, std::span<const Entry> entries, std::span<const uint32_t> crcs,
                   ByteView note = {}, std::span<const DataPlace> places = {});
+  /// The same for several chunks, in one write. The last one gets the note.
+  Result<> append(Task& task, std::span<const ChunkContent> chunks, ByteView note);
   /// Errors: kIo; never retried by the caller.
   Result<> sync(Task& task);
   bool synced() const { return synced_end_ == end_ && !cut_; }

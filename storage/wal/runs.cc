@@ -1,14 +1,12 @@
-// Takes long runs of batches out of the write-ahead log's queue, to a data file. Their frames keep
-// their order, and are written once the batches are durable.
-//
-//     queue:  | diverted (being written to a data file), then ready for a group | not looked at |
+// Writes the long runs of a group to a data file. Their frames keep their order, and are written
+// once the batches are durable.
 #include <algorithm>
 
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "storage/notes.h"
 #include "storage/segment/data_files.h"
-#include "storage/wal/wal.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 namespace {
@@ -41,35 +39,20 @@ void WalFrame::refer_to(const DataPlace& place) {
   payload_crc = crc32c(payload);
 }
 
-void Wal::divert_runs() {
-  // A group that is ready goes first. Its sync is short, but would also wait for the next runs if
-  // the disk had received them.
-  if (diverted_ > 0 || ready_ > 0) return;
-  const ByteCount least = options_.runs_bytes_min;
-  if (queued_bytes_ < least || data_ == nullptr || !data_->takes_runs()) {
-    ready_ = queue_.size();
-    return;
-  }
-  std::vector<WalFrame*> frames;  // A deque moves nothing when its ends change.
-  size_t end = 0;
-  for (ByteCount bytes = 0; end < queue_.size() && bytes < options_.wal_group_bytes_max; ++end) {
-    WalFrame& frame = queue_[end];
-    bytes += frame.payload.size();
+Result<> Wal::write_runs(Task& task, ByteCount taken_bytes) {
+  const ByteCount least = std::max<ByteCount>(options_.runs_bytes_min, 1);
+  if (taken_bytes < least || data_ == nullptr || !data_->takes_runs()) return {};
+  std::vector<WalFrame*> frames;
+  frames.reserve(taken_.size());
+  for (WalFrame& frame : taken_)
     if (frame.kind == FrameKind::kEntry && frame.meta.kind == EntryKind::kBatch &&
         frame.original == frame.sequence && !frame.payload.empty() &&
         !erasable_.contains(frame.key))
       frames.push_back(&frame);
-  }
-  if (keep_long_runs(frames, options_.run_bytes_min) < least) {
-    ready_ = end;
-    return;
-  }
-  diverted_ = end;
-  runtime_.spawn(scope_, "storage/runs",
-                 [this, frames = std::move(frames)](Task& task) { write_runs(task, frames); });
-}
+  if (keep_long_runs(frames, options_.run_bytes_min) < least) return {};
 
-void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
+  std::vector<ByteView> batches;
+  batches.reserve(frames.size());  // `runs` points into it.
   std::vector<DataFiles::Run> runs;
   for (const WalFrame* frame : frames) {
     const LogIndex index = frame->meta.index;
@@ -78,15 +61,16 @@ void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
     RunHeader& header = runs.back().header;
     header.lowest = std::min(header.lowest, index);
     header.highest = std::max(header.highest, index);
-    runs.back().batches.push_back(frame->payload);
+    batches.push_back(frame->payload);
+    runs.back().batches = std::span(batches).last(runs.back().batches.size() + 1);
   }
-  runs_began_ = runtime_.now();
+  files_->set_in_flight(true);
+  began_ = runtime_.now();
   const Result<> written = data_->write(task, runs);
-  note_time(runtime_.now() - std::exchange(runs_began_, Instant::never()));
-  if (!written) {
-    if (written.error().code == Errc::kIo) return fail_for_good(written.error());
-    runs.clear();  // The batches stay in their frames.
-  }
+  note_time(runtime_.now() - std::exchange(began_, Instant::never()));
+  files_->set_in_flight(false);
+  // After any other error the batches stay in their frames.
+  if (!written) return written.error().code == Errc::kIo ? written : Result<>();
   auto next = frames.begin();
   for (const DataFiles::Run& run : runs) {
     DataPlace place = run.header.batches;
@@ -107,9 +91,7 @@ void Wal::write_runs(Task& task, const std::vector<WalFrame*>& frames) {
     }
     CHECK(place.position == run.header.batches.end(), "I-S14 the places of a run fill it");
   }
-  CHECK(ready_ + diverted_ <= queue_.size(), "I-S14 no frame has left before its batch");
-  ready_ += std::exchange(diverted_, 0);
-  work_.notify_one();
+  return {};
 }
 
 }  // namespace taffrail

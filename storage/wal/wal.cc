@@ -22,6 +22,8 @@ const NoteKind kNoteWalRoll("wal.roll");
 const NoteKind kNoteWalRelease("wal.release");
 const NoteKind kNoteWalFail("wal.fail");
 
+ByteCount stored_size(const WalFrame& frame) { return kWalFrameHeaderSize + frame.payload.size(); }
+
 // Groups without frames are closing marks, which an idle log also writes.
 void note_group(Runtime& runtime, const NoteKind& kind, std::string_view verb, const WalFile& file,
                 const WalGroupHeader& header, std::span<const WalFrame> frames) {
@@ -82,10 +84,10 @@ WalSequence Wal::append(std::span<WalFrame> frames) {
     frame.sequence = next_;
     if (frame.original == WalSequence()) frame.original = next_;
     ++next_;
-    queued_bytes_ += frame.payload.size() + kWalFrameHeaderSize;
+    queued_bytes_ += stored_size(frame);
     queue_.push_back(std::move(frame));
   }
-  if (!frames.empty() && diverted_ == 0) work_.notify_one();
+  if (!frames.empty()) work_.notify_one();
   return last();
 }
 
@@ -118,18 +120,12 @@ void Wal::report_durable() {
 void Wal::run_writer(Task& task) {
   while (!failed_) {
     if (files_->leaves_segment()) mark_wanted_ = true;
-    if (diverted_ > 0 && ready_ == 0 && !mark_wanted_) {
-      if (!work_.wait(task)) break;
-      continue;
-    }
-    if (!queue_.empty() || mark_wanted_) {
+    if (!queue_.empty() || !taken_.empty() || mark_wanted_) {
       gather(task);
       await_refill(task);
       const ByteCount most = keep_pace(task);
       if (failed_) break;  // A segment lost its sync meanwhile.
-      divert_runs();
-      if (ready_ == 0 && !mark_wanted_) continue;
-      const Result<> written = write_group(task, most);
+      const Result<> written = write_next(task, most);
       // Only write.caching can have acknowledged this group. Store::close() reports that loss.
       if (!written && closing_ && written.error().code == Errc::kNoSpace) break;
       if (!written) fail_for_good(written.error());
@@ -153,16 +149,49 @@ void Wal::run_writer(Task& task) {
   done_.notify_all();
 }
 
+Result<> Wal::write_next(Task& task, ByteCount most) {
+  if (!taken_.empty()) return write_group(task, most);
+  const Instant began = runtime_.now();
+  const ByteCount bytes = take_queued();
+  const size_t frames = taken_.size();
+  TRY(write_runs(task, bytes));
+  if (failed_) return {};  // A segment lost its sync meanwhile.
+  TRY(write_group(task, most));
+  expect_refill(frames, bytes, runtime_.now() - began);
+  return {};
+}
+
+// Takes the frames of one group from the queue, and returns their size.
+ByteCount Wal::take_queued() {
+  constexpr size_t kCapacityKept = 256;
+  if (taken_.capacity() > kCapacityKept) taken_ = std::vector<WalFrame>();
+  if (queued_bytes_ <= options_.wal_group_bytes_max) {
+    taken_.swap(queue_);
+    return queued_bytes_;
+  }
+  ByteCount bytes = 0;
+  for (WalFrame& frame : queue_) {
+    if (bytes > 0 && bytes + stored_size(frame) > options_.wal_group_bytes_max) break;
+    bytes += stored_size(frame);
+    taken_.push_back(std::move(frame));
+  }
+  queue_.erase(queue_.begin(), queue_.begin() + std::ssize(taken_));
+  return bytes;
+}
+
+// From this size on, a group spends its time on the transfer, and gains little from more frames.
+ByteCount Wal::large_group_bytes() const { return 8 * options_.runs_bytes_min; }
+
 // A group costs as much processor time as a dozen requests. So a busy loop first finishes what it
 // has at hand, and what that appends shares the sync. A loop with nothing to do adds no delay.
 void Wal::gather(Task& task) {
   constexpr size_t kBusyFrames = 8;
   constexpr int kTurnsMax = 32;
-  if (last_group_frames_ < kBusyFrames || ready_ > 0) return;
+  if (last_group_frames_ < kBusyFrames || !taken_.empty()) return;
   const LowPriority low_priority(task);
   // The loop looks at its sockets between two turns.
   for (int turn = 0, quiet = 0;
-       turn < kTurnsMax && quiet < 2 && queued_bytes_ < options_.runs_bytes_min; ++turn) {
+       turn < kTurnsMax && quiet < 2 && queued_bytes_ < large_group_bytes(); ++turn) {
     const size_t queued = queue_.size();
     task.scheduler().yield(task);
     quiet = task.scheduler().has_ready() || queue_.size() > queued ? 0 : quiet + 1;
@@ -179,7 +208,7 @@ void Wal::await_refill(Task& task) {
   const size_t expected = std::exchange(refill_.frames, 0);
   const Instant until = runtime_.now() + refill_.within;
   while (queue_.size() < expected) {
-    if (ready_ > 0 || diverted_ > 0 || mark_wanted_ || closing_ || failed_) return;
+    if (!taken_.empty() || mark_wanted_ || closing_ || failed_) return;
     if (work_.wait(task, until)) continue;
     const size_t missing = expected - std::min(expected, queue_.size());
     refill_.skipped_groups = static_cast<uint32_t>(kSkippedMax * missing / expected);
@@ -194,10 +223,9 @@ void Wal::expect_refill(size_t frames, ByteCount bytes, Duration taken) {
     --refill_.skipped_groups;
     return;
   }
-  // Small batches come from producers that are not backlogged, and want a quick response. Large
-  // groups spend their time on the transfer, which a wait does not shorten.
+  // Small batches come from producers that are not backlogged, and want a quick response.
   if (bytes / frames < options_.run_bytes_min / 3) return;
-  if (bytes + queued_bytes_ >= options_.runs_bytes_min) return;
+  if (bytes + queued_bytes_ >= large_group_bytes()) return;
   refill_.frames = frames + queue_.size();
   refill_.within = std::min(taken / 2, kWaitMax);
 }
@@ -229,23 +257,21 @@ ByteCount Wal::keep_pace(Task& task) {
 //   W5  Every sector has a good stamp before a group is written to it. After each group lies a
 //       blank one, written with it. Where that is still blank, no later sync ever ended.
 Result<> Wal::write_group(Task& task, ByteCount most) {
-  // Take from the queue what fits. The frames stay with this call: appenders go on meanwhile.
-  std::vector<WalFrame> frames;
-  frames.reserve(ready_);
+  size_t count = 0;
   uint64_t frames_size = 0;
-  for (; ready_ > 0; --ready_) {
-    const uint64_t size = kWalFrameHeaderSize + queue_.front().payload.size();
-    if (!frames.empty() && frames_size + size > most) break;
-    frames_size += size;
-    CHECK(queued_bytes_ >= size, "every queued frame is counted");
-    CHECK(queue_.front().sequence == written_ + frames.size(), "W1 sequences have no gaps");
-    queued_bytes_ -= size;
-    frames.push_back(std::move(queue_.front()));
-    queue_.pop_front();
+  for (const WalFrame& frame : taken_) {
+    if (count > 0 && frames_size + stored_size(frame) > most) break;
+    CHECK(frame.sequence == written_ + count, "W1 sequences have no gaps");
+    frames_size += stored_size(frame);
+    ++count;
   }
+  CHECK(queued_bytes_ >= frames_size, "every queued frame is counted");
+  queued_bytes_ -= frames_size;
+  const std::span<const WalFrame> frames(taken_.data(), count);
   std::vector<PartitionKey> logs;
   logs.reserve(frames.size());
-  for (const WalFrame& frame : frames) logs.push_back(frame.key);
+  for (const WalFrame& frame : frames)
+    if (logs.empty() || logs.back() != frame.key) logs.push_back(frame.key);
   std::ranges::sort(logs);
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   const std::string list = encode_wal_logs(logs);
@@ -280,7 +306,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   uint64_t at = own.size();
   for (const WalFrame& frame : frames) {
     places.push_back({file->number, header.position_of(at)});
-    at += kWalFrameHeaderSize + frame.payload.size();
+    at += stored_size(frame);
     encode_wal_frame_header(own, options_.owner, file->number, frame, seal_);
     content.push_back(own.view().last(kWalFrameHeaderSize));
     content.push_back(frame.payload.view());
@@ -301,11 +327,8 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   if (written)
     for (size_t i = 0; i < frames.size(); ++i) listener_.on_placed(frames[i], places[i]);
   files_->set_in_flight(false);
-  if (began_ != Instant::never()) {
-    const Duration taken = runtime_.now() - std::exchange(began_, Instant::never());
-    note_time(taken);
-    expect_refill(frames.size(), frames_size, taken);
-  }
+  if (began_ != Instant::never())
+    note_time(runtime_.now() - std::exchange(began_, Instant::never()));
   // How much was written is unknown. Only recovery, into fresh files, can continue.
   if (!written) return fail(written.error(), fmt::format("{} at {}", file->path, header.position));
 
@@ -320,6 +343,7 @@ Result<> Wal::write_group(Task& task, ByteCount most) {
   last_group_frames_ = frames.size();
   stats_.bytes += end - header.position;
   note_group(runtime_, kNoteWalSync, "has synced", *file, header, frames);
+  taken_.erase(taken_.begin(), taken_.begin() + std::ssize(frames));
   listener_.on_synced();
   report_durable();
   return {};

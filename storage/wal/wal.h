@@ -146,9 +146,7 @@ class Wal {
   bool disk_full() const;
   /// The last group took longer than StoreOptions::slow_disk_after, or the one in flight does
   /// already. Ends with the first group that takes less than half of that.
-  bool slow() const {
-    return slow_ || runtime_.now() - std::min(began_, runs_began_) > options_.slow_disk_after;
-  }
+  bool slow() const { return slow_ || runtime_.now() - began_ > options_.slow_disk_after; }
   void moved_on() { moved_on_.notify_all(); }
   /// Groups are not paced while the oldest segment is being released.
   void begin_release() {
@@ -207,8 +205,10 @@ class Wal {
   void gather(Task& task);
   void await_refill(Task& task);
   void expect_refill(size_t frames, ByteCount bytes, Duration taken);
-  void divert_runs();
-  void write_runs(Task& task, const std::vector<WalFrame*>& frames);
+  ByteCount large_group_bytes() const;
+  Result<> write_next(Task& task, ByteCount most);
+  ByteCount take_queued();
+  Result<> write_runs(Task& task, ByteCount taken_bytes);
   Result<std::shared_ptr<WalFile>> file_for(Task& task, uint64_t size);
   Result<> write_durably(Task& task, WalFile& file, uint64_t at, std::span<const ByteView> parts);
   Result<> hand_over(Task& task, WalFile& full, uint64_t next);
@@ -222,10 +222,9 @@ class Wal {
   DataFiles* data_;
   uint16_t seal_;
 
-  std::deque<WalFrame> queue_;
-  size_t ready_ = 0;     ///< So many frames at its front can be written.
-  size_t diverted_ = 0;  ///< So many behind these wait for a data file.
-  Instant runs_began_ = Instant::never();
+  std::vector<WalFrame> queue_;
+  /// The frames that the writer has taken from the queue. No other fiber touches them.
+  std::vector<WalFrame> taken_;
   ByteCount queued_bytes_ = 0;
   size_t last_group_frames_ = 0;
   /// What the next group waits for. See await_refill().
@@ -235,7 +234,7 @@ class Wal {
     uint32_t skipped_groups = 0;  ///< So many more groups do not wait, because a wait timed out.
   } refill_;
   WalSequence next_;     ///< Given to the next frame.
-  WalSequence written_;  ///< Next to be written: first of the queue.
+  WalSequence written_;  ///< Next to be written.
   WalSequence durable_;
   WalSequence withheld_ = kNothingWithheld;
   WalSequence floor_;

@@ -19,6 +19,7 @@ class ProbedCluster {
           [=](sim::World&) {
             sim::ClusterOptions options{.brokers = brokers, .config = {}, .shards = {shards}};
             options.config.balances = false;
+            options.config.pack_small_topics = false;
             return options;
           }),
         probes_(brokers) {

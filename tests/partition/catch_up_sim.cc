@@ -51,6 +51,7 @@ struct SlowCluster {
     NodeConfig c;
     c.storage.memory = 2_MiB;
     c.slow_disk_after = 60_s;
+    c.pack_small_topics = false;
     return c;
   }
   Partition* replica(uint32_t broker, int32_t partition) {

@@ -30,6 +30,7 @@ NodeConfig broker_config(const Scenario& scenario, const RunSettings& set) {
   config.replica_lag_max = set.time("broker.replica_lag");
   config.housekeeping_interval = set.time("broker.housekeeping");
   config.server.move_after = set.get<uint32_t>("broker.requests_before_move");
+  config.pack_small_topics = set.on("broker.pack_small_topics");
   config.storage.write_once = !set.on("storage.no_data_files");
   if (set.on("broker.fetch_bytes")) config.server.fetch_bytes_max = set.get("broker.fetch_bytes");
   if (const int64_t lag_ms = set.get("broker.max_compaction_lag_ms"); lag_ms > 0)

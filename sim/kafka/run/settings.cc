@@ -180,6 +180,7 @@ constexpr RunSetting kRunSettings[] = {
     time_setting("broker.replica_lag", 10_s, 1_s, 60_s),
     time_setting("broker.housekeeping", 1_s, 100_ms, 10_s),
     number_setting("broker.requests_before_move", 64, 1, 1024),
+    switch_setting("broker.pack_small_topics", nullptr, now_and_then<4, 1, 1>),
     number_setting("trash.retention_ms", 0, 0, 86'400'000, nullptr, draw_trash_retention),
     // For these limits, 0 leaves the broker's default.
     number_setting("limits.slow_disk_ms", 0, 0, 60'000),

@@ -7,9 +7,11 @@
 #include <set>
 
 #include "base/check.h"
+#include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "controller/balance/new_partitions.h"
 #include "controller/command_table.h"
+#include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/image/assignments.h"
@@ -38,14 +40,22 @@ std::optional<std::string> bad_topic_name(std::string_view name) {
 
 namespace {
 
-// A version 4 UUID, as Kafka's topic ids are. Ids that mean something (zero, group 0) cannot come
-// out.
-TopicId new_topic_id(const ClusterImage& image, Random& random) {
+// Earlier versions would look for the partitions of a packed topic on other shards. The partitions
+// of internal topics exist to spread their coordinators.
+bool is_to_be_packed(const ClusterImage& image, const TopicRecord& topic,
+                     const DecisionContext& context) {
+  return context.pack_small_topics && std::ssize(topic.partitions) <= kPackedPartitions &&
+         !is_internal_topic(topic.name) &&
+         feature_level(image, kFormatVersion) >= kOperationsFormatLevel;
+}
+
+// A random UUID, as Kafka's topic ids are. Ids that mean something (zero, group 0) cannot come out.
+TopicId new_topic_id(const ClusterImage& image, Random& random, bool packed) {
   for (;;) {
     TopicId id;
     id.high = random.next();
     id.low = random.next();
-    id.high = (id.high & ~uint64_t{0xf000}) | 0x4000;
+    id.high = (id.high & ~uint64_t{0xf000}) | (packed ? kPackedIdVersion : 4) << 12;
     id.low = (id.low & ~(uint64_t{3} << 62)) | (uint64_t{1} << 63);
     // A command line would take an id that begins with a dash for an option.
     if (image.find_topic(id) == nullptr && !id.text().starts_with('-')) return id;
@@ -206,7 +216,7 @@ Decision decide_create_topics(const ClusterImage& image, const CreateTopicsComma
     reply.partition_count = static_cast<int32_t>(made->partitions.size());
     reply.replication_factor = static_cast<int16_t>(made->partitions.front().replicas.size());
     if (command.validate_only) continue;
-    made->id = new_topic_id(image, *context.random);
+    made->id = new_topic_id(image, *context.random, is_to_be_packed(image, *made, context));
     put_on_disks(image, made->id, 0, made->partitions);
     reply.topic = made->id;
     out.records.push_back(CreateTopic{std::move(*made)});

@@ -284,6 +284,7 @@ Result<> Node::State::start_group_zero(Task& task) {
   voters.voters = sorted_replicas(std::move(voters.voters));
   const ControllerOptions controller{.default_partitions = config_.default_partitions,
                                      .default_replicas = config_.default_replication_factor,
+                                     .pack_small_topics = config_.pack_small_topics,
                                      .snapshot_every = config_.metadata_snapshot_entries,
                                      .scrub_round = config_.scrub_round,
                                      .static_configs = with_group_settings(config_)};

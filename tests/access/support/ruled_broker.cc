@@ -9,6 +9,7 @@ sim::ClusterOptions ruled_options(security::AclMode mode) {
   sim::ClusterOptions options;
   options.brokers = 1;
   options.shards = {3};
+  options.config.pack_small_topics = false;
   options.config.storage.wal_segment_bytes = 256_KiB;
   options.config.groups.offsets_partitions = 3;
   options.config.transactions.partitions = 3;

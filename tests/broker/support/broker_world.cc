@@ -11,6 +11,7 @@ NodeConfig small_config() {
   config.storage.memory = 4_MiB;
   config.storage.flush_bytes = 16_KiB;
   config.housekeeping_interval = 1_s;
+  config.pack_small_topics = false;  // A few partitions then reach several shards.
   return config;
 }
 

@@ -23,6 +23,7 @@ Slice batch_of(const std::vector<client::Record>& records, BatchOptions options)
 
 ProduceWorld::ProduceWorld(uint64_t seed) : world(seed) {
   options.shards = {1, 2, 3};
+  options.config.pack_small_topics = false;
   world.on_warning = [this](sim::NodeId, std::string_view line) { warnings += line; };
 }
 

@@ -8,8 +8,8 @@
 
 namespace taffrail {
 
-Task::Task(Birth, Scheduler& scheduler, Scope& scope, std::string name, uint64_t id,
-           std::function<void(Task&)> body)
+Task::Task(Birth, Scheduler& scheduler, Scope& scope, std::string&& name, uint64_t id,
+           std::function<void(Task&)>&& body)
     : scheduler_(scheduler),
       name_(std::move(name)),
       id_(id),
@@ -34,13 +34,12 @@ Task::Wake Task::park(Instant deadline, bool interruptible) {
   CHECK(scheduler_.running_ == this, "a fiber waits for itself only");
   if (unwinding_) throw FiberUnwind{};
   if (interruptible && cancelled_) return Wake::kCancel;
-  deadline_ = deadline;
   parked_ = true;
   interruptible_ = interruptible;
   wake_ = Wake::kNone;
-  if (deadline != Instant::never()) scheduler_.add_timer(*this);
+  if (deadline != Instant::never()) scheduler_.set_deadline(*this, deadline);
   give_way();
-  // The loop took the timer and the parked state away when it made this fiber ready.
+  // The loop took the deadline and the parked state away when it made this fiber ready.
   return wake_;
 }
 
@@ -51,11 +50,24 @@ void Task::give_way() {
   if (turn_watch_ != nullptr) turn_watch_->on_turn_begin();
 }
 
-Scope::~Scope() { CHECK(tasks_.empty(), "a scope outlives its fibers: cancel() and join() first"); }
+Scope::~Scope() { CHECK(empty(), "a scope outlives its fibers: cancel() and join() first"); }
+
+void Scope::add(Task& task) {
+  task.older_in_scope_ = youngest_;
+  (youngest_ == nullptr ? oldest_ : youngest_->younger_in_scope_) = &task;
+  youngest_ = &task;
+}
+
+void Scope::remove(Task& task) {
+  Task* const older = task.older_in_scope_;
+  Task* const younger = task.younger_in_scope_;
+  (older == nullptr ? oldest_ : older->younger_in_scope_) = younger;
+  (younger == nullptr ? youngest_ : younger->older_in_scope_) = older;
+}
 
 void Scope::cancel() {
   cancelled_ = true;
-  for (Task* task : tasks_) {
+  for (Task* task = oldest_; task != nullptr; task = task->younger_in_scope_) {
     task->cancelled_ = true;
     if (task->parked_ && task->interruptible_)
       task->scheduler_.make_ready(*task, Task::Wake::kCancel);
@@ -63,7 +75,7 @@ void Scope::cancel() {
 }
 
 void Scope::join(Task& task) {
-  while (!tasks_.empty()) {
+  while (!empty()) {
     joiners_.push_back(&task);
     // An unwinding fiber leaves its place here by itself: the list goes with the scope.
     task.park(Instant::never(), /*interruptible=*/false);
@@ -82,12 +94,11 @@ void Scheduler::spawn(Scope& scope, std::string name, std::function<void(Task&)>
   Task& task = tasks_.emplace_back(Task::Birth(), *this, scope, std::move(name), next_id_++,
                                    std::move(body));
   task.in_all_ = std::prev(tasks_.end());
-  task.in_scope_ = scope.tasks_.insert(scope.tasks_.end(), &task);
+  scope.add(task);
   add_ready(task);
 }
 
 void Scheduler::add_ready(Task& task) {
-  task.ready_ = true;
   const bool was_idle = !has_ready();
   (task.low_priority_ && uses_priorities_ ? low_priority_ : ready_).push(task);
   if (was_idle) on_ready();
@@ -97,7 +108,7 @@ void Scheduler::make_ready(Task& task, Task::Wake why) {
   if (!task.parked_) return;
   task.parked_ = false;
   task.wake_ = why;
-  if (task.in_timers_ != 0) remove_timer(task);
+  set_deadline(task, Instant::never());
   add_ready(task);
 }
 
@@ -138,11 +149,9 @@ bool Scheduler::run_one() {
   Task* task = &queue.take(count == 1 ? 0 : pick(count));
   if (task->held_until_ != Instant{}) [[unlikely]] {
     // It stays ready, so nothing but the timer brings it back.
-    task->deadline_ = std::exchange(task->held_until_, Instant{});
-    add_timer(*task);
+    set_deadline(*task, std::exchange(task->held_until_, Instant{}));
     return true;
   }
-  task->ready_ = false;
   task->stack_ = Task::Stack::kUsed;
   running_ = task;
   task->fiber_.resume();
@@ -152,9 +161,13 @@ bool Scheduler::run_one() {
 }
 
 void Scheduler::finish(Task& task) {
+  if (task.in_timers_ != 0) {
+    remove_timer(task);
+    correct_first_timer();
+  }
   Scope& scope = task.scope_;
-  scope.tasks_.erase(task.in_scope_);
-  if (scope.tasks_.empty() && !unwinding_)
+  scope.remove(task);
+  if (scope.empty() && !unwinding_)
     for (Task* joiner : scope.joiners_)
       joiner->scheduler_.make_ready(*joiner, Task::Wake::kNotified);
   if (to_trim_ == task.in_all_) ++to_trim_;
@@ -162,72 +175,90 @@ void Scheduler::finish(Task& task) {
 }
 
 Instant Scheduler::next_deadline() const {
-  return timers_.empty() ? Instant::never() : timers_.front()->deadline_;
+  return timers_.empty() ? Instant::never() : timers_.front().at;
 }
 
 void Scheduler::fire_timers(Instant now) {
-  while (!timers_.empty() && timers_.front()->deadline_ <= now) {
-    Task& task = *timers_.front();
+  while (!timers_.empty() && timers_.front().at <= now) {
+    Task& task = *timers_.front().task;
     if (task.parked_) {
       make_ready(task, Task::Wake::kTimer);
     } else {  // It was held.
-      remove_timer(task);
+      set_deadline(task, Instant::never());
       add_ready(task);
     }
   }
 }
 
-void Scheduler::add_timer(Task& task) {
-  timers_.push_back(&task);
-  task.in_timers_ = timers_.size();
+inline void Scheduler::set_deadline(Task& task, Instant deadline) {
+  task.deadline_ = deadline;
+  if (deadline < (task.in_timers_ == 0 ? Instant::never() : timers_[task.in_timers_ - 1].at))
+    advance_timer(task);
+  else if (task.in_timers_ == 1)
+    correct_first_timer();
+}
+
+void Scheduler::advance_timer(Task& task) {
+  if (task.in_timers_ == 0) {
+    timers_.emplace_back();
+    task.in_timers_ = timers_.size();
+  }
+  timers_[task.in_timers_ - 1] = {task.deadline_, &task};
   sift_up(task.in_timers_);
+}
+
+void Scheduler::correct_first_timer() {
+  while (!timers_.empty() && timers_.front().at != timers_.front().task->deadline_) {
+    Timer& first = timers_.front();
+    first.at = first.task->deadline_;
+    if (first.at == Instant::never())
+      remove_timer(*first.task);
+    else
+      sift_down(1);
+  }
 }
 
 void Scheduler::remove_timer(Task& task) {
   const size_t place = std::exchange(task.in_timers_, 0);
-  Task* last = timers_.back();
+  const Timer last = timers_.back();
   timers_.pop_back();
-  if (last == &task) return;
+  if (last.task == &task) return;
   timers_[place - 1] = last;
-  last->in_timers_ = place;
   sift_up(place);
-  sift_down(last->in_timers_);
+  sift_down(last.task->in_timers_);
 }
 
-bool Scheduler::earlier(const Task& a, const Task& b) {
-  return a.deadline_ != b.deadline_ ? a.deadline_ < b.deadline_ : a.id_ < b.id_;
+bool Scheduler::earlier(const Timer& a, const Timer& b) {
+  return a.at != b.at ? a.at < b.at : a.task->id_ < b.task->id_;
 }
 
 // Places count from 1: the parent of n is n / 2.
 void Scheduler::sift_up(size_t place) {
-  Task* const task = timers_[place - 1];
-  for (; place > 1 && earlier(*task, *timers_[place / 2 - 1]); place /= 2) {
+  const Timer timer = timers_[place - 1];
+  for (; place > 1 && earlier(timer, timers_[place / 2 - 1]); place /= 2) {
     timers_[place - 1] = timers_[place / 2 - 1];
-    timers_[place - 1]->in_timers_ = place;
+    timers_[place - 1].task->in_timers_ = place;
   }
-  timers_[place - 1] = task;
-  task->in_timers_ = place;
+  timers_[place - 1] = timer;
+  timer.task->in_timers_ = place;
 }
 
 void Scheduler::sift_down(size_t place) {
-  Task* const task = timers_[place - 1];
+  const Timer timer = timers_[place - 1];
   for (size_t child = place * 2; child <= timers_.size(); child = place * 2) {
-    if (child < timers_.size() && earlier(*timers_[child], *timers_[child - 1])) ++child;
-    if (!earlier(*timers_[child - 1], *task)) break;
+    if (child < timers_.size() && earlier(timers_[child], timers_[child - 1])) ++child;
+    if (!earlier(timers_[child - 1], timer)) break;
     timers_[place - 1] = timers_[child - 1];
-    timers_[place - 1]->in_timers_ = place;
+    timers_[place - 1].task->in_timers_ = place;
     place = child;
   }
-  timers_[place - 1] = task;
-  task->in_timers_ = place;
+  timers_[place - 1] = timer;
+  timer.task->in_timers_ = place;
 }
 
 void Scheduler::yield(Task& task) {
   CHECK(running_ == &task);
-  task.parked_ = true;
-  task.deadline_ = Instant::never();
-  task.interruptible_ = false;
-  make_ready(task, Task::Wake::kNotified);
+  add_ready(task);
   task.give_way();
 }
 
@@ -265,7 +296,6 @@ void Scheduler::unwind_all() {
       running_ = nullptr;
       CHECK(task.fiber_.finished(), "an unwinding fiber does not wait");
     }
-    if (task.in_timers_ != 0) remove_timer(task);
     ready_.remove(task);
     low_priority_.remove(task);
     finish(task);

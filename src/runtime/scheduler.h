@@ -37,8 +37,8 @@ class Task {
     friend class Scheduler;
     Birth() = default;
   };
-  Task(Birth, Scheduler& scheduler, Scope& scope, std::string name, uint64_t id,
-       std::function<void(Task&)> body);
+  Task(Birth, Scheduler& scheduler, Scope& scope, std::string&& name, uint64_t id,
+       std::function<void(Task&)>&& body);
   Task(const Task&) = delete;
   Task& operator=(const Task&) = delete;
 
@@ -72,15 +72,15 @@ class Task {
   Fiber fiber_;
   Scope& scope_;
   std::list<Task>::iterator in_all_;
-  std::list<Task*>::iterator in_scope_;
+  Task* older_in_scope_ = nullptr;
+  Task* younger_in_scope_ = nullptr;
   TurnWatch* turn_watch_ = nullptr;
-  Instant deadline_ = Instant::never();
-  Instant held_until_{};  ///< See Scheduler::hold().
-  size_t in_timers_ = 0;  ///< Its place among the timers, from 1; 0: none.
+  Instant deadline_ = Instant::never();  ///< It is never() unless the fiber waits or is held.
+  Instant held_until_{};                 ///< See Scheduler::hold().
+  size_t in_timers_ = 0;                 ///< Its place among the timers, from 1; 0: none.
   Wake wake_ = Wake::kNone;
   bool parked_ = false;
   bool interruptible_ = false;
-  bool ready_ = false;
   bool sweeping_ = false;
   bool low_priority_ = false;
   bool cancelled_ = false;
@@ -135,12 +135,16 @@ class Scope {
   void cancel();
   /// Waits until every fiber has ended. Not interrupted by the caller's own cancellation.
   void join(Task& task);
-  bool empty() const { return tasks_.empty(); }
+  bool empty() const { return oldest_ == nullptr; }
   bool cancelled() const { return cancelled_; }
 
  private:
   friend class Scheduler;
-  std::list<Task*> tasks_;
+  void add(Task& task);
+  void remove(Task& task);
+
+  Task* oldest_ = nullptr;
+  Task* youngest_ = nullptr;
   std::list<Task*> joiners_;
   bool cancelled_ = false;
 };
@@ -175,6 +179,8 @@ class Scheduler {
   /// owners of their scopes. Nothing that runs on the way may wait or have effects on the world.
   void unwind_all();
   size_t fiber_count() const { return tasks_.size(); }
+  /// Counts every fiber that was spawned so far.
+  uint64_t fibers_started() const { return next_id_ - 1; }
   /// Looks at up to `count` fibers; those that have not run since they were looked at last give
   /// back what their stacks do not use. False once it has seen them all; the next call begins anew.
   /// From outside any fiber, and for the real world: ten thousand quiet connections weigh half as
@@ -217,9 +223,18 @@ class Scheduler {
   void finish(Task& task);
   void add_ready(Task& task);
 
-  void add_timer(Task& task);
+  /// Most waits end early, and the fiber then waits again with a later deadline. So its timer stays
+  /// in the heap, and is corrected only when it comes to the top. No timer is later than its
+  /// fiber's deadline, and the top one is exact, so fibers wake as if all timers were exact.
+  struct Timer {
+    Instant at;
+    Task* task;
+  };
+  void set_deadline(Task& task, Instant deadline);
+  void advance_timer(Task& task);
+  void correct_first_timer();
   void remove_timer(Task& task);
-  static bool earlier(const Task& a, const Task& b);
+  static bool earlier(const Timer& a, const Timer& b);
   void sift_up(size_t place);
   void sift_down(size_t place);
 
@@ -233,8 +248,7 @@ class Scheduler {
   uint32_t favoured_ = 0;  ///< Fibers that ran while low-priority ones were ready.
   bool uses_priorities_ = false;
   bool ran_low_priority_ = false;
-  std::vector<Task*>
-      timers_;  // A binary heap by deadline, then by id. Nothing is allocated for a wait.
+  std::vector<Timer> timers_;  // A binary heap by time, then by the id of the fiber.
   Task* running_ = nullptr;
   bool unwinding_ = false;
 };

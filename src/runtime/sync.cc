@@ -50,8 +50,4 @@ void WaitQueue::notify_one() {
   node.task.scheduler_.make_ready(node.task, Task::Wake::kNotified);
 }
 
-void WaitQueue::notify_all() {
-  while (head_ != nullptr) notify_one();
-}
-
 }  // namespace taffrail

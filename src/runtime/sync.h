@@ -28,7 +28,9 @@ class WaitQueue {
   /// a disk or another shard is using.
   void wait_through(Task& task);
   void notify_one();
-  void notify_all();
+  void notify_all() {
+    while (head_ != nullptr) notify_one();
+  }
   bool empty() const { return head_ == nullptr; }
 
  private:

@@ -5,6 +5,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>
@@ -13,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "base/random.h"
 #include "runtime/log.h"
 #include "runtime/net.h"
 #include "runtime/scheduler.h"
@@ -34,6 +37,37 @@ struct Loop : Scheduler {
     }
   }
 };
+
+TEST(Scheduler, TheTimerOfAWaitThatEndedEarlyHasNoEffect) {
+  constexpr size_t kFibers = 20;
+  Loop loop;
+  Scope scope;
+  CounterRandom random(1);
+  std::array<WaitQueue, kFibers> queues;
+  std::array<Instant, kFibers> deadlines;
+  std::vector<std::pair<Instant, size_t>> timeouts;
+  for (size_t i = 0; i < kFibers; ++i) {
+    loop.spawn(scope, "waiter", [&, i](Task& task) {
+      for (int wait = 0; wait < 200; ++wait) {
+        const auto ns = static_cast<int64_t>(random.below(40));
+        deadlines[i] = ns < 4 ? Instant::never() : loop.clock + Duration{ns};
+        if (queues[i].wait(task, deadlines[i])) continue;
+        EXPECT_EQ(loop.clock.ns, deadlines[i].ns);
+        timeouts.emplace_back(loop.clock, i);
+      }
+      deadlines[i] = Instant::never();
+    });
+  }
+  while (!scope.empty()) {
+    while (loop.run_one()) continue;
+    EXPECT_EQ(loop.next_deadline().ns, std::ranges::min(deadlines).ns);
+    queues[random.below(kFibers)].notify_one();
+    ++loop.clock.ns;
+    loop.fire_timers(loop.clock);
+  }
+  EXPECT_GT(timeouts.size(), 500u);
+  EXPECT_TRUE(std::ranges::is_sorted(timeouts));
+}
 
 TEST(Scheduler, RunsInOrderAndSleepsInOrderOfDeadline) {
   Loop loop;

@@ -133,11 +133,24 @@ void Loop::round() {
   const bool got_messages = drain_inbox();
   fire_timers(now_);
   if (got_messages || has_ready()) last_useful_ = now_;
-  // Low-priority fibers have long turns, so poll the kernel after each. Also yield the core: a
-  // worker thread on it would otherwise wait for our time slice (3 ms).
-  for (int i = 0; i < kResumesPerRound && run_one() && !ran_low_priority(); ++i) {
-  }
-  if (ran_low_priority() && handed_over_ > 0) sched_yield();
+  // Low-priority fibers have long turns, so poll the kernel after each.
+  int others = 0;
+  while (others < kResumesPerRound && run_one() && !ran_low_priority()) ++others;
+  if (!has_ready() || handed_over_ == 0)
+    background_work_ = {};
+  else if (others == 0)
+    share_core();
+}
+
+// A disk's thread on this core must not wait for our time slice while we do only low-priority work.
+// But a yield may also give the core to another process for milliseconds. So the loop yields only
+// if that work goes on, and not after the short turns in which the write-ahead log gathers a group.
+void Loop::share_core() {
+  constexpr Duration kWorkMax = 50_us;
+  background_work_ = background_work_ + (monotonic_now() - now_);
+  if (background_work_ < kWorkMax) return;
+  background_work_ = {};
+  sched_yield();
 }
 
 // A thread that leaves something after this finds asleep_ set, and wakes the loop.

@@ -83,6 +83,7 @@ class Loop final : public Scheduler {
   void receive(std::span<Message> messages);
   void send_outbox();
   void round();
+  void share_core();
   bool fall_asleep();
   void wait_for_events(bool sleep);
   int ask_kernel(std::span<epoll_event> into, const timespec* limit);
@@ -97,6 +98,7 @@ class Loop final : public Scheduler {
   Instant now_;
   Instant last_useful_;
   Instant trim_at_;
+  Duration background_work_;  // Since the last yield: see share_core().
   size_t free_after_trim_ = 0;
   LargeBlocks large_blocks_;
   bool trimming_ = false;  // Some of the fibers have not been looked at.

@@ -39,13 +39,16 @@ void* take_aligned(size_t size, align_val_t alignment) {
 
 }  // namespace
 
-void* operator new(size_t size) { return or_throw(take_block(size)); }
+// These two stay functions under LTO, so that bench/counts sees their calls.
+[[gnu::noinline]] void* operator new(size_t size) { return or_throw(take_block(size)); }
+[[gnu::noinline]] void operator delete(void* block, size_t size) noexcept {
+  give_back_block(block, size);
+}
 void* operator new(size_t size, const nothrow_t&) noexcept { return take_block(size); }
 void* operator new(size_t size, align_val_t to) { return or_throw(take_aligned(size, to)); }
 void* operator new(size_t size, align_val_t to, const nothrow_t&) noexcept {
   return take_aligned(size, to);
 }
-void operator delete(void* block, size_t size) noexcept { give_back_block(block, size); }
 void operator delete(void* block) noexcept { release(block); }
 void operator delete(void* block, const nothrow_t&) noexcept { release(block); }
 void operator delete(void* block, align_val_t) noexcept { release(block); }

@@ -21,6 +21,7 @@ constinit HeapState heap_state;
   if (!heap_state.counting || block == nullptr) return block;
   const auto size = static_cast<int64_t>(malloc_usable_size(block));
   ++heap_state.allocations;
+  ++heap_state.most.allocations;
   heap_state.allocated += size;
   heap_state.in_use += size;
   heap_state.most.peak_bytes = std::max(heap_state.most.peak_bytes, heap_state.in_use);

@@ -22,6 +22,7 @@ class HeapMeter {
 
   struct Counts {
     int64_t peak_bytes = 0;        ///< The most that was in use at once, beyond the start.
+    int64_t allocations = 0;       ///< All calls so far.
     int64_t turn_allocations = 0;  ///< The most calls in one turn.
     int64_t turn_bytes = 0;        ///< The most bytes that they asked for in one turn.
   };

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "storage/fixed_fields.h"
 #include "storage/read_damaged.h"
 #include "storage/segment/segment.h"
 
@@ -88,16 +89,12 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
     const bool placed = !places.empty() && places[i].file != 0;
     const uint32_t size =
         placed ? places[i].size : static_cast<uint32_t>(entries[i].payload.size());
-    envelopes.i64(meta.index.value);
-    envelopes.i64(meta.term.value);
-    envelopes.i64(meta.base_offset.value);
-    envelopes.i32(meta.offset_count);
-    envelopes.u32(size);
-    envelopes.i64(meta.max_timestamp);
-    envelopes.u32(crcs[i]);
-    envelopes.u8(static_cast<uint8_t>(meta.kind));
-    envelopes.u8(placed);
-    envelopes.u16(seal);
+    const auto envelope =
+        fixed_fields(meta.index.value, meta.term.value, meta.base_offset.value, meta.offset_count,
+                     size, meta.max_timestamp, crcs[i], static_cast<uint8_t>(meta.kind),
+                     static_cast<uint8_t>(placed), seal);
+    static_assert(sizeof envelope == kEnvelopeSize);
+    envelopes.bytes(envelope);
     if (meta.kind == EntryKind::kBatch) {
       if (placed)
         write_place(side, places[i]);
@@ -111,7 +108,6 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
     }
   }
   side.bytes(note);
-  static_assert(kEnvelopeSize == 3 * 8 + 2 * 4 + 8 + 4 + 4);
   const EntryMeta& front = entries.front().meta;
   const EntryMeta& back = entries.back().meta;
   ref.first_index = front.index;
@@ -121,6 +117,7 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
   ref.position = position;
 
   ByteWriter out;
+  out.reserve(kChunkHeaderSize + envelopes.size() + side.size());
   out.u32(kChunkMagic);
   out.u16(ref.placed_bytes > 0 ? kVersion : kVersionWithoutPlaces);
   out.u16(static_cast<uint16_t>(note.size()));

@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
 #include "base/text/numbers.h"
+#include "storage/fixed_fields.h"
 
 namespace taffrail {
 namespace {
@@ -16,18 +17,13 @@ constexpr uint32_t kRunVersion = 1;
 }  // namespace
 
 void write_place(ByteWriter& out, const DataPlace& place) {
-  out.u64(place.file);
-  out.u32(place.position);
-  out.u32(place.size);
+  out.bytes(fixed_fields(place.file, place.position, place.size));
 }
 
 DataPlace read_place(ByteReader& in) { return {in.u64(), in.u32(), in.u32()}; }
 
 Slice PlacedBatch::encode() const {
-  ByteWriter out;
-  write_place(out, place);
-  out.u32(crc);
-  return Slice(out.view());
+  return Slice(fixed_fields(place.file, place.position, place.size, crc));
 }
 
 std::optional<PlacedBatch> PlacedBatch::decode(ByteView bytes) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/key_bytes.h"
+#include "storage/fixed_fields.h"
 #include "storage/promise_format.h"
 #include "storage/read_damaged.h"
 
@@ -40,16 +41,8 @@ EntryId read_id(ByteReader& in) {
 }  // namespace
 
 uint32_t identity_crc(const WalOwner& owner) {
-  const DiskId& disk = owner.disk;
-  // No buffer of its own: this runs once for every frame.
-  uint8_t id[18];
-  for (size_t i = 0; i < 8; ++i) {
-    id[i] = static_cast<uint8_t>(disk.high >> (56 - 8 * i));
-    id[8 + i] = static_cast<uint8_t>(disk.low >> (56 - 8 * i));
-  }
-  id[16] = static_cast<uint8_t>(owner.shard >> 8);
-  id[17] = static_cast<uint8_t>(owner.shard);
-  return crc32c(ByteView(id, owner.shard == 0 ? 16 : 18));
+  const auto id = fixed_fields(owner.disk.high, owner.disk.low, static_cast<uint16_t>(owner.shard));
+  return crc32c(ByteView(id).first(owner.shard == 0 ? 16 : 18));
 }
 
 void write_hard_state(ByteWriter& out, const LogHardState& state) {
@@ -199,27 +192,16 @@ std::optional<std::vector<PartitionKey>> parse_wal_logs(const WalGroupHeader& he
 
 void encode_wal_frame_header(ByteWriter& out, const WalOwner& owner, uint64_t segment,
                              const WalFrame& frame, uint16_t seal) {
-  const size_t begin = out.size();
-  out.u32(static_cast<uint32_t>(frame.payload.size()));
-  out.u32(frame.payload_crc);
-  out.u8(static_cast<uint8_t>(frame.kind));
-  out.u8(static_cast<uint8_t>(frame.meta.kind));
-  out.u16(seal);
-  out.i32(frame.key.partition);
-  out.u64(frame.key.topic.high);
-  out.u64(frame.key.topic.low);
-  out.u64(frame.sequence.value);
-  out.u64(frame.original.value);
-  out.u64(segment);
-  out.i64(frame.meta.index.value);
-  out.i64(frame.meta.term.value);
-  out.i64(frame.meta.base_offset.value);
-  out.i32(frame.meta.offset_count);
-  out.u32(0);
-  out.i64(frame.meta.max_timestamp);
-  out.u32(0);
-  out.u32(crc32c(out.view().subspan(begin), identity_crc(owner)));
-  CHECK(out.size() - begin == kWalFrameHeaderSize);
+  const EntryMeta& meta = frame.meta;
+  const auto fields = fixed_fields(
+      static_cast<uint32_t>(frame.payload.size()), frame.payload_crc,
+      static_cast<uint8_t>(frame.kind), static_cast<uint8_t>(meta.kind), seal, frame.key.partition,
+      frame.key.topic.high, frame.key.topic.low, frame.sequence.value, frame.original.value,
+      segment, meta.index.value, meta.term.value, meta.base_offset.value, meta.offset_count,
+      uint32_t{0}, meta.max_timestamp, uint32_t{0});
+  static_assert(sizeof fields + 4 == kWalFrameHeaderSize);
+  out.bytes(fields);
+  out.u32(crc32c(fields, identity_crc(owner)));
 }
 
 std::optional<WalFrameHeader> parse_wal_frame_header(const WalOwner& owner, uint64_t segment,

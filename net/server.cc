@@ -22,12 +22,6 @@ size_t chain_size(const Chain& chain) {
   return size;
 }
 
-size_t AnswerBytes::size() const {
-  size_t size = chain_size(chain);
-  for (const SplicedRange& spliced : ranges) size += spliced.range.size;
-  return size;
-}
-
 Begun Begun::now(AnswerBytes answer) {
   Begun begun;
   begun.answer = std::move(answer);
@@ -134,8 +128,8 @@ void Server::State::serve(MovingConnection arrived) {
     has_deadlines.notify_one();
   }
   std::string fiber_name = fmt::format("net/{}/{}", name, id);
-  auto owned = std::make_unique<ServerConnection>(runtime, handler, options, refusals,
-                                                  std::move(arrived), fiber_name);
+  auto owned =
+      std::make_unique<ServerConnection>(runtime, handler, options, refusals, std::move(arrived));
   ServerConnection* connection = owned.get();
   connections.emplace(id, std::move(owned));
   runtime.spawn(scope, std::move(fiber_name), [this, id, connection](Task& task) {

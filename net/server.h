@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/answer_bytes.h"
 #include "base/bytes.h"
 #include "base/file_range.h"
 #include "base/result.h"
@@ -35,17 +36,6 @@ class Login;
 /// log, never copies.
 using Chain = std::vector<Slice>;
 size_t chain_size(const Chain& chain);
-
-/// What is sent for a request.
-struct AnswerBytes {
-  AnswerBytes(Chain in_memory = {},
-              std::vector<SplicedRange> of_files = {})  // NOLINT: a chain is one.
-      : chain(std::move(in_memory)), ranges(std::move(of_files)) {}
-  size_t size() const;
-
-  Chain chain;
-  std::vector<SplicedRange> ranges;
-};
 
 /// What api/access/access.h remembers about a connection. A copy is empty, because copies of
 /// ConnectionInfo go to other threads.

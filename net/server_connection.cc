@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
 
 #include "crypto/tls_session.h"
 #include "net/tls.h"
@@ -25,19 +24,20 @@ constexpr ByteCount kFiberBytes = 12_KiB;  // Two or three pages of its stack.
 constexpr size_t kProven = 16_MiB;
 // A connection is never closed for a parked request that holds no more than its fiber does.
 constexpr ByteCount kParkedFree = kFiberBytes;
+// Slots that a busy connection keeps for reuse. Most clients have up to five requests in flight.
+constexpr size_t kSparesMax = 8;
 
 }  // namespace
 
 ServerConnection::ServerConnection(Runtime& runtime, RequestHandler& handler,
                                    const ServerOptions& options, RefusalLog& refusals,
-                                   MovingConnection arrived, std::string name)
+                                   MovingConnection arrived)
     : runtime_(runtime),
       handler_(handler),
       options_(options),
       refusals_(refusals),
       socket_(std::move(arrived.socket)),
       info_(std::move(arrived.info)),
-      name_(std::move(name)),
       in_(std::move(arrived.received)),
       moves_(arrived.moves),
       active_(runtime.now()) {
@@ -218,7 +218,7 @@ std::string ServerConnection::serve(Task& task, std::optional<LowPriority>& firs
 }
 
 // An error means that the connection has ended; the reason is logged elsewhere.
-Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_because) {
+Result<> ServerConnection::begin(Task& task, Slice&& frame, std::string& close_because) {
   const size_t size = frame.size();
   TRY(await_unmuted(task));
   TRY(await_space(task, size));
@@ -234,29 +234,37 @@ Result<> ServerConnection::begin(Task& task, Slice frame, std::string& close_bec
   // The handler may have waited: the connection may be over.
   if (task.cancelled()) return fail(Errc::kCancelled);
   if (broken_) return fail(Errc::kClosed);
-  close_because = std::move(begun.close_because);
+  if (!begun.close_because.empty()) close_because = std::move(begun.close_because);
   is_last_ = begun.is_last;
   if (!begun.answer && !begun.finish) return {};
 
   ++in_flight_;
-  Slot& slot = slots_.emplace_back();
+  Slot& slot = add_slot();
   slot.request_size = begun.holds.value_or(size);
-  if (begun.parks) slot.parked_since = runtime_.now();
+  slot.parked_since = begun.parks ? runtime_.now() : Instant::never();
   in_flight_bytes_ += slot.request_size;
   account();
   if (options_.memory != nullptr) options_.memory->has_read(*this);
   if (begun.answer) {
     complete(slot, std::move(*begun.answer));
+    start_writer();
     return {};
   }
-  // The slot stays where it is until it is done: a deque moves nothing when its ends do.
   slot.finish = std::move(begun.finish);
   if (Slot* earlier = begun.in_turn ? std::exchange(last_in_turn_, &slot) : nullptr)
     earlier->next_in_turn = &slot;
   else
-    runtime_.spawn(scope_, name_ + "/finish",
-                   [this, &slot](Task& inner) { finish_from(inner, &slot); });
+    runtime_.spawn(scope_, "net/finish", [this, &slot](Task& inner) { finish_from(inner, &slot); });
   return {};
+}
+
+ServerConnection::Slot& ServerConnection::add_slot() {
+  if (spare_slots_.empty()) return slots_.emplace_back();
+  slots_.splice(slots_.end(), spare_slots_, spare_slots_.begin());
+  Slot& slot = slots_.back();
+  slot.next_in_turn = nullptr;
+  slot.done = false;
+  return slot;
 }
 
 // A cancelled fiber still calls each `finish`, which may have work elsewhere to cancel.
@@ -271,6 +279,9 @@ void ServerConnection::finish_from(Task& task, Slot* slot) {
     follow_admission();
     complete(*slot, std::move(answer));
     if (!info_.close_because.empty()) break_off(info_.close_because);
+    // No later answer could share the write, so it need not wait for a fiber of its own.
+    if (slot == &slots_.back() && begin_writing()) return write_answers(task);
+    start_writer();
   }
 }
 
@@ -303,7 +314,7 @@ Result<size_t> ServerConnection::read_more(Task& task) {
       active_ = runtime_.now();
       continue;
     }
-    const bool holds_memory = in_.capacity() > 0 && in_.pending() == 0;
+    const bool holds_memory = (in_.capacity() > 0 || !spare_slots_.empty()) && in_.pending() == 0;
     const Instant nap_at = now + options_.nap_after;
     const Instant deadline = holds_memory && nap_at < idle_at ? nap_at : idle_at;
     MutableBytes space = in_.space();
@@ -312,6 +323,8 @@ Result<size_t> ServerConnection::read_more(Task& task) {
     Result<size_t> count = socket_->read(task, space, deadline);
     if (count || count.error().code != Errc::kTimedOut) return count;
     in_.shrink();
+    spare_slots_.clear();
+    if (!writing_) sending_ = {};
   }
 }
 
@@ -347,23 +360,28 @@ void ServerConnection::await_answers_sent(Task& task) {
   }
 }
 
-void ServerConnection::complete(Slot& slot, AnswerBytes answer) {
+void ServerConnection::complete(Slot& slot, AnswerBytes&& answer) {
   slot.answer = std::move(answer);
   slot.answer_size = slot.answer.size();
   slot.done = true;
   in_flight_bytes_ += slot.answer_size;
   answers_bytes_ += slot.answer_size;
   account();
-  start_writer();
+}
+
+// Returns true if an answer is due and nobody writes. write_answers() must then follow.
+bool ServerConnection::begin_writing() {
+  if (writing_ || broken_ || slots_.empty() || !slots_.front().done) return false;
+  writing_ = true;
+  write_began_ = runtime_.now();
+  return true;
 }
 
 // A writer begins after all that is ready now has run: answers that become due in one round of the
 // loop go out in one write.
 void ServerConnection::start_writer() {
-  if (writing_ || broken_ || slots_.empty() || !slots_.front().done) return;
-  writing_ = true;
-  write_began_ = runtime_.now();
-  runtime_.spawn(scope_, name_ + "/writer", [this](Task& task) {
+  if (!begin_writing()) return;
+  runtime_.spawn(scope_, "net/writer", [this](Task& task) {
     std::optional<LowPriority> low_priority;
     stand_back(task, low_priority);
     write_answers(task);
@@ -372,28 +390,30 @@ void ServerConnection::start_writer() {
 
 void ServerConnection::write_answers(Task& task) {
   while (!slots_.empty() && slots_.front().done) {
-    size_t size = 0;
     const size_t slots_before = slots_.size();
-    const AnswerBytes answers = take_ready(size);
+    const ByteCount held = take_ready();
+    const size_t size = sending_.size();
     const size_t taken = slots_before - slots_.size();
-    if (!answers.chain.empty()) {
+    if (size > 0) {
       // A client that pipelines behind a large response is not latency-bound, and one that has
       // never read much may read nothing. Write to these piece by piece, at low priority.
       std::optional<LowPriority> low_priority;
-      if (answers.size() >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
+      if (size >= kLowPriorityWrite && (in_flight_ > taken || !info_.takes_answers)) {
         low_priority.emplace(task);
         runtime_.scheduler().yield(task);
       }
       write_began_ = runtime_.now();
-      const Result<> written = send(task, answers);
+      const Result<> written = send(task, sending_);
+      sending_.chain.clear();
+      if (sending_.chain.capacity() > kSparesMax || !sending_.ranges.empty()) sending_ = {};
       if (!written) return fail_writing(written.error());
-      answered_ += answers.size();
+      answered_ += size;
       info_.takes_answers = answered_ >= kProven;
     }
     in_flight_ -= taken;
     answers_taken_ += taken;
-    in_flight_bytes_ -= size;
-    answers_bytes_ -= answers.size();
+    in_flight_bytes_ -= held;
+    answers_bytes_ -= size;
     active_ = runtime_.now();
     account();
     sent_.notify_all();
@@ -414,23 +434,27 @@ Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
   return sent < chain.size() ? socket_->write(task, chain.subspan(sent), deadline) : Result<>();
 }
 
-// The answers that are due, in order; `size` is what they and their requests count as in flight.
-AnswerBytes ServerConnection::take_ready(size_t& size) {
-  AnswerBytes answers;
-  Chain& chain = answers.chain;
+// Moves the answers that are due to `sending_`. Returns what they and their requests count as in
+// flight.
+ByteCount ServerConnection::take_ready() {
+  SmallVector<Slice>& chain = sending_.chain;
+  ByteCount held = 0;
   size_t gathered = 0;
   while (!slots_.empty() && slots_.front().done) {
     Slot& slot = slots_.front();
     if (gathered > 0 && gathered + slot.answer_size > kWriteMax) break;
     gathered += slot.answer_size;
-    size += slot.request_size + slot.answer_size;
-    for (auto& [after, range] : slot.answer.ranges)
-      answers.ranges.push_back({chain.size() + after, std::move(range)});
-    chain.insert(chain.end(), std::make_move_iterator(slot.answer.chain.begin()),
-                 std::make_move_iterator(slot.answer.chain.end()));
-    slots_.pop_front();
+    held += slot.request_size + slot.answer_size;
+    AnswerBytes answer = std::move(slot.answer);
+    for (auto& [after, range] : answer.ranges)
+      sending_.ranges.push_back({chain.size() + after, std::move(range)});
+    for (Slice& piece : answer.chain) chain.push_back(std::move(piece));
+    if (spare_slots_.size() < kSparesMax)
+      spare_slots_.splice(spare_slots_.begin(), slots_, slots_.begin());
+    else
+      slots_.pop_front();
   }
-  return answers;
+  return held;
 }
 
 void ServerConnection::fail_writing(const Error& error) {

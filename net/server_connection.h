@@ -1,7 +1,7 @@
 // One client connection of a Server.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,12 +15,13 @@ namespace taffrail {
 class TlsConnection;
 
 // One client. Fibers: a reader for as long as the connection lives, which also ends it; one for
-// each `finish`, or for all that go in turn; a writer for as long as there is something to write. A
-// quiet connection holds one stack and no buffer.
+// each `finish`, or for all that go in turn; a writer for as long as there is something to write.
+// The fiber that finishes the last request becomes the writer. A quiet connection holds one stack
+// and no buffer.
 class ServerConnection final : public MemoryBudget::Holder {
  public:
   ServerConnection(Runtime& runtime, RequestHandler& handler, const ServerOptions& options,
-                   RefusalLog& refusals, MovingConnection arrived, std::string name);
+                   RefusalLog& refusals, MovingConnection arrived);
 
   // The reader, start to end. Afterwards no fiber of this connection lives.
   void run(Task& task);
@@ -49,16 +50,18 @@ class ServerConnection final : public MemoryBudget::Holder {
   void follow_admission();
   void log_end(const std::string& why);
   std::string serve(Task& task, std::optional<LowPriority>& first_request);
-  Result<> begin(Task& task, Slice frame, std::string& close_because);
+  Result<> begin(Task& task, Slice&& frame, std::string& close_because);
   Result<size_t> read_more(Task& task);
   Result<> await_unmuted(Task& task);
   Result<> await_space(Task& task, size_t frame_size);
   void await_answers_sent(Task& task);
   void finish_from(Task& task, Slot* slot);
-  void complete(Slot& slot, AnswerBytes answer);
+  void complete(Slot& slot, AnswerBytes&& answer);
+  bool begin_writing();
   void start_writer();
   void write_answers(Task& task);
-  AnswerBytes take_ready(size_t& size);
+  ByteCount take_ready();
+  Slot& add_slot();
   Result<> send(Task& task, const AnswerBytes& answers);
   bool wants_to_move() const;
   void fail_writing(const Error& error);
@@ -74,7 +77,6 @@ class ServerConnection final : public MemoryBudget::Holder {
   std::unique_ptr<Connection> socket_;
   std::optional<Admission::Place> place_;  // Set until the connection is admitted.
   ConnectionInfo info_;
-  std::string name_;  // "net/PLAINTEXT/17".
   FrameBuffer in_;
   uint32_t moves_;
   uint64_t streak_ = 0;  // The last so many requests were all for info_.works_on.
@@ -82,7 +84,10 @@ class ServerConnection final : public MemoryBudget::Holder {
   bool has_begun_ = false;  // A whole request has arrived.
   bool is_last_ = false;    // The handler has given its last response.
   uint32_t reads_ = 0;
-  std::deque<Slot> slots_;        // Begun and not yet taken by the writer, oldest first.
+  std::list<Slot> slots_;  // Begun and not yet taken by the writer, oldest first.
+  // The next two keep a little memory for later requests, until the connection is quiet.
+  std::list<Slot> spare_slots_;
+  AnswerBytes sending_;
   Slot* last_in_turn_ = nullptr;  // Null: no fiber is finishing requests in turn.
   size_t in_flight_ = 0;          // Begun and not yet answered: slots_, and what the writer holds.
   ByteCount in_flight_bytes_ = 0;

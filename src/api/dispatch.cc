@@ -24,7 +24,7 @@ namespace {
 using handlers::Answer;
 using handlers::AnyAnswer;
 using handlers::ServedApi;
-using Outcome = handlers::Outcome<AnyAnswer>;
+using Call = handlers::ApiCall;
 
 const NoteKind kNoteDispatch("api.dispatch");
 const NoteKind kNoteErrorResponse("api.error");
@@ -35,22 +35,6 @@ bool is_poll(protocol::ApiKey key) {
   return key == kFetch || key == kShareFetch || key == kHeartbeat ||
          key == kConsumerGroupHeartbeat || key == kStreamsGroupHeartbeat;
 }
-
-/// A request, but for its body. The connection outlives it.
-struct Call {
-  const ServedApi& api;
-  ConnectionInfo& connection;
-  int32_t correlation_id = 0;
-  int16_t version = 0;
-  Instant began;
-  ByteCount size = 0;
-};
-
-/// What a request used up.
-struct Use {
-  int64_t request_bytes = 0;
-  Duration work;
-};
 
 /// What the budget counts for a request until it is answered: its size, and what its items take
 /// beyond half of what every request may take uncounted (docs/internals/bounds.md).
@@ -74,9 +58,24 @@ protocol::Pause pause_of(Task& task) {
   return [&task] { give_way(task); };
 }
 
+MemoryBudget::Space memory_for(const Call& call, const Answer& answer,
+                               const protocol::Pause& pause) {
+  return MemoryBudget::for_metadata(answer.size_bytes(call.version, pause),
+                                    call.connection->takes_answers);
+}
+
+/// A request whose response needs a reservation (AnswerSize::kAsHeldHere).
+struct LargeCall {
+  Call call;
+  Slice body;
+  AnyAnswer answer;  ///< Null while it waits for memory.
+  MemoryBudget::Space wanted = {};
+  MemoryBudget::Reservation reserved = {};
+};
+
 class Dispatcher final : public RequestHandler {
  public:
-  explicit Dispatcher(BrokerContext& broker) : broker_(broker) {}
+  explicit Dispatcher(BrokerContext& broker) : broker_(broker), runtime_(broker.runtime()) {}
   Begun begin(Task& task, ConnectionInfo& connection, Slice frame) override;
   Duration turn_away_for(Task& task, ConnectionInfo& connection) override {
     return broker_.connections().admit(task, connection);
@@ -90,30 +89,32 @@ class Dispatcher final : public RequestHandler {
   }
 
  private:
-  Begun run(Task& task, const Call& call, const Slice& body);
-  Result<Outcome> handle(Task& task, const Call& call, const Slice& body,
-                         protocol::ItemCount& items);
-  Begun run_plainly(const Call& call, Outcome outcome);
-  Outcome within_memory(const Call& call, const Slice& body, Outcome made);
-  Begun run_with_quotas(const Call& call, const Use& begun, Outcome outcome);
-  void charge(Task& task, const Call& call, const Use& used, Answer* answer);
+  Begun run(Task& task, Call& call, const Slice& body, ByteCount frame_bytes);
+  Result<AnyAnswer> handle(Task& task, const Call& call, const Slice& body,
+                           protocol::ItemCount& items);
+  Answer* wait_within_memory(Task& task, LargeCall& large);
+  AnswerBytes finish(Task& task, const Call& call, const auto& wait);
+  void charge(Task& task, const Call& call, Duration worked, Answer* answer);
   Result<AnswerBytes> encode(const Call& call, const Answer& answer, const protocol::Pause& pause);
   AnswerBytes encode_late(Task& task, const Call& call, const Answer& answer);
 
   BrokerContext& broker_;
+  Runtime& runtime_;
 };
 
 Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
   if (std::optional<Begun> taken = screen_request(task, broker_, connection, frame))
     return *std::move(taken);
-  Result<protocol::RequestFrame> decoded = protocol::decode_request_header(frame);
+  const ByteCount frame_bytes = frame.size();
+  protocol::RequestHeaderView header;
+  const Result<const protocol::ApiInfo*> decoded = protocol::take_request_header(frame, header);
   if (!decoded)
     return Begun::close(fmt::format("invalid request header: {}", decoded.error().text()));
-  const protocol::RequestFrame& request = *decoded;
-  const protocol::ApiInfo& info = *request.api;
-  const int16_t version = request.header.request_api_version;
-  const int32_t correlation_id = request.header.correlation_id;
-  connection.client_id = request.header.client_id.value_or("");
+  const protocol::ApiInfo& info = **decoded;
+  const int16_t version = header.request_api_version;
+  const int32_t correlation_id = header.correlation_id;
+  if (const std::string_view id = header.client_id.value_or(""); id != connection.client_id)
+    connection.client_id = id;
   const ServedApi* api = handlers::find_served(info.key);
   const bool in_range =
       version >= info.defined.min && version <= std::min(info.defined.max, info.advertised.max);
@@ -121,187 +122,196 @@ Begun Dispatcher::begin(Task& task, ConnectionInfo& connection, Slice frame) {
     return answer_or_close(handlers::answer_unknown_api_versions(correlation_id));
   if (api == nullptr || !in_range)
     return Begun::close(fmt::format("{} v{} is not supported", info.name, version));
-  broker_.requests().add_request(info.key, frame.size());
+  broker_.requests().add_request(info.key, frame_bytes);
   if (!is_poll(info.key))
-    broker_.runtime().note(kNoteDispatch, [&](Note& note) {
+    runtime_.note(kNoteDispatch, [&](Note& note) {
       note.says("receives {} v{} from client \"{}\" (correlation id {})", info.name, version,
                 escaped(connection.client_id), correlation_id);
     });
-  return run(task,
-             {*api, connection, correlation_id, version, broker_.runtime().now(), frame.size()},
-             request.body);
+  Call call{api, &connection, correlation_id, version, runtime_.now(), frame.size()};
+  return run(task, call, frame, frame_bytes);
 }
 
-Result<Outcome> Dispatcher::handle(Task& task, const Call& call, const Slice& body,
-                                   protocol::ItemCount& items) {
-  items = {.most = call.api.lists.items_max};
-  return call.api.run(task, {broker_, call.connection, call.version}, body, items);
+Result<AnyAnswer> Dispatcher::handle(Task& task, const Call& call, const Slice& body,
+                                     protocol::ItemCount& items) {
+  items = {.most = call.api->lists.items_max};
+  return call.api->run(task, {broker_, *call.connection, call.version}, body, items);
 }
 
-Begun Dispatcher::run(Task& task, const Call& call, const Slice& body) {
-  const bool counted = !broker_.controller().image().settings().quotas.empty();
+// `wait()` returns the answer once it is made, or null if none is due.
+//
+// A request's usage is known once it is answered. The response is sent at once with the throttle
+// time (KIP-219), and the connection is muted for that long, whether or not the client complies.
+AnswerBytes Dispatcher::finish(Task& task, const Call& call, const auto& wait) {
   std::optional<WorkMeter> meter;
-  if (counted) meter.emplace(broker_.runtime(), task);
+  if (call.worked) meter.emplace(runtime_, task);
+  Answer* answer = wait();
+  if (meter) {
+    const Duration worked = *call.worked + meter->worked();
+    meter.reset();
+    if (task.cancelled()) return {};
+    charge(task, call, worked, answer);
+  }
+  if (answer == nullptr) return {};
+  return encode_late(task, call, *answer);
+}
+
+Begun Dispatcher::run(Task& task, Call& call, const Slice& body, ByteCount frame_bytes) {
+  const ServedApi& api = *call.api;
+  std::optional<WorkMeter> meter;
+  if (!broker_.controller().image().settings().quotas.empty()) meter.emplace(runtime_, task);
   protocol::ItemCount items;
-  Result<Outcome> decided = handle(task, call, body, items);
-  if (!decided)
-    return Begun::close(fmt::format("{} v{} could not be decoded: {}",
-                                    protocol::api_of(call.api.key).name, call.version,
-                                    decided.error().text()));
-  Outcome outcome = *std::move(decided);
-  CHECK(!outcome.now || !outcome.finish, "a request is answered once");
-  if (!outcome.close_because.empty()) return Begun::close(std::move(outcome.close_because));
+  Result<AnyAnswer> decided = handle(task, call, body, items);
+  Begun begun;
+  if (!decided) {
+    begun.close_because =
+        decided.error().code == Errc::kRefused
+            ? decided.error().message
+            : fmt::format("{} v{} could not be decoded: {}", protocol::api_of(api.key).name,
+                          call.version, decided.error().text());
+    return begun;
+  }
+  AnyAnswer& answer = *decided;
   // The answer to a long request is encoded in turns of its own.
-  if (outcome.now && items.seen > handlers::Pace::kStepsPerTurn)
-    outcome =
-        Outcome::later([made = std::move(outcome.now)](Task&) mutable { return std::move(made); });
-  if (call.api.answer == handlers::AnswerSize::kAsHeldHere)
-    outcome = within_memory(call, body, std::move(outcome));
-  Begun begun = counted
-                    ? run_with_quotas(call, {static_cast<int64_t>(body.size()), meter->worked()},
-                                      std::move(outcome))
-                    : run_plainly(call, std::move(outcome));
-  if (!begun.finish) return begun;
-  begun.holds = memory_held(call.api, call.size, items.seen);
-  begun.parks = call.api.waits != handlers::Waits::kForWork;
-  return begun;
-}
+  bool waits =
+      answer->is_pending() || (answer->is_made() && items.seen > handlers::Pace::kStepsPerTurn);
+  const bool is_large = api.answer == handlers::AnswerSize::kAsHeldHere;
+  MemoryBudget::Space wanted = {};
+  if (is_large && !waits && answer->is_made()) {
+    wanted = memory_for(call, *answer, nullptr);
+    // If it fits, it counts with its connection from now on.
+    waits = wanted.most > MemoryBudget::kFree && !broker_.memory().try_reserve(wanted);
+    if (waits) answer.reset();
+  }
+  if (meter) call.worked = meter->worked();
 
-Begun Dispatcher::run_plainly(const Call& call, Outcome outcome) {
-  if (outcome.now) return answer_or_close(encode(call, **outcome.now, nullptr));
-  if (!outcome.finish) return Begun::nothing();
-  Begun begun = Begun::later([this, call, finish = std::move(outcome.finish)](Task& task) mutable {
-    const std::optional<AnyAnswer> made = finish(task);
-    return made ? encode_late(task, call, **made) : AnswerBytes{};
-  });
-  begun.in_turn = call.api.in_turn;
+  if (is_large && waits) {
+    begun.finish =
+        [this, large = LargeCall{call, body, std::move(answer), wanted}](Task& finisher) mutable {
+          return finish(finisher, large.call, [&] { return wait_within_memory(finisher, large); });
+        };
+  } else if (waits || meter) {
+    answer->call = call;
+    // Two pointers fit into the function, which then allocates nothing.
+    begun.finish = [this, kept = std::move(answer)](Task& finisher) {
+      return finish(finisher, kept->call,
+                    [&] { return kept->wait(finisher) ? kept.get() : nullptr; });
+    };
+  } else {
+    if (answer->is_made()) begun = answer_or_close(encode(call, *answer, nullptr));
+    return begun;
+  }
+  begun.in_turn = api.in_turn && !meter;
+  begun.holds = memory_held(api, frame_bytes, items.seen);
+  begun.parks = api.waits != handlers::Waits::kForWork;
   return begun;
-}
-
-std::optional<AnyAnswer> wait_for(Task& task, Outcome& outcome) {
-  if (auto& later = outcome.finish) return later(task);
-  if (outcome.now) return std::move(*outcome.now);
-  return std::nullopt;
 }
 
 // Ten thousand clients may ask and never read. A response that gets no memory is dropped, and
 // rebuilt when there is some.
-Outcome Dispatcher::within_memory(const Call& call, const Slice& body, Outcome made) {
-  const auto memory_for = [call](const Answer& answer, const protocol::Pause& pause) {
-    return MemoryBudget::for_metadata(answer.size_bytes(call.version, pause),
-                                      call.connection.takes_answers);
-  };
-  std::optional<MemoryBudget::Space> wanted;
-  if (made.now) {
-    wanted = memory_for(**made.now, nullptr);
-    // From now on it counts with its connection.
-    if (wanted->most <= MemoryBudget::kFree || broker_.memory().try_reserve(*wanted)) return made;
-    made = Outcome::none();
-  }
-  return Outcome::later(
-      [this, call, memory_for, body, made = std::move(made), wanted,
-       reserved = MemoryBudget::Reservation{}](Task& task) mutable -> std::optional<AnyAnswer> {
-        MemoryBudget& memory = broker_.memory();
-        if (!wanted) {
-          std::optional<AnyAnswer> answer = wait_for(task, made);
-          if (!answer) return answer;
-          wanted = memory_for(**answer, pause_of(task));
-          if (wanted->most <= MemoryBudget::kFree) return answer;
-          if (auto now = memory.try_reserve(*wanted)) {
-            reserved = *std::move(now);
-            return answer;
-          }
-        }
-        Result<MemoryBudget::Reservation> later =
-            memory.reserve(task, *wanted, broker_.runtime().now() + MemoryBudget::kWaitMax);
-        Result<Outcome> again = std::unexpected(Error{});
-        protocol::ItemCount items;
-        if (later) again = handle(task, call, body, items);
-        if (!again) {
-          call.connection.close_because = fmt::format(
-              "no memory became available for a response of {} bytes (limits.memory_bytes)",
-              wanted->most);
-          return std::nullopt;
-        }
-        reserved = *std::move(later);
-        return wait_for(task, *again);
-      });
-}
-
-// A request's usage is known once it is answered. The response is sent at once with the throttle
-// time (KIP-219), and the connection is muted for that long, whether or not the client complies.
-Begun Dispatcher::run_with_quotas(const Call& call, const Use& begun, Outcome outcome) {
-  return Begun::later([this, call, begun, outcome = std::move(outcome)](Task& task) mutable {
-    std::optional<AnyAnswer> answer;
-    Use used = begun;
-    if (outcome.now) answer = std::move(*outcome.now);
-    if (auto& later = outcome.finish) {
-      WorkMeter meter(broker_.runtime(), task);
-      answer = later(task);
-      used.work = used.work + meter.worked();
+Answer* Dispatcher::wait_within_memory(Task& task, LargeCall& large) {
+  auto& [call, body, answer, wanted, reserved] = large;
+  MemoryBudget& memory = broker_.memory();
+  if (answer) {
+    if (!answer->wait(task)) return nullptr;
+    wanted = memory_for(call, *answer, pause_of(task));
+    if (wanted.most <= MemoryBudget::kFree) return answer.get();
+    if (auto now = memory.try_reserve(wanted)) {
+      reserved = *std::move(now);
+      return answer.get();
     }
-    if (task.cancelled()) return AnswerBytes{};
-    charge(task, call, used, answer ? answer->get() : nullptr);
-    return answer ? encode_late(task, call, **answer) : AnswerBytes{};
-  });
+    answer.reset();
+  }
+  Result<MemoryBudget::Reservation> later =
+      memory.reserve(task, wanted, runtime_.now() + MemoryBudget::kWaitMax);
+  protocol::ItemCount items;
+  if (later) answer = handle(task, call, body, items).value_or(nullptr);
+  if (!answer) {
+    call.connection->close_because = fmt::format(
+        "no memory became available for a response of {} bytes (limits.memory_bytes)", wanted.most);
+    return nullptr;
+  }
+  reserved = *std::move(later);
+  return answer->wait(task) ? answer.get() : nullptr;
 }
 
 /// `answer`: null if none is due.
-void Dispatcher::charge(Task& task, const Call& call, const Use& used, Answer* answer) {
+void Dispatcher::charge(Task& task, const Call& call, Duration worked, Answer* answer) {
   int32_t* reported_ms = answer == nullptr ? nullptr : answer->throttle_time_ms();
   Duration throttle;
   if (reported_ms != nullptr) throttle = Duration::from_ms(*reported_ms);  // The handler's own.
   const auto use = [&](QuotaKind kind, int64_t amount) {
-    const auto limit = find_quota(broker_.controller().image().settings(), kind, call.connection);
+    const auto limit = find_quota(broker_.controller().image().settings(), kind, *call.connection);
     if (limit) throttle = std::max(throttle, take_quota(task, broker_, *limit, {amount}).throttle);
   };
-  if (call.api.quota == QuotaKind::kProduce) use(QuotaKind::kProduce, used.request_bytes);
-  if (call.api.quota == QuotaKind::kFetch && answer != nullptr)
+  if (call.api->quota == QuotaKind::kProduce)
+    use(QuotaKind::kProduce, static_cast<int64_t>(call.body_bytes));
+  if (call.api->quota == QuotaKind::kFetch && answer != nullptr)
     use(QuotaKind::kFetch, static_cast<int64_t>(answer->size_bytes(call.version, pause_of(task))));
-  const Duration elsewhere = std::exchange(call.connection.worked_elsewhere, Duration{});
-  use(QuotaKind::kRequest, (used.work + elsewhere).ns);
+  const Duration elsewhere = std::exchange(call.connection->worked_elsewhere, Duration{});
+  use(QuotaKind::kRequest, (worked + elsewhere).ns);
   // Throttle times are whole milliseconds.
   if (throttle.ms() <= 0) return;
-  Instant& muted_until = call.connection.muted_until;
-  muted_until = std::max(muted_until, broker_.runtime().now() + throttle);
+  Instant& muted_until = call.connection->muted_until;
+  muted_until = std::max(muted_until, runtime_.now() + throttle);
   if (reported_ms != nullptr)
     *reported_ms = static_cast<int32_t>(std::min<int64_t>(throttle.ms(), INT32_MAX));
 }
 
 Result<AnswerBytes> Dispatcher::encode(const Call& call, const Answer& answer,
                                        const protocol::Pause& pause) {
-  AnswerBytes bytes = TRY(answer.encode(call.correlation_id, call.version, pause));
+  Result<AnswerBytes> bytes = answer.encode(call.correlation_id, call.version, pause);
+  if (!bytes) return bytes;
   RequestMeter& meter = broker_.requests();
   RequestMeter::Errors errors;
   answer.count_errors(errors);
-  for (const auto& [code, count] : errors) meter.errors(call.api.key)[code] += count;
+  for (const auto& [code, count] : errors) meter.errors(call.api->key)[code] += count;
   if (!errors.empty())
-    broker_.runtime().note(kNoteErrorResponse, [&](Note& note) {
+    runtime_.note(kNoteErrorResponse, [&](Note& note) {
       note.says("answers {} v{} of client \"{}\" (correlation id {}) with",
-                protocol::api_of(call.api.key).name, call.version,
-                escaped(call.connection.client_id), call.correlation_id);
+                protocol::api_of(call.api->key).name, call.version,
+                escaped(call.connection->client_id), call.correlation_id);
       for (const auto& [code, count] : errors)
         note.text += fmt::format(" {}", protocol::error_name(code));
     });
-  meter.add_answer(call.api.key, bytes.size(), broker_.runtime().now() - call.began);
+  meter.add_answer(call.api->key, bytes->size(), runtime_.now() - call.began);
   return bytes;
 }
 
 AnswerBytes Dispatcher::encode_late(Task& task, const Call& call, const Answer& answer) {
   // A client chooses how long its fetch waits, so the fetch could outlast the client's login.
-  if (call.api.waits == handlers::Waits::kAsAsked) {
-    if (const std::string why = why_login_lapsed(broker_, call.connection); !why.empty()) {
-      call.connection.close_because = "the session has ended during a fetch: " + why;
+  if (call.api->waits == handlers::Waits::kAsAsked) {
+    if (const std::string why = why_login_lapsed(broker_, *call.connection); !why.empty()) {
+      call.connection->close_because = "the session has ended during a fetch: " + why;
       return {};
     }
   }
   Result<AnswerBytes> encoded = encode(call, answer, pause_of(task));
   if (encoded) return *std::move(encoded);
-  call.connection.close_because = why_unanswered(encoded.error());
+  call.connection->close_because = why_unanswered(encoded.error());
   return {};
 }
 
 }  // namespace
+
+void Answer::edit_with(Task& task, Edit&& edit) {
+  edit_ = std::move(edit);
+  apply_edit(task);
+}
+
+bool Answer::wait(Task& task) {
+  if (is_pending()) {
+    stage_ = make(task) ? Stage::kMade : Stage::kNotDue;
+    apply_edit(task);
+  }
+  return is_made();
+}
+
+void Answer::apply_edit(Task& task) {
+  if (!edit_ || !is_made()) return;
+  Pace pace(task);
+  edit_(pace, response());
+}
 
 std::unique_ptr<RequestHandler> make_request_handler(BrokerContext& context) {
   return std::make_unique<Dispatcher>(context);

@@ -2,64 +2,14 @@
 
 #include <algorithm>
 
-#include "api/guard.h"
 #include "api/routing/in_parts.h"
 #include "api/routing/on_groups.h"
 #include "api/routing/on_partitions.h"
+#include "api/serve.h"
 #include "protocol/messages.h"
 
 namespace taffrail::handlers {
 namespace {
-
-[[gnu::noinline]] Result<AnswerBytes> bytes_of(Result<protocol::Chain>&& encoded) {
-  if (!encoded) return std::unexpected(std::move(encoded.error()));
-  return AnswerBytes(std::move(encoded->pieces), std::move(encoded->ranges));
-}
-
-template <class Response>
-class AnswerOf final : public Answer {
- public:
-  explicit AnswerOf(Response&& response) : response_(std::move(response)) {}
-  Result<AnswerBytes> encode(int32_t correlation_id, int16_t version,
-                             const protocol::Pause& pause) const override {
-    return bytes_of(protocol::encode_answer(correlation_id, response_, version, pause));
-  }
-  ByteCount size_bytes(int16_t version, const protocol::Pause& pause) const override {
-    return protocol::answer_size(response_, version, pause).value_or(0);
-  }
-  int32_t* throttle_time_ms() override {
-    if constexpr (requires { response_.throttle_time_ms; })
-      return &response_.throttle_time_ms;
-    else
-      return nullptr;
-  }
-  void count_errors(RequestMeter::Errors& into) const override { CountErrors{into}.add(response_); }
-  void* response() override { return &response_; }
-
- private:
-  Response response_;
-};
-
-template <class Response>
-AnyAnswer any_answer(Response& response) {
-  // make_unique would compile one more unique_ptr for each API.
-  return AnyAnswer(new AnswerOf<Response>(std::move(response)));
-}
-
-template <class Response>
-Outcome<AnyAnswer> any(Outcome<Response>&& outcome) {
-  if (!outcome.close_because.empty())
-    return Outcome<AnyAnswer>::close(std::move(outcome.close_because));
-  if (outcome.now) return any_answer(*outcome.now);
-  if (auto& later = outcome.finish)
-    return Outcome<AnyAnswer>::later(
-        [finish = std::move(later)](Task& task) mutable -> std::optional<AnyAnswer> {
-          std::optional<Response> response = finish(task);
-          if (!response) return std::nullopt;
-          return any_answer(*response);
-        });
-  return Outcome<AnyAnswer>::none();
-}
 
 /// On the shard of the connection.
 template <class Message>
@@ -88,49 +38,15 @@ Outcome<typename Message::Response> in_turns(
   return handler(task, request, std::move(message));
 }
 
-// Applies a guard's ruling to the outcome of the same request.
-[[gnu::noinline]] void follow(Task& task, AnyRuling& ruling, Outcome<AnyAnswer>& outcome) {
-  if (!ruling.close_because.empty()) {
-    outcome = Outcome<AnyAnswer>::close(std::move(ruling.close_because));
-  } else if (ruling.edit && outcome.now) {
-    Pace pace(task);
-    ruling.edit(pace, (*outcome.now)->response());
-  } else if (ruling.edit && outcome.finish) {
-    outcome.finish = [edit = std::move(ruling.edit),
-                      finish = std::move(outcome.finish)](Task& finisher) mutable {
-      std::optional<AnyAnswer> answer = finish(finisher);
-      Pace pace(finisher);
-      if (answer) edit(pace, (*answer)->response());
-      return answer;
-    };
-  }
-}
-
 template <class Message, auto guard, auto handler, auto route>
-Result<Outcome<AnyAnswer>> run(Task& task, const Request& request, const Slice& body,
-                               protocol::ItemCount& items) {
-  Result<Message> message = protocol::decode_request<Message>(body, request.version, items);
-  if (!message) return std::unexpected(std::move(message.error()));
-  // Decoding so many items was a turn's work.
-  if (items.seen > 10 * Pace::kStepsPerTurn) give_way(task);
-  AnyRuling ruling;
-  if (Access(request.broker, request.connection, "").is_on()) {
-    constexpr std::string_view kName = Message::kApi.name;
-    Guard checks(task, request, kName.substr(0, kName.rfind("Request")));
-    ruling = guard(checks, *message);
-  }
-  Outcome<AnyAnswer> outcome = [&]() -> Outcome<AnyAnswer> {
-    if (!ruling.runs_handler) {
-      typename Message::Response empty;
-      return any_answer(empty);
-    }
-    if constexpr (requires { route(task, request, *std::move(message), handler); })
-      return any(route(task, request, *std::move(message), handler));
+Result<AnyAnswer> run(Task& task, const Request& request, const Slice& body,
+                      protocol::ItemCount& items) {
+  return serve<Message>(task, request, body, items, guard, [&](Message& message) {
+    if constexpr (std::is_invocable_v<decltype(route), const Request&, Message, decltype(handler)>)
+      return route(request, std::move(message), handler);
     else
-      return any(route(request, *std::move(message), handler));
-  }();
-  follow(task, ruling, outcome);
-  return outcome;
+      return route(task, request, std::move(message), handler);
+  });
 }
 
 }  // namespace
@@ -157,12 +73,18 @@ constexpr AnswerSize kLarge = AnswerSize::kAsHeldHere;
 constexpr Lists kCostlyChanges{40'000, kLongChanges.item_bytes};
 
 // Message, guard (api/guard.h), handler, where it runs, and what is special about it. ApiVersions
-// lists them in this order.
+// lists them in this order. Produce and Fetch name their guards in their own files.
 constexpr ServedApi kServed[] = {
-    API_IN_TURNS(Produce, writes_topics, produce, .lists = kLongLists, .quota = QuotaKind::kProduce,
-                 .in_turn = true),
-    API_IN_TURNS(Fetch, checked_by_handler, fetch, .lists = kLongLists, .quota = QuotaKind::kFetch,
-                 .waits = Waits::kAsAsked),
+    {.key = protocol::ApiKey::kProduce,
+     .run = serve_produce,
+     .lists = kLongLists,
+     .quota = QuotaKind::kProduce,
+     .in_turn = true},
+    {.key = protocol::ApiKey::kFetch,
+     .run = serve_fetch,
+     .lists = kLongLists,
+     .quota = QuotaKind::kFetch,
+     .waits = Waits::kAsAsked},
     API(ListOffsets, describes_topics, list_offsets, on_partitions, .lists = kLongLists),
     API(Metadata, checked_by_handler, metadata, here, .lists = kLongLists, .answer = kLarge),
     API(OffsetCommit, commits_offsets, offset_commit, on_group_in_parts, .lists = kLongChanges),

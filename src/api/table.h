@@ -10,15 +10,42 @@
 #include "api/access/quotas.h"
 #include "api/handler.h"
 #include "api/request_meter.h"
+#include "api/routing/pace.h"
 #include "protocol/api_key.h"
 #include "protocol/limits.h"
 
 namespace taffrail::handlers {
 
-/// An answer whose message only its row knows.
+struct ServedApi;
+
+/// A request, but for its body. The connection outlives it.
+struct ApiCall {
+  const ServedApi* api = nullptr;
+  ConnectionInfo* connection = nullptr;
+  int32_t correlation_id = 0;
+  int16_t version = 0;
+  Instant began;
+  ByteCount body_bytes = 0;
+  /// The work until the handler returned. It is measured only while a quota is set.
+  std::optional<Duration> worked = {};
+};
+
+/// A handler's Outcome, whose message only its row knows. It is all that a waiting request keeps.
 class Answer {
  public:
+  using Edit = std::move_only_function<void(Pace&, void* response)>;
+
   virtual ~Answer() = default;
+  bool is_pending() const { return stage_ == Stage::kPending; }
+  bool is_made() const { return stage_ == Stage::kMade; }
+  /// Applies a guard's change to the response, as soon as that is made.
+  void edit_with(Task& task, Edit&& edit);
+  /// Runs the work that the handler has left, if any. Returns is_made(); false means that no
+  /// response is due. The captures of that work, such as reserved memory, live as long as this.
+  bool wait(Task& task);
+
+  // The next four require is_made().
+
   /// With length and header, ready to be sent. Errors: as protocol::encode.
   virtual Result<AnswerBytes> encode(int32_t correlation_id, int16_t version,
                                      const protocol::Pause& pause) const = 0;
@@ -26,8 +53,19 @@ class Answer {
   /// Null for a message that has no such field.
   virtual int32_t* throttle_time_ms() = 0;
   virtual void count_errors(RequestMeter::Errors& into) const = 0;
-  /// The message, for its row's guard.
+
+  ApiCall call;  ///< Set by the dispatcher.
+
+ protected:
+  enum class Stage : uint8_t { kNotDue, kPending, kMade };
+  Stage stage_ = Stage::kNotDue;
+
+ private:
+  virtual bool make(Task& task) = 0;
   virtual void* response() = 0;
+  void apply_edit(Task& task);
+
+  Edit edit_;
 };
 using AnyAnswer = std::unique_ptr<Answer>;
 
@@ -59,12 +97,15 @@ enum class Waits : uint8_t {
   kInGroup,
 };
 
+/// Decodes and guards a request, takes it to the shards that it is for, and runs the handler there.
+/// Other fibers may run during a long request. Errors: as protocol::decode_request; kRefused with
+/// the reason for which the guard or the handler closes the connection.
+using Serve = Result<AnyAnswer>(Task& task, const Request& request, const Slice& body,
+                                protocol::ItemCount& items);
+
 struct ServedApi {
   protocol::ApiKey key;
-  /// Decodes and guards a request, takes it to the shards that it is for, and runs the handler
-  /// there. Errors: as protocol::decode_request. Other fibers may run during a long request.
-  Result<Outcome<AnyAnswer>> (*run)(Task& task, const Request& request, const Slice& body,
-                                    protocol::ItemCount& items);
+  Serve* run;
   Lists lists = kShortLists;
   AnswerSize answer = AnswerSize::kAsAsked;
   /// The quota charged for bytes: kProduce for the request's, kFetch for the response's. Time is

@@ -70,6 +70,12 @@ Slice Slice::sub(size_t from, size_t count) const {
   return s;
 }
 
+void Slice::remove_prefix(size_t count) {
+  CHECK(count <= size_, "a prefix within its slice");
+  data_ += count;
+  size_ -= count;
+}
+
 bool Slice::unique() const {
   return buffer_ == nullptr || buffer_->count.load(std::memory_order_acquire) == 1;
 }
@@ -81,7 +87,7 @@ void Slice::retain() {
 }
 
 void Slice::release() {
-  if (buffer_ == nullptr || buffer_->count.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+  if (buffer_->count.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   const size_t size = sizeof(Buffer) + buffer_->size;
   buffer_->~Buffer();
   if (size <= sizeof(Buffer) + kSmallSlice) return ::operator delete(buffer_, size);

@@ -60,7 +60,9 @@ class Slice {
     std::swap(size_, o.size_);
     return *this;
   }
-  ~Slice() { release(); }
+  ~Slice() {
+    if (buffer_ != nullptr) release();
+  }
 
   ByteView view() const { return {data_, size_}; }
   operator ByteView() const { return view(); }  // NOLINT: a Slice is a view that also owns.
@@ -69,6 +71,8 @@ class Slice {
   bool empty() const { return size_ == 0; }
   /// A subrange that shares the buffer. `from + count` must lie within size().
   Slice sub(size_t from, size_t count) const;
+  /// Drops the first `count` bytes, which must lie within size().
+  void remove_prefix(size_t count);
   /// Writable bytes, for filling base offset and leader epoch in place before the slice is shared.
   /// The caller ensures that nothing else reads these bytes meanwhile.
   MutableBytes mutable_view() const { return {const_cast<uint8_t*>(data_), size_}; }

@@ -22,7 +22,7 @@ void UnknownTags::add(uint32_t number, std::string data) {
 }
 
 bool UnknownTags::operator==(const UnknownTags& o) const {
-  return std::ranges::equal(all(), o.all());
+  return tags_ == o.tags_ || std::ranges::equal(all(), o.all());
 }
 
 size_t Records::size_bytes() const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -55,6 +56,20 @@ struct RequestFrame {
 /// Reads the header of a frame, less the four bytes of its length. The body is a piece of `frame`.
 /// Errors: kUnsupported for an API that does not exist, whose header cannot be told; kCorrupt.
 Result<RequestFrame> decode_request_header(const Slice& frame);
+
+/// A RequestHeader that points into its frame.
+struct RequestHeaderView {
+  int16_t request_api_key = 0;
+  int16_t request_api_version = 0;
+  int32_t correlation_id = 0;
+  std::optional<std::string_view> client_id;
+  UnknownTags unknown_tags;
+
+  static void fields(auto& self, auto& walk) { RequestHeader::fields(self, walk); }
+};
+
+/// As decode_request_header(), without copies. It leaves only the body in `frame`.
+Result<const ApiInfo*> take_request_header(Slice& frame, RequestHeaderView& header);
 
 struct ResponseFrame {
   int32_t correlation_id = 0;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string_view>
 
+#include "base/answer_bytes.h"
 #include "protocol/codec.h"
 
 namespace taffrail::protocol {
@@ -24,9 +25,9 @@ struct ItemCount {
 };
 
 /// As decode(), and counts the items. Errors: also kTooLarge past `items.most`, kRequestTextMax or
-/// kRequestBlobsMax, before anything past the limit is copied.
+/// kRequestBlobsMax, before anything past the limit is copied. `request` is newly constructed.
 template <class Request>
-Result<Request> decode_request(const Slice& body, int16_t version, ItemCount& items);
+Result<> decode_request(const Slice& body, int16_t version, ItemCount& items, Request& request);
 
 /// Where a coordinator's record comes from.
 enum class Origin : uint8_t {
@@ -43,8 +44,8 @@ using Pause = std::function<void()>;
 
 /// As encode_response() and encoded_size(), with pauses.
 template <class Response>
-Result<Chain> encode_answer(int32_t correlation_id, const Response& response, int16_t version,
-                            const Pause& pause);
+Result<AnswerBytes> encode_answer(int32_t correlation_id, const Response& response, int16_t version,
+                                  const Pause& pause);
 template <class Response>
 Result<size_t> answer_size(const Response& response, int16_t version, const Pause& pause);
 

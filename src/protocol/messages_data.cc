@@ -10,6 +10,19 @@
 
 namespace taffrail::protocol {
 
+#define TAFFRAIL_INLINED(M)                                 \
+  template <>                                               \
+  inline constexpr bool walks::kIsInlined<M> = true;        \
+  template <>                                               \
+  inline constexpr bool walks::kIsInlined<M::Topic> = true; \
+  template <>                                               \
+  inline constexpr bool walks::kIsInlined<M::Partition> = true
+TAFFRAIL_INLINED(ProduceRequest);
+TAFFRAIL_INLINED(ProduceResponse);
+TAFFRAIL_INLINED(FetchRequest);
+TAFFRAIL_INLINED(FetchResponse);
+#undef TAFFRAIL_INLINED
+
 TAFFRAIL_API(ProduceRequest);
 TAFFRAIL_API(FetchRequest);
 TAFFRAIL_API(ShareFetchRequest);

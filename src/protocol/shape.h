@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/small_vector.h"
 #include "protocol/fields.h"
 
 namespace taffrail::protocol::walks {
@@ -26,6 +27,8 @@ template <class T>
 struct IsVector : std::false_type {};
 template <class T>
 struct IsVector<std::vector<T>> : std::true_type {};
+template <class T>
+struct IsVector<SmallVector<T>> : std::true_type {};
 template <class T>
 struct IsOptional : std::false_type {};
 template <class T>

@@ -5,10 +5,11 @@
 #include <algorithm>
 
 namespace taffrail::protocol::walks {
+namespace {
 
-void encode_fields(EncodeFields& walk, const void* self, const UnknownTags& unknown_tags,
-                   void (*fields)(const void* self, EncodeFields& walk)) {
-  fields(self, walk);
+[[gnu::noinline]] void write_tags(EncodeFields walk, const void* self,
+                                  const UnknownTags& unknown_tags,
+                                  void (*each)(const void* self, EncodeFields& walk)) {
   Output& out = walk.out;
   const std::span<const UnknownTags::Tag> unknown = unknown_tags.all();
   if (!walk.shape.flexible) {
@@ -18,10 +19,11 @@ void encode_fields(EncodeFields& walk, const void* self, const UnknownTags& unkn
                            walk.shape.version));
     return;
   }
-  TagList& tags = walk.tags;
+  TagList tags;
+  walk.tags = &tags;
   if (walk.has_tagged) {
     walk.pass = Pass::kCollectTags;
-    fields(self, walk);
+    each(self, walk);
   }
   out.uvarint(tags.count + unknown.size());
   // Known and unknown tags share one ascending order.
@@ -39,29 +41,15 @@ void encode_fields(EncodeFields& walk, const void* self, const UnknownTags& unkn
     write_unknown_below(tags.numbers[i]);
     out.uvarint(tags.numbers[i]);
     walk.wanted = tags.numbers[i];
-    fields(self, walk);
+    each(self, walk);
   }
   write_unknown_below(UINT64_MAX);
 }
 
-bool DecodeFields::wants(const Spec& spec) {
-  if (in.failed()) return false;
-  if (pass == Pass::kPlain) return spec.present(shape.version) && !shape.tagged(spec);
-  if (!shape.tagged(spec) || static_cast<uint32_t>(spec.tag_number) != wanted) return false;
-  matched = true;
-  // Like Kafka, reject a tag that this version lacks: the rest of the message is suspect too.
-  if (!spec.present(shape.version))
-    in.fail(fmt::format("tagged field {} does not exist in this version", wanted));
-  return true;
-}
-
-void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
-                   void (*fields)(void* self, DecodeFields& walk)) {
-  fields(self, walk);
+[[gnu::noinline]] void read_tags(DecodeFields walk, uint32_t count, void* self,
+                                 UnknownTags& unknown_tags,
+                                 void (*each)(void* self, DecodeFields& walk)) {
   Input& in = walk.in;
-  if (!walk.shape.flexible || in.failed()) return;
-  const uint32_t count = in.uvarint();
-  if (in.failed()) return;
   if (count > in.left() / 2)
     return in.fail(fmt::format("the message declares {} tagged fields, but only {} bytes remain",
                                count, in.left()));
@@ -74,7 +62,7 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
     const size_t end = in.narrow(size);
     if (in.failed()) return;
     walk.matched = false;
-    fields(self, walk);
+    each(self, walk);
     if (in.failed()) return;
     const uint64_t bit = walk.wanted < 64 ? uint64_t{1} << walk.wanted : 0;
     if ((seen & bit) != 0 || (!walk.matched && unknown_tags.contains(walk.wanted)))
@@ -97,21 +85,45 @@ void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
   }
 }
 
-namespace {
-
-Result<> check_version(const Api& api, int16_t version) {
-  if (api.versions.contains(version)) return {};
+[[gnu::noinline]] std::unexpected<Error> unknown_version(const Api& api, int16_t version) {
   return fail(Errc::kUnsupported, fmt::format("{} does not support version {}", api.name, version));
 }
 
 Result<> encode_into(Output& out, AnyMessage message, int16_t version) {
-  TRY(check_version(message.api, version));
+  if (!message.api.versions.contains(version)) return unknown_version(message.api, version);
   message.encode(out, version, message.self);
   if (out.error()) return fail(*out.error(), fmt::format("{} v{}", message.api.name, version));
   return {};
 }
 
 }  // namespace
+
+void encode_tags(const EncodeFields& walk, const void* self, const UnknownTags& unknown_tags,
+                 void (*each)(const void* self, EncodeFields& walk)) {
+  if (walk.has_tagged || !unknown_tags.empty())
+    write_tags(walk, self, unknown_tags, each);
+  else if (walk.shape.flexible)
+    walk.out.u8(0);
+  walk.out.end_struct();
+}
+
+bool DecodeFields::wants(const Spec& spec) {
+  if (in.failed()) return false;
+  if (pass == Pass::kPlain) return is_plain(spec);
+  if (!shape.tagged(spec) || static_cast<uint32_t>(spec.tag_number) != wanted) return false;
+  matched = true;
+  // Like Kafka, reject a tag that this version lacks: the rest of the message is suspect too.
+  if (!spec.present(shape.version))
+    in.fail(fmt::format("tagged field {} does not exist in this version", wanted));
+  return true;
+}
+
+void decode_tags(Input& in, Shape shape, void* self, UnknownTags& unknown_tags,
+                 void (*each)(void* self, DecodeFields& walk)) {
+  if (!shape.flexible || in.failed()) return;
+  const uint32_t count = in.uvarint();
+  if (count > 0 && !in.failed()) read_tags({in, shape}, count, self, unknown_tags, each);
+}
 
 Result<Chain> encode_body(AnyMessage message, int16_t version) {
   Output out;
@@ -127,13 +139,20 @@ Result<Chain> frame_request(int32_t correlation_id, const std::optional<std::str
   return out.take(true);
 }
 
-Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version,
-                             const Pause* pause) {
+Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version) {
   Output out;
-  if (pause != nullptr) out.pause_with(*pause);
   start_response(out, response.api.key, version, correlation_id);
   TRY(encode_into(out, response, version));
   return out.take(true);
+}
+
+Result<AnswerBytes> frame_answer(int32_t correlation_id, AnyMessage response, int16_t version,
+                                 const Pause& pause) {
+  Output out;
+  out.pause_with(pause);
+  start_response(out, response.api.key, version, correlation_id);
+  TRY(encode_into(out, response, version));
+  return out.take_bytes(true);
 }
 
 Result<size_t> count_bytes(AnyMessage message, int16_t version, const Pause* pause) {
@@ -145,7 +164,7 @@ Result<size_t> count_bytes(AnyMessage message, int16_t version, const Pause* pau
 
 Result<> decode_body(Input& in, const Api& api, int16_t version, bool request, void* self,
                      void (*decode)(Input& in, int16_t version, void* self)) {
-  TRY(check_version(api, version));
+  if (!api.versions.contains(version)) return unknown_version(api, version);
   decode(in, version, self);
   // Trailing bytes in a request are ignored: librdkafka 2.16's Metadata v13 for all topics is 3
   // bytes too long.

@@ -25,6 +25,12 @@ enum class Pass : uint8_t { kPlain, kCollectTags, kOneTag };
 // Each walk's call operator is compiled once for a type of field, and never inlined: inlined into
 // all messages, the walks were a tenth of a clean build.
 
+/// Marks the structs of the messages that carry records. The walk over such a struct is one
+/// function without calls, so the compiler knows each field's versions. The source that compiles it
+/// says so.
+template <class S>
+inline constexpr bool kIsInlined = false;
+
 // Encode. Counting is encoding into an Output that counts.
 
 template <Struct S>
@@ -74,24 +80,28 @@ struct EncodeFields {
   Output& out;
   Shape shape;
   Defaults defaults;
-  TagList tags = {};
-  bool has_tagged = false;  ///< Whether the plain pass met a field that travels as a tag.
+  TagList* tags = nullptr;  ///< Set after the plain pass.
+  bool has_tagged = false;  ///< Whether the plain pass met a value that travels as a tag.
   Pass pass = Pass::kPlain;
   uint32_t wanted = 0;
 
   template <class T>
+  void plain(const char* name, const T& field, const Spec& spec) {
+    const bool present = spec.present(shape.version);
+    if (present && !shape.tagged(spec)) return encode_value(out, shape, spec, name, field);
+    if ((!present && spec.may_be_dropped) || defaults.has(field)) return;
+    if (!present) return out.fail_absent(name, shape.version);
+    has_tagged = true;
+  }
+
+  template <class T>
   [[gnu::noinline]] void operator()(const char* name, const T& field, Spec spec = {}) {
-    if (!spec.present(shape.version)) {
-      if (pass == Pass::kPlain && !spec.may_be_dropped && !defaults.has(field))
-        out.fail_absent(name, shape.version);
-    } else if (!shape.tagged(spec)) {
-      if (pass == Pass::kPlain) encode_value(out, shape, spec, name, field);
-    } else if (pass == Pass::kPlain) {
-      has_tagged = true;
-    } else if (pass == Pass::kCollectTags) {
+    if (pass == Pass::kPlain) return plain(name, field, spec);
+    if (!spec.present(shape.version) || !shape.tagged(spec)) return;
+    if (pass == Pass::kCollectTags) {
       if (defaults.has(field)) return;
-      CHECK(tags.count < tags.numbers.size());
-      tags.numbers[tags.count++] = static_cast<uint32_t>(spec.tag_number);
+      CHECK(tags->count < tags->numbers.size());
+      tags->numbers[tags->count++] = static_cast<uint32_t>(spec.tag_number);
     } else if (static_cast<uint32_t>(spec.tag_number) == wanted) {
       // The size comes first, so the value is walked twice. Tagged values are rare and small.
       Output counted(Output::Mode::kCount);
@@ -102,35 +112,53 @@ struct EncodeFields {
   }
 };
 
-/// Writes the struct that `walk` was made for: its plain fields, then its tags. `fields` calls
-/// `walk` for each field.
-void encode_fields(EncodeFields& walk, const void* self, const UnknownTags& unknown_tags,
-                   void (*fields)(const void* self, EncodeFields& walk));
+/// Calls `walk` for each field of the S at `self`.
+template <Struct S>
+[[gnu::noinline]] void encode_each(const void* self, EncodeFields& walk) {
+  S::fields(*static_cast<const S*>(self), walk);
+}
+
+/// Ends the struct that `walk` was made for, after its plain fields.
+void encode_tags(const EncodeFields& walk, const void* self, const UnknownTags& unknown_tags,
+                 void (*each)(const void* self, EncodeFields& walk));
+
+template <Struct S>
+[[gnu::flatten]] void encode_inlined(Output& out, Shape shape, const S& self) {
+  EncodeFields walk{out, shape, Defaults::of(self)};
+  auto plain = [&](const char* name, const auto& field, Spec spec = {}) {
+    walk.plain(name, field, spec);
+  };
+  S::fields(self, plain);
+  encode_tags(walk, &self, self.unknown_tags, encode_each<S>);
+}
 
 template <Struct S>
 [[gnu::noinline]] void encode_struct(Output& out, Shape shape, const S& self) {
-  EncodeFields walk{out, shape, Defaults::of(self)};
-  encode_fields(walk, &self, self.unknown_tags,
-                [](const void* at, EncodeFields& w) { S::fields(*static_cast<const S*>(at), w); });
-  out.end_struct();
+  if constexpr (kIsInlined<S>) {
+    encode_inlined(out, shape, self);
+  } else {
+    EncodeFields walk{out, shape, Defaults::of(self)};
+    encode_each<S>(&self, walk);
+    encode_tags(walk, &self, self.unknown_tags, encode_each<S>);
+  }
 }
 
 /// Bytes that an element takes at the very least, which bounds how many of them a frame can hold:
 /// an untouched one has the shortest form of everything.
 template <class T>
-size_t min_size(Shape shape, const Spec& spec) {
+[[gnu::noinline]] size_t min_size(Shape shape, Spec spec) {
   static const T untouched{};
   Output counted(Output::Mode::kCount);
   encode_value(counted, shape, spec, "", untouched);
   return counted.size();
 }
 
-// Decode.
+// Decode. Each field is read at most once, into a newly constructed struct.
 
 /// As Input::count. A few elements take little memory, and are not worth working out their size.
 template <class T>
 int64_t decode_count(Input& in, Shape shape, const Spec& spec) {
-  constexpr int64_t kFew = 4;
+  constexpr int64_t kFew = 16;
   const int64_t count = in.count(shape.compact(spec));
   return count <= kFew || in.may_hold(count, min_size<T>(shape, spec)) ? count : 0;
 }
@@ -141,12 +169,18 @@ void decode_struct(Input& in, Shape shape, S& self);
 template <class T>
 void decode_value(Input& in, Shape shape, const Spec& spec, T& v);
 
-template <class T>
-void decode_vector(Input& in, Shape shape, const Spec& spec, std::vector<T>& v, int64_t count) {
-  if (count < 0) return in.fail("is null");
-  if (!in.add_items(static_cast<size_t>(count))) return;
-  if (!in.charge(static_cast<size_t>(count) * sizeof(T))) return;
-  std::vector<T>(static_cast<size_t>(count)).swap(v);  // resize() would compile the moves of T.
+template <class List>
+void decode_vector(Input& in, Shape shape, const Spec& spec, List& v, int64_t count) {
+  using T = typename List::value_type;
+  if (count < 0) return in.fail_null();
+  const auto size = static_cast<size_t>(count);
+  if (!in.add_items(size)) return;
+  // The element inside a SmallVector was paid for with its struct.
+  if (!in.charge(size > v.capacity() ? size * sizeof(T) : 0)) return;
+  if constexpr (std::same_as<List, std::vector<T>>)
+    List(size).swap(v);  // resize() would compile the moves of T.
+  else
+    v.resize(size);
   for (size_t i = 0; i < v.size(); ++i) {
     decode_value(in, shape, spec, v[i]);
     if (in.failed()) return in.in_element(i);
@@ -154,7 +188,7 @@ void decode_vector(Input& in, Shape shape, const Spec& spec, std::vector<T>& v, 
 }
 
 inline void decode_string(Input& in, std::string& v, int64_t size) {
-  if (size < 0) return in.fail("is null");
+  if (size < 0) return in.fail_null();
   if (!in.add_text(static_cast<size_t>(size))) return;
   // Short ones live inside the string itself, which was paid for with its struct.
   if (size > 15 && !in.charge(static_cast<size_t>(size) + 1)) return;
@@ -174,7 +208,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
       v.reset();
     } else {
       int64_t size = 0;
-      if constexpr (std::same_as<Inner, std::string>) {
+      if constexpr (std::same_as<Inner, std::string> || std::same_as<Inner, std::string_view>) {
         size = in.string_length(compact);
       } else if constexpr (std::same_as<Inner, Slice>) {
         size = in.length(compact);
@@ -185,6 +219,10 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
       if (in.failed()) return;
       if (size >= 0) {
         if constexpr (std::same_as<Inner, std::string>) return decode_string(in, v.emplace(), size);
+        if constexpr (std::same_as<Inner, std::string_view>) {
+          if (in.add_text(static_cast<size_t>(size))) v = in.text(static_cast<size_t>(size));
+          return;
+        }
         if constexpr (std::same_as<Inner, Slice>) {
           if (in.add_blob(static_cast<size_t>(size))) v = in.slice(static_cast<size_t>(size));
           return;
@@ -194,7 +232,7 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
       }
       v.reset();
     }
-    if (!nullable) in.fail("is null");
+    if (!nullable) in.fail_null();
   } else if constexpr (IsVector<T>::value) {
     decode_vector(in, shape, spec, v, decode_count<typename T::value_type>(in, shape, spec));
   } else if constexpr (Struct<T>) {
@@ -203,13 +241,13 @@ void decode_value(Input& in, Shape shape, const Spec& spec, T& v) {
     decode_string(in, v, in.string_length(compact));
   } else if constexpr (std::same_as<T, Slice>) {
     const int64_t size = in.length(compact);
-    if (size < 0) return in.fail("is null");
+    if (size < 0) return in.fail_null();
     if (in.add_blob(static_cast<size_t>(size))) v = in.slice(static_cast<size_t>(size));
   } else if constexpr (std::same_as<T, Records>) {
     const int64_t size = in.length(compact);
     if (in.failed()) return;
-    if (size < 0 && !nullable) return in.fail("is null");
-    if (size >= 0) v = Records(in.slice(static_cast<size_t>(size)));
+    if (size < 0 && !nullable) return in.fail_null();
+    if (size >= 0) v.add(in.slice(static_cast<size_t>(size)));
     if (size < 0) v = Records();
   } else if constexpr (std::same_as<T, Uuid>) {
     v = in.uuid();
@@ -235,24 +273,50 @@ struct DecodeFields {
 
   template <class T>
   [[gnu::noinline]] void operator()(const char* name, T& field, Spec spec = {}) {
-    if (!wants(spec)) return;
+    if (wants(spec)) read(name, field, spec);
+  }
+  template <class T>
+  void read(const char* name, T& field, const Spec& spec) {
     if (!in.failed()) decode_value(in, shape, spec, field);
     if (in.failed()) in.in_field(name);
   }
 
   /// Whether this pass reads the field, or fails at it.
   bool wants(const Spec& spec);
+  bool is_plain(const Spec& spec) const {
+    return spec.present(shape.version) && !shape.tagged(spec);
+  }
 };
 
-/// Reads a struct: its plain fields, then its tags. `fields` calls `walk` for each field.
-void decode_fields(DecodeFields& walk, void* self, UnknownTags& unknown_tags,
-                   void (*fields)(void* self, DecodeFields& walk));
+/// Calls `walk` for each field of the S at `self`.
+template <Struct S>
+[[gnu::noinline]] void decode_each(void* self, DecodeFields& walk) {
+  S::fields(*static_cast<S*>(self), walk);
+}
+
+/// Reads the end of a struct, after its plain fields.
+void decode_tags(Input& in, Shape shape, void* self, UnknownTags& unknown_tags,
+                 void (*each)(void* self, DecodeFields& walk));
+
+template <Struct S>
+[[gnu::flatten]] void decode_inlined(Input& in, Shape shape, S& self) {
+  DecodeFields walk{in, shape};
+  auto plain = [&](const char* name, auto& field, Spec spec = {}) {
+    if (walk.is_plain(spec) && !in.failed()) walk.read(name, field, spec);
+  };
+  S::fields(self, plain);
+  decode_tags(in, shape, &self, self.unknown_tags, decode_each<S>);
+}
 
 template <Struct S>
 [[gnu::noinline]] void decode_struct(Input& in, Shape shape, S& self) {
-  DecodeFields walk{in, shape};
-  decode_fields(walk, &self, self.unknown_tags,
-                [](void* at, DecodeFields& w) { S::fields(*static_cast<S*>(at), w); });
+  if constexpr (kIsInlined<S>) {
+    decode_inlined(in, shape, self);
+  } else {
+    DecodeFields walk{in, shape};
+    decode_each<S>(&self, walk);
+    decode_tags(in, shape, &self, self.unknown_tags, decode_each<S>);
+  }
 }
 
 // Whole messages. The functions below are compiled once for all types of messages.
@@ -273,8 +337,9 @@ struct AnyMessage {
 Result<Chain> encode_body(AnyMessage message, int16_t version);
 Result<Chain> frame_request(int32_t correlation_id, const std::optional<std::string>& client_id,
                             AnyMessage request, int16_t version);
-Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version,
-                             const Pause* pause);
+Result<Chain> frame_response(int32_t correlation_id, AnyMessage response, int16_t version);
+Result<AnswerBytes> frame_answer(int32_t correlation_id, AnyMessage response, int16_t version,
+                                 const Pause& pause);
 Result<size_t> count_bytes(AnyMessage message, int16_t version, const Pause* pause);
 
 /// Checks the version, calls `decode`, and reports a decoding error or trailing bytes.
@@ -286,21 +351,21 @@ Result<> decode_body(Input& in, const Api& api, int16_t version, bool request, v
 namespace taffrail::protocol {
 
 template <class M>
-Result<M> decode_from(Input& in, int16_t version) {
+Result<> decode_from(Input& in, int16_t version, M& message) {
   constexpr bool kRequest = requires { typename M::Response; };
-  M message;
-  TRY(walks::decode_body(in, M::kApi, version, kRequest, &message,
-                         [](Input& from, int16_t v, void* at) {
-                           walks::decode_struct(from, walks::shape_of<M>(v), *static_cast<M*>(at));
-                         }));
-  return message;
+  return walks::decode_body(
+      in, M::kApi, version, kRequest, &message, [](Input& from, int16_t v, void* at) {
+        walks::decode_struct(from, walks::shape_of<M>(v), *static_cast<M*>(at));
+      });
 }
 
 template <class M>
 Result<M> decode(const Slice& body, int16_t version, Origin origin) {
   Input in(body, origin);
   if constexpr (std::string_view(M::kApi.name).ends_with("Response")) in.limit_as_response();
-  return decode_from<M>(in, version);
+  M message;
+  TRY(decode_from(in, version, message));
+  return message;
 }
 
 template <class M>
@@ -309,10 +374,10 @@ Result<M> decode(const Slice& body, int16_t version) {
 }
 
 template <class M>
-Result<M> decode_request(const Slice& body, int16_t version, ItemCount& items) {
+Result<> decode_request(const Slice& body, int16_t version, ItemCount& items, M& request) {
   Input in(body);
   in.limit_as_request(items);
-  return decode_from<M>(in, version);
+  return decode_from(in, version, request);
 }
 
 template <class M>
@@ -327,14 +392,14 @@ Result<Chain> encode_request(int32_t correlation_id, const std::optional<std::st
 }
 
 template <class M>
-Result<Chain> encode_answer(int32_t correlation_id, const M& response, int16_t version,
-                            const Pause& pause) {
-  return walks::frame_response(correlation_id, walks::AnyMessage(response), version, &pause);
+Result<AnswerBytes> encode_answer(int32_t correlation_id, const M& response, int16_t version,
+                                  const Pause& pause) {
+  return walks::frame_answer(correlation_id, walks::AnyMessage(response), version, pause);
 }
 
 template <class M>
 Result<Chain> encode_response(int32_t correlation_id, const M& response, int16_t version) {
-  return walks::frame_response(correlation_id, walks::AnyMessage(response), version, nullptr);
+  return walks::frame_response(correlation_id, walks::AnyMessage(response), version);
 }
 
 template <class M>
@@ -357,12 +422,12 @@ Result<size_t> encoded_size(const M& message, int16_t version) {
 #define TAFFRAIL_REQUEST(M)                                                                      \
   template Result<Chain> encode_request<M>(int32_t, const std::optional<std::string>&, const M&, \
                                            int16_t);                                             \
-  template Result<M> decode_request<M>(const Slice&, int16_t, ItemCount&);                       \
+  template Result<> decode_request<M>(const Slice&, int16_t, ItemCount&, M&);                    \
   TAFFRAIL_MESSAGE(M)
-#define TAFFRAIL_RESPONSE(M)                                                         \
-  template Result<Chain> encode_response<M>(int32_t, const M&, int16_t);             \
-  template Result<Chain> encode_answer<M>(int32_t, const M&, int16_t, const Pause&); \
-  template Result<size_t> answer_size<M>(const M&, int16_t, const Pause&);           \
+#define TAFFRAIL_RESPONSE(M)                                                               \
+  template Result<Chain> encode_response<M>(int32_t, const M&, int16_t);                   \
+  template Result<AnswerBytes> encode_answer<M>(int32_t, const M&, int16_t, const Pause&); \
+  template Result<size_t> answer_size<M>(const M&, int16_t, const Pause&);                 \
   TAFFRAIL_MESSAGE(M)
 #define TAFFRAIL_MESSAGE(M)                                    \
   template Result<M> decode<M>(const Slice&, int16_t);         \

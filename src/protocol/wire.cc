@@ -14,8 +14,18 @@ namespace taffrail::protocol {
 // Output.
 
 void Output::raw(ByteView bytes) {
+  if (bytes.size() <= kStageBytes - staged_) {
+    std::ranges::copy(bytes, stage_.data() + std::exchange(staged_, staged_ + bytes.size()));
+    return;
+  }
+  spill();
   size_ += bytes.size();
   if (!counting_) buffer_.bytes(bytes);
+}
+
+void Output::spill() {
+  if (!counting_) buffer_.bytes({stage_.data(), staged_});
+  size_ += std::exchange(staged_, 0);
 }
 
 void Output::uuid(const Uuid& id) {
@@ -24,9 +34,7 @@ void Output::uuid(const Uuid& id) {
 }
 
 void Output::string(std::string_view text, bool compact) {
-  if (text.size() > kMaxString)
-    return fail(Errc::kTooLarge,
-                fmt::format("a string has {} bytes, but the limit is {}", text.size(), kMaxString));
+  if (text.size() > kMaxString) return fail_string(text.size());
   if (compact) {
     uvarint(text.size() + 1);
   } else {
@@ -41,8 +49,7 @@ void Output::null_string(bool compact) {
 }
 
 void Output::length(size_t size, bool compact) {
-  if (size > INT32_MAX - 1)
-    return fail(Errc::kTooLarge, fmt::format("the length {} is too large for the protocol", size));
+  if (size > INT32_MAX - 1) return fail_length(size);
   if (compact) return uvarint(size + 1);
   integer(static_cast<int32_t>(size));
 }
@@ -64,15 +71,17 @@ void Output::records(const Records& records, bool compact) {
     size_ += range.size;
     if (counting_) continue;
     flush();
-    ranges_.push_back({pieces_.size(), range});
+    done_.ranges.push_back({done_.chain.size(), range});
   }
 }
 
 void Output::splice(const Slice& piece) {
   if (counting_ || piece.size() < kSpliceFromBytes) return raw(piece);
+  // The response's own bytes precede and follow the records.
+  done_.chain.reserve(4);
   flush();
   size_ += piece.size();
-  pieces_.push_back(piece);
+  done_.chain.push_back(piece);
 }
 
 // Flushing keeps the buffer small, which would otherwise be copied whole in one turn.
@@ -82,13 +91,25 @@ void Output::pause() {
 }
 
 void Output::flush() {
-  if (buffer_.size() == 0) return;
-  pieces_.emplace_back(buffer_.view());
+  if (counting_ || buffer_.size() + staged_ == 0) return;
+  done_.chain.push_back(Slice::make(buffer_.size() + staged_, [&](MutableBytes to) {
+    std::copy_n(stage_.data(), staged_, std::ranges::copy(buffer_.view(), to.data()).out);
+  }));
+  size_ += std::exchange(staged_, 0);
   buffer_.clear();
 }
 
 void Output::fail(Errc code, std::string message) {
   if (!error_) error_ = Error{code, std::move(message)};
+}
+
+void Output::fail_string(size_t size) {
+  fail(Errc::kTooLarge,
+       fmt::format("a string has {} bytes, but the limit is {}", size, kMaxString));
+}
+
+void Output::fail_length(size_t size) {
+  fail(Errc::kTooLarge, fmt::format("the length {} is too large for the protocol", size));
 }
 
 void Output::fail_null(const char* name) {
@@ -101,14 +122,22 @@ void Output::fail_absent(const char* name, int16_t version) {
 }
 
 Chain Output::take(bool framed) {
+  AnswerBytes&& bytes = take_bytes(framed);
+  return {
+      {std::make_move_iterator(bytes.chain.begin()), std::make_move_iterator(bytes.chain.end())},
+      size(),
+      std::move(bytes.ranges)};
+}
+
+AnswerBytes&& Output::take_bytes(bool framed) {
   flush();
   if (framed) {
     // The first piece is not shared yet, because it never holds records.
-    CHECK(!pieces_.empty() && pieces_[0].size() >= 4);
+    CHECK(!done_.chain.empty() && done_.chain[0].size() >= 4);
     const uint32_t length = __builtin_bswap32(static_cast<uint32_t>(size_ - 4));
-    std::memcpy(pieces_[0].mutable_view().data(), &length, 4);
+    std::memcpy(done_.chain[0].mutable_view().data(), &length, 4);
   }
-  return {std::move(pieces_), size_, std::move(ranges_)};
+  return std::move(done_);
 }
 
 // Input.
@@ -125,8 +154,13 @@ void Input::limit_as_response() {
 }
 
 uint32_t Input::uvarint() {
-  uint32_t v = 0;
-  for (int i = 0; i < 5; ++i) {
+  const auto first = integer<uint8_t>();
+  return first < 0x80 ? first : long_uvarint(first);
+}
+
+uint32_t Input::long_uvarint(uint8_t first) {
+  uint32_t v = first & 0x7f;
+  for (int i = 1; i < 5; ++i) {
     const auto b = integer<uint8_t>();
     v |= static_cast<uint32_t>(b & 0x7f) << (7 * i);
     if (b < 0x80) return v;
@@ -145,8 +179,7 @@ int64_t Input::string_length(bool compact) {
   const int64_t size = compact ? int64_t{uvarint()} - 1 : integer<int16_t>();
   if (failed()) return 0;
   if (size > static_cast<int64_t>(kMaxString)) {
-    fail(fmt::format("the message declares a string of {} bytes, but the limit is {}", size,
-                     kMaxString));
+    fail_string(size);
     return 0;
   }
   if (size > static_cast<int64_t>(left())) ended_early(static_cast<size_t>(size));
@@ -166,7 +199,7 @@ int64_t Input::count(bool compact) {
 
 bool Input::may_hold(int64_t count, size_t min_size) {
   if (count <= static_cast<int64_t>(left() / std::max<size_t>(min_size, 1))) return true;
-  fail(fmt::format("the message declares {} elements, but only {} bytes remain", count, left()));
+  fail_count(count);
   return false;
 }
 
@@ -193,9 +226,7 @@ Slice Input::slice(size_t size) {
 bool Input::charge(size_t bytes) {
   if (failed()) return false;
   if (bytes > budget_) {
-    fail(fmt::format("the message has {} bytes, and would need more than {} times as much memory",
-                     frame_.size(), kDecodeBudgetFactor),
-         Errc::kTooLarge);
+    fail_budget();
     return false;
   }
   budget_ -= bytes;
@@ -206,7 +237,7 @@ bool Input::add(size_t& sum, size_t more, size_t most, const char* what) {
   if (items_ == nullptr) return true;
   sum += more;
   if (sum <= most) return true;
-  fail(fmt::format("more than {} {} in one request", most, what), Errc::kTooLarge);
+  fail_limit(most, what);
   return false;
 }
 
@@ -228,11 +259,32 @@ void Input::fail(std::string what, Errc code) {
   if (!error_) error_ = Error{code, fmt::format("{} (at byte {})", what, position_)};
 }
 
+void Input::fail_string(int64_t size) {
+  fail(fmt::format("the message declares a string of {} bytes, but the limit is {}", size,
+                   kMaxString));
+}
+
+void Input::fail_count(int64_t count) {
+  fail(fmt::format("the message declares {} elements, but only {} bytes remain", count, left()));
+}
+
+void Input::fail_budget() {
+  fail(fmt::format("the message has {} bytes, and would need more than {} times as much memory",
+                   frame_.size(), kDecodeBudgetFactor),
+       Errc::kTooLarge);
+}
+
+void Input::fail_limit(size_t most, const char* what) {
+  fail(fmt::format("more than {} {} in one request", most, what), Errc::kTooLarge);
+}
+
 void Input::ended_early(size_t wanted) {
   fail(fmt::format("the field needs {} bytes, but only {} remain", wanted, left()));
 }
 
-void Input::in_field(std::string_view name) {
+void Input::fail_null() { fail("is null"); }
+
+void Input::in_field(const char* name) {
   const bool joined = path_.empty() || path_.front() == '[';
   path_.insert(0, joined ? std::string(name) : std::string(name) + ".");
 }

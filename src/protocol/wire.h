@@ -1,7 +1,11 @@
 // Where bytes go to and come from while a message is walked. The only file that knows how Kafka's
 // primitive types look on the wire; walks.h knows how structs are made of them.
+//
+// Some walks inline all that they call (walks::kIsInlined), so rare steps are marked noinline.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <bit>
 #include <cstdint>
 #include <optional>
@@ -37,8 +41,10 @@ class Output {
   void u8(uint8_t v) { integer(v); }
   template <class T>
   void integer(T v) {
-    size_ += sizeof(T);
-    if (!counting_) buffer_.integer(static_cast<std::make_unsigned_t<T>>(v));
+    if (staged_ > kStageBytes - sizeof(T)) [[unlikely]]
+      spill();
+    const T swapped = std::byteswap(v);
+    std::memcpy(stage_.data() + std::exchange(staged_, staged_ + sizeof(T)), &swapped, sizeof(T));
   }
   void uvarint(uint64_t v) { write_uvarint(*this, v); }
   void raw(ByteView bytes);
@@ -51,27 +57,34 @@ class Output {
   void bytes(ByteView bytes, bool compact);
   void records(const Records& records, bool compact);
 
-  void fail(Errc code, std::string message);
+  [[gnu::noinline]] void fail(Errc code, std::string message);
   /// A field is null where the version has no null.
-  void fail_null(const char* name);
+  [[gnu::noinline]] void fail_null(const char* name);
   /// A field is set that the version lacks.
-  void fail_absent(const char* name, int16_t version);
+  [[gnu::noinline]] void fail_absent(const char* name, int16_t version);
   const std::optional<Error>& error() const { return error_; }
-  size_t size() const { return size_; }
+  size_t size() const { return size_ + staged_; }
   bool counting() const { return counting_; }
   /// What was written. With `framed`, the first four bytes become the length of what follows them.
   Chain take(bool framed = false);
+  AnswerBytes&& take_bytes(bool framed);
 
  private:
   static constexpr size_t kStructsPerTurn = 4096;
-  void pause();
-  void splice(const Slice& piece);
-  void flush();
+  static constexpr size_t kStageBytes = 512;
+  [[gnu::noinline]] void pause();
+  [[gnu::noinline]] void splice(const Slice& piece);
+  [[gnu::noinline]] void spill();
+  [[gnu::noinline]] void flush();
+  [[gnu::noinline]] void fail_string(size_t size);
+  [[gnu::noinline]] void fail_length(size_t size);
 
-  ByteWriter buffer_;  ///< Since the last splice.
-  std::vector<Slice> pieces_;
-  std::vector<SplicedRange> ranges_;
-  size_t size_ = 0;
+  // The output is `done_`, then `buffer_`, then `stage_`. A short message never needs `buffer_`.
+  AnswerBytes done_;
+  ByteWriter buffer_;
+  std::array<uint8_t, kStageBytes> stage_;
+  size_t staged_ = 0;
+  size_t size_ = 0;  ///< Without the staged bytes.
   bool counting_;
   const Pause* pause_ = nullptr;
   size_t structs_ = 0;
@@ -130,14 +143,20 @@ class Input {
 
   size_t left() const { return failed() ? 0 : end_ - position_; }
   bool failed() const { return error_.has_value(); }
-  void fail(std::string what, Errc code = Errc::kCorrupt);
-  void in_field(std::string_view name);
-  void in_element(size_t index);
+  [[gnu::noinline]] void fail(std::string what, Errc code = Errc::kCorrupt);
+  [[gnu::noinline]] void fail_null();
+  [[gnu::noinline]] void in_field(const char* name);
+  [[gnu::noinline]] void in_element(size_t index);
   /// With the path in front of the message.
-  Error error() const;
+  [[gnu::noinline]] Error error() const;
 
  private:
-  void ended_early(size_t wanted);
+  [[gnu::noinline]] void ended_early(size_t wanted);
+  [[gnu::noinline]] uint32_t long_uvarint(uint8_t first);
+  [[gnu::noinline]] void fail_string(int64_t size);
+  [[gnu::noinline]] void fail_count(int64_t count);
+  [[gnu::noinline]] void fail_budget();
+  [[gnu::noinline]] void fail_limit(size_t most, const char* what);
   bool add(size_t& sum, size_t more, size_t most, const char* what);
 
   const Slice& frame_;

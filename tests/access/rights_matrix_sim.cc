@@ -53,8 +53,8 @@ class Cases {
     });
   }
   // Appends topic "t" with partition 0.
-  template <class Topic>
-  Topic& name_topic(std::vector<Topic>& list, bool by_id = false) const {
+  template <class List, class Topic = typename List::value_type>
+  Topic& name_topic(List& list, bool by_id = false) const {
     Topic& out = list.emplace_back();
     if constexpr (requires { out.topic_id; })
       if (by_id) out.topic_id = id_;

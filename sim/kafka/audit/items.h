@@ -33,11 +33,10 @@ const auto& partitions_in(const auto& topic) {
     return topic.partitions;
 }
 
-template <class Topic>
-auto items_of(const std::vector<Topic>& topics) {
+auto items_of(const auto& topics) {
   using Partition = std::remove_cvref_t<decltype(partitions_in(topics[0])[0])>;
   std::vector<Item<Partition>> items;
-  for (const Topic& topic : topics) {
+  for (const auto& topic : topics) {
     for (const Partition& partition : partitions_in(topic)) {
       Item<Partition>& item = items.emplace_back();
       item.fields = &partition;

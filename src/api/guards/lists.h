@@ -30,8 +30,7 @@ template <class Out>
 class RefusedItems {
  public:
   /// Removes each item for which `refusal(item)` returns an answer.
-  template <class In>
-  RefusedItems(std::vector<In>& asked, const auto& refusal) {
+  RefusedItems(auto& asked, const auto& refusal) {
     size_t kept = 0;
     for (size_t i = 0; i < asked.size(); ++i) {
       if (std::optional<Out> out = refusal(asked[i])) {
@@ -46,8 +45,9 @@ class RefusedItems {
 
   bool empty() const { return answers_.empty(); }
   /// Inserts the answers at their places in the request, as far as `others` reaches.
-  void merge_into(std::vector<Out>& others) {
-    std::vector<Out> all;
+  template <class List>
+  void merge_into(List& others) {
+    List all;
     all.reserve(others.size() + answers_.size());
     size_t next = 0;
     for (size_t i = 0; i < answers_.size(); ++i) {
@@ -65,9 +65,8 @@ class RefusedItems {
 };
 
 /// For a request whose items succeed or fail alone. The handler runs unless all are refused.
-template <class Response, class Out, class In>
-Ruling<Response> refuse_items(std::vector<In>& asked, std::vector<Out> Response::* list,
-                              const auto& refusal) {
+template <class Response, class List, class Out = typename List::value_type>
+Ruling<Response> refuse_items(auto& asked, List Response::* list, const auto& refusal) {
   RefusedItems<Out> refused(asked, refusal);
   if (refused.empty()) return {};
   auto ruling = Ruling<Response>::editing(
@@ -108,10 +107,10 @@ Out refused_topic(Guard& guard, const auto& asked, const Denial& denial) {
 }
 
 /// For a request that lists topics with their partitions. `check(topic)` may return a Denial.
-template <class Response, class Out, class In>
-Ruling<Response> refuse_topics(Guard& guard, std::vector<In>& asked,
-                               std::vector<Out> Response::* list, const auto& check) {
-  return refuse_items(asked, list, [&](const In& topic) -> std::optional<Out> {
+template <class Response, class List, class Out = typename List::value_type>
+Ruling<Response> refuse_topics(Guard& guard, auto& asked, List Response::* list,
+                               const auto& check) {
+  return refuse_items(asked, list, [&](const auto& topic) -> std::optional<Out> {
     const std::optional<Denial> denial = check(topic);
     if (!denial) return std::nullopt;
     return refused_topic<Out>(guard, topic, *denial);

@@ -17,6 +17,7 @@
 #include "api/fetch_sessions.h"
 #include "api/routing/on_partitions.h"
 #include "api/routing/pace.h"
+#include "api/serve.h"
 #include "base/check.h"
 #include "net/memory_budget.h"
 
@@ -36,7 +37,7 @@ constexpr std::string_view kSelectorConfig = "replica.selector.class";
 /// One fetch and where it has got to.
 class Fetch {
  public:
-  Fetch(const Request& request, FetchRequest message)
+  Fetch(const Request& request, FetchRequest&& message)
       : broker_(request.broker),
         access_(request.broker, request.connection, "Fetch"),
         checks_rights_(access_.is_on()),
@@ -77,7 +78,6 @@ class Fetch {
   }
   struct Found {
     Partition* replica = nullptr;
-    std::optional<Fault> fault;
     ErrorCode error = ErrorCode::kNone;
     PartitionKey key;
     bool follows = false;         ///< This replica serves the fetch as a follower.
@@ -105,7 +105,7 @@ class Fetch {
   BrokerContext& broker_;
   Access access_;
   bool checks_rights_;
-  std::string listener_;
+  const std::string& listener_;
   int16_t version_;
   bool takes_answers_;
   bool can_send_file_;
@@ -144,13 +144,12 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic, const FetchRequest::P
     found.error = ErrorCode::kNotLeaderOrFollower;
     return found;
   }
-  found.fault = found.replica->check_leader(partition.current_leader_epoch);
+  const std::optional<Fault> fault = found.replica->check_leader(partition.current_leader_epoch);
   // A follower without a leader would not notice that it is stale.
-  found.follows = found.fault && found.fault->what == PartitionFault::kNotLeader &&
-                  may_read_anywhere() && found.replica->leader() != kNoBroker &&
-                  found.replica->leader() != broker_.id();
-  if (found.fault && !found.follows) found.error = code_of(*found.fault);
-  if (!found.fault) found.nearer = nearer_replica(*found.replica, partition.fetch_offset);
+  found.follows = fault && fault->what == PartitionFault::kNotLeader && may_read_anywhere() &&
+                  found.replica->leader() != kNoBroker && found.replica->leader() != broker_.id();
+  if (fault && !found.follows) found.error = code_of(*fault);
+  if (!fault) found.nearer = nearer_replica(*found.replica, partition.fetch_offset);
   return found;
 }
 
@@ -433,9 +432,7 @@ void share_bytes(FetchRequest& piece, size_t pieces) {
       share(std::clamp<int64_t>(piece.max_bytes, 0, static_cast<int64_t>(kFetchAnswerMax)));
 }
 
-}  // namespace
-
-Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest message) {
+Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& message) {
   if (const auto most = static_cast<int32_t>(request.broker.config().server.fetch_bytes_max);
       message.max_bytes > most) {
     message.max_bytes = most;
@@ -468,6 +465,16 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest me
         if (answer) sessions.finish(turn, *answer);
         return answer;
       });
+}
+
+}  // namespace
+
+Ruling<FetchResponse> checked_by_handler(Guard& guard, FetchRequest& message);
+
+Result<AnyAnswer> serve_fetch(Task& task, const Request& request, const Slice& body,
+                              protocol::ItemCount& items) {
+  return serve<FetchRequest>(task, request, body, items, checked_by_handler,
+                             [&](FetchRequest& message) { return fetch(task, request, message); });
 }
 
 }  // namespace taffrail::handlers

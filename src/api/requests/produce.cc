@@ -4,6 +4,7 @@
 
 #include "api/common.h"
 #include "api/routing/in_parts.h"
+#include "api/serve.h"
 #include "api/topic_checks.h"
 #include "base/check.h"
 #include "base/internal_topics.h"
@@ -56,7 +57,7 @@ class Produce {
   /// Checks and appends the batch of each partition, in the order of the request.
   void append_all(ProduceRequest& message);
   /// Returns the response, or the function that waits for the acknowledgements.
-  Outcome<ProduceResponse> finish(int32_t timeout_ms) &&;
+  static Outcome<ProduceResponse> finish(std::unique_ptr<Produce> self, int32_t timeout_ms);
 
  private:
   /// A batch that is appended or queued, and not acknowledged yet.
@@ -73,11 +74,11 @@ class Produce {
   ProduceResponse::Partition& response_to(const Waiting& batch) {
     return response_.responses[batch.topic].partition_responses[batch.partition];
   }
+  bool by_id() const { return version_ >= 13; }
   // The next three steps set the partition's error when they fail.
-  const TopicRecord* find_topic(const ProduceRequest::Topic& topic,
-                                ProduceResponse::Partition& out);
+  bool exists(const TopicRecord* topic, ProduceResponse::Partition& out) const;
   bool accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out);
-  bool append(Waiting batch, Slice records, const TransactionRef* transaction);
+  bool append(Waiting&& batch, const protocol::Records& records, const TransactionRef* transaction);
   void redirect(const PartitionKey& key, ProduceResponse::Partition& out);
   std::optional<Fault> wait_appended(Task& task, Waiting& batch, Instant deadline);
   void wait_acknowledged(Task& task, Waiting& batch, Instant deadline);
@@ -89,17 +90,24 @@ class Produce {
   Acks acks_;
   bool valid_acks_;
   ProduceResponse response_;
-  std::vector<Waiting> waiting_;
+  SmallVector<Waiting> waiting_;
   size_t queued_ = 0;  ///< How many of `waiting_` were queued instead of appended.
   bool failed_ = false;
 };
 
 void Produce::append_all(ProduceRequest& message) {
-  const TransactionRef transaction{.id = message.transactional_id.value_or(""),
-                                   .version = version_ >= 12 ? uint8_t{2} : uint8_t{1}};
+  TransactionRef transaction;
+  if (message.transactional_id) transaction.id = std::move(*message.transactional_id);
+  transaction.version = version_ >= 12 ? 2 : 1;
+  size_t batches = 0;
+  for (const ProduceRequest::Topic& topic : message.topic_data)
+    batches += topic.partition_data.size();
+  waiting_.reserve(batches);
+  response_.responses.reserve(message.topic_data.size());
   for (ProduceRequest::Topic& topic : message.topic_data) {
     ProduceResponse::Topic& topic_out = response_.responses.emplace_back();
-    topic_out.name = topic.name;
+    const TopicRecord* record = resolve_topic(broker_, topic.name, topic.topic_id, by_id());
+    topic_out.name = std::move(topic.name);
     topic_out.topic_id = topic.topic_id;
     topic_out.partition_responses.reserve(topic.partition_data.size());
     for (ProduceRequest::Partition& partition : topic.partition_data) {
@@ -109,25 +117,21 @@ void Produce::append_all(ProduceRequest& message) {
         out.error_code = ErrorCode::kInvalidRequiredAcks;
         continue;
       }
-      const TopicRecord* record = find_topic(topic, out);
       const bool appended =
-          record != nullptr && accepts_records(*record, out) &&
+          exists(record, out) && accepts_records(*record, out) &&
           append({.topic = response_.responses.size() - 1,
                   .partition = topic_out.partition_responses.size() - 1,
                   .key = {record->id, partition.index}},
-                 partition.records.flat(), message.transactional_id ? &transaction : nullptr);
+                 partition.records, message.transactional_id ? &transaction : nullptr);
       failed_ = failed_ || !appended;
     }
   }
 }
 
-const TopicRecord* Produce::find_topic(const ProduceRequest::Topic& topic,
-                                       ProduceResponse::Partition& out) {
-  const bool by_id = version_ >= 13;
-  const TopicRecord* record = resolve_topic(broker_, topic.name, topic.topic_id, by_id);
-  if (has_partition(record, out.index)) return record;
-  out.error_code = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
-  return nullptr;
+bool Produce::exists(const TopicRecord* topic, ProduceResponse::Partition& out) const {
+  if (has_partition(topic, out.index)) return true;
+  out.error_code = topic == nullptr ? unknown_topic(by_id()) : ErrorCode::kUnknownTopicOrPartition;
+  return false;
 }
 
 bool Produce::accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out) {
@@ -142,7 +146,8 @@ bool Produce::accepts_records(const TopicRecord& topic, ProduceResponse::Partiti
   return false;
 }
 
-bool Produce::append(Waiting batch, Slice records, const TransactionRef* transaction) {
+bool Produce::append(Waiting&& batch, const protocol::Records& records,
+                     const TransactionRef* transaction) {
   ProduceResponse::Partition& out = response_to(batch);
   Partition* replica = broker_.find_partition(batch.key);
   if (replica == nullptr) {
@@ -153,8 +158,7 @@ bool Produce::append(Waiting batch, Slice records, const TransactionRef* transac
   batch.without_id =
       transaction != nullptr && !protocol::may_be_copied(transaction->id, queued_ + 1);
   auto begun = replica->begin_append(
-      std::move(records), acks_, /*allow_zstd=*/version_ >= 7,
-      batch.without_id ? nullptr : transaction,
+      records.flat(), acks_, /*allow_zstd=*/version_ >= 7, batch.without_id ? nullptr : transaction,
       connection_.identity ? connection_.identity->principal : std::string_view());
   if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
     CHECK(*pending != nullptr, "a queued batch has a place for its result");
@@ -177,13 +181,13 @@ void Produce::redirect(const PartitionKey& key, ProduceResponse::Partition& out)
     name_leader(broker_, connection_.listener, key, out, &response_.node_endpoints);
 }
 
-Outcome<ProduceResponse> Produce::finish(int32_t timeout_ms) && {
-  if (valid_acks_ && acks_ == Acks::kNone) return finish_without_response();
-  if (waiting_.empty()) return std::move(response_);
-  const Instant deadline = deadline_in(broker_.runtime(), timeout_ms);
-  return Outcome<ProduceResponse>::later([self = std::move(*this), deadline](Task& task) mutable {
-    for (Waiting& batch : self.waiting_) self.wait_acknowledged(task, batch, deadline);
-    return std::move(self.response_);
+Outcome<ProduceResponse> Produce::finish(std::unique_ptr<Produce> self, int32_t timeout_ms) {
+  if (self->valid_acks_ && self->acks_ == Acks::kNone) return self->finish_without_response();
+  if (self->waiting_.empty()) return std::move(self->response_);
+  const Instant deadline = deadline_in(self->broker_.runtime(), timeout_ms);
+  return Outcome<ProduceResponse>::later([self = std::move(self), deadline](Task& task) {
+    for (Waiting& batch : self->waiting_) self->wait_acknowledged(task, batch, deadline);
+    return std::optional(std::move(self->response_));
   });
 }
 
@@ -228,24 +232,34 @@ void Produce::wait_acknowledged(Task& task, Waiting& batch, Instant deadline) {
   redirect(batch.key, out);
 }
 
-Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest message) {
-  Produce produce(request, message);
-  produce.append_all(message);
-  return std::move(produce).finish(message.timeout_ms);
+Outcome<ProduceResponse> produce_here(const Request& request, ProduceRequest& message) {
+  auto produce = std::make_unique<Produce>(request, message);
+  produce->append_all(message);
+  return Produce::finish(std::move(produce), message.timeout_ms);
 }
 
-Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceRequest message) {
+Outcome<ProduceResponse> produce_on_shards(const Request& request, ProduceRequest& message) {
   const std::optional<ShardId> shard = only_shard_of(request.broker, message);
-  if (!shard) return on_partitions(request, std::move(message), &produce_here);
-  if (shard != request.broker.runtime().shard()) request.connection.works_on = shard;
-  return on_shard(request, *shard, std::move(message), &produce_here);
+  if (shard == request.broker.runtime().shard()) return produce_here(request, message);
+  const Handler<ProduceRequest> handler = [](const Request& there, ProduceRequest piece) {
+    return produce_here(there, piece);
+  };
+  if (!shard) return in_pieces(request, std::move(message), handler, {});
+  request.connection.works_on = shard;
+  return on_shard(request, *shard, std::move(message), handler);
 }
 
 }  // namespace
 
-Outcome<ProduceResponse> produce(Task& task, const Request& request, ProduceRequest message) {
-  return in_parts(task, std::move(message),
-                  [&](ProduceRequest part) { return produce_on_shards(request, std::move(part)); });
+Ruling<ProduceResponse> writes_topics(Guard& guard, ProduceRequest& message);
+
+Result<AnyAnswer> serve_produce(Task& task, const Request& request, const Slice& body,
+                                protocol::ItemCount& items) {
+  return serve<ProduceRequest>(
+      task, request, body, items, writes_topics, [&](ProduceRequest& message) {
+        return in_parts(task, std::move(message),
+                        [&](ProduceRequest&& part) { return produce_on_shards(request, part); });
+      });
 }
 
 }  // namespace taffrail::handlers

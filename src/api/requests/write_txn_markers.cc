@@ -60,7 +60,7 @@ WriteTxnMarkersResponse::Marker write_marker(Task& task, Pace& pace, BrokerConte
                                                                              auto reply) {
           abort_in_partition(there, name, partition, mark, reply);
         };
-        const ShardId shard = shard_of_partition(broker, topic, partition);
+        const ShardId shard = shard_of_partition(broker, record_of_topic(broker, topic), partition);
         code = ask_shard<ErrorCode>(broker, shard, ask)->take(task, deadline).value_or(code);
       }
       out.topics.back().partitions.push_back({partition, code, {}});

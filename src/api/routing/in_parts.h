@@ -44,10 +44,10 @@ struct PartAnswers {
   }
 };
 
-/// Calls `handle(Message) -> Outcome` for the whole message if it fits one turn, and else for each
-/// part. The handler answers every partition, in the order of the request.
+/// Calls `handle(Message&&) -> Outcome` for the whole message if it fits one turn, and else for
+/// each part. The handler answers every partition, in the order of the request.
 template <class Message, class Handle>
-Outcome<typename Message::Response> in_parts(Task& task, Message message, Handle handle) {
+Outcome<typename Message::Response> in_parts(Task& task, Message&& message, Handle handle) {
   using Response = typename Message::Response;
   size_t steps = 0;
   for (const auto& topic : topics_of(message))
@@ -68,6 +68,7 @@ Outcome<typename Message::Response> in_parts(Task& task, Message message, Handle
   };
   steps = 0;
   auto& topics_out = topics_of(answers.whole);
+  topics_out.reserve(topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
     auto partitions = std::exchange(partitions_of(topics[t]), {});
     topics_out.push_back(head_of<std::remove_cvref_t<decltype(topics_out[0])>>(topics[t]));

@@ -73,12 +73,17 @@ Topic head_of(const auto& asked) {
   return topic;
 }
 
-/// The shard that answers for a partition. Unknown partitions are answered locally, since any shard
-/// gives the same error.
-ShardId shard_of_partition(BrokerContext& broker, const auto& topic, int32_t partition) {
+/// Null if the topic does not exist.
+const TopicRecord* record_of_topic(BrokerContext& broker, const auto& topic) {
   TopicId id;
   if constexpr (requires { topic.topic_id; }) id = topic.topic_id;
-  const TopicRecord* record = resolve_topic(broker, name_of(topic), id, !id.is_zero());
+  return resolve_topic(broker, name_of(topic), id, !id.is_zero());
+}
+
+/// The shard that answers for a partition. Unknown partitions are answered locally, since any shard
+/// gives the same error.
+inline ShardId shard_of_partition(BrokerContext& broker, const TopicRecord* record,
+                                  int32_t partition) {
   if (!has_partition(record, partition)) return broker.runtime().shard();
   return shard_of({record->id, partition}, broker.runtime().shape());
 }
@@ -87,12 +92,14 @@ ShardId shard_of_partition(BrokerContext& broker, const auto& topic, int32_t par
 std::optional<ShardId> only_shard_of(BrokerContext& broker, const auto& message) {
   if (broker.runtime().shard_count() == 1) return ShardId(0);
   std::optional<ShardId> found;
-  for (const auto& topic : topics_of(message))
+  for (const auto& topic : topics_of(message)) {
+    const TopicRecord* record = record_of_topic(broker, topic);
     for (const auto& partition : partitions_of(topic)) {
-      const ShardId shard = shard_of_partition(broker, topic, index_of(partition));
+      const ShardId shard = shard_of_partition(broker, record, index_of(partition));
       if (found && *found != shard) return std::nullopt;
       found = shard;
     }
+  }
   return found.value_or(broker.runtime().shard());
 }
 
@@ -124,17 +131,27 @@ std::map<ShardId, Piece<Message>> split(BrokerContext& broker, Message& message,
   auto topics = std::move(topics_of(message));
   topics_of(message).clear();
   std::map<ShardId, Piece<Message>> pieces;
+  const size_t shards = broker.runtime().shard_count();
+  topics_of(skeleton).reserve(topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
     auto partitions = std::move(partitions_of(topics[t]));
     partitions_of(topics[t]).clear();
     topics_of(skeleton).push_back(head_of<Topic>(topics[t]));
     partitions_of(topics_of(skeleton).back()).resize(partitions.size());
+    const TopicRecord* record = record_of_topic(broker, topics[t]);
+    const size_t even_share = (partitions.size() + shards - 1) / shards;
     for (size_t p = 0; p < partitions.size(); ++p) {
-      const ShardId shard = shard_of_partition(broker, topics[t], index_of(partitions[p]));
+      const ShardId shard = shard_of_partition(broker, record, index_of(partitions[p]));
       auto [it, fresh] = pieces.try_emplace(shard);
       Piece<Message>& piece = it->second;
-      if (fresh) piece.message = message;
-      if (piece.last_topic != t) topics_of(piece.message).push_back(topics[t]);
+      if (fresh) {
+        piece.message = message;
+        piece.places.reserve(even_share);
+      }
+      if (piece.last_topic != t) {
+        topics_of(piece.message).push_back(topics[t]);
+        partitions_of(topics_of(piece.message).back()).reserve(even_share);
+      }
       piece.last_topic = t;
       partitions_of(topics_of(piece.message).back()).push_back(std::move(partitions[p]));
       piece.places.push_back({t, p});
@@ -191,10 +208,10 @@ class Pieces {
     std::vector<Place> places;
     std::optional<ShardAnswer<Response>> answer;
   };
-  void send(const Request& request, ShardId shard, Message message, std::vector<Place> places,
+  void send(const Request& request, ShardId shard, Message&& message, std::vector<Place> places,
             Handler<Message> handler);
-  void answer_here(const Request& request, Message message, Handler<Message> handler);
-  void arrive(size_t which, ShardAnswer<Response> answer);
+  void answer_here(const Request& request, Message&& message, Handler<Message> handler);
+  void arrive(size_t which, ShardAnswer<Response>&& answer);
   void nudge_all();
   void cancel_all();
   std::optional<Response> join_all(ConnectionInfo& connection);
@@ -232,7 +249,7 @@ Pieces<Message>::Pieces(const Request& request, Message& message, Handler<Messag
 }
 
 template <class Message>
-void Pieces<Message>::send(const Request& request, ShardId shard, Message message,
+void Pieces<Message>::send(const Request& request, ShardId shard, Message&& message,
                            std::vector<Place> places, Handler<Message> handler) {
   const ShardId here = broker_.runtime().shard();
   const JobId id = broker_.jobs().next_id();
@@ -249,7 +266,7 @@ void Pieces<Message>::send(const Request& request, ShardId shard, Message messag
 }
 
 template <class Message>
-void Pieces<Message>::answer_here(const Request& request, Message message,
+void Pieces<Message>::answer_here(const Request& request, Message&& message,
                                   Handler<Message> handler) {
   Request mine = request;
   mine.nudge = &own_nudge_;
@@ -264,7 +281,7 @@ void Pieces<Message>::answer_here(const Request& request, Message message,
 }
 
 template <class Message>
-void Pieces<Message>::arrive(size_t which, ShardAnswer<Response> answer) {
+void Pieces<Message>::arrive(size_t which, ShardAnswer<Response>&& answer) {
   if (away_[which].answer) return;
   away_[which].answer.emplace(std::move(answer));
   CHECK(missing_ > 0, "every piece that was sent is counted");
@@ -328,7 +345,7 @@ std::optional<typename Message::Response> Pieces<Message>::join_all(ConnectionIn
 
 /// Answers each partition on its shard, as `how` says.
 template <class Message>
-Outcome<typename Message::Response> in_pieces(const Request& request, Message message,
+Outcome<typename Message::Response> in_pieces(const Request& request, Message&& message,
                                               Handler<Message> handler,
                                               const Splitting<Message>& how) {
   using Response = typename Message::Response;

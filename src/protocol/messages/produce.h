@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/small_vector.h"
 #include "protocol/errors.h"
 #include "protocol/fields.h"
 #include "protocol/messages/common_types.h"
@@ -37,7 +38,7 @@ struct ProduceRequest {
   struct Topic {
     std::string name = {};
     TopicId topic_id = {};
-    std::vector<Partition> partition_data = {};
+    SmallVector<Partition> partition_data = {};
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -52,7 +53,7 @@ struct ProduceRequest {
   /// -1: when min.insync.replicas have it; 1: when the leader has it; 0: no response is ever sent.
   int16_t acks = 0;
   int32_t timeout_ms = 0;  ///< How long the broker may wait for the replicas.
-  std::vector<Topic> topic_data = {};
+  SmallVector<Topic> topic_data = {};
   UnknownTags unknown_tags = {};
 
   static void fields(auto& self, auto& walk) {
@@ -111,7 +112,7 @@ struct ProduceResponse {
   struct Topic {
     std::string name = {};
     TopicId topic_id = {};
-    std::vector<Partition> partition_responses = {};
+    SmallVector<Partition> partition_responses = {};
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
@@ -124,7 +125,7 @@ struct ProduceResponse {
 
   using Node = NodeEndpoint;
 
-  std::vector<Topic> responses = {};
+  SmallVector<Topic> responses = {};
   int32_t throttle_time_ms = 0;           ///< How long the client shall stay quiet; 0: not at all.
   std::vector<Node> node_endpoints = {};  ///< Where the leaders named above listen.
   UnknownTags unknown_tags = {};

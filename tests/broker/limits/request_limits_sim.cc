@@ -217,7 +217,7 @@ TEST_F(RequestLimits, TheNextRequestDoesNotOvertakeThePartsOfALongProduce) {
   w.run([&](Wire& wire) {
     protocol::ProduceRequest request = produce_request("t", 0, batch_of({"v"}));
     auto& partitions = request.topic_data[0].partition_data;
-    partitions.resize(5000, protocol::ProduceRequest::Partition(partitions[0]));
+    while (partitions.size() < 5000) partitions.push_back(partitions[0]);
     Wire other = w.connect(wire);
     const Slice first = other.frame_of(request, 8);
     other.send(as_bytes(

@@ -35,8 +35,11 @@ void CampaignQueue::forget_ended() {
 
 void CampaignQueue::begin(RaftGroupState& g, Reason reason) {
   const Instant now = driver_.runtime.now();
+  const Instant due = g.raft.campaigns_at();
   Effects effects;
   reason == Reason::kFirst ? g.raft.campaign(now, effects) : g.raft.tick(now, effects);
+  if (g.raft.role() == Role::kPreCandidate && g.raft.campaigns_at() != due)
+    ++driver_.counts.campaigns;
   driver_.carry_out(g, effects);
   if (g.raft.role() != Role::kFollower && needs_turn(g)) campaigns_.emplace_back(g.key, now);
 }

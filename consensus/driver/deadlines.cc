@@ -14,11 +14,9 @@ constexpr size_t kTicksPerTurn = 128;
 void RaftDeadlines::update(RaftGroupState& g) {
   const Instant next = g.quarantine.empty() ? g.raft.next_deadline() : Instant::never();
   if (next >= g.deadline) return;
-  const Instant first = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
-  deadlines_.erase({g.deadline, g.key});
+  if (next < first()) moved_.notify_all();
   g.deadline = next;
-  deadlines_.insert({next, g.key});
-  if (next < first) moved_.notify_all();
+  deadlines_.emplace(next, g.key);
 }
 
 void RaftDeadlines::run(Task& task) {
@@ -26,17 +24,16 @@ void RaftDeadlines::run(Task& task) {
     // Heartbeats that have arrived meanwhile may make the next timeouts needless.
     if (in_a_row % drawn_limit(driver_.runtime, "turns", kTicksPerTurn, 1) == 0)
       driver_.runtime.scheduler().yield(task);
-    const Instant next = deadlines_.empty() ? Instant::never() : deadlines_.begin()->first;
+    const Instant next = first();
     if (next > driver_.runtime.now()) {
       in_a_row = 0;
       const Result<> moved = moved_.wait(task, next);
       if (!moved && moved.error().code == Errc::kCancelled) return;
       continue;
     }
-    const PartitionKey key = deadlines_.begin()->second;
-    deadlines_.erase(deadlines_.begin());
-    RaftGroupState* g = driver_.find(key);
-    if (g == nullptr) continue;
+    RaftGroupState* g = driver_.find(deadlines_.top().second);
+    deadlines_.pop();
+    if (g == nullptr || g->deadline != next) continue;
     g->deadline = Instant::never();
     if (!g->quarantine.empty()) continue;
     const Instant now = driver_.runtime.now();
@@ -45,7 +42,7 @@ void RaftDeadlines::run(Task& task) {
     if (g->raft.role() != Role::kLeader && now >= g->raft.campaigns_at()) {
       // The report has set the passed deadline again, and this loop would spin until the group's
       // turn.
-      deadlines_.erase({std::exchange(g->deadline, Instant::never()), key});
+      g->deadline = Instant::never();
       driver_.campaigns.request(*g, CampaignQueue::Reason::kTimedOut);
       continue;
     }

@@ -1,7 +1,9 @@
 // One timer for the election and retry deadlines of all groups.
 #pragma once
 
-#include <set>
+#include <functional>
+#include <queue>
+#include <vector>
 
 #include "consensus/driver/group.h"
 
@@ -13,13 +15,16 @@ class RaftDeadlines {
 
   /// Call after any input to Raft that may have brought its next deadline forward.
   void update(RaftGroupState& g);
-  void remove(const RaftGroupState& g) { deadlines_.erase({g.deadline, g.key}); }
   /// The fiber that ticks each group at its deadline.
   void run(Task& task);
 
  private:
+  using Deadline = std::pair<Instant, PartitionKey>;
+  Instant first() const { return deadlines_.empty() ? Instant::never() : deadlines_.top().first; }
+
   DriverState& driver_;
-  std::set<std::pair<Instant, PartitionKey>> deadlines_;
+  /// An entry is obsolete unless its time equals RaftGroupState::deadline.
+  std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
   WaitQueue moved_;
 };
 

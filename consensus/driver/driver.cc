@@ -126,6 +126,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
   RaftGroup* group =
       d.groups.emplace(key, std::unique_ptr<RaftGroup>(new RaftGroup(std::move(state))))
           .first->second.get();
+  d.group_index.set(key, &g);
   d.histories.restore_quarantine(g);
   d.heartbeats.on_group_added(g);
   Effects effects;
@@ -144,7 +145,7 @@ std::unique_ptr<RaftGroup> DriverState::take_out(const PartitionKey& key) {
   const auto it = groups.find(key);
   if (it == groups.end()) return nullptr;
   std::unique_ptr<RaftGroup> gone = std::move(it->second);
-  deadlines.remove(*gone->state_);
+  group_index.set(key, nullptr);
   groups.erase(it);
   doubts.on_group_removed(key);
   heartbeats.relist(key);
@@ -248,8 +249,14 @@ void RaftDriver::on_sender_gone(BrokerId node) {
   d.contacts.forget(node);
   d.doubts.forget_version(node);
   d.heartbeats.on_sender_gone(node);
+  // Equal deadlines pass in the order of their keys. The elections then visit neighbouring nodes of
+  // every table, which are in the processor's cache.
+  const Instant now = d.runtime.now();
+  // Replicas of different releases or with different memberships disagree about the successor.
+  const uint64_t skew = d.runtime.fault_point("raft.successor") ? d.runtime.random().next() : 0;
   for (auto& [key, group] : d.groups) {
-    group->state_->raft.sender_gone(node, d.runtime.now());
+    const uint64_t lot = mix64(key.topic.low + skew, static_cast<uint64_t>(key.partition));
+    group->state_->raft.sender_gone(node, now, lot);
     d.deadlines.update(*group->state_);
   }
 }
@@ -269,9 +276,8 @@ std::optional<Instant> RaftDriver::last_heard(const ReplicaId& replica) const {
 }
 
 RaftGroupState* DriverState::find(const PartitionKey& key, uint64_t incarnation) {
-  const auto it = groups.find(key);
-  if (it == groups.end()) return nullptr;
-  RaftGroupState* g = it->second->state_.get();
+  RaftGroupState* g = group_index.find(key);
+  if (g == nullptr) return nullptr;
   return incarnation == 0 || g->incarnation == incarnation ? g : nullptr;
 }
 

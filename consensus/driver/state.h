@@ -13,6 +13,7 @@
 #include "consensus/driver/durable.h"
 #include "consensus/driver/early_votes.h"
 #include "consensus/driver/group.h"
+#include "consensus/driver/group_index.h"
 #include "consensus/driver/heartbeats.h"
 #include "consensus/driver/repair.h"
 #include "consensus/driver/send.h"
@@ -52,6 +53,7 @@ struct DriverState {
   const DriverOptions options;
 
   std::map<PartitionKey, std::unique_ptr<RaftGroup>> groups;
+  RaftGroupIndex group_index;
   uint64_t next_incarnation = 1;
   bool stopping = false;
   DriverCounts counts;

@@ -116,15 +116,26 @@ void Raft::peer_contact(const ReplicaId& replica, Instant heard) {
   }
 }
 
-void Raft::sender_gone(BrokerId node, Instant now) {
+void Raft::sender_gone(BrokerId node, Instant now, uint64_t lot) {
   // An early election is safe for a live leader only with pre-vote and check-quorum.
   if (!options_.pre_vote || !options_.check_quorum) return;
   if (role_ != Role::kFollower || !leader_ || leader_->node != node) return;
   leader_heard_ = Instant{};
   lost_leader_ = node;
   retry_early_until_ = now + options_.election_timeout_max;
-  // Randomise: all followers notice at the same moment and would split the vote.
-  const int64_t ns = random_.between(0, options_.election_timeout_min.ns / 4);
+  // All followers notice at the same moment and would split the vote. Textbook Raft separates them
+  // by chance alone. Here they all compute the same successor, which waits only for the others to
+  // notice too. That sets a timer and nothing else, and no rule for votes depends on when a
+  // campaign begins. The others follow at random times, because the successor may be down or lack
+  // entries. If two take themselves for the successor, on_refusal() repeats a split vote.
+  const auto rank = [&](const ReplicaId& voter) {
+    const uint64_t round = mix64(lot, static_cast<uint64_t>(term_.value));
+    return std::pair(voter.node != node, mix64(round, static_cast<uint64_t>(voter.node.value)));
+  };
+  const std::vector<ReplicaId>& voters = electorate().voters;
+  const bool is_successor = !voters.empty() && std::ranges::max(voters, {}, rank) == options_.self;
+  const int64_t longest_ns = options_.election_timeout_min.ns / 4;
+  const int64_t ns = is_successor ? longest_ns / 16 : random_.between(longest_ns / 4, longest_ns);
   deadline_ = std::min(deadline_, now + Duration{ns});
 }
 

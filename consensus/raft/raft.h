@@ -77,7 +77,9 @@ class Raft {
   /// pre-vote without waiting out their timeout. A live leader is safe: it refuses, as does every
   /// replica that still hears it. For one election timeout, a campaign that the other voters'
   /// refusals have made hopeless is also repeated early.
-  void sender_gone(BrokerId node, Instant now);
+  /// `lot` chooses the voter that begins. It should be equal among the replicas of a group, and
+  /// differ between groups.
+  void sender_gone(BrokerId node, Instant now, uint64_t lot = 0);
   /// `node`'s heartbeat, heard at `heard`, lists this group as led by its replica `from` in `term`.
   /// `heard` may lie before now: a driver of many groups may tell just before tick().
   void leader_contact(ReplicaId from, Term term, Instant heard, Instant now, Effects& out);

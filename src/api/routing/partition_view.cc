@@ -1,7 +1,6 @@
 #include "api/routing/partition_view.h"
 
 #include <algorithm>
-#include <tuple>
 
 #include "api/common.h"
 #include "base/check.h"
@@ -15,24 +14,26 @@ PartitionView view_partition(BrokerContext& broker, const TopicRecord& topic, si
                              const std::vector<BrokerId>& alive, const std::string& listener) {
   CHECK(partition < topic.partitions.size(), "only a partition that exists is described");
   PartitionView state;
-  for (const ReplicaId& replica : topic.partitions[partition].everywhere()) {
-    // The old disk of a broker and its new one.
-    if (std::find(state.replicas.begin(), state.replicas.end(), replica.node) !=
-        state.replicas.end())
-      continue;
-    state.replicas.push_back(replica.node);
-    if (!std::binary_search(alive.begin(), alive.end(), replica.node))
-      state.offline.push_back(replica.node);
-  }
-  const PartitionKey key{topic.id, static_cast<int32_t>(partition)};
-  std::tie(state.leader, state.epoch) = leader_of(broker, key);
-  if (const Leadership* known = broker.leaders().find(key)) {
+  const PartitionRecord& record = topic.partitions[partition];
+  const auto is_dead = [&](BrokerId id) { return !std::ranges::binary_search(alive, id); };
+  state.replicas.reserve(record.replicas.size() + record.leaving.size());
+  for (const auto* replicas : {&record.replicas, &record.leaving})
+    for (const ReplicaId& replica : *replicas) {
+      // The old disk of a broker and its new one.
+      if (std::ranges::count(state.replicas, replica.node) > 0) continue;
+      state.replicas.push_back(replica.node);
+      if (is_dead(replica.node)) state.offline.push_back(replica.node);
+    }
+  if (const Leadership* known =
+          broker.leaders().find({topic.id, static_cast<int32_t>(partition)})) {
+    if (!is_dead(known->leader)) {
+      state.leader = known->leader;
+      state.epoch = static_cast<int32_t>(known->epoch.value);
+    }
     state.in_sync = known->in_sync;
     // The leader drops a silent replica from the ISR only after a delay. Hide dead brokers at once.
-    std::erase_if(state.in_sync,
-                  [&](BrokerId id) { return !std::binary_search(alive.begin(), alive.end(), id); });
-  } else if (const BrokerId first = topic.partitions[partition].replicas.front().node;
-             std::binary_search(alive.begin(), alive.end(), first)) {
+    std::erase_if(state.in_sync, is_dead);
+  } else if (const BrokerId first = record.replicas.front().node; !is_dead(first)) {
     // No leader is known yet, so name the first replica, which campaigns first (first_leaders.h). A
     // client that arrives before the election gets NOT_LEADER_OR_FOLLOWER, which all clients retry.
     state.leader = first;

@@ -7,7 +7,8 @@ namespace {
 
 // Larger rates limit nothing, and would overflow the bucket's arithmetic.
 constexpr ByteCount kThrottleRateMax = 1'000'000'000'000;
-constexpr int64_t kThrottleBurstMs = 100;
+// A burst runs at the speed of the disk, and the syncs of other partitions wait behind it.
+constexpr int64_t kThrottleBurstMs = 5;
 
 bool lists_replica(const TopicRecord& topic, std::string_view config, int32_t partition,
                    BrokerId broker) {

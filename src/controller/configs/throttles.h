@@ -32,7 +32,7 @@ class ThrottleBucket {
 
  private:
   std::optional<Instant> drained_at_;
-  int64_t owed_millibytes_ = 0;  ///< Negative after a pause, by 100 ms of the rate at most.
+  int64_t owed_millibytes_ = 0;  ///< Negative after a pause, by a few ms of the rate at most.
 };
 
 }  // namespace taffrail

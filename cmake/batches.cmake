@@ -7,7 +7,7 @@ set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src
   src/partition/ src/queue/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
   src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
   "src/api/requests/share_(fetch|acknowledge)" src/api/share/
-  src/api/routing/jobs src/api/access/access src/crypto/tls_session src/json/
+  src/api/routing/jobs src/api/routing/other_shard src/api/access/access src/crypto/tls_session src/json/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
 list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched

@@ -1,5 +1,5 @@
 // taffrail-ceiling: what one core can do at most. The least program that takes Kafka's produce and
-// fetch requests over TCP and keeps the bytes: one thread, one loop, one shared file. No replicas,
+// fetch requests over TCP and keeps the bytes: one thread, one loop, one shared file. No elections,
 // no recovery, no topics, no limits: a yardstick that stands beside every figure of `taffrail
 // bench`, never a broker.
 //
@@ -7,6 +7,9 @@
 // offsets, copy the batches behind one another; then one pwrite and one fdatasync into a file that
 // was written before and is used as a ring; then all answers. Modes leave steps out: null keeps
 // nothing, crc compares checksums as well, durable does all of it.
+//
+// Options make it write new files, or forward each group to followers, which are further ceilings.
+// A response then waits for its group (ceiling_log.h) while the next rounds go on.
 //
 // Speaks ApiVersions 0, Metadata 1 and 4, Produce 3-7, Fetch 4, ListOffsets 1 and InitProducerId
 // 0-1: enough for the generator here, librdkafka and kcat. It trusts its clients, as nothing else
@@ -20,7 +23,6 @@
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -36,14 +38,13 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/crc32c.h"
+#include "ceiling_log.h"
 #include "record/batch.h"
 
 namespace taffrail {
 namespace {
 
 constexpr size_t kReceiveBytes = 1 << 20;
-constexpr size_t kAlign = 4096;
 constexpr size_t kEvents = 256;
 /// Address space for what fetches read; touched as it fills.
 constexpr uint64_t kStoreBytes = uint64_t{1} << 31;
@@ -54,16 +55,11 @@ enum class FetchFrom : uint8_t { kNone, kMemory, kFile };
 struct Options {
   uint16_t port = 9092;
   int32_t partitions = 16;
-  std::string directory = ".";
-  uint64_t ring_bytes = uint64_t{512} << 20;
+  CeilingLog::Options log;
+  bool follows = false;
   Mode mode = Mode::kDurable;
   FetchFrom fetch = FetchFrom::kNone;
 };
-
-[[noreturn]] void die(const char* what) {
-  std::perror(what);
-  std::exit(1);
-}
 
 struct Partition {
   int64_t next_offset = 0;
@@ -86,6 +82,7 @@ struct Piece {
   int fd = -1;
   uint64_t at = 0;
   uint64_t size = 0;
+  uint64_t group = 0;  ///< The piece is held back until this group is durable.
 };
 
 struct Client {
@@ -102,7 +99,7 @@ struct Client {
 class Ceiling {
  public:
   explicit Ceiling(Options options)
-      : o_(std::move(options)), partitions_(static_cast<size_t>(o_.partitions)) {}
+      : o_(std::move(options)), partitions_(static_cast<size_t>(o_.partitions)), log_(o_.log) {}
   void run();
 
  private:
@@ -115,7 +112,10 @@ class Ceiling {
   bool fetch(ByteReader& in, Client& c, ByteWriter& out);
   void metadata(ByteReader& in, int16_t version, ByteWriter& out);
   void keep(Partition& p, ByteView batch);
-  void make_durable();
+  bool may_send(const Client& c) const {
+    return !c.out.empty() && c.out.front().group <= log_.durable_group();
+  }
+  void send_answers();
   void send(Client& c);
   void close_client(Client& c);
 
@@ -125,15 +125,21 @@ class Ceiling {
   std::vector<Client*> answered_;
   int listener_ = -1;
   int epoll_ = -1;
-  int ring_ = -1;
-  uint64_t ring_at_ = 0;
-  std::vector<uint8_t> group_;  ///< What this round makes durable.
-  size_t group_size_ = 0;
+  CeilingLog log_;
 };
 
-void put_i64(uint8_t* at, int64_t v) {
-  const uint64_t big = __builtin_bswap64(static_cast<uint64_t>(v));
-  std::memcpy(at, &big, 8);
+int listen_at(uint16_t port, int flags) {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
+  const int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  sockaddr_in at{};
+  at.sin_family = AF_INET;
+  at.sin_port = htons(port);
+  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  if (::bind(fd, reinterpret_cast<sockaddr*>(&at), sizeof(at)) != 0) die("bind");
+  if (::listen(fd, 1024) != 0) die("listen");
+  return fd;
 }
 
 void text(ByteWriter& out, std::string_view s) {
@@ -147,16 +153,6 @@ ByteView read_text(ByteReader& in) {
 }
 
 void Ceiling::open_files() {
-  const std::string path = o_.directory + "/ceiling.ring";
-  ring_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (ring_ < 0) die(path.c_str());
-  struct stat st{};
-  if (::fstat(ring_, &st) != 0) die("fstat");
-  // Blocks that were written once cost no journal commit when they are synced.
-  const std::vector<uint8_t> zeros(1 << 20);
-  for (auto at = static_cast<uint64_t>(st.st_size); at < o_.ring_bytes; at += zeros.size())
-    if (::pwrite(ring_, zeros.data(), zeros.size(), static_cast<off_t>(at)) < 0) die("write zeros");
-  if (::fdatasync(ring_) != 0) die("fdatasync");
   if (o_.fetch == FetchFrom::kNone) return;
   for (size_t i = 0; i < partitions_.size(); ++i) {
     Partition& p = partitions_[i];
@@ -166,7 +162,7 @@ void Ceiling::open_files() {
       if (at == MAP_FAILED) die("mmap");
       p.store = static_cast<uint8_t*>(at);
     } else {
-      const std::string file = o_.directory + "/ceiling-" + std::to_string(i);
+      const std::string file = o_.log.directory + "/ceiling-" + std::to_string(i);
       p.fd = ::open(file.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
       if (p.fd < 0) die(file.c_str());
     }
@@ -295,6 +291,7 @@ bool Ceiling::answer(Client& c, ByteView request) {
   out.patch_u32(0, static_cast<uint32_t>(out.size() - 4 + behind));
   Piece piece;
   piece.own = out.take();
+  piece.group = log_.last_group();
   c.out.insert(c.out.begin() + static_cast<ptrdiff_t>(before), std::move(piece));
   return true;
 }
@@ -303,17 +300,7 @@ void Ceiling::keep(Partition& p, ByteView batch) {
   const int64_t base = p.next_offset;
   ByteReader count(batch.subspan(BatchLayout::kRecordCount, 4));
   p.next_offset += count.i32();
-  if (o_.mode == Mode::kDurable) {
-    // 16 bytes of the ring's own before each, as a log that can be read again needs.
-    const size_t need = group_size_ + 16 + batch.size() + kAlign;
-    if (group_.size() < need) group_.resize(need * 2);
-    uint8_t* at = group_.data() + group_size_;
-    put_i64(at, static_cast<int64_t>(batch.size()));
-    put_i64(at + 8, base);
-    std::memcpy(at + 16, batch.data(), batch.size());
-    put_i64(at + 16, base);
-    group_size_ += 16 + batch.size();
-  }
+  if (o_.mode == Mode::kDurable) log_.append(batch, base);
   if (o_.fetch == FetchFrom::kNone) return;
   p.batches.push_back({base, p.stored, static_cast<uint32_t>(batch.size())});
   if (p.store != nullptr) {
@@ -343,10 +330,7 @@ void Ceiling::produce(ByteReader& in, int16_t version, ByteWriter& out, bool& si
       Partition& p = partitions_.at(static_cast<size_t>(index));
       int16_t error = 0;
       const int64_t base = p.next_offset;
-      if (o_.mode != Mode::kNull) {
-        ByteReader crc(batch.subspan(BatchLayout::kCrc, 4));
-        if (crc32c(batch.subspan(BatchLayout::kAttributes)) != crc.u32()) error = 2;
-      }
+      if (o_.mode != Mode::kNull && !checksum_matches(batch)) error = 2;
       if (error == 0) keep(p, batch);
       out.i32(index);
       out.i16(error);
@@ -425,24 +409,16 @@ void Ceiling::metadata(ByteReader& in, int16_t version, ByteWriter& out) {
   }
 }
 
-void Ceiling::make_durable() {
-  if (group_size_ == 0) return;
-  const size_t whole = (group_size_ + kAlign - 1) / kAlign * kAlign;
-  std::memset(group_.data() + group_size_, 0, whole - group_size_);
-  if (ring_at_ + whole > o_.ring_bytes) ring_at_ = 0;
-  for (size_t done = 0; done < whole;) {
-    const ssize_t n =
-        ::pwrite(ring_, group_.data() + done, whole - done, static_cast<off_t>(ring_at_ + done));
-    if (n < 0) die("write");
-    done += static_cast<size_t>(n);
+void Ceiling::send_answers() {
+  for (Client* c : std::exchange(answered_, {})) {
+    c->queued = !c->out.empty() && log_.durable_group() < log_.last_group();
+    if (c->queued) answered_.push_back(c);
+    send(*c);
   }
-  if (::fdatasync(ring_) != 0) die("fdatasync");
-  ring_at_ += whole;
-  group_size_ = 0;
 }
 
 void Ceiling::send(Client& c) {
-  while (!c.out.empty()) {
+  while (may_send(c)) {
     ssize_t n = 0;
     if (c.out.front().fd >= 0) {
       auto at = static_cast<off_t>(c.out.front().at);
@@ -451,7 +427,7 @@ void Ceiling::send(Client& c) {
       iovec parts[64];
       size_t count = 0;
       for (const Piece& p : c.out) {
-        if (count == std::size(parts) || p.fd >= 0) break;
+        if (count == std::size(parts) || p.fd >= 0 || p.group > log_.durable_group()) break;
         const void* data =
             p.memory != nullptr ? static_cast<const void*>(p.memory) : p.own.data() + p.at;
         const size_t size = p.memory != nullptr ? p.size : p.own.size() - p.at;
@@ -460,7 +436,7 @@ void Ceiling::send(Client& c) {
       msghdr message{};
       message.msg_iov = parts;
       message.msg_iovlen = count;
-      const bool more = count < c.out.size();
+      const bool more = count < c.out.size() && c.out[count].group <= log_.durable_group();
       n = ::sendmsg(c.fd, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
     }
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) break;
@@ -480,26 +456,23 @@ void Ceiling::send(Client& c) {
       if (p.memory != nullptr) p.memory += took;
     }
   }
-  if (c.writing == !c.out.empty()) return;
-  c.writing = !c.out.empty();
+  if (c.writing == may_send(c)) return;
+  c.writing = may_send(c);
   epoll_event event{.events = c.writing ? EPOLLIN | EPOLLOUT : EPOLLIN, .data = {.fd = c.fd}};
   ::epoll_ctl(epoll_, EPOLL_CTL_MOD, c.fd, &event);
 }
 
 void Ceiling::run() {
   open_files();
-  listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  const int on = 1;
-  ::setsockopt(listener_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-  sockaddr_in at{};
-  at.sin_family = AF_INET;
-  at.sin_port = htons(o_.port);
-  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  if (::bind(listener_, reinterpret_cast<sockaddr*>(&at), sizeof(at)) != 0) die("bind");
-  if (::listen(listener_, 1024) != 0) die("listen");
+  listener_ = listen_at(o_.port, SOCK_NONBLOCK);
   epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
   epoll_event event{.events = EPOLLIN, .data = {.fd = listener_}};
   if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, listener_, &event) != 0) die("epoll_ctl");
+  const std::vector<int> of_log = log_.descriptors();
+  for (const int fd : of_log) {
+    event.data.fd = fd;
+    if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) != 0) die("epoll_ctl");
+  }
 
   epoll_event events[kEvents];
   for (;;) {
@@ -512,6 +485,10 @@ void Ceiling::run() {
         accept_all();
         continue;
       }
+      if (std::ranges::count(of_log, fd) != 0) {
+        log_.on_readable(fd);
+        continue;
+      }
       Client* c = clients_[static_cast<size_t>(fd)].get();
       if (c != nullptr && (events[i].events & EPOLLOUT) != 0) send(*c);
       c = clients_[static_cast<size_t>(fd)].get();
@@ -522,12 +499,8 @@ void Ceiling::run() {
         parse(*c);
         c->waiting = c->begin != c->end;
       }
-    make_durable();
-    const std::vector<Client*> answered = std::exchange(answered_, {});
-    for (Client* c : answered) {
-      c->queued = false;
-      send(*c);
-    }
+    log_.write_group();
+    send_answers();
   }
 }
 
@@ -548,9 +521,17 @@ int main(int argc, char** argv) {
     else if (key == "--partitions")
       o.partitions = std::stoi(value);
     else if (key == "--dir")
-      o.directory = value;
+      o.log.directory = value;
     else if (key == "--ring-mib")
-      o.ring_bytes = std::stoull(value) << 20;
+      o.log.file_bytes = std::stoull(value) << 20;
+    else if (word == "--new-files")
+      o.log.new_files = true;
+    else if (word == "--direct")
+      o.log.direct = true;
+    else if (key == "--follower")
+      o.log.followers.push_back(static_cast<uint16_t>(std::stoi(value)));
+    else if (word == "--follow")
+      o.follows = true;
     else if (key == "--mode" && value == "null")
       o.mode = Mode::kNull;
     else if (key == "--mode" && value == "crc")
@@ -564,10 +545,14 @@ int main(int argc, char** argv) {
     else {
       std::fputs(
           "usage: taffrail-ceiling [--port=9092] [--partitions=16] [--dir=.] [--ring-mib=512]\n"
-          "                        [--mode=null|crc|durable] [--fetch=writev|sendfile]\n",
+          "                        [--mode=null|crc|durable] [--fetch=writev|sendfile]\n"
+          "                        [--new-files] [--direct] [--follower=PORT]... [--follow]\n",
           stderr);
       return 2;
     }
   }
-  Ceiling(o).run();
+  if (o.follows)
+    CeilingLog(o.log).follow(::accept(listen_at(o.port, 0), nullptr, nullptr));
+  else
+    Ceiling(o).run();
 }

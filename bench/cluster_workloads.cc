@@ -64,8 +64,18 @@ class Failover {
         requests_(build_produces("bench", 1, 300, 200)) {}
 
   Values run(int rounds) {
-    for (int i = 0; i < rounds; ++i) gaps_.all.push_back(static_cast<float>(round()));
-    return {{"gap, longest", "s", gaps_.quantile(1)}, {"gap, p50", "s", gaps_.quantile(0.5)}};
+    const double memory = cluster_.rss_peak();
+    for (int i = 0; i < rounds; ++i) {
+      // Many partitions take longer to fall quiet.
+      load(leaders_.port.size() == 1 ? 0.3 : 2);
+      const uint16_t killed = leaders_.port[0];
+      gaps_.all.push_back(static_cast<float>(gap_after_kill(killed)));
+      load(0.2);
+      if (i + 1 < rounds) bring_back(killed);
+    }
+    return {{"gap, longest", "s", gaps_.quantile(1)},
+            {"gap, p50", "s", gaps_.quantile(0.5)},
+            {"memory before the first kill", "MiB", memory / (kKiB * kKiB)}};
   }
 
  private:
@@ -77,9 +87,7 @@ class Failover {
   }
 
   // The time from a kill until every partition has a living leader, and the first takes a record.
-  double round() {
-    load(leaders_.port.size() == 1 ? 0.3 : 2);  // Many partitions take longer to fall quiet.
-    const uint16_t killed = leaders_.port[0];
+  double gap_after_kill(uint16_t killed) {
     cluster_.kill(killed);
     const double at = now();
     // Like a client, ask the surviving brokers for the leader and send to it. 30 s are far past
@@ -101,14 +109,16 @@ class Failover {
       // Asking for many partitions loads the brokers.
       if (!done) sleep_until(now() + std::max(0.002, now() - began));
     }
-    const double gap = now() - at;
-    load(0.2);
+    return now() - at;
+  }
+
+  void bring_back(uint16_t killed) {
     cluster_.start_again(killed);
     for (const double until = now() + 60;;) {
       const auto seen = ask_leaders(leaders_.port[0], "bench");
       if (seen && seen->complete() && seen->in_sync_min == 3 && seen->brokers.size() == 3) {
         leaders_ = *seen;
-        return gap;
+        return;
       }
       if (now() > until) die("a broker that was killed did not come back in sync within a minute");
       sleep_until(now() + 0.02);
@@ -121,14 +131,12 @@ class Failover {
   Latencies gaps_;
 };
 
-}  // namespace
-
-std::vector<Workload> cluster_workloads() {
-  std::vector<Workload> all;
+Workload replicated_workload() {
   Workload produce;
   produce.name = "repl3-fsync-64k";
-  produce.what = "three brokers, RF 3, acks=all, synced by a majority; beside the ceiling alone";
-  produce.targets = {{"CPU per GB", true, 7, 4.5}};
+  produce.what =
+      "three brokers, RF 3, acks=all, synced by a majority; beside one ceiling, and three";
+  produce.targets = {{"CPU per GB", true, 7, 4.5}, {"replicating: CPU per GB", true, 1.45, 1.25}};
   produce.ours = [](const Setup& s, double& others) {
     return produce_run(Cluster::taffrail(s, 3, kSlowElections), 64 * 1024, 1024,
                        uint64_t{256} << 20, 3, others);
@@ -136,10 +144,22 @@ std::vector<Workload> cluster_workloads() {
   produce.ceiling = [](const Setup& s, double& others) {
     return produce_run(Cluster::ceiling(s), 64 * 1024, 1024, uint64_t{256} << 20, 1, others);
   };
+  produce.second = {"replicating",
+                    {"CPU per GB", "throughput to the last answer"},
+                    [](const Setup& s, double& others) {
+                      return produce_run(Cluster::ceiling(s, {"--new-files", "--direct"}, 2),
+                                         64 * 1024, 1024, uint64_t{256} << 20, 1, others);
+                    }};
   produce.beside = [](const Setup& s, double& others) {
     return produce_run(Cluster::beside(s), 64 * 1024, 1024, uint64_t{256} << 20, 3, others);
   };
-  all.push_back(std::move(produce));
+  return produce;
+}
+
+}  // namespace
+
+std::vector<Workload> cluster_workloads() {
+  std::vector<Workload> all{replicated_workload()};
 
   Workload latency;
   latency.name = "repl3-lat-5k";
@@ -186,10 +206,11 @@ std::vector<Workload> cluster_workloads() {
   all.push_back(failover);
 
   failover.name = "failover-10k";
-  failover.what = "failover-kill with 10,000 partitions, until all have a leader again; 5 times";
+  failover.what = "failover-kill with 10,000 partitions, until all have a leader again";
   failover.targets = {{"gap, longest", false, 1, 0.6}};
   failover.ours = [](const Setup& s, double&) {
-    return Failover(Cluster::taffrail(s, 3), 10'000).run(5);
+    // Beside a baseline, the pairs are the repetitions.
+    return Failover(Cluster::taffrail(s, 3), 10'000).run(s.baseline.empty() ? 5 : 1);
   };
   all.push_back(std::move(failover));
   return all;

@@ -3,71 +3,14 @@
 
 #include <algorithm>
 
-#include "base/random.h"
-#include "crowd.h"
 #include "generator.h"
-#include "protocol/messages/describe_log_dirs.h"
-#include "protocol/messages/incremental_alter_configs.h"
-#include "protocol/messages/produce.h"
-#include "record/builder.h"
+#include "keyed_topic.h"
 #include "workloads.h"
 
 namespace taffrail::bench {
 namespace {
 
 constexpr const char* kKeyed = "keyed";
-
-void set_config(uint16_t port, protocol::ConfigResourceType type, const std::string& of,
-                const std::string& name, const std::string& value) {
-  protocol::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({type, of, {{.name = name, .value = value}}});
-  const auto answer = Wire(port).ask(request, 1);
-  if (!answer || answer->responses.at(0).error_code != protocol::ErrorCode::kNone)
-    die(name + " was not set");
-}
-
-protocol::DescribeLogDirsResponse::Partition keyed_replica(uint16_t port) {
-  protocol::DescribeLogDirsRequest request;
-  request.topics.emplace().push_back({kKeyed, {0}});
-  const auto answer = Wire(port).ask(request, 4);
-  if (!answer) die("the broker does not tell its sizes");
-  return answer->results.at(0).topics.at(0).partitions.at(0);
-}
-
-// Keys come in random order, so that the survivors lie in many batches.
-void write_keyed(uint16_t port, uint64_t records, size_t value_bytes) {
-  constexpr size_t kBatchBytes = 64 << 10;
-  Crowd crowd(port, 64);
-  CounterRandom random(1);
-  const std::string value(value_bytes, 'v');
-  uint64_t written = 0;
-  size_t unanswered = 0;
-  const auto send = [&](size_t client) {
-    if (written == records) return;
-    BatchBuilder builder;
-    for (; written < records && builder.size_bytes() < kBatchBytes; ++written)
-      builder.add(-1, std::to_string(random.below(records / 10)), value);
-    protocol::ProduceRequest request;
-    request.acks = -1;
-    request.timeout_ms = 60'000;
-    request.topic_data.push_back({.name = kKeyed});
-    request.topic_data[0].partition_data.push_back({.index = 0, .records = builder.finish()});
-    crowd.ask(client, request, 7);
-    ++unanswered;
-  };
-  for (size_t i = 0; i < crowd.size(); ++i) send(i);
-  for (const double until = now() + 900; unanswered > 0;) {
-    if (now() > until) die("the records were not written in time");
-    for (const auto& answer : crowd.wait(now() + 1)) {
-      const auto response = answer.as<protocol::ProduceResponse>(7);
-      if (response.responses.at(0).partition_responses.at(0).error_code !=
-          protocol::ErrorCode::kNone)
-        die("a produce was refused");
-      --unanswered;
-      send(answer.client);
-    }
-  }
-}
 
 Values compaction_run(Cluster cluster, uint64_t records, size_t value_bytes, double& others) {
   constexpr double kRate = 1000;
@@ -76,8 +19,8 @@ Values compaction_run(Cluster cluster, uint64_t records, size_t value_bytes, dou
   const Leaders beside = create_topic(cluster.ports(), "beside", 4, 1);
   const Requests small = build_produces("beside", 4, 1100, 1024);
   set_config(port, protocol::ConfigResourceType::kBroker, "", "log.cleaner.backoff.ms", "100");
-  write_keyed(port, records, value_bytes);
-  const auto bytes = static_cast<double>(keyed_replica(port).partition_size);
+  write_keyed(port, kKeyed, records, value_bytes);
+  const auto bytes = static_cast<double>(keyed_replica(port, kKeyed).partition_size);
   cluster.wait_in_segments();
 
   const Stretch calm(cluster);
@@ -88,7 +31,7 @@ Values compaction_run(Cluster cluster, uint64_t records, size_t value_bytes, dou
   Latencies meanwhile;
   const Stretch stretch(cluster);
   set_config(port, protocol::ConfigResourceType::kTopic, kKeyed, "cleanup.policy", "compact");
-  for (const double until = now() + 900; keyed_replica(port).cleanable_bytes != 0;) {
+  for (const double until = now() + 900; keyed_replica(port, kKeyed).cleanable_bytes != 0;) {
     if (now() > until) die("the topic was not compacted in time");
     const Outcome some = produce_open(beside, small, 4, kRate, 0.25);
     meanwhile.all.insert(meanwhile.all.end(), some.latency.all.begin(), some.latency.all.end());
@@ -97,15 +40,15 @@ Values compaction_run(Cluster cluster, uint64_t records, size_t value_bytes, dou
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
   const double cpu = cost.cpu - cpu_per_request * static_cast<double>(meanwhile.all.size());
-  return {
-      {"CPU per GB", "s", cpu / bytes * 1e9},
-      {"of one core", "MB/s", bytes / cpu / 1e6},
-      {"by the clock", "MB/s", bytes / cost.seconds / 1e6},
-      {"what stays", "%", static_cast<double>(keyed_replica(port).partition_size) / bytes * 100},
-      {"others' p99 before", "ms", alone.latency.quantile(0.99) * 1e3},
-      {"others' p99 meanwhile, in times that", "",
-       meanwhile.quantile(0.99) / alone.latency.quantile(0.99)},
-      {"more memory", "MiB", (memory - memory_before) / kMiB}};
+  return {{"CPU per GB", "s", cpu / bytes * 1e9},
+          {"of one core", "MB/s", bytes / cpu / 1e6},
+          {"by the clock", "MB/s", bytes / cost.seconds / 1e6},
+          {"what stays", "%",
+           static_cast<double>(keyed_replica(port, kKeyed).partition_size) / bytes * 100},
+          {"others' p99 before", "ms", alone.latency.quantile(0.99) * 1e3},
+          {"others' p99 meanwhile, in times that", "",
+           meanwhile.quantile(0.99) / alone.latency.quantile(0.99)},
+          {"more memory", "MiB", (memory - memory_before) / kMiB}};
 }
 
 Workload compaction_workload(std::string name, std::string what, uint64_t records,

@@ -35,6 +35,7 @@ struct Line {
   size_t end = 0;
   bool writing = false;
   size_t next = 0;  ///< The partition that comes next.
+  size_t index = 0;
 };
 
 /// Many lines and one loop. `on_answer` gets the whole answer, less its length.
@@ -43,11 +44,12 @@ class Lines {
   Lines(const Leaders& leaders, int connections) : epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
     for (int i = 0; i < connections; ++i) {
       auto line = std::make_unique<Line>();
+      line->index = all_.size();
       line->next = static_cast<size_t>(i) % leaders.port.size();
       line->link = std::make_unique<Link>(leaders.port[line->next]);
       if (!line->link->connected()) die("a broker refuses connections");
       ::fcntl(line->link->fd(), F_SETFL, ::fcntl(line->link->fd(), F_GETFL) | O_NONBLOCK);
-      watch(*line, EPOLL_CTL_ADD, i);
+      watch(*line, EPOLL_CTL_ADD);
       all_.push_back(std::move(line));
     }
   }
@@ -78,10 +80,10 @@ class Lines {
   }
 
  private:
-  void watch(Line& line, int what, int index) {
+  void watch(Line& line, int what) {
     epoll_event event{};
     event.events = line.writing ? EPOLLIN | EPOLLOUT : EPOLLIN;
-    event.data.u32 = static_cast<uint32_t>(index);
+    event.data.u32 = static_cast<uint32_t>(line.index);
     if (::epoll_ctl(epoll_, what, line.link->fd(), &event) != 0) die("epoll_ctl");
   }
   void send(Line& line) {
@@ -97,8 +99,7 @@ class Lines {
     }
     if (line.writing == !line.to_send.empty()) return;
     line.writing = !line.to_send.empty();
-    for (size_t i = 0; i < all_.size(); ++i)
-      if (all_[i].get() == &line) watch(line, EPOLL_CTL_MOD, static_cast<int>(i));
+    watch(line, EPOLL_CTL_MOD);
   }
   // False if nothing had arrived.
   bool receive(Line& line) {
@@ -140,6 +141,52 @@ void make_compressible(std::string& value) {
 void check_produced(ByteView answer) {
   if (const int16_t error = produce_error(answer); error != 0)
     die(fmt::format("a produce was refused with error {}", error));
+}
+
+std::string build_fetch(const std::string& topic, size_t partition, int64_t offset,
+                        uint32_t max_bytes) {
+  protocol::FetchRequest request;
+  request.max_wait_ms = 500;
+  request.min_bytes = 1;
+  request.max_bytes = static_cast<int32_t>(max_bytes);
+  request.topics.push_back({.topic = topic});
+  request.topics[0].partitions.push_back({.partition = static_cast<int32_t>(partition),
+                                          .fetch_offset = Offset(offset),
+                                          .partition_max_bytes = static_cast<int32_t>(max_bytes)});
+  const auto frame = protocol::encode_request(0, "bench", request, 4);
+  if (!frame) die("encode: " + frame.error().text());
+  return std::string(as_text(frame->flat()));
+}
+
+struct Fetched {
+  size_t bytes = 0;
+  int64_t next_offset = 0;
+  int64_t high_watermark = 0;
+};
+
+Fetched read_fetched(ByteView answer, int64_t offset) {
+  ByteReader in(answer);
+  in.bytes(4 + 4 + 4);
+  in.bytes(static_cast<size_t>(in.i16()));
+  in.bytes(4 + 4);
+  if (const int16_t error = in.i16(); error != 0)
+    die(fmt::format("a fetch was refused with error {}", error));
+  Fetched fetched{.next_offset = offset, .high_watermark = in.i64()};
+  in.bytes(8);
+  if (const int32_t aborted = in.i32(); aborted > 0)
+    die("aborted transactions where there were none");
+  ByteView records = in.sized();
+  fetched.bytes = records.size();
+  // Only the batches' heads: a client would look at every record.
+  while (records.size() > BatchLayout::kHeaderSize) {
+    const size_t size =
+        BatchLayout::kLogOverhead + ByteReader(records.subspan(BatchLayout::kLength, 4)).u32();
+    if (size > records.size()) break;
+    fetched.next_offset = ByteReader(records.subspan(BatchLayout::kBaseOffset, 8)).i64() +
+                          ByteReader(records.subspan(BatchLayout::kLastOffsetDelta, 4)).i32() + 1;
+    records = records.subspan(size);
+  }
+  return fetched;
 }
 
 }  // namespace
@@ -258,57 +305,28 @@ Outcome produce_open(const Leaders& leaders, const Requests& requests, int conne
 }
 
 Outcome fetch_closed(const Leaders& leaders, const std::string& topic, int connections,
-                     uint32_t max_bytes, uint64_t bytes) {
+                     uint32_t max_bytes, uint64_t bytes, std::optional<double> bytes_per_second) {
   Lines lines(leaders, connections);
   Outcome out;
   std::vector<int64_t> offsets(static_cast<size_t>(connections));
   std::vector<std::string> frames(static_cast<size_t>(connections));
   uint64_t asked = 0;
+  const double start = now();
   const auto ask = [&](size_t i) {
-    protocol::FetchRequest request;
-    request.max_wait_ms = 500;
-    request.min_bytes = 1;
-    request.max_bytes = static_cast<int32_t>(max_bytes);
-    request.topics.push_back({.topic = topic});
-    request.topics[0].partitions.push_back(
-        {.partition = static_cast<int32_t>(lines.at(i).next),
-         .fetch_offset = Offset(offsets[i]),
-         .partition_max_bytes = static_cast<int32_t>(max_bytes)});
-    const auto frame = protocol::encode_request(static_cast<int32_t>(i), "bench", request, 4);
-    if (!frame) die("encode: " + frame.error().text());
-    frames[i] = as_text(frame->flat());
+    frames[i] = build_fetch(topic, lines.at(i).next, offsets[i], max_bytes);
     ++asked;
     lines.queue(lines.at(i), frames[i], now());
   };
   lines.on_answer = [&](Line& line, ByteView answer) {
-    ByteReader in(answer);
-    const auto i = static_cast<size_t>(in.i32());
-    in.bytes(4 + 4);
-    in.bytes(static_cast<size_t>(in.i16()));
-    in.bytes(4 + 4);
-    if (const int16_t error = in.i16(); error != 0)
-      die(fmt::format("a fetch was refused with error {}", error));
-    const int64_t high_watermark = in.i64();
-    in.bytes(8);
-    if (const int32_t aborted = in.i32(); aborted > 0)
-      die("aborted transactions where there were none");
-    ByteView records = in.sized();
-    out.bytes += records.size();
-    // Only the batches' heads: a client would look at every record.
-    while (records.size() > BatchLayout::kHeaderSize) {
-      const size_t size =
-          BatchLayout::kLogOverhead + ByteReader(records.subspan(BatchLayout::kLength, 4)).u32();
-      if (size > records.size()) break;
-      offsets[i] = ByteReader(records.subspan(BatchLayout::kBaseOffset, 8)).i64() +
-                   ByteReader(records.subspan(BatchLayout::kLastOffsetDelta, 4)).i32() + 1;
-      records = records.subspan(size);
-    }
-    if (offsets[i] >= high_watermark) offsets[i] = 0;
+    const size_t i = line.index;
+    const Fetched fetched = read_fetched(answer, offsets[i]);
+    out.bytes += fetched.bytes;
+    offsets[i] = fetched.next_offset < fetched.high_watermark ? fetched.next_offset : 0;
     out.latency.all.push_back(static_cast<float>(now() - line.waiting.front()));
     ++out.requests;
+    if (bytes_per_second) sleep_until(start + static_cast<double>(out.bytes) / *bytes_per_second);
     if (out.bytes < bytes) ask(i);
   };
-  const double start = now();
   for (size_t i = 0; i < lines.count(); ++i) ask(i);
   while (out.requests < asked) {
     lines.turn(now() + 1);
@@ -316,6 +334,69 @@ Outcome fetch_closed(const Leaders& leaders, const std::string& topic, int conne
   }
   out.seconds = now() - start;
   return out;
+}
+
+std::vector<Sample> deliver(const Leaders& leaders, const std::string& topic,
+                            const Requests& requests, std::optional<double> rate,
+                            const std::function<bool(uint64_t)>& goes_on) {
+  constexpr size_t kInFlight = 5;
+  struct Stream {
+    std::deque<double> due;  ///< Of the batches that the consumer still lacks.
+    int64_t offset = 0;
+    std::string fetch;
+  };
+  std::vector<Stream> streams(leaders.port.size());
+  // The producers' lines come first, and then the consumers'.
+  Lines lines(leaders, static_cast<int>(2 * streams.size()));
+  std::deque<Sample> samples;
+  uint64_t sent = 0;
+  uint64_t acknowledged = 0;
+  const double start = now();
+  double delivered_at = start;
+  const auto produce = [&](size_t p, double due) {
+    ++sent;
+    streams[p].due.push_back(due);
+    lines.queue(lines.at(p), requests.frames[p], due);
+  };
+  const auto fetch = [&](size_t p) {
+    streams[p].fetch = build_fetch(topic, p, streams[p].offset, 1 << 20);
+    lines.queue(lines.at(streams.size() + p), streams[p].fetch, now());
+  };
+  lines.on_answer = [&](Line& line, ByteView answer) {
+    if (line.index < streams.size()) {
+      check_produced(answer);
+      ++acknowledged;
+      if (!rate && goes_on(sent)) produce(line.next, now());
+      return;
+    }
+    Stream& stream = streams[line.next];
+    for (const int64_t end = read_fetched(answer, stream.offset).next_offset; stream.offset < end;
+         stream.offset += requests.records) {
+      if (stream.due.empty()) die("a consumer received records that were not sent");
+      delivered_at = now();
+      samples.push_back(
+          {stream.due.front(), static_cast<float>(delivered_at - stream.due.front())});
+      stream.due.pop_front();
+    }
+    fetch(line.next);
+  };
+  const auto turn = [&](double until) {
+    lines.turn(until);
+    if (now() > delivered_at + kWaitMax) die("a broker does not deliver");
+  };
+  for (size_t p = 0; p < streams.size(); ++p) fetch(p);
+  if (rate) {
+    const auto next_due = [&] { return start + static_cast<double>(sent) / *rate; };
+    // The last round also sends every batch that was due before the end.
+    for (bool more = true; more; turn(next_due())) {
+      more = goes_on(sent);
+      for (const double at = now(); next_due() <= at;) produce(sent % streams.size(), next_due());
+    }
+  } else {
+    while (sent < kInFlight * streams.size()) produce(sent % streams.size(), now());
+  }
+  while (samples.size() < sent || acknowledged < sent) turn(now() + 1);
+  return {samples.begin(), samples.end()};
 }
 
 }  // namespace taffrail::bench

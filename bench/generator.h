@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,8 +49,22 @@ Outcome produce_open(const Leaders& leaders, const Requests& requests, int conne
                      double seconds);
 
 /// Reads from offset 0 of each partition on, and again, until `bytes` have come; one partition per
-/// connection, depth 1.
+/// connection, depth 1. With `bytes_per_second` it pauses so that it reads no faster.
 Outcome fetch_closed(const Leaders& leaders, const std::string& topic, int connections,
-                     uint32_t max_bytes, uint64_t bytes);
+                     uint32_t max_bytes, uint64_t bytes,
+                     std::optional<double> bytes_per_second = {});
+
+struct Sample {
+  double due = 0;
+  float latency = 0;
+};
+
+/// Runs a producer and a consumer for each partition of an empty topic, and returns the time from
+/// when each batch was due until its consumer had it. `rate` batches are due each second, whatever
+/// the broker does. Without a rate, each producer keeps five requests in flight. The producers stop
+/// when `goes_on`, which gets the number of batches sent, returns false.
+std::vector<Sample> deliver(const Leaders& leaders, const std::string& topic,
+                            const Requests& requests, std::optional<double> rate,
+                            const std::function<bool(uint64_t)>& goes_on);
 
 }  // namespace taffrail::bench

@@ -87,11 +87,13 @@ Values producer_run(const Setup& setup, Cluster cluster, const Shape& shape, con
   const int64_t records =
       configs.empty() ? setup.records : std::max<int64_t>(setup.records / 10, 1);
   const double bytes = static_cast<double>(records) * kToolRecordBytes;
+  const double written = cluster.written();
   const Stretch stretch(cluster);
-  const std::string output = run_tool(setup, cluster, "ProducerPerformance",
-                                      {"--num-records", std::to_string(records), "--record-size",
-                                       std::to_string(kToolRecordBytes), "--throughput", "-1"},
-                                      bytes * shape.brokers);
+  const std::string output =
+      run_tool(setup, cluster, "ProducerPerformance",
+               {"--num-records", std::to_string(records), "--record-size",
+                std::to_string(kToolRecordBytes), "--throughput", "-1", "--print-metrics"},
+               bytes * shape.brokers);
   spinner.reset();
   const Stretch::Cost cost = stretch.end();
   others = std::max(others, cost.others);
@@ -103,9 +105,17 @@ Values producer_run(const Setup& setup, Cluster cluster, const Shape& shape, con
                   &mean_ms) != 3 ||
       sent != records)
     die("ProducerPerformance did not report all records as sent:\n" + output);
+  double requests = 0;
+  if (std::sscanf(last_line_with(output, "producer-metrics:request-total:").c_str(), "%*s : %lf",
+                  &requests) != 1)
+    die("ProducerPerformance did not report its requests:\n" + output);
+  cluster.wait_in_segments();
   return {{"records", "k/s", rate / 1e3},
           {"mean latency", "ms", mean_ms},
-          {"CPU per GB", "s", cost.cpu / bytes * 1e9}};
+          {"CPU per GB", "s", cost.cpu / bytes * 1e9},
+          {"bytes written per byte", "", (cluster.written() - written) / bytes},
+          {"flushes per request", "", cost.flushes / requests},
+          {"memory at most", "MiB", cluster.rss_peak() / (1 << 20)}};
 }
 
 Values consumer_run(const Setup& setup, Cluster cluster, const Shape& shape, const Configs&,
@@ -194,11 +204,13 @@ std::vector<Workload> java_workloads() {
   const std::string producer = "kafka-producer-perf-test with records of 1 KiB";
   std::vector<Workload> all;
   all.push_back(tool_workload("java-producer", producer, producer_run, {}, true));
+  all.push_back(tool_workload("java-producer-defaults", producer, producer_run, {}, false));
   all.push_back(tool_workload("java-producer-busy", producer + ", beside a spinning process",
                               producer_run, {.busy = true}, false));
   all.push_back(tool_workload("java-producer-p1", producer + ", into one partition", producer_run,
                               {.partitions = 1}, false));
-  for (Workload& w : all) w.beside_targets = {{"records", true, 1.2, 1.5}};
+  for (Workload& w : all)
+    w.beside_targets = {{"records", true, 1.1, 1.3}, {"bytes written per byte", false, 1.5, 1.1}};
   all.push_back(tool_workload("java-producer", producer, producer_run, {.brokers = 3}, true));
   for (const int16_t brokers : {int16_t{1}, int16_t{3}}) {
     all.push_back(tool_workload("java-consumer", "kafka-consumer-perf-test", consumer_run,

@@ -21,11 +21,6 @@ constexpr double kBeforeSeconds = 5;
 /// A balanced cluster must stay unchanged for so long before the run ends.
 constexpr double kSettledSeconds = 3;
 
-struct Sample {
-  double due = 0;
-  float latency = 0;
-};
-
 /// Produces to one partition at a fixed rate. Like a client, it asks for the leader after an error
 /// and sends again. Latency counts from when a request was due.
 std::vector<Sample> produce_following(uint16_t bootstrap, const std::string& frame,
@@ -130,7 +125,8 @@ Values join_run(Cluster cluster) {
                 {"longest during the moves", "ms", during.quantile(1) * 1e3},
                 {"moves / fewest possible", "", static_cast<double>(moves.count) / kFewest},
                 {"until the first move", "s", moves.began - joined},
-                {"duration of the moves", "s", moves.ended - moves.began}};
+                {"duration of the moves", "s", moves.ended - moves.began},
+                {"memory at most", "MiB", cluster.rss_peak() / (1 << 20)}};
   if (!unmoved.all.empty())
     values.push_back({"unmoved: p99 during / before", "", unmoved.quantile(0.99) / p99});
   return values;
@@ -145,7 +141,7 @@ Workload join_workload() {
   w.targets = {{"p99 during / before", false, 2, 1.3},
                {"unmoved: p99 during / before", false, 2, 1.3},
                {"moves / fewest possible", false, 1.2, 1.05}};
-  w.runs_max = 3;
+  w.runs_max = 5;
   w.ours = [](const Setup& s, double&) { return join_run(Cluster::with_defaults(s, 3)); };
   return w;
 }

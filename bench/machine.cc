@@ -47,11 +47,15 @@ double read_clock(clockid_t clock) {
   return seconds(t);
 }
 
-double proc_value(pid_t pid, const char* file, const std::string& key) {
-  std::ifstream in(fmt::format("/proc/{}/{}", pid, file));
+double value_in(const std::string& path, const std::string& key) {
+  std::ifstream in(path);
   for (std::string line; std::getline(in, line);)
     if (line.starts_with(key)) return std::stod(line.substr(key.size()));
   return 0;
+}
+
+double proc_value(pid_t pid, const char* file, const std::string& key) {
+  return value_in(fmt::format("/proc/{}/{}", pid, file), key);
 }
 
 char g_scratch[512];
@@ -134,11 +138,28 @@ void pin(int core) {
   CPU_SET(core, &set);
   ::sched_setaffinity(0, sizeof(set), &set);
 }
+
+void unpin() {
+  cpu_set_t all;
+  std::memset(&all, 0xff, sizeof(all));
+  ::sched_setaffinity(0, sizeof(all), &all);
+}
 }  // namespace
 
 void pin_self() {
   pin(0);
   ::prctl(PR_SET_TIMERSLACK, 1000);
+}
+
+Unpinned::Unpinned() { unpin(); }
+
+double page_cache_bytes() { return value_in("/proc/meminfo", "Cached:") * 1024; }
+
+void drop_from_page_cache(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return;
+  ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+  ::close(fd);
 }
 
 Hoard::Hoard(double bytes) : size_(static_cast<size_t>(bytes)) {
@@ -172,9 +193,7 @@ Child::Child(std::vector<std::string> arguments, const std::string& log, bool pi
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (::getppid() != parent) ::_exit(1);
   ::signal(SIGINT, SIG_IGN);
-  cpu_set_t all;
-  std::memset(&all, 0xff, sizeof(all));
-  ::sched_setaffinity(0, sizeof(all), &all);
+  unpin();
   if (pinned) pin(1);
   const int out = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
   const int in = ::open("/dev/null", O_RDONLY);

@@ -32,6 +32,17 @@ Counters read_counters();
 
 /// This process and the brokers on cores of their own, where there are at least two; else nothing.
 void pin_self();
+/// While it exists, this thread and the threads that it starts may run on any core.
+struct Unpinned {
+  Unpinned();
+  ~Unpinned() { pin_self(); }
+  Unpinned(const Unpinned&) = delete;
+  Unpinned& operator=(const Unpinned&) = delete;
+};
+
+double page_cache_bytes();
+/// Drops the pages of a file that are already on the disk.
+void drop_from_page_cache(const std::string& path);
 
 /// Touched memory that is freed piece by piece while brokers write files. If the host reclaims what
 /// a virtual machine frees, the first touch of a page costs ten times its copy, seconds per GB.

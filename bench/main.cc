@@ -20,17 +20,20 @@ struct Options {
   int pairs = 5;
   std::string data;
   std::string broker;
+  std::string baseline;
   std::string beside;
   std::string beside_control;
   std::string kafka_libs;
   int64_t records = Setup().records;
+  int64_t rate = 0;
   bool json = false;
 };
 
 int usage() {
   fmt::print(stderr,
              "usage: taffrail bench WORKLOAD... [--pairs=5] [--data=DIR] [--beside=HOST:PORT] "
-             "[--beside-control=PROGRAM] [--kafka-libs=DIR] [--records=N] [-o json]\n\n"
+             "[--beside-control=PROGRAM] [--baseline=PROGRAM] [--kafka-libs=DIR] [--records=N] "
+             "[--rate=N] [-o json]\n\n"
              "workloads: all");
   for (const Workload& w : all_workloads()) fmt::print(stderr, ", {}", w.name);
   fmt::print(stderr, "\n");
@@ -44,6 +47,19 @@ uint16_t local_port(const std::string& address) {
   if ((host != "localhost" && host != "127.0.0.1") || port < 1 || port > 65535)
     die("--beside is localhost:PORT or 127.0.0.1:PORT, because both sides need the same machine");
   return static_cast<uint16_t>(port);
+}
+
+/// The workload with `setup.baseline` in the place of its ceilings.
+Workload against_baseline(Workload w, int pairs) {
+  w.against = "baseline";
+  w.runs_max = pairs;
+  w.second.reset();
+  std::erase_if(w.targets, [](const Target& t) { return t.ratio; });
+  w.ceiling = [run = w.ours](Setup setup, double& others) {
+    setup.broker = setup.baseline;
+    return run(setup, others);
+  };
+  return w;
 }
 
 Measured measure(const Workload& w, const Setup& setup, int pairs) {
@@ -60,18 +76,26 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
   for (int i = 0; i < std::min(pairs, w.runs_max); ++i) {
     if (shown)
       fmt::print(stderr, "\r\033[K{} {} of {}", w.name, i + 1, std::min(pairs, w.runs_max));
-    // A B, B A, A B: neither profits from going second.
-    Values ours, ceiling;
-    if (i % 2 == 0) ours = w.ours(setup, m.others);
-    if (other) ceiling = other(setup, m.others);
-    if (i % 2 == 1) ours = w.ours(setup, m.others);
+    // The order is reversed in every other pair, so that no side profits from its place.
+    Values ours, ceiling, second;
+    const bool has_second = w.second && setup.beside == 0;
+    if (i % 2 == 0 && has_second) second = w.second->run(setup, m.others);
+    if (i % 2 == 1 && other) ceiling = other(setup, m.others);
+    ours = w.ours(setup, m.others);
+    if (i % 2 == 0 && other) ceiling = other(setup, m.others);
+    if (i % 2 == 1 && has_second) second = w.second->run(setup, m.others);
+    if (has_second) {
+      add_variant(ours, w.second->name, ours, w.second->figures);
+      add_variant(ceiling, w.second->name, second, w.second->figures);
+    }
     m.add(ours, ceiling);
   }
   if (shown) fmt::print(stderr, "\r\033[K");
   return m;
 }
 
-int run(const Options& options) {
+/// Empty if a name is unknown.
+std::vector<Workload> choose(const Options& options) {
   const std::vector<Workload> known = all_workloads();
   std::vector<Workload> chosen;
   // Asked only for these workloads, because --beside can also name a registry or a TLS listener.
@@ -82,8 +106,6 @@ int run(const Options& options) {
   const auto lacks_control = [&](const Workload& w) {
     return !options.beside.empty() && w.kills_brokers && options.beside_control.empty();
   };
-  if (options.beside.empty() && !options.beside_control.empty())
-    die("--beside-control needs --beside");
   for (const std::string& name : options.workloads) {
     if (name == "all") {
       chosen = known;
@@ -100,7 +122,7 @@ int run(const Options& options) {
     }
     const auto at =
         std::find_if(known.begin(), known.end(), [&](const Workload& w) { return w.name == name; });
-    if (at == known.end()) return usage();
+    if (at == known.end()) return {};
     if (!options.beside.empty() && !at->beside) die(name + " does not run with --beside");
     if (has_other_size(*at))
       die(fmt::format("{} needs a cluster of exactly {} at --beside", name, at->beside_brokers));
@@ -110,6 +132,19 @@ int run(const Options& options) {
       die(name + " runs Kafka's tools: name the directory of their jars with --kafka-libs");
     chosen.push_back(*at);
   }
+  if (!options.baseline.empty())
+    for (Workload& w : chosen) w = against_baseline(w, options.pairs);
+  return chosen;
+}
+
+int run(const Options& options) {
+  if (options.beside.empty() && !options.beside_control.empty())
+    die("--beside-control needs --beside");
+  if (!options.baseline.empty() && !options.beside.empty())
+    die("--baseline and --beside cannot be combined");
+  if (!options.baseline.empty() && ::access(options.baseline.c_str(), X_OK) != 0)
+    die("--baseline " + options.baseline + " is not an executable file");
+  const std::vector<Workload> chosen = choose(options);
   if (chosen.empty()) return usage();
 
   const std::filesystem::path here = std::filesystem::read_symlink("/proc/self/exe").parent_path();
@@ -117,6 +152,8 @@ int run(const Options& options) {
   if (!options.beside.empty()) setup.beside = local_port(options.beside);
   setup.beside_control = options.beside_control;
   setup.kafka_libs = options.kafka_libs;
+  if (!options.baseline.empty()) setup.baseline = std::filesystem::absolute(options.baseline);
+  setup.rate = options.rate;
   setup.records = options.records;
   setup.broker = options.broker.empty() ? (here / "taffrail").string() : options.broker;
   setup.ceiling = (here / "taffrail-ceiling").string();
@@ -128,7 +165,10 @@ int run(const Options& options) {
   report.machine = machine_in_words(setup.scratch);
   report.probes = probe_machine(setup);
   pin_self();
-  create_topic(Cluster::ceiling(setup).ports(), "first", 16, 1);  // Its file is there from now on.
+  const auto has_ceiling = [](const Workload& w) { return w.ceiling && w.against == "ceiling"; };
+  // The ceiling fills its file at its first start, which no run should include.
+  if (setup.beside == 0 && std::ranges::any_of(chosen, has_ceiling))
+    create_topic(Cluster::ceiling(setup).ports(), "first", 16, 1);
   if (!options.json) fmt::print("{}", heading(report));
   for (const Workload& w : chosen) {
     report.workloads.push_back(measure(w, setup, options.pairs));
@@ -164,6 +204,10 @@ int main(int argc, char** argv) {
       o.kafka_libs = libs;
     else if (const std::string records = value_of("--records="); !records.empty())
       o.records = std::atoll(records.c_str());
+    else if (const std::string baseline = value_of("--baseline="); !baseline.empty())
+      o.baseline = baseline;
+    else if (const std::string rate = value_of("--rate="); !rate.empty())
+      o.rate = std::atoll(rate.c_str());
     else if (word == "--output=json")
       o.json = true;
     else if (word.starts_with("-"))

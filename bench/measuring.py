@@ -1,4 +1,4 @@
-"""What bench/beside_kafka and bench/queues share: servers that end with them, and the benchmark."""
+"""What the scripts that start Kafka share: servers that end with them, and the benchmark."""
 
 import contextlib
 import ctypes
@@ -115,17 +115,48 @@ class Kafka:
         self.ports = ports[:count]
         self.address = f"127.0.0.1:{ports[0]}"
         for node, port in enumerate(self.ports):
-            file = directory / f"{port}.properties"
-            file.write_text(properties(node, ports, directory) + settings)
-            formatting = ["format", "-t", "YmVzaWRlLWthZmthLTAwMQ", "-c", str(file)]
-            program([*install.tools(), "kafka.tools.StorageTool", *formatting])
+            self.format(port, properties(node, ports, directory) + settings)
         self.brokers = {port: self.start(port) for port in self.ports}
         await_ports(ports, list(self.brokers.values()), directory / "Kafka.log")
+
+    def format(self, port: int, settings: str) -> None:
+        file = self.directory / f"{port}.properties"
+        file.write_text(settings)
+        formatting = ["format", "-t", "YmVzaWRlLWthZmthLTAwMQ", "-c", str(file)]
+        program([*install.tools(), "kafka.tools.StorageTool", *formatting])
+
+    def add_broker(self) -> None:
+        """Starts an empty broker that is not a controller."""
+        port, node = free_port(), len(self.ports) + 1
+        # The last line for a key counts.
+        settings = (self.directory / f"{self.ports[0]}.properties").read_text()
+        settings += f"process.roles=broker\nnode.id={node}\nlog.dirs={self.directory}/data-{node}\n"
+        self.format(port, f"{settings}listeners=PLAINTEXT://127.0.0.1:{port}\n")
+        self.ports.append(port)
+        self.brokers[port] = self.start(port)
+        await_ports([port], [self.brokers[port]], self.directory / "Kafka.log")
 
     def start(self, port: int) -> subprocess.Popen[bytes]:
         file = self.directory / f"{port}.properties"
         command = ["java", *SERVER_JVM, "-cp", install.tools()[-1], "kafka.Kafka", str(file)]
         return self.stack.enter_context(running(command, self.directory / "Kafka.log"))
+
+
+def warm(address: str, seconds: float, directory: Path) -> None:
+    """A JVM compiles a method after some thousands of calls, so Kafka gets many small requests."""
+    tool = "org.apache.kafka.tools."
+    common = ["--bootstrap-server", address, "--topic", "warm", "--num-records", "1000000000"]
+    producer = [tool + "ProducerPerformance", *common, "--record-size", "100", "--throughput", "-1"]
+    producer += ["--command-property", "batch.size=400", "linger.ms=0", "buffer.memory=100000"]
+    consumer = [tool + "ConsumerPerformance", *common, "--timeout", "600000"]
+    log = directory / "warm.log"
+    with (
+        running([*install.tools(), *producer], log) as producing,
+        running([*install.tools(), *consumer], log) as consuming,
+    ):
+        time.sleep(seconds)
+        if producing.poll() is not None or consuming.poll() is not None:
+            sys.exit(f"the load that warms Kafka ended early:\n{log.read_text()[-2000:]}")
 
 
 def bench(arguments: list[str], meanwhile: Callable[[], None] = lambda: None) -> dict[str, Any]:

@@ -7,6 +7,15 @@
 
 namespace taffrail::bench {
 
+void add_variant(Values& values, const std::string& variant, Values from,
+                 const std::vector<std::string>& figures) {
+  for (Value& v : from) {
+    if (std::ranges::count(figures, v.figure) == 0) continue;
+    v.figure = fmt::format("{}: {}", variant, v.figure);
+    values.push_back(std::move(v));
+  }
+}
+
 double median(std::vector<double> values) {
   if (values.empty()) return 0;
   std::sort(values.begin(), values.end());
@@ -75,7 +84,7 @@ std::string as_table(const Measured& m) {
   std::string out;
   out += fmt::format("\n{}: {}. {} runs; others used up to {:.1f} cores\n", m.workload, m.what,
                      m.rows.empty() ? 0 : m.rows[0].ours.size(), m.others);
-  out += fmt::format("  {:<36}{:>10}{:>10}{:>8}  {:<16}{}\n", "", "Taffrail", m.against, "ratio",
+  out += fmt::format("  {:<48}{:>10}{:>10}{:>8}  {:<16}{}\n", "", "Taffrail", m.against, "ratio",
                      "min..max", "reach / goal");
   for (const Row& r : m.rows) {
     const std::vector<double> ratios = r.ratios();
@@ -85,7 +94,7 @@ std::string as_table(const Measured& m) {
     if (of.size() > 1)
       spread = fmt::format("{}..{}", number(*std::min_element(of.begin(), of.end())),
                            number(*std::max_element(of.begin(), of.end())));
-    out += fmt::format("  {:<36}{:>10}{:>10}{:>8}  {:<16}{}\n",
+    out += fmt::format("  {:<48}{:>10}{:>10}{:>8}  {:<16}{}\n",
                        r.unit.empty() ? r.figure : fmt::format("{}, {}", r.figure, r.unit),
                        number(median(r.ours)), r.ceiling.empty() ? "" : number(median(r.ceiling)),
                        ratio, spread, verdict(m, r));

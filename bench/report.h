@@ -15,6 +15,10 @@ struct Value {
 };
 using Values = std::vector<Value>;
 
+/// Adds these `figures` of `from` to `values`, each named "variant: figure".
+void add_variant(Values& values, const std::string& variant, Values from,
+                 const std::vector<std::string>& figures);
+
 /// What a figure is held against: a ratio to the ceiling's, or a value of our own. More is
 /// better if `goal` is above `reach`.
 struct Target {

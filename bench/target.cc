@@ -14,8 +14,7 @@ namespace taffrail::bench {
 
 void wait_until_idle(const Setup& setup) {
   constexpr double kWindow = 0.3;
-  ::sync();
-  if (setup.beside == 0) return;
+  if (setup.beside == 0) return ::sync();
   std::vector<pid_t> brokers;
   for (const uint16_t port : ask_brokers(setup.beside)) brokers.push_back(listener_at(port));
   const auto mean_cpu = [&] {
@@ -26,8 +25,9 @@ void wait_until_idle(const Setup& setup) {
   for (const double until = now() + 20; now() < until;) {
     const double before = mean_cpu();
     sleep_until(now() + kWindow);
-    if (mean_cpu() - before < 0.1 * kWindow) return;
+    if (mean_cpu() - before < 0.1 * kWindow) break;
   }
+  ::sync();  // By now Kafka has removed the last run's topic, which need not be written.
 }
 
 Cluster Cluster::taffrail(const Setup& setup, int nodes, const std::vector<std::string>& settings,
@@ -80,20 +80,30 @@ void Cluster::add_node(uint16_t internal_port) {
   start(id - 1);
 }
 
-Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& options) {
+Cluster Cluster::ceiling(const Setup& setup, const std::vector<std::string>& options,
+                         int followers) {
   Cluster c;
   c.ceiling_ = true;
-  // Its file stays from run to run: written once, as a log that was in use for a while.
-  c.directory_ = setup.scratch + "/ceiling";
-  std::filesystem::create_directories(c.directory_);
-  c.ports_.push_back(free_port());
-  Node node;
-  node.log = setup.scratch + "/ceiling.txt";
-  node.arguments = {setup.ceiling, fmt::format("--port={}", c.ports_[0]), "--dir=" + c.directory_};
-  node.arguments.insert(node.arguments.end(), options.begin(), options.end());
-  c.nodes_.push_back(std::move(node));
+  c.pinned_ = followers == 0;
+  // A ring stays from run to run: written once, as a log that was in use for a while.
+  c.directory_ = fmt::format("{}/ceiling-of-{}", setup.scratch, followers + 1);
+  for (int i = 0; i <= followers; ++i) {
+    const std::string directory = fmt::format("{}/{}", c.directory_, i);
+    std::filesystem::create_directories(directory);
+    const uint16_t port = free_port();
+    Node& node = c.nodes_.emplace_back();
+    node.log = directory + ".txt";
+    node.arguments = {setup.ceiling, fmt::format("--port={}", port), "--dir=" + directory};
+    node.arguments.insert(node.arguments.end(), options.begin(), options.end());
+    if (i == 0) {
+      c.ports_.push_back(port);
+    } else {
+      node.arguments.emplace_back("--follow");
+      c.nodes_[0].arguments.push_back(fmt::format("--follower={}", port));
+    }
+  }
   c.started_ = now();
-  c.start(0);
+  for (size_t i = 0; i < c.nodes_.size(); ++i) c.start(i);
   return c;
 }
 
@@ -112,7 +122,11 @@ Cluster::~Cluster() {
   if (!beside_.empty()) delete_topic(ports_.front(), topic_);
   for (const uint16_t port : ports_) use_tls_at(port, false);
   nodes_.clear();
-  if (!directory_.empty() && !ceiling_) remove_tree(directory_);
+  if (directory_.empty()) return;
+  if (ceiling_)
+    for (const std::string& file : files_below(directory_, ".new")) remove_tree(file);
+  else
+    remove_tree(directory_);
 }
 
 void Cluster::start(size_t node) {

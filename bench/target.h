@@ -20,10 +20,13 @@ struct Setup {
   int64_t records = 1'000'000;  ///< For each run of Kafka's tools, and of queue-drain.
   /// The program that kills and starts the brokers at `beside`; empty: none.
   std::string beside_control = {};
+  /// Another program `taffrail`, which takes the ceiling's place; empty: none.
+  std::string baseline = {};
+  int64_t rate = 0;  ///< Records a second in the tail workloads; 0: they choose.
 };
 
-/// Writes the page cache out, and waits for at most 20 s until the brokers at `setup.beside` use
-/// less than a tenth of a core for each. A run then does not pay for the writes of the run before
+/// Waits for at most 20 s until the brokers at `setup.beside` use less than a tenth of a core for
+/// each, and writes the page cache out. A run then does not pay for the writes of the run before
 /// it, nor for a JVM that is still compiling.
 void wait_until_idle(const Setup& setup);
 
@@ -34,7 +37,9 @@ class Cluster {
                           const std::vector<std::string>& settings = {}, bool on_all_cores = false);
   /// With a shard for each core, on all cores. Only the first rebalance of a group is not delayed.
   static Cluster with_defaults(const Setup& setup, int nodes);
-  static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {});
+  /// Only the leader is in ports(). With followers, the servers share all cores.
+  static Cluster ceiling(const Setup& setup, const std::vector<std::string>& options = {},
+                         int followers = 0);
   /// The brokers at `setup.beside`, which go on running. Only topic() is removed in the end.
   static Cluster beside(const Setup& setup, bool tls = false);
   ~Cluster();

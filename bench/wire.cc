@@ -6,6 +6,7 @@
 
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/fetch.h"
 #include "protocol/messages/find_coordinator.h"
 
 namespace taffrail::bench {
@@ -72,11 +73,27 @@ int16_t produce_error(ByteView answer) {
   return in.i16();
 }
 
-Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
-                     int32_t partitions, int16_t replicas, const Configs& configs) {
-  protocol::CreateTopicsRequest request;
-  request.topics.push_back(
-      {.name = topic, .num_partitions = partitions, .replication_factor = replicas});
+namespace {
+
+// Kafka names a leader before that broker has made the log.
+bool serves_fetches(const Leaders& leaders, const std::string& topic) {
+  for (size_t p = 0; p < leaders.port.size(); ++p) {
+    protocol::FetchRequest request;
+    request.max_wait_ms = 0;
+    request.topics.push_back({.topic = topic});
+    request.topics[0].partitions.push_back(
+        {.partition = static_cast<int32_t>(p), .fetch_offset = Offset(0)});
+    const auto answer = Wire(leaders.port[p]).ask(request, 4);
+    if (!answer ||
+        answer->responses.at(0).partitions.at(0).error_code != protocol::ErrorCode::kNone)
+      return false;
+  }
+  return true;
+}
+
+Leaders create_and_await(const std::vector<uint16_t>& ports, protocol::CreateTopicsRequest request,
+                         int32_t partitions, int16_t replicas, const Configs& configs) {
+  const std::string topic = request.topics[0].name;
   for (const auto& [name, value] : configs) request.topics[0].configs.push_back({name, value});
   std::string last = "no broker answered";
   std::vector<uint16_t> before;
@@ -89,8 +106,10 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
     const auto leaders = ask_leaders(ports.front(), topic);
     asked = now() - begin;
     if (leaders && leaders->complete() && leaders->in_sync_min >= static_cast<size_t>(replicas)) {
-      // Kafka names a leader before that broker has made the log.
-      if (ports.size() == 1 && !topic.starts_with(kBesideTopic)) return *leaders;
+      if (ports.size() == 1) {
+        if (!topic.starts_with(kBesideTopic) || serves_fetches(*leaders, topic)) return *leaders;
+        continue;
+      }
       // Wait until leadership has settled on the preferred brokers.
       if (leaders->port != before) unchanged = now();
       if (now() - unchanged > 1.5) return *leaders;
@@ -116,6 +135,30 @@ Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topi
   die(fmt::format("topic {} with {} partitions did not come up: {}", topic, partitions, last));
 }
 
+}  // namespace
+
+Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
+                     int32_t partitions, int16_t replicas, const Configs& configs) {
+  protocol::CreateTopicsRequest request;
+  request.topics.push_back(
+      {.name = topic, .num_partitions = partitions, .replication_factor = replicas});
+  return create_and_await(ports, std::move(request), partitions, replicas, configs);
+}
+
+Leaders create_topic_at(uint16_t port, const std::string& topic, int32_t partitions,
+                        const Configs& configs) {
+  std::map<uint16_t, BrokerId> ids;
+  for (const double until = now() + 60; !ids.contains(port); sleep_until(now() + 0.005)) {
+    if (now() > until) die(fmt::format("no broker answers at port {}", port));
+    ids = ask_broker_ids(port);
+  }
+  protocol::CreateTopicsRequest request;
+  request.topics.push_back({.name = topic, .num_partitions = -1, .replication_factor = -1});
+  for (int32_t p = 0; p < partitions; ++p)
+    request.topics[0].assignments.push_back({p, {ids.at(port)}});
+  return create_and_await({port}, std::move(request), partitions, 1, configs);
+}
+
 void delete_topic(uint16_t port, const std::string& topic) {
   protocol::DeleteTopicsRequest request;
   request.topic_names = {topic};
@@ -124,13 +167,19 @@ void delete_topic(uint16_t port, const std::string& topic) {
   if (!Wire(port, 60).ask(request, 4)) die("topic " + topic + " could not be deleted");
 }
 
-std::vector<uint16_t> ask_brokers(uint16_t port) {
+std::map<uint16_t, BrokerId> ask_broker_ids(uint16_t port) {
   protocol::MetadataRequest request;
   request.topics.emplace();
-  const auto answer = Wire(port).ask(request, 4);
-  if (!answer || answer->brokers.empty()) die(fmt::format("no broker answers at port {}", port));
+  std::map<uint16_t, BrokerId> ids;
+  if (const auto answer = Wire(port).ask(request, 4))
+    for (const auto& b : answer->brokers) ids.emplace(static_cast<uint16_t>(b.port), b.node_id);
+  return ids;
+}
+
+std::vector<uint16_t> ask_brokers(uint16_t port) {
   std::vector<uint16_t> ports;
-  for (const auto& b : answer->brokers) ports.push_back(static_cast<uint16_t>(b.port));
+  for (const auto& [at, id] : ask_broker_ids(port)) ports.push_back(at);
+  if (ports.empty()) die(fmt::format("no broker answers at port {}", port));
   return ports;
 }
 

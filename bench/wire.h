@@ -65,11 +65,16 @@ using Configs = std::map<std::string, std::string>;
 /// sync.
 Leaders create_topic(const std::vector<uint16_t>& ports, const std::string& topic,
                      int32_t partitions, int16_t replicas, const Configs& configs = {});
+/// The same, with one replica of each partition, all on the broker at `port`.
+Leaders create_topic_at(uint16_t port, const std::string& topic, int32_t partitions,
+                        const Configs& configs = {});
 
 void delete_topic(uint16_t port, const std::string& topic);
 
 /// The ports of all brokers that the one at `port` knows.
 std::vector<uint16_t> ask_brokers(uint16_t port);
+/// Their ids by port; empty if the broker does not answer.
+std::map<uint16_t, BrokerId> ask_broker_ids(uint16_t port);
 /// The port of the coordinator of a group or a transactional id, once there is one.
 uint16_t find_coordinator(uint16_t port, const std::string& key, protocol::CoordinatorType type);
 

@@ -284,12 +284,19 @@ std::vector<Workload> broker_workloads() {
   all.push_back(
       produce_workload("prod-64k", "64 KiB batches of 1 KB records, RF 1, synced before the answer",
                        64 * 1024, 1024, uint64_t{1} << 30, {"CPU per GB", true, 2.0, 1.4}));
+  all.back().second = {"new files",
+                       {"throughput to the last answer", "CPU per GB"},
+                       [](const Setup& s, double& others) {
+                         return produce_run(Cluster::ceiling(s, {"--new-files", "--direct"}),
+                                            64 * 1024, 1024, uint64_t{1} << 30, 1, others);
+                       }};
+  all.back().targets.push_back({"new files: throughput to the last answer", true, 0.85, 0.95});
   all.push_back(produce_workload(
       "prod-16k", "16 KiB batches of 100 B records, RF 1, synced before the answer", 16 * 1024, 100,
-      uint64_t{1} << 30, {"CPU per GB", true, 2.0, 1.4}));
+      uint64_t{1} << 30, {"CPU per GB", true, 1.9, 1.3}));
   all.push_back(
       produce_workload("prod-tiny", "one record of 1 KB a request, RF 1, synced before the answer",
-                       1100, 1024, uint64_t{96} << 20, {"CPU per request", true, 2.0, 1.3}));
+                       1100, 1024, uint64_t{96} << 20, {"CPU per request", true, 1.9, 1.3}));
   // The ceiling unpacks nothing, so this one is judged beside Kafka.
   all.push_back(produce_workload(
       "prod-lz4", "prod-64k with text in LZ4, every record checked; a GB is one as sent", 64 * 1024,
@@ -320,6 +327,7 @@ std::vector<Workload> all_workloads() {
   for (Workload& w : cluster_workloads()) all.push_back(std::move(w));
   for (Workload& w : fresh_workloads()) all.push_back(std::move(w));
   for (Workload& w : java_workloads()) all.push_back(std::move(w));
+  for (Workload& w : tail_workloads()) all.push_back(std::move(w));
   all.push_back(join_workload());
   all.push_back(txn_workload());
   for (Workload& w : group_workloads()) all.push_back(std::move(w));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,13 @@
 #include "target.h"
 
 namespace taffrail::bench {
+
+/// A ceiling that does more of a broker's work. Its figures get further rows, "name: figure".
+struct SecondCeiling {
+  std::string name;
+  std::vector<std::string> figures;
+  std::function<Values(const Setup&, double& others)> run;
+};
 
 struct Workload {
   std::string name;
@@ -32,6 +40,7 @@ struct Workload {
   int beside_brokers = 0;          ///< The number of brokers that --beside must have; 0: any.
   bool needs_kafka_tools = false;  ///< It runs only with --kafka-libs.
   bool kills_brokers = false;      ///< With --beside it needs --beside-control.
+  std::optional<SecondCeiling> second = {};
 };
 
 /// Three brokers and a generator on a small machine starve each other now and then. An election
@@ -53,6 +62,7 @@ std::vector<Workload> group_workloads();
 std::vector<Workload> java_workloads();
 std::vector<Workload> queue_workloads();
 std::vector<Workload> security_workloads();
+std::vector<Workload> tail_workloads();
 Workload join_workload();
 Workload txn_workload();
 

@@ -17,6 +17,8 @@ struct Bench {
   std::string beside_control;
   std::string kafka_libs;
   int records = 1'000'000;
+  std::string baseline;
+  int rate = 0;  ///< 0: the workload chooses.
 };
 
 /// Errors: kNotFound if taffrail-bench is not beside this program.
@@ -36,6 +38,8 @@ Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
   if (!options.kafka_libs.empty())
     process.arguments.push_back("--kafka-libs=" + options.kafka_libs);
   process.arguments.push_back(fmt::format("--records={}", options.records));
+  if (!options.baseline.empty()) process.arguments.push_back("--baseline=" + options.baseline);
+  if (options.rate > 0) process.arguments.push_back(fmt::format("--rate={}", options.rate));
   if (session.global.format == Format::kJson) process.arguments.emplace_back("--output=json");
   process.arguments.insert(process.arguments.end(), options.workloads.begin(),
                            options.workloads.end());
@@ -68,6 +72,11 @@ void add_bench(Subcommand root) {
   c.option("--beside-control", o.beside_control,
            "Program that takes kill PORT or start PORT, for failovers of those brokers")
       .completes(kFileNames);
+  c.option("--baseline", o.baseline, "Another taffrail program, to use as the baseline")
+      .completes(kFileNames);
+  c.option("--rate", o.rate,
+           "Records a second in the tail workloads (default: half of Kafka's highest)")
+      .range(100, 100'000'000);
   c.option("--kafka-libs", o.kafka_libs,
            "Directory of the jars of Apache Kafka 4.3, for the workloads that run its tools")
       .completes(kFileNames);

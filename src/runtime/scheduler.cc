@@ -190,7 +190,7 @@ void Scheduler::fire_timers(Instant now) {
   }
 }
 
-inline void Scheduler::set_deadline(Task& task, Instant deadline) {
+void Scheduler::set_deadline(Task& task, Instant deadline) {
   task.deadline_ = deadline;
   if (deadline < (task.in_timers_ == 0 ? Instant::never() : timers_[task.in_timers_ - 1].at))
     advance_timer(task);

@@ -20,7 +20,7 @@ endforeach()
 add_executable(taffrail-portable EXCLUDE_FROM_ALL ${empty_source})
 get_target_property(libraries taffrail LINK_LIBRARIES)
 target_link_libraries(taffrail-portable PRIVATE ${archives} ${libraries})
-target_link_options(taffrail-portable PRIVATE @optimised_objects LINKER:--as-needed,--strip-debug)
+target_link_options(taffrail-portable PRIVATE @optimised_objects LINKER:--as-needed)
 add_dependencies(taffrail-portable taffrail)
 set_target_properties(taffrail-portable PROPERTIES LINK_DEPENDS ${PROJECT_BINARY_DIR}/taffrail
   BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH $ORIGIN/../lib/taffrail)

@@ -58,8 +58,10 @@ if(TAFFRAIL_PROFILE STREQUAL "use")
     set_property(SOURCE ${source} PROPERTY OBJECT_DEPENDS ${counts})
   endforeach()
   if(TAFFRAIL_PACKAGE)
-    # The symbols and the frame pointers stay, for backtraces and perf.
-    target_link_options(taffrail PRIVATE LINKER:--strip-debug)
     include(portable)
+    # The symbols stay, for backtraces and perf. The same option of mold 1.10 would remove them.
+    foreach(program taffrail taffrail-portable)
+      add_custom_command(TARGET ${program} POST_BUILD COMMAND ${CMAKE_STRIP} --strip-debug $<TARGET_FILE:${program}>)
+    endforeach()
   endif()
 endif()

@@ -335,7 +335,7 @@ std::vector<NodeSetting> node_settings() {
              "Default number of replicas of a new topic. A cluster with fewer nodes uses fewer "
              "replicas."),
       flag({"topics.pack_small"}, FIELD(pack_small_topics),
-           "Whether a new topic of up to 8 partitions uses one shard of each data directory, so "
+           "Whether a new topic of 2 to 8 partitions uses one shard of each data directory, so "
            "that its partitions share their syncs. If false, it is spread over the shards, as "
            "larger topics are."),
       flag({"topics.auto_create", "auto.create.topics.enable", ConfigType::kBoolean},
@@ -456,9 +456,10 @@ std::vector<NodeSetting> node_settings() {
           1 << 20, kSizeMax, FIELD(storage.compaction_memory),
           "Memory for the key maps of compaction, divided equally among the shards. With more than "
           "one shard the default is 128 MiB."),
-      size_bytes({"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
-                 "How many committed bytes a partition collects before they move from the "
-                 "write-ahead log to its segment."),
+      size_bytes(
+          {"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
+          "How many committed bytes a partition collects before they move from the "
+          "write-ahead log to its segment. Batches in data files may collect 32 times as much."),
       flag({"storage.write_once"}, FIELD(storage.write_once),
            "Whether large batches go straight to data files, instead of through the write-ahead "
            "log."),

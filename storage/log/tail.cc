@@ -313,6 +313,10 @@ Result<> LogTail::flush_chunks(Task& task, LogIndex at_least) {
   const LogIndex last = std::min(std::max(last_flushable(), at_least), outline_.committed());
   if (first > last) return {};
   SegmentSet::Chunks chunks;
+  const auto expected = static_cast<size_t>(std::min<int64_t>(last - first + 1, 512));
+  chunks.entries.reserve(expected);
+  chunks.crcs.reserve(expected);
+  chunks.places.reserve(expected);
   // The write takes further chunks as long as it is small, and there are references left.
   for (LogIndex next = first; next <= last;) {
     if (!TRY(add_chunk(task, chunks, next, last))) return {};

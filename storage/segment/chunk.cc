@@ -83,6 +83,7 @@ EncodedChunk encode_chunk(const PartitionKey& key, uint64_t position,
   ByteWriter envelopes;
   ByteWriter side;
   ChunkRef& ref = chunk.ref;
+  chunk.data.reserve(entries.size());
   envelopes.reserve(entries.size() * kEnvelopeSize);
   for (size_t i = 0; i < entries.size(); ++i) {
     const EntryMeta& meta = entries[i].meta;

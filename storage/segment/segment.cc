@@ -133,6 +133,7 @@ Result<> Segment::append(Task& task, std::span<const ChunkContent> chunks, ByteV
   std::vector<EncodedChunk> encoded;
   encoded.reserve(chunks.size());  // `parts` points into it.
   std::vector<ByteView> parts;
+  parts.reserve(chunks.size() + chunks.front().entries.size());
   uint64_t end = end_;
   LogIndex next = next_;
   for (const ChunkContent& content : chunks) {

@@ -111,6 +111,21 @@ TEST_F(DataFilesTest, BatchesAreWrittenOnce) {
   EXPECT_THAT(world.store->recovery().damage, testing::IsEmpty());
 }
 
+TEST_F(DataFilesTest, FewReferencesReachASegmentOnceTheStoreIsIdleOrScrubbed) {
+  options.data_file_bytes = options.segment_bytes = 1_MiB;
+  start();
+  write(1);
+  for (const bool scrubbed : {false, true}) {
+    write(6, 1, /*commit=*/false);
+    log().set_committed(log().last_index());
+    world.pass(1_ms);
+    EXPECT_EQ(log().segments().back().next_index, log().last_index() - 5);
+    if (scrubbed) world.run([&](Task& task) { EXPECT_TRUE(log().scrub(task, {}, 1)); });
+    world.pass(scrubbed ? 1_ms : 2_s);
+    EXPECT_EQ(log().segments().back().next_index, log().last_index() + 1);
+  }
+}
+
 TEST_F(DataFilesTest, WithoutHolesOrSpaceRunsStayInTheWriteAheadLog) {
   start();
   world.disk.free_bytes = 400_KiB;

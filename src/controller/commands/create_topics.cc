@@ -41,11 +41,12 @@ std::optional<std::string> bad_topic_name(std::string_view name) {
 namespace {
 
 // Earlier versions would look for the partitions of a packed topic on other shards. The partitions
-// of internal topics exist to spread their coordinators.
+// of internal topics exist to spread their coordinators. A single partition gains nothing, and may
+// be given more in order to use more cores.
 bool is_to_be_packed(const ClusterImage& image, const TopicRecord& topic,
                      const DecisionContext& context) {
-  return context.pack_small_topics && std::ssize(topic.partitions) <= kPackedPartitions &&
-         !is_internal_topic(topic.name) &&
+  return context.pack_small_topics && topic.partitions.size() > 1 &&
+         std::ssize(topic.partitions) <= kPackedPartitions && !is_internal_topic(topic.name) &&
          feature_level(image, kFormatVersion) >= kOperationsFormatLevel;
 }
 

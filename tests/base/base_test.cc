@@ -41,6 +41,16 @@ RC_GTEST_PROP(Crc32c, InstructionAndTableAgreeAndContinue, (uint64_t key)) {
                            static_cast<uint32_t>(size - cut)) == crc32c(all));
 }
 
+TEST(Crc32c, InstructionAndTableAgreeAtEveryLengthOfTheStreams) {
+  CounterRandom random(1);
+  std::string bytes(50'000, '\0');
+  for (char& c : bytes) c = static_cast<char>(random.next());
+  for (size_t size = 0; size < bytes.size(); size += size < 1000 ? 1 : 191) {
+    const ByteView part = as_bytes(bytes).last(size);
+    ASSERT_EQ(crc32c(part, 7), crc32c_portable(part, 7)) << size;
+  }
+}
+
 TEST(Crc32c, CombinesOverSizesOfFourBytes) {
   const std::string tail(0x01020304, 't');
   const uint32_t head = crc32c(as_bytes("head"));

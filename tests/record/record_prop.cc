@@ -105,6 +105,64 @@ RC_GTEST_PROP(Records, MutatedBatchesEndInAnAnswer, (uint64_t key)) {
   exercise_batch(bent);
 }
 
+// What check_record_lengths() must return, by a reader that checks the bounds of every byte.
+std::optional<int64_t> newest_by_reader(const BatchView& batch) {
+  ByteReader in(batch.payload());
+  int64_t newest = -1;
+  for (int32_t i = 0; i < batch.record_count(); ++i) {
+    ByteReader body(in.bytes(static_cast<size_t>(read_varint32(in))));
+    body.i8();
+    const auto delta = static_cast<uint64_t>(read_varint64(body));
+    if (read_varint32(body) != i || !body.ok()) return std::nullopt;
+    newest = std::max(newest,
+                      static_cast<int64_t>(static_cast<uint64_t>(batch.base_timestamp()) + delta));
+  }
+  return in.done() ? std::optional(newest) : std::nullopt;
+}
+
+// Some of the forms are over-long, or too long, or have bits beyond their type.
+void write_odd_varint(ByteWriter& out, int64_t value, Random& random) {
+  uint64_t rest = zigzag(value);
+  if (random.chance(1, 20)) rest ^= uint64_t{1} << random.below(36);
+  const size_t size = uvarint_size(rest) + (random.chance(1, 6) ? random.below(11) : 0);
+  for (size_t i = 1; i <= size; ++i, rest >>= 7)
+    out.u8(static_cast<uint8_t>((rest & 0x7f) | (i < size ? 0x80 : 0)));
+}
+
+TEST(Records, LengthsAreCheckedAsAPlainReaderWould) {
+  CounterRandom random(1);
+  const Slice header = build({OwnedRecord{}}, {}).sub(0, BatchLayout::kHeaderSize);
+  size_t accepted = 0;
+  for (int round = 0; round < 50'000; ++round) {
+    ByteWriter out;
+    out.bytes(header);
+    const int64_t count = random.between(1, 4);
+    for (int64_t i = 0; i < count; ++i) {
+      ByteWriter body;
+      body.u8(0);
+      const auto time = static_cast<int64_t>(random.next());
+      write_odd_varint(body, time >> random.below(64), random);
+      write_odd_varint(body, i, random);
+      if (random.chance(1, 2)) body.bytes(as_bytes(std::string(random.below(80), '\xff')));
+      const size_t size = random.chance(1, 10) ? random.below(body.size()) : body.size();
+      write_odd_varint(out, static_cast<int64_t>(size), random);
+      out.bytes(body.view().first(size));
+    }
+    const size_t size =
+        out.size() - (random.chance(1, 10) ? random.below(out.size() - header.size()) : 0);
+    out.patch_u32(BatchLayout::kLength, static_cast<uint32_t>(size - BatchLayout::kLogOverhead));
+    const int64_t claimed = random.chance(1, 10) ? random.between(0, 5) : count;
+    out.patch_u32(BatchLayout::kRecordCount, static_cast<uint32_t>(claimed));
+    const Slice bytes(out.view().first(size));
+    const BatchView batch = BatchView::parse(bytes).value();
+    const Result<int64_t> newest = check_record_lengths(batch);
+    ASSERT_EQ(newest ? std::optional(*newest) : std::nullopt, newest_by_reader(batch))
+        << to_hex(bytes);
+    accepted += newest ? 1 : 0;
+  }
+  EXPECT_GT(accepted, 10'000u);
+}
+
 RC_GTEST_PROP(Varint, ComesBack, (int64_t v, int32_t w)) {
   ByteWriter out;
   write_varint(out, v);

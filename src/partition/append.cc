@@ -343,21 +343,19 @@ Result<EntryId> Appender::put(const Slice& batch, const BatchView& view) {
 }
 
 bool Appender::has_to_unpack(const BatchView& batch) const {
-  const bool by_record = p_.config.compacted || p_.config.timestamp_before_max_ms != INT64_MAX ||
-                         p_.config.validates();
   const std::optional<Codec> codec = batch.codec();
   if (!codec) return false;
-  if (*codec != Codec::kNone && p_.options.check_compressed) {
+  if (*codec == Codec::kNone) return forced_codec(batch).has_value();
+  if (p_.options.check_compressed) {
     constexpr uint64_t kUsualRatio = 4;
     if (!p_.options.scans->allows(batch.size_bytes() * kUsualRatio * RecordScanner::weight(*codec)))
       return true;
-  } else if (*codec != Codec::kNone &&
-             has_doubtful_time(batch.bytes(), {.timestamp_type = p_.config.timestamp_type,
+  } else if (has_doubtful_time(batch.bytes(), {.timestamp_type = p_.config.timestamp_type,
                                                .now_ms = p_.options.clearances->stamp().ms})) {
     return true;
   }
-  return (by_record && *codec != Codec::kNone) ||
-         (p_.config.compression >= 0 && *codec != static_cast<Codec>(p_.config.compression));
+  return p_.config.compacted || p_.config.timestamp_before_max_ms != INT64_MAX ||
+         p_.config.validates() || forced_codec(batch).has_value();
 }
 
 Faulty<Appended> Partition::append(Slice batch, Acks acks, bool allow_zstd) {

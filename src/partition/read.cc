@@ -98,8 +98,9 @@ Offset PartitionState::last_stable(Offset high_watermark) const {
   if (group != nullptr && applier.last().index < group->commit())
     stable = std::min(stable, applier.next_offset());
   if (const std::optional<Offset> open = producers.oldest_open()) stable = std::min(stable, *open);
-  CHECK(log_start.visible() <= high_watermark, "I-D3 reading starts at what is committed");
-  return std::max(stable, log_start.visible());
+  const Offset start = log_start.visible();
+  CHECK(start <= high_watermark, "I-D3 reading starts at what is committed");
+  return std::max(stable, start);
 }
 
 Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, const ReadView& view,

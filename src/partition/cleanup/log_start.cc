@@ -18,7 +18,7 @@ const NoteKind kNoteDeleteRecords("partition.delete_records");
 
 Offset LogStart::visible() const {
   const Offset start = p_.log.start_offset();
-  if (!requested_ || p_.group == nullptr) return start;
+  if (!requested_ || requested_->start <= start || p_.group == nullptr) return start;
   // A snapshot may hold a start that this replica does not yet know to be committed.
   return std::max(start, std::min(requested_->start, p_.group->commit_offset()));
 }

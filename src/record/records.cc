@@ -197,7 +197,8 @@ Result<RecordView> parse_record(const BatchView& batch, ByteView bytes, int32_t 
       padded[static_cast<size_t>(left)] = 0;
     }
     uint32_t length = 0;
-    if (!take_zigzag(at, length) || length % 2 != 0 || ptrdiff_t{length / 2} > end - at)
+    if (!take_zigzag(at, length)) return bad_lengths("record {} is malformed", expected / 2, 0);
+    if (length % 2 != 0 || ptrdiff_t{length / 2} > end - at)
       return bad_lengths("record {}: invalid length {}, with {} bytes left in the batch",
                          expected / 2, unzigzag(length), std::max<int64_t>(end - at, 0));
     const uint8_t* field = at + 1;

@@ -1,6 +1,7 @@
 #include "storage/log/tail_cache.h"
 
 #include <algorithm>
+#include <cstring>
 #include <ranges>
 #include <utility>
 

@@ -38,8 +38,16 @@ class AnswerOf final : public Answer {
 
  private:
   bool make(Task& task) override {
-    std::optional<Response> made = outcome_.finish(task);
-    if (made) outcome_.now.emplace(*std::move(made));
+    // The response is built in the place of the empty optional, which saves a move. If a simulated
+    // crash unwinds the fiber, that place must hold an empty optional again.
+    struct Vacancy {
+      std::optional<Response>* place;
+      ~Vacancy() {
+        if (place != nullptr) new (place) std::optional<Response>();
+      }
+    } vacancy{&outcome_.now};
+    new (vacancy.place) std::optional<Response>(outcome_.finish(task));
+    vacancy.place = nullptr;
     return outcome_.now.has_value();
   }
   void* response() override { return &*outcome_.now; }

@@ -144,6 +144,23 @@ struct ServerTest : testing::Test {
 
 using Received = std::vector<std::string>;
 
+TEST_F(ServerTest, AReusedSlotKeepsNothingOfItsEarlierRequest) {
+  serve();
+  const auto client = connect();
+  int number = 0;
+  for (const size_t depth : {3, 1, 12, 2}) {
+    Received asked;
+    while (asked.size() < depth) asked.push_back("t" + std::to_string(++number));
+    send(*client, {"n"});
+    send(*client, asked);
+    EXPECT_EQ(receive(*client), Received{"n"});
+    for (const std::string& text : asked) {
+      handler.open(text);
+      EXPECT_EQ(receive(*client), Received{text});
+    }
+  }
+}
+
 TEST_F(ServerTest, AnswersInTheOrderOfTheRequestsWhateverIsReadyFirst) {
   serve();
   const auto client = connect();

@@ -60,7 +60,8 @@ class Fetch {
   Fetch(const Fetch&) = delete;
   Fetch& operator=(const Fetch&) = delete;
 
-  /// True if waiting cannot make the answer better: enough bytes, an error, nobody to wait for.
+  /// True if waiting cannot make the answer better: enough bytes, an error, nobody to wait for. It
+  /// also estimates the size of the response, so call it between the last wait and the answer.
   bool is_enough(Pace& pace);
   /// Builds the response under a memory reservation that lasts as long as the response. Queues for
   /// memory unless some is free or the fetch is small. If none is granted by `deadline`, the
@@ -87,7 +88,6 @@ class Fetch {
     ByteCount about = 0;  ///< An estimate made without reading.
     ByteCount most = 0;   ///< The upper bound for the response.
   };
-  Readable readable(Pace& pace);
   FetchResponse answer(Task& task, Pace& pace, ByteCount most, bool at_least_one);
   /// A refusal is audited only when the first partition of its topic is answered.
   Found find(const FetchRequest::Topic& topic, const FetchRequest::Partition& partition,
@@ -113,6 +113,7 @@ class Fetch {
   FetchRequest message_;
   FetchWatch watch_;
   std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
+  Readable readable_;
   bool at_least_one_ = true;
   bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
   MemoryBudget::Reservation space_;
@@ -212,23 +213,35 @@ void Fetch::unwatch(Pace& pace) {
 }
 
 bool Fetch::is_enough(Pace& pace) {
-  if (nudge_ != nullptr && nudge_->given) return true;
-  const auto wanted = static_cast<ByteCount>(std::max(message_.min_bytes, 0));
+  bool has_news = false;
   ByteCount bytes = 0;
+  Readable sum;
   for (const auto& topic : message_.topics)
     for (const auto& partition : topic.partitions) {
-      if (bytes >= wanted) return true;
       pace.step();
       const Found found = find(topic, partition);
-      if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) return true;
+      if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) {
+        has_news = true;
+        continue;
+      }
+      const Offset from = partition.fetch_offset;
+      if (const ByteCount there = found.replica->readable_bytes(from, committed_only())) {
+        bytes +=
+            std::min(there, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 1)));
+        sum.about += there;
+        sum.most += static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0));
+      }
+      if (has_news || std::cmp_greater_equal(bytes, message_.min_bytes)) continue;
       const ReadView view = found.replica->view();
-      if (partition.fetch_offset < view.log_start) return true;
-      if (partition.fetch_offset > view.log_end && !found.follows) return true;
-      bytes += std::min<ByteCount>(
-          found.replica->readable_bytes(partition.fetch_offset, committed_only()),
-          static_cast<ByteCount>(std::max(partition.partition_max_bytes, 1)));
+      has_news = from < view.log_start || (from > view.log_end && !found.follows);
     }
-  return bytes >= wanted;
+  // The first batch comes whatever its size is.
+  sum.most =
+      std::max(kBatchUsually, std::min({sum.most, kFetchAnswerMax,
+                                        static_cast<ByteCount>(std::max(message_.max_bytes, 0))}));
+  readable_ = sum;
+  return has_news || std::cmp_greater_equal(bytes, message_.min_bytes) ||
+         (nudge_ != nullptr && nudge_->given);
 }
 
 // A fetch from a file has no batches in memory, so it passes where they end.
@@ -324,32 +337,12 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   has_records_ = has_records_ || out.records.size_bytes() > 0;
 }
 
-Fetch::Readable Fetch::readable(Pace& pace) {
-  Readable sum;
-  for (const auto& topic : message_.topics)
-    for (const auto& partition : topic.partitions) {
-      pace.step();
-      const Found found = find(topic, partition);
-      if (found.error != ErrorCode::kNone || found.nearer != kNoBroker) continue;
-      const ByteCount bytes =
-          found.replica->readable_bytes(partition.fetch_offset, committed_only());
-      if (bytes == 0) continue;
-      sum.about += bytes;
-      sum.most += static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0));
-    }
-  // The first batch comes whatever its size is.
-  sum.most =
-      std::max(kBatchUsually, std::min({sum.most, kFetchAnswerMax,
-                                        static_cast<ByteCount>(std::max(message_.max_bytes, 0))}));
-  return sum;
-}
-
 FetchResponse Fetch::answer_in_turn(Task& task, Pace& pace, Instant deadline) {
   // Low priority: this may be one of ten thousand clients that never read.
   std::optional<LowPriority> low_priority;
   if (!takes_answers_) low_priority.emplace(task);
   MemoryBudget& memory = broker_.memory();
-  const Readable found = readable(pace);
+  const Readable found = readable_;
   std::optional<MemoryBudget::Reservation> space =
       memory.try_reserve(MemoryBudget::records(found.most, takes_answers_));
   if (!space && found.about <= MemoryBudget::kFree) {
@@ -399,13 +392,12 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
   return Outcome<FetchResponse>::later(
       [&broker, deadline, fetch = std::move(fetch)](Task& task) mutable {
         Pace pace(task);
-        while (!fetch->is_enough(pace) && broker.runtime().now() < deadline) {
+        bool may_wait = true;
+        while (!fetch->is_enough(pace) && may_wait && broker.runtime().now() < deadline) {
           // Registered anew each time: replicas come and go while this waits. The second check
           // follows the registration, so what arrives between two turns is seen or ends the wait.
-          const bool enough = !fetch->watch(pace) || fetch->is_enough(pace);
-          const Result<> woken = enough ? Result<>{} : fetch->wait(task, deadline);
+          may_wait = fetch->watch(pace) && !fetch->is_enough(pace) && fetch->wait(task, deadline);
           fetch->unwatch(pace);
-          if (enough || !woken) break;
         }
         return fetch->answer_in_turn(task, pace, broker.runtime().now() + MemoryBudget::kWaitMax);
       });

@@ -62,8 +62,8 @@ class Produce {
  private:
   /// A batch that is appended or queued, and not acknowledged yet.
   struct Waiting {
-    size_t topic = 0;  ///< With `partition`, its place in the response.
-    size_t partition = 0;
+    /// Its place in the response, whose lists are reserved before they are filled.
+    ProduceResponse::Partition* out = nullptr;
     PartitionKey key = {};
     Appended appended = {};
     /// Set while the append is queued; `appended` is then invalid.
@@ -71,14 +71,13 @@ class Produce {
     bool without_id = false;  ///< See retriable_without_id().
   };
 
-  ProduceResponse::Partition& response_to(const Waiting& batch) {
-    return response_.responses[batch.topic].partition_responses[batch.partition];
-  }
+  [[gnu::flatten]] std::optional<ProduceResponse> take_response() { return std::move(response_); }
   bool by_id() const { return version_ >= 13; }
   // The next three steps set the partition's error when they fail.
   bool exists(const TopicRecord* topic, ProduceResponse::Partition& out) const;
   bool accepts_records(const TopicRecord& topic, ProduceResponse::Partition& out);
-  bool append(Waiting&& batch, const protocol::Records& records, const TransactionRef* transaction);
+  bool append(const PartitionKey& key, ProduceResponse::Partition& out,
+              const protocol::Records& records, const TransactionRef* transaction);
   void redirect(const PartitionKey& key, ProduceResponse::Partition& out);
   std::optional<Fault> wait_appended(Task& task, Waiting& batch, Instant deadline);
   void wait_acknowledged(Task& task, Waiting& batch, Instant deadline);
@@ -117,12 +116,9 @@ void Produce::append_all(ProduceRequest& message) {
         out.error_code = ErrorCode::kInvalidRequiredAcks;
         continue;
       }
-      const bool appended =
-          exists(record, out) && accepts_records(*record, out) &&
-          append({.topic = response_.responses.size() - 1,
-                  .partition = topic_out.partition_responses.size() - 1,
-                  .key = {record->id, partition.index}},
-                 partition.records, message.transactional_id ? &transaction : nullptr);
+      const bool appended = exists(record, out) && accepts_records(*record, out) &&
+                            append({record->id, partition.index}, out, partition.records,
+                                   message.transactional_id ? &transaction : nullptr);
       failed_ = failed_ || !appended;
     }
   }
@@ -146,33 +142,31 @@ bool Produce::accepts_records(const TopicRecord& topic, ProduceResponse::Partiti
   return false;
 }
 
-bool Produce::append(Waiting&& batch, const protocol::Records& records,
-                     const TransactionRef* transaction) {
-  ProduceResponse::Partition& out = response_to(batch);
-  Partition* replica = broker_.find_partition(batch.key);
+bool Produce::append(const PartitionKey& key, ProduceResponse::Partition& out,
+                     const protocol::Records& records, const TransactionRef* transaction) {
+  Partition* replica = broker_.find_partition(key);
   if (replica == nullptr) {
     out.error_code = ErrorCode::kNotLeaderOrFollower;
-    redirect(batch.key, out);
+    redirect(key, out);
     return false;
   }
-  batch.without_id =
+  const bool without_id =
       transaction != nullptr && !protocol::may_be_copied(transaction->id, queued_ + 1);
   auto begun = replica->begin_append(
-      records.flat(), acks_, /*allow_zstd=*/version_ >= 7, batch.without_id ? nullptr : transaction,
+      records.flat(), acks_, /*allow_zstd=*/version_ >= 7, without_id ? nullptr : transaction,
       connection_.identity ? connection_.identity->principal : std::string_view());
   if (auto* pending = std::get_if<std::shared_ptr<PendingAppend>>(&begun)) {
     CHECK(*pending != nullptr, "a queued batch has a place for its result");
-    batch.pending = std::move(*pending);
+    waiting_.push_back({&out, key, {}, std::move(*pending), without_id});
     ++queued_;
   } else if (const auto& appended = std::get<Faulty<Appended>>(begun); appended) {
-    batch.appended = *appended;
+    waiting_.push_back({&out, key, *appended, nullptr, without_id});
     report_offsets(out, *appended);
   } else {
-    refuse(out, retriable_without_id(appended.error(), batch.without_id));
-    redirect(batch.key, out);
+    refuse(out, retriable_without_id(appended.error(), without_id));
+    redirect(key, out);
     return false;
   }
-  waiting_.push_back(std::move(batch));
   return true;
 }
 
@@ -187,7 +181,7 @@ Outcome<ProduceResponse> Produce::finish(std::unique_ptr<Produce> self, int32_t 
   const Instant deadline = deadline_in(self->broker_.runtime(), timeout_ms);
   return Outcome<ProduceResponse>::later([self = std::move(self), deadline](Task& task) {
     for (Waiting& batch : self->waiting_) self->wait_acknowledged(task, batch, deadline);
-    return std::optional(std::move(self->response_));
+    return self->take_response();
   });
 }
 
@@ -211,7 +205,7 @@ std::optional<Fault> Produce::wait_appended(Task& task, Waiting& batch, Instant 
   const Faulty<Appended>& result = *batch.pending->result;
   if (!result) return retriable_without_id(result.error(), batch.without_id);
   batch.appended = *result;
-  report_offsets(response_to(batch), *result);
+  report_offsets(*batch.out, *result);
   return std::nullopt;
 }
 
@@ -222,7 +216,7 @@ void Produce::wait_acknowledged(Task& task, Waiting& batch, Instant deadline) {
   if (!fault && replica == nullptr) fault = Fault{PartitionFault::kNotLeader, {}, {}};
   if (!fault) fault = replica->wait_acknowledged(task, batch.appended, acks_, deadline);
   if (!fault) return;
-  ProduceResponse::Partition& out = response_to(batch);
+  ProduceResponse::Partition& out = *batch.out;
   refuse(out, *fault);
   // The coordinator did not know the partition. Newer producers abort and continue (KIP-890).
   if (fault->what == PartitionFault::kNoTransaction && version_ >= 11)

@@ -332,8 +332,8 @@ TEST_F(RequestLimits, ALongFetchMakesEveryPassInTurnsAndIsWokenByARecord) {
   EXPECT_TRUE(w.world.run_until([&] { return answered; }, 1_s));
   // The fiber refers to this frame.
   EXPECT_TRUE(w.world.run_until([&] { return answered; }, 600_s));
-  EXPECT_GE(turns.count, 3 * kTurnsPerPass) << "look, estimate and answer";
-  EXPECT_LT(turns.count, 4 * kTurnsPerPass) << "only two partitions were watched";
+  EXPECT_GE(turns.count, 2 * kTurnsPerPass) << "look and answer";
+  EXPECT_LT(turns.count, 3 * kTurnsPerPass) << "only two partitions were watched";
 }
 
 TEST(RepeatedItems, NamesWithOneChecksumAreStillDifferent) {

@@ -93,7 +93,7 @@ class Dispatcher final : public RequestHandler {
   Result<AnyAnswer> handle(Task& task, const Call& call, const Slice& body,
                            protocol::ItemCount& items);
   Answer* wait_within_memory(Task& task, LargeCall& large);
-  AnswerBytes finish(Task& task, const Call& call, const auto& wait);
+  AnswerBytes finish(Task& task, const Call& call, bool has_work, const auto& wait);
   void charge(Task& task, const Call& call, Duration worked, Answer* answer);
   Result<AnswerBytes> encode(const Call& call, const Answer& answer, const protocol::Pause& pause);
   AnswerBytes encode_late(Task& task, const Call& call, const Answer& answer);
@@ -142,12 +142,12 @@ Result<AnyAnswer> Dispatcher::handle(Task& task, const Call& call, const Slice& 
 //
 // A request's usage is known once it is answered. The response is sent at once with the throttle
 // time (KIP-219), and the connection is muted for that long, whether or not the client complies.
-AnswerBytes Dispatcher::finish(Task& task, const Call& call, const auto& wait) {
+AnswerBytes Dispatcher::finish(Task& task, const Call& call, bool has_work, const auto& wait) {
   std::optional<WorkMeter> meter;
-  if (call.worked) meter.emplace(runtime_, task);
+  if (call.worked && has_work) meter.emplace(runtime_, task);
   Answer* answer = wait();
-  if (meter) {
-    const Duration worked = *call.worked + meter->worked();
+  if (call.worked) {
+    const Duration worked = *call.worked + (meter ? meter->worked() : Duration{});
     meter.reset();
     if (task.cancelled()) return {};
     charge(task, call, worked, answer);
@@ -188,13 +188,14 @@ Begun Dispatcher::run(Task& task, Call& call, const Slice& body, ByteCount frame
   if (is_large && waits) {
     begun.finish =
         [this, large = LargeCall{call, body, std::move(answer), wanted}](Task& finisher) mutable {
-          return finish(finisher, large.call, [&] { return wait_within_memory(finisher, large); });
+          return finish(finisher, large.call, /*has_work=*/true,
+                        [&] { return wait_within_memory(finisher, large); });
         };
   } else if (waits || meter) {
     answer->call = call;
     // Two pointers fit into the function, which then allocates nothing.
     begun.finish = [this, kept = std::move(answer)](Task& finisher) {
-      return finish(finisher, kept->call,
+      return finish(finisher, kept->call, kept->is_pending(),
                     [&] { return kept->wait(finisher) ? kept.get() : nullptr; });
     };
   } else {

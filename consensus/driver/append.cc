@@ -26,6 +26,12 @@ ByteCount request_bytes(bool live, ByteCount most, uint32_t shards) {
   return live ? most : std::min(most, std::max(most / shards, kCatchUpRequestMin));
 }
 
+// Other partitions' syncs wait while a request is read, sent and written, so it takes about 2 ms of
+// the rate. A low rate is spent in tenths of a second.
+ByteCount throttled_request_bytes(ByteCount rate) {
+  return std::min(rate / 10 + 1, std::max(rate / 500, kCatchUpRequestMin));
+}
+
 }  // namespace
 
 void AppendSenders::enqueue(const PartitionKey& key, const ReplicaId& to, Kind kind) {
@@ -101,7 +107,7 @@ Result<> AppendSenders::send_throttled(Task& task, const PartitionKey& key, cons
     enqueue(key, to, Kind::kThrottled);
     return driver_.runtime.sleep_for(task, std::min(wait, ReplicaThrottle::kPoll));
   }
-  ByteCount bytes = *rate / 10 + 1;
+  ByteCount bytes = throttled_request_bytes(*rate);
   if (send_next(task, key, to, Kind::kThrottled, bytes)) enqueue(key, to, Kind::kThrottled);
   if (bytes > 0) (void)driver_.owner.throttle->charge(task, copy, bytes);
   return {};

@@ -7,7 +7,7 @@
 namespace taffrail {
 namespace {
 
-constexpr size_t kCampaignsAtOnce = 256;
+constexpr size_t kCampaignsAtOnce = 512;
 // A campaign that has elected nobody by then stops counting.
 constexpr Duration kCampaignCountsFor = 200_ms;
 constexpr Duration kCampaignPollInterval = 4_ms;

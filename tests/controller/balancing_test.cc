@@ -208,6 +208,15 @@ TEST_F(Balancing, ThrottlesActOnListedReplicasAndOnItsOwnMoves) {
   EXPECT_EQ(rates(other), Rates(5, 7));
 }
 
+TEST(ThrottleBucket, CountsTheTimeOfASlowReadButSavesLittleOfAPause) {
+  ThrottleBucket bucket;
+  const Instant now = Instant{} + 1_s;
+  EXPECT_EQ(bucket.charge(Instant{}, 1000, 0), Duration{});
+  EXPECT_EQ(bucket.charge(now, 1000, 0), Duration{});
+  EXPECT_EQ(bucket.charge(now + 50_ms, 1000, 55), Duration{});
+  EXPECT_GT(bucket.charge(now + 50_ms, 1000, 1), Duration{});
+}
+
 TEST(ThrottleBucket, PassesItsRateAndFollowsAChangeAtOnce) {
   ThrottleBucket bucket;
   Instant now;

@@ -61,9 +61,10 @@ Duration ThrottleBucket::charge(Instant now, ByteCount rate, uint32_t bytes) {
   const auto per_ms = static_cast<int64_t>(std::min(rate, kThrottleRateMax));
   const int64_t elapsed_ms = (now - drained_at_.value_or(now)).ms();
   drained_at_ = drained_at_.value_or(now) + Duration::from_ms(elapsed_ms);
+  // The bytes are added first, so that the time which it took to read them counts in full.
+  owed_millibytes_ = std::min(owed_millibytes_ + int64_t{bytes} * 1000, kOwedMax);
   owed_millibytes_ = std::max(owed_millibytes_ - per_ms * std::min(elapsed_ms, kElapsedMsMax),
                               -per_ms * kThrottleBurstMs);
-  owed_millibytes_ = std::min(owed_millibytes_ + int64_t{bytes} * 1000, kOwedMax);
   if (per_ms == 0) return 1_s;
   if (owed_millibytes_ <= 0) return {};
   return Duration::from_ms(std::min<int64_t>(owed_millibytes_ / per_ms + 1, 1000));

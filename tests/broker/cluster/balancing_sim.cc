@@ -222,6 +222,22 @@ TEST_F(AddedBroker, IsFilledByAReassignmentAtTheRateOfEachLeader) {
   EXPECT_NEAR(static_cast<double>(time_of_moves()), 4'700, 800);
 }
 
+TEST_F(AddedBroker, IsFilledWithoutBursts) {
+  begin(1, 1, 2'000'000, 1, {{"follower.replication.throttled.replicas", "*"}});
+  reassign_to_new_broker("follower", 1);
+  world.run_for(2_s);
+  set(BrokerId(4), "follower.replication.throttled.rate", "10000000");
+  uint64_t most = 0;
+  for (int i = 0; i < 200 && is_moving(); ++i) {
+    const uint64_t before = world.net().stats().bytes;
+    world.run_for(10_ms);
+    most = std::max(most, world.net().stats().bytes - before);
+  }
+  EXPECT_FALSE(is_moving());
+  EXPECT_GT(most, 100'000u);
+  EXPECT_LT(most, 300'000u) << "two requests";
+}
+
 TEST_F(AddedBroker, IsFilledAtOnceWhenTheThrottleIsRemoved) {
   begin(2, 1, 200'000, 2, {{"follower.replication.throttled.replicas", "0:4"}});
   reassign_to_new_broker("follower", 1);

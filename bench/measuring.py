@@ -125,6 +125,12 @@ class Kafka:
         formatting = ["format", "-t", "YmVzaWRlLWthZmthLTAwMQ", "-c", str(file)]
         program([*install.tools(), "kafka.tools.StorageTool", *formatting])
 
+    def configure(self, setting: str) -> None:
+        """Sets KEY=VALUE on all running brokers."""
+        words = ["kafka.admin.ConfigCommand", "--bootstrap-server", self.address, "--alter"]
+        words += ["--entity-type", "brokers", "--entity-default", "--add-config", setting]
+        program([*install.tools(), *words])
+
     def add_broker(self) -> None:
         """Starts an empty broker that is not a controller."""
         port, node = free_port(), len(self.ports) + 1

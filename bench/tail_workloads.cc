@@ -176,10 +176,10 @@ class TailRun {
   double backlog_bytes_ = 0;
 };
 
-/// A JVM gets faster while it compiles, so this repeats until two runs in a row gain under 3 %.
+/// A JVM gets faster while it compiles, so this repeats until three runs in a row gain under 3 %.
 double highest_rate_beside(const Setup& setup) {
   double highest = 0;
-  for (int run = 0, flat = 0; run < 8 && flat < 2; ++run) {
+  for (int run = 0, flat = 0; run < 8 && flat < 3; ++run) {
     wait_until_idle(setup);
     const double rate = TailRun(setup, Cluster::beside(setup)).highest_rate();
     flat = rate < 1.03 * highest ? flat + 1 : 0;

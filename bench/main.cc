@@ -26,6 +26,8 @@ struct Options {
   std::string kafka_libs;
   int64_t records = Setup().records;
   int64_t rate = 0;
+  /// A workload begins no further pair that would probably end later than this; 0: no limit.
+  int seconds = 0;
   bool json = false;
 };
 
@@ -62,7 +64,8 @@ Workload against_baseline(Workload w, int pairs) {
   return w;
 }
 
-Measured measure(const Workload& w, const Setup& setup, int pairs) {
+Measured measure(const Workload& w, const Setup& setup, int pairs, int seconds) {
+  const double deadline = now() + seconds;
   Measured m{w.name, w.what, w.targets, {}, 0};
   m.against = w.against;
   const auto& other = setup.beside != 0 ? w.beside : w.ceiling;
@@ -73,7 +76,9 @@ Measured measure(const Workload& w, const Setup& setup, int pairs) {
     (w.warm_up ? w.warm_up : other)(setup, uncounted);  // A JVM compiles during its first run.
   }
   const bool shown = ::isatty(2) != 0;
+  const double begin = now();
   for (int i = 0; i < std::min(pairs, w.runs_max); ++i) {
+    if (seconds > 0 && i > 0 && now() + (now() - begin) / i > deadline) break;
     if (shown)
       fmt::print(stderr, "\r\033[K{} {} of {}", w.name, i + 1, std::min(pairs, w.runs_max));
     // The order is reversed in every other pair, so that no side profits from its place.
@@ -171,7 +176,7 @@ int run(const Options& options) {
     create_topic(Cluster::ceiling(setup).ports(), "first", 16, 1);
   if (!options.json) fmt::print("{}", heading(report));
   for (const Workload& w : chosen) {
-    report.workloads.push_back(measure(w, setup, options.pairs));
+    report.workloads.push_back(measure(w, setup, options.pairs, options.seconds));
     if (!options.json) fmt::print("{}", as_table(report.workloads.back()));
     std::fflush(stdout);
   }
@@ -208,6 +213,8 @@ int main(int argc, char** argv) {
       o.baseline = baseline;
     else if (const std::string rate = value_of("--rate="); !rate.empty())
       o.rate = std::atoll(rate.c_str());
+    else if (const std::string seconds = value_of("--seconds="); !seconds.empty())
+      o.seconds = std::atoi(seconds.c_str());
     else if (word == "--output=json")
       o.json = true;
     else if (word.starts_with("-"))

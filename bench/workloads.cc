@@ -21,6 +21,11 @@ constexpr uint64_t kWarmLogBytes = uint64_t{128} << 20;
 /// Warm memory that is free when the clock starts.
 constexpr double kHeadStart = 64 * kMiB;
 
+/// `bytes` holds for the default of --records.
+uint64_t scaled(const Setup& setup, uint64_t bytes) {
+  return bytes * static_cast<uint64_t>(setup.records) / static_cast<uint64_t>(Setup().records);
+}
+
 Values memory_of(const Cluster& cluster) {
   return {{"memory", "MiB", cluster.rss() / kMiB},
           {"memory at most", "MiB", cluster.rss_peak() / kMiB}};
@@ -146,14 +151,16 @@ Workload produce_workload(std::string name, std::string what, uint32_t batch, ui
   w.what = std::move(what);
   w.targets = {std::move(target)};
   w.ours = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::taffrail(s, 1), batch, record, bytes, 1, others, kConnections,
-                       codec);
+    return produce_run(Cluster::taffrail(s, 1), batch, record, scaled(s, bytes), 1, others,
+                       kConnections, codec);
   };
   w.beside = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::beside(s), batch, record, bytes, 1, others, kConnections, codec);
+    return produce_run(Cluster::beside(s), batch, record, scaled(s, bytes), 1, others, kConnections,
+                       codec);
   };
   w.ceiling = [=](const Setup& s, double& others) {
-    return produce_run(Cluster::ceiling(s), batch, record, bytes, 1, others, kConnections, codec);
+    return produce_run(Cluster::ceiling(s), batch, record, scaled(s, bytes), 1, others,
+                       kConnections, codec);
   };
   return w;
 }
@@ -203,7 +210,7 @@ Values produce_run(Cluster cluster, uint32_t batch_bytes, uint32_t record_bytes,
   const Requests warm = build_produces(cluster.topic(), kPartitions, 64 * 1024, 1024);
   const Requests requests =
       build_produces(cluster.topic(), kPartitions, batch_bytes, record_bytes, codec);
-  produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes);
+  if (!cluster.is_ceiling()) produce_closed(leaders, warm, kConnections, kDepth, kWarmBytes);
   produce_closed(leaders, requests, kConnections, kDepth, kWarmLogBytes);
   cluster.wait_in_segments();
 
@@ -288,7 +295,8 @@ std::vector<Workload> broker_workloads() {
                        {"throughput to the last answer", "CPU per GB"},
                        [](const Setup& s, double& others) {
                          return produce_run(Cluster::ceiling(s, {"--new-files", "--direct"}),
-                                            64 * 1024, 1024, uint64_t{1} << 30, 1, others);
+                                            64 * 1024, 1024, scaled(s, uint64_t{1} << 30), 1,
+                                            others);
                        }};
   all.back().targets.push_back({"new files: throughput to the last answer", true, 0.85, 0.95});
   all.push_back(produce_workload(

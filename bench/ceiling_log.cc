@@ -152,11 +152,13 @@ void CeilingLog::append(ByteView batch, int64_t base_offset) {
 
 void CeilingLog::write_group() {
   if (size_ == 0 || durable_ < begun_) return;
-  for (const Follower& follower : followers_) {
-    send_all(follower.fd, &size_, sizeof(size_), MSG_MORE);
-    send_all(follower.fd, open_, size_);
-  }
+  const uint8_t* group = open_;
+  const size_t size = size_;
   begin_write();
+  for (const Follower& follower : followers_) {
+    send_all(follower.fd, &size, sizeof(size), MSG_MORE);
+    send_all(follower.fd, group, size);
+  }
   count_majority();
 }
 

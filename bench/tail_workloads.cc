@@ -21,6 +21,8 @@ constexpr uint32_t kTailBatchBytes = 16 * 1024;  // The Java producer's default.
 constexpr double kRateWithoutKafka = 50'000;
 constexpr double kLeadInSeconds = 1;
 constexpr double kSteadySeconds = 4;
+/// Only the beginning of a longer compaction or copy is measured.
+constexpr double kDisturbedSecondsMax = 6;
 /// Both sides get the same pace. Otherwise the faster broker would have more to do.
 constexpr double kCatchUpBytesPerSecond = 200e6;
 
@@ -46,9 +48,11 @@ class WarmPages {
   std::jthread thread_;
 };
 
-void await(const std::string& what, const std::function<bool()>& done) {
-  for (const double until = now() + 60; !done(); sleep_until(now() + 0.05))
-    if (now() > until) die(what + " took more than a minute");
+/// False if `done` did not hold within `seconds`.
+bool await(double seconds, const std::function<bool()>& done) {
+  for (const double until = now() + seconds; !done(); sleep_until(now() + 0.05))
+    if (now() > until) return false;
+  return true;
 }
 
 /// One run. All its partitions start on one broker, which leads them throughout.
@@ -75,8 +79,11 @@ class TailRun {
 
   Values measure(During during, double rate, double& others) {
     if (during != During::kNothing) prepare_backlog(during);
-    const WarmPages pages(1.1 * rate * kTailRecordBytes * (kLeadInSeconds + kSteadySeconds) +
-                          backlog_bytes_);
+    const WarmPages pages(
+        1.1 * rate * kTailRecordBytes *
+            (kLeadInSeconds +
+             (during == During::kNothing ? kSteadySeconds : kDisturbedSecondsMax)) +
+        backlog_bytes_);
     std::atomic<bool> stop = false;
     std::vector<Sample> samples;
     const Stretch stretch(cluster_);
@@ -120,8 +127,8 @@ class TailRun {
     if (during == During::kCompaction && !cluster_.is_beside())
       set_config(port_, protocol::ConfigResourceType::kBroker, "", "log.cleaner.backoff.ms", "100");
     write_keyed(port_, backlog_, backlog_records(), kTailRecordBytes);
-    if (during == During::kJoin)
-      await("the second broker's start", [&] { return ask_broker_ids(port_).size() == 2; });
+    if (during == During::kJoin && !await(60, [&] { return ask_broker_ids(port_).size() == 2; }))
+      die("the second broker did not join within a minute");
     cluster_.wait_in_segments();
     wait_until_idle(setup_);
     // Both sides read the backlog from the disk. Taffrail's topics share their data files.
@@ -140,10 +147,11 @@ class TailRun {
       case During::kCompaction:
         set_config(port_, protocol::ConfigResourceType::kTopic, backlog_, "cleanup.policy",
                    "compact");
-        return await("the compaction", [&] {
+        await(kDisturbedSecondsMax, [&] {
           return static_cast<double>(keyed_replica(port_, backlog_).partition_size) <
                  backlog_bytes_ / 4;
         });
+        return;
       case During::kJoin:
         return copy_backlog();
     }
@@ -159,7 +167,7 @@ class TailRun {
     if (!answer || answer->error_code != protocol::ErrorCode::kNone ||
         answer->responses.at(0).partitions.at(0).error_code != protocol::ErrorCode::kNone)
       die("the reassignment was refused");
-    await("the copy", [&] {
+    await(kDisturbedSecondsMax, [&] {
       const auto seen = ask_leaders(port_, backlog_);
       return seen && seen->in_sync_min == 2;
     });

@@ -20,7 +20,7 @@ constexpr size_t kPackedBlockBytes = 32 * kPackedAbove;
 // buffer is counted again, which errs on the safe side.
 constexpr size_t kItemsSearched = 128;
 
-// A smaller payload has its own memory, so a slow reader pins at most 32 times what it reads.
+// A smaller payload has its own memory, so no payload keeps more than 32 times its size alive.
 bool is_packed_size(size_t size) { return size > kPackedAbove && size <= kPackedMax; }
 
 // The bytes that are free as soon as a log drops a payload.

@@ -244,6 +244,23 @@ bool Fetch::is_enough(Pace& pace) {
          (nudge_ != nullptr && nudge_->given);
 }
 
+// A response is charged for its size, but a small batch keeps alive a block that it shares with
+// other partitions. Such batches are copied unless they fill a quarter of their block. The encoder
+// copies the smallest ones anyway.
+void copy_scattered(std::span<Slice> batches) {
+  constexpr size_t kCopiedMax = 4_KiB;
+  for (size_t from = 0, to = 0; from < batches.size(); from = to) {
+    const void* block = batches[from].buffer_identity();
+    size_t bytes = 0;
+    for (; to < batches.size() && batches[to].buffer_identity() == block; ++to)
+      bytes += batches[to].size();
+    if (batches[from].pinned_size() <= 4 * bytes) continue;
+    for (Slice& batch : batches.subspan(from, to - from))
+      if (batch.size() >= protocol::kSpliceFromBytes && batch.size() <= kCopiedMax)
+        batch = Slice(batch.view());
+  }
+}
+
 // A fetch from a file has no batches in memory, so it passes where they end.
 void Fetch::note_records(const Found& found, Offset from, const FetchResponse::Partition& out,
                          const Slice* last_batch, Offset end) const {
@@ -331,6 +348,8 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   if (!batches->empty() || !in_files.ranges.empty())
     note_records(found, partition.fetch_offset, out, batches->empty() ? nullptr : &batches->back(),
                  in_files.next_offset);
+  // A response with one batch keeps only one block alive.
+  if (has_records_ || batches->size() > 1) copy_scattered(*batches);
   for (Slice& batch : *batches) out.records.add(std::move(batch));
   out.records.set_ranges(std::move(in_files.ranges));
   left -= std::min<ByteCount>(left, out.records.size_bytes());

@@ -6,7 +6,7 @@
 // queued, and answers each exactly once. Nothing waits between a batch's last check and its append.
 #pragma once
 
-#include <deque>
+#include <list>
 
 #include "partition/partition.h"
 #include "partition/producers/first_batches.h"
@@ -96,7 +96,7 @@ class Appender {
   FirstBatches first_batches_;  ///< Leader, this term.
   /// The term in which a leadership transfer was tried, since the disk filled or became slow.
   std::optional<Term> handed_over_;
-  std::deque<IncomingBatch> waiting_;
+  std::list<IncomingBatch> waiting_;  ///< A deque would allocate even while it is empty.
   ByteCount waiting_bytes_ = 0;
 };
 

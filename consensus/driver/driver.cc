@@ -94,7 +94,7 @@ Result<RaftGroup*> RaftDriver::add(Task& task, const PartitionKey& key, Log& log
       promised && log.promise().possibly_longer())
     stored = StoredMembers{promised->meta.id(), TRY(decode_configuration(promised->payload))};
   Offset commit_offset = std::max(log.committed_offset(), log.start_offset());
-  std::deque<EntryMeta> uncommitted;
+  std::vector<EntryMeta> uncommitted;
   for (LogIndex next = std::max(log.committed() + 1, log.first_index());
        next <= log.last_index();) {
     for (const Entry& entry : TRY(log.read_entries(

@@ -150,13 +150,18 @@ void append_own(RaftGroupState& g, const effect::AppendOwn& own) {
 void commit_entries(RaftGroupState& g, LogIndex index) {
   g.driver.runtime.note(g.raft.role() == Role::kLeader ? kNoteCommit : kNoteLearnCommit,
                         [&](Note& note) { describe_commit(note, g, index); });
-  while (!g.uncommitted.empty() && g.uncommitted.front().index <= index) {
-    const EntryMeta& meta = g.uncommitted.front();
+  auto next = g.uncommitted.begin();
+  for (; next != g.uncommitted.end() && next->index <= index; ++next) {
+    const EntryMeta& meta = *next;
     g.commit_offset = meta.next_offset();
     if (meta.term == g.raft.term() && g.opened_term != meta.term)
       std::tie(g.opened_term, g.opened_at) = std::pair(meta.term, meta.index);
-    g.uncommitted.pop_front();
   }
+  g.uncommitted.erase(g.uncommitted.begin(), next);
+  // An idle group does not keep the memory of a burst.
+  constexpr size_t kCapacityKept = 16;
+  if (g.uncommitted.empty() && g.uncommitted.capacity() > kCapacityKept)
+    g.uncommitted = std::vector<EntryMeta>();
   g.log.set_committed(index);
   g.driver.histories.on_commit(g);
   g.events.on_commit(index, g.commit_offset);

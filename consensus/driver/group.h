@@ -1,9 +1,9 @@
 // The state that the driver keeps for one Raft group.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "consensus/driver/caching.h"
 #include "consensus/driver/driver.h"
@@ -47,8 +47,8 @@ struct RaftGroupState {
   Log& log;
   Raft raft;
   GroupEvents& events;
-  Configuration bootstrap;            ///< The membership before the log's first entry.
-  std::deque<EntryMeta> uncommitted;  ///< Metadata of the entries above raft.commit().
+  Configuration bootstrap;             ///< The membership before the log's first entry.
+  std::vector<EntryMeta> uncommitted;  ///< Metadata of the entries above raft.commit().
   Offset commit_offset;
   Term opened_term;    ///< Leader: the term whose first entry is committed,
   LogIndex opened_at;  ///< and that entry's index.

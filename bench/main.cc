@@ -147,7 +147,8 @@ int run(const Options& options) {
     die("--beside-control needs --beside");
   if (!options.baseline.empty() && !options.beside.empty())
     die("--baseline and --beside cannot be combined");
-  if (!options.baseline.empty() && ::access(options.baseline.c_str(), X_OK) != 0)
+  if (!options.baseline.empty() && (::access(options.baseline.c_str(), X_OK) != 0 ||
+                                    std::filesystem::is_directory(options.baseline)))
     die("--baseline " + options.baseline + " is not an executable file");
   const std::vector<Workload> chosen = choose(options);
   if (chosen.empty()) return usage();

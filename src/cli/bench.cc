@@ -81,7 +81,7 @@ void add_bench(Subcommand root) {
            "Directory of the jars of Apache Kafka 4.3, for the workloads that run its tools")
       .completes(kFileNames);
   c.option("--records", o.records,
-           "Number of records in each run of Kafka's tools, and of queue-drain")
+           "Number of records for Kafka's tools; it also scales the prod, tail and queue workloads")
       .range(1000, 1'000'000'000)
       .shows_default();
 }

@@ -135,7 +135,7 @@ PathCounts count_turns_of_brokers(BrokerWorld& w, const std::function<bool()>& d
   return sum;
 }
 
-sim::Knobs knobs_without_jitter() {
+sim::Knobs lockstep_knobs() {
   sim::Knobs knobs;
   for (sim::Delay* delay :
        {&knobs.net.latency, &knobs.disk.write, &knobs.disk.sync, &knobs.cpu.slice, &knobs.cpu.post})
@@ -158,7 +158,7 @@ NodeConfig config_for_path(const PathLoad& load) {
 }
 
 PathCounts count_path(const PathLoad& load) {
-  BrokerWorld w(1, load.brokers, config_for_path(load), knobs_without_jitter());
+  BrokerWorld w(1, load.brokers, config_for_path(load), lockstep_knobs());
   w.create_topic("t", load.partitions, static_cast<int16_t>(load.brokers));
   w.world.trace().keep_time_line(false);
   w.world.run_for(5_s);

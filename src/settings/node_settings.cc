@@ -459,7 +459,7 @@ std::vector<NodeSetting> node_settings() {
       size_bytes(
           {"storage.flush_bytes"}, 4096, kSizeMax, FIELD(storage.flush_bytes),
           "How many committed bytes a partition collects before they move from the "
-          "write-ahead log to its segment. Batches in data files may collect 32 times as much."),
+          "write-ahead log to its segment. It is 32 times higher for batches in data files."),
       flag({"storage.write_once"}, FIELD(storage.write_once),
            "Whether large batches go straight to data files, instead of through the write-ahead "
            "log."),

@@ -38,7 +38,7 @@ struct PlacementBroker {
 /// suffice. Brokers that are not alive get only the replicas for which the others do not suffice,
 /// and never the first of a partition: as many of its replicas are alive as can be.
 ///
-/// A topic's partitions take turns over a broker's shards too (shard_of). The brokers' turns are
+/// Unpacked partitions take turns over a broker's shards too (shard_of). The brokers' turns are
 /// therefore shifted by one whenever both cycles end together. On the brokers with the most shards,
 /// two shards then differ by at most one in leaders, if each data directory has equally many
 /// shards.

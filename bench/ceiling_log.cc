@@ -73,7 +73,7 @@ bool receive_all(int fd, void* data, size_t size) {
   return true;
 }
 
-[[noreturn]] void die_of(int error, const char* what) {
+[[noreturn]] void die_of(const char* what, int error) {
   errno = error;
   die(what);
 }
@@ -143,7 +143,7 @@ void CeilingLog::open_new_file() {
 void CeilingLog::append(ByteView batch, int64_t base_offset) {
   uint8_t* at = open_ + size_;
   size_ += kEntryHeaderBytes + batch.size();
-  if (size_ > kGroupBytesMax) die_of(EMSGSIZE, "group");
+  if (size_ > kGroupBytesMax) die_of("group", EMSGSIZE);
   put_i64(at, static_cast<int64_t>(batch.size()));
   put_i64(at + 8, base_offset);
   std::memcpy(at + kEntryHeaderBytes, batch.data(), batch.size());
@@ -206,7 +206,7 @@ void CeilingLog::await_write() {
       ::syscall(SYS_io_getevents, aio_, 1L, 1L, &done, nullptr) != 1)
     die("io_getevents");
   if (std::cmp_not_equal(done.res, done.data))
-    die_of(done.res < 0 ? static_cast<int>(-done.res) : ENOSPC, "write");
+    die_of("write", done.res < 0 ? static_cast<int>(-done.res) : ENOSPC);
   ++synced_;
 }
 
@@ -226,17 +226,17 @@ void CeilingLog::on_readable(int fd) {
   if (fd == completions_) await_write();
   for (Follower& follower : followers_)
     if (follower.fd == fd && !receive_all(fd, &follower.synced, sizeof(follower.synced)))
-      die_of(ECONNRESET, "follower");
+      die_of("follower", ECONNRESET);
   count_majority();
 }
 
 void CeilingLog::follow(int leader) {
   while (receive_all(leader, &size_, sizeof(size_))) {
-    if (size_ > kGroupBytesMax) die_of(EMSGSIZE, "group");
+    if (size_ > kGroupBytesMax) die_of("group", EMSGSIZE);
     if (!receive_all(leader, open_, size_)) return;
     for (ByteView rest(open_, size_); !rest.empty();) {
       const auto size = static_cast<size_t>(ByteReader(rest).i64());
-      if (!checksum_matches(rest.subspan(kEntryHeaderBytes, size))) die_of(EBADMSG, "batch");
+      if (!checksum_matches(rest.subspan(kEntryHeaderBytes, size))) die_of("batch", EBADMSG);
       rest = rest.subspan(kEntryHeaderBytes + size);
     }
     begin_write();

@@ -341,7 +341,7 @@ std::vector<Sample> deliver(const Leaders& leaders, const std::string& topic,
                             const std::function<bool(uint64_t)>& goes_on) {
   constexpr size_t kInFlight = 5;
   struct Stream {
-    std::deque<double> due;  ///< Of the batches that the consumer still lacks.
+    std::deque<double> due;  ///< It has a time for each batch that the consumer lacks.
     int64_t offset = 0;
     std::string fetch;
   };

@@ -30,7 +30,7 @@ class SegmentSet {
   /// no payload.
   struct Chunks {
     struct Extent {
-      size_t count = 0;  ///< Of entries.
+      size_t count = 0;  ///< The number of entries.
       ByteCount bytes = 0;
       int64_t began_ms = -1;  ///< The timestamp of the first batch that has one.
     };

@@ -419,7 +419,8 @@ TEST(Health, AFullDiskIsNamedWithTheTopicsThatFillIt) {
     const uint32_t full = brokers - 1;
     t.world.disk(t.cluster.broker(full)).limit_space(0);
     Said written;
-    for (int i = 0; i < 100 && written.error.empty(); ++i)
+    written.code = ExitCode::kOk;
+    for (int i = 0; i < 100 && written.code == ExitCode::kOk; ++i)
       written = t.type({"--timeout", "3", "produce", "big", "-v", std::string(900'000, 'x')});
     const Said said = t.type({"cluster", "health"});
     EXPECT_EQ(said.code, ExitCode::kUnhealthy) << brokers;

@@ -110,8 +110,10 @@ TEST(Themes, EachPrintsAndParsesBackWithoutAWarning) {
 
 TEST(Themes, TogetherTheyLetEveryAimedFaultAndRequestAct) {
   std::map<std::string, uint64_t> acted;
-  for (uint64_t seed = 0; seed < 165; ++seed) {
+  for (uint64_t seed = 0; seed < 1'200; ++seed) {
     if (!theme_of(seed)) continue;
+    // Only padded records are garbled, and few runs have them.
+    if (seed >= 165 && (theme_of(seed) != Theme::kBatches || acted.contains("garble"))) continue;
     RunReport report = run_scenario(large_scenario(seed));
     EXPECT_EQ(line_of(report.violation), "") << seed;
     acted.merge(report.faults);

@@ -12,7 +12,7 @@ struct WriteLoad {
   uint32_t shards = 1;
   int32_t partitions = 6;
   int32_t batches_in_request = 6;
-  size_t records_in_batch = 15;  // Of 1 KiB.
+  size_t records_in_batch = 15;  // Each has 1 KiB.
   int32_t in_flight = 5;
   int32_t requests = 200;
 };

@@ -175,8 +175,9 @@ void decode_vector(Input& in, Shape shape, const Spec& spec, List& v, int64_t co
   if (count < 0) return in.fail_null();
   const auto size = static_cast<size_t>(count);
   if (!in.add_items(size)) return;
-  // The element inside a SmallVector was paid for with its struct.
-  if (!in.charge(size > v.capacity() ? size * sizeof(T) : 0)) return;
+  size_t element_bytes = sizeof(T);
+  if constexpr (requires { T::kInlineBytes; }) element_bytes -= T::kInlineBytes;
+  if (!in.charge(size * element_bytes)) return;
   if constexpr (std::same_as<List, std::vector<T>>)
     List(size).swap(v);  // resize() would compile the moves of T.
   else

@@ -123,6 +123,14 @@ TEST(Decode, TakesNoMoreMemoryThanItsBudget) {
   EXPECT_EQ(refused.error().code, Errc::kTooLarge) << refused.error().text();
 }
 
+TEST(Decode, ATopicWithoutPartitionsIsNotChargedForOne) {
+  ProduceRequest request;
+  request.topic_data.resize(10'000);
+  const auto read = decode<ProduceRequest>(encode(request, 9)->flat(), 9);
+  ASSERT_TRUE(read) << read.error().text();
+  EXPECT_EQ(read->topic_data.size(), 10'000u);
+}
+
 TEST(Decode, AResponseHasALargerBudgetThatStillEnds) {
   const auto with_topics = [](size_t count) {
     ShareFetchResponse response;

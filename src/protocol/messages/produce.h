@@ -36,6 +36,10 @@ struct ProduceRequest {
   };
 
   struct Topic {
+    /// The decoder's budget pays for this space only if a partition uses it, so that SmallVector
+    /// does not decide which requests are accepted.
+    static constexpr size_t kInlineBytes = sizeof(Partition);
+
     std::string name = {};
     TopicId topic_id = {};
     SmallVector<Partition> partition_data = {};
@@ -110,6 +114,8 @@ struct ProduceResponse {
   };
 
   struct Topic {
+    static constexpr size_t kInlineBytes = sizeof(Partition);  ///< As in the request.
+
     std::string name = {};
     TopicId topic_id = {};
     SmallVector<Partition> partition_responses = {};

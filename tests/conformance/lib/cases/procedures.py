@@ -22,6 +22,7 @@ PAGES_NOT_RUN = {
     "containers": "tests/conformance/kubernetes runs the compose file under load",
     "kubernetes": "tests/conformance/kubernetes runs it",
     "monitoring": "tests/conformance/dashboards runs it",
+    "packages": "it comes before a cluster exists; tests/packages/run tests the packages",
     "performance": NO_STEPS,
     "single-sign-on": "tests/console/sign_on_test.js runs it",
     "sizing": NO_STEPS,

@@ -37,6 +37,7 @@ template <class M>
 Result<M> decode(const Slice& body, int16_t version);
 
 /// A decoded message takes at most this many times its frame, plus the floor (a response: wire.h).
+/// Each topic of a Produce also has space for one partition, which counts only if it is used.
 inline constexpr size_t kDecodeBudgetFactor = 4;
 inline constexpr size_t kDecodeBudgetFloor = 1 << 20;
 

@@ -26,4 +26,16 @@ Result<std::string> resolve_output_path(const std::string& path) {
   return real.string();
 }
 
+Result<> withdraw_output(const std::string& path) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  if (!fs::is_regular_file(path, error)) return {};
+  if (fs::is_symlink(path, error))
+    fs::resize_file(path, 0, error);
+  else
+    fs::remove(path, error);
+  if (error) return file_failure(error.value(), "remove", path);
+  return {};
+}
+
 }  // namespace taffrail::posix

@@ -12,4 +12,8 @@ namespace taffrail::posix {
 /// link without a target; kNotFound if the directory does not exist; kIo.
 Result<std::string> resolve_output_path(const std::string& path);
 
+/// Deletes the regular file `path`. A symbolic link stays, and its file is emptied. Anything else
+/// is left alone. It blocks the thread. Errors: kIo.
+Result<> withdraw_output(const std::string& path);
+
 }  // namespace taffrail::posix

@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "posix/errors.h"
 #include "posix/fd.h"
+#include "posix/keeper.h"
 #include "runtime/sync.h"
 
 extern char** environ;  // NOLINT: POSIX declares it nowhere.
@@ -30,17 +31,22 @@ constexpr const char* kParentVariable = "TAFFRAIL_PARENT";
 
 class PosixProcess final : public Process, private Watch {
  public:
-  PosixProcess(Loop& loop, pid_t pid, Fd input, Fd output)
-      : loop_(loop), pid_(pid), input_(std::move(input)), output_(std::move(output)) {
+  /// With a `keeper`, its end counts instead of that of `pid`.
+  PosixProcess(Loop& loop, pid_t pid, std::unique_ptr<Keeper> keeper, Fd input, Fd output)
+      : loop_(loop),
+        pid_(pid),
+        keeper_(std::move(keeper)),
+        input_(std::move(input)),
+        output_(std::move(output)) {
     // Readable once the child has ended; unlike a number, it never means another process later.
-    handle_ = Fd(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
+    handle_ = Fd(static_cast<int>(syscall(SYS_pidfd_open, own_child(), 0)));
     if (handle_.valid()) watched_ = loop_.watch(handle_.get(), EPOLLIN | EPOLLET, *this);
     if (output_.valid()) CHECK(loop_.watch(output_.get(), EPOLLIN | EPOLLET, *this), "a pipe");
   }
   ~PosixProcess() override {
     if (watched_) loop_.unwatch(handle_.get());
     if (output_.valid()) loop_.unwatch(output_.get());
-    (void)poll();  // Reap the child if it has ended.
+    (void)reap(keeper_ && keeper_->kill_and_wait() ? 0 : WNOHANG);
     if (input_watched_) loop_.unwatch(input_.get());
     // Keep the child's input open until our process exits, not just this object. This leaks one
     // descriptor per detached child.
@@ -51,28 +57,15 @@ class PosixProcess final : public Process, private Watch {
 
   Result<> send(Signal signal) override {
     if (poll()) return fail(Errc::kClosed, fmt::format("process {} has ended", pid_));
-    if (::kill(pid_, number(signal)) != 0)
-      return fail(Errc::kIo, fmt::format("signal to process {}: {}", pid_, errno_text(errno)));
+    const int error = keeper_                             ? keeper_->send(number(signal))
+                      : ::kill(pid_, number(signal)) == 0 ? 0
+                                                          : errno;
+    if (error != 0)
+      return fail(Errc::kIo, fmt::format("signal to process {}: {}", pid_, errno_text(error)));
     return {};
   }
 
-  std::optional<ProcessExit> poll() override {
-    if (exit_) return exit_;
-    int status = 0;
-    pid_t got = 0;
-    do {
-      got = waitpid(pid_, &status, WNOHANG);
-    } while (got < 0 && errno == EINTR);
-    if (got == 0) return std::nullopt;
-    if (got < 0) {
-      exit_ = ProcessExit{.code = -1, .signal = 0};  // Already reaped elsewhere.
-    } else if (WIFEXITED(status)) {
-      exit_ = ProcessExit{.code = WEXITSTATUS(status), .signal = 0};
-    } else {
-      exit_ = ProcessExit{.code = -1, .signal = WTERMSIG(status)};
-    }
-    return exit_;
-  }
+  std::optional<ProcessExit> poll() override { return reap(WNOHANG); }
 
   Result<ProcessExit> wait(Task& task, Instant deadline) override {
     while (!poll()) {
@@ -116,6 +109,28 @@ class PosixProcess final : public Process, private Watch {
   }
 
  private:
+  pid_t own_child() const { return keeper_ ? keeper_->pid() : pid_; }
+
+  std::optional<ProcessExit> reap(int flags) {
+    if (exit_) return exit_;
+    int status = 0;
+    pid_t got = 0;
+    do {
+      got = waitpid(own_child(), &status, flags);
+    } while (got < 0 && errno == EINTR);
+    if (got == 0) return std::nullopt;
+    const std::optional<int> kept = keeper_ ? keeper_->finish() : std::nullopt;
+    status = kept.value_or(status);
+    if (got < 0 && !kept) {
+      exit_ = ProcessExit{.code = -1, .signal = 0};  // Already reaped elsewhere.
+    } else if (WIFEXITED(status)) {
+      exit_ = ProcessExit{.code = WEXITSTATUS(status), .signal = 0};
+    } else {
+      exit_ = ProcessExit{.code = -1, .signal = WTERMSIG(status)};
+    }
+    return exit_;
+  }
+
   static int number(Signal signal) {
     switch (signal) {
       case Signal::kInterrupt:
@@ -138,6 +153,7 @@ class PosixProcess final : public Process, private Watch {
 
   Loop& loop_;
   const pid_t pid_;
+  const std::unique_ptr<Keeper> keeper_;
   Fd handle_;
   Fd input_;
   Fd output_;  // Our end of a pipe, if what it prints comes to us.
@@ -158,7 +174,23 @@ struct Actions {
 
 struct Attributes {
   posix_spawnattr_t value;
-  Attributes() { posix_spawnattr_init(&value); }
+  /// A child starts as from a shell: no signal blocked, none ignored.
+  explicit Attributes(bool own_group) {
+    posix_spawnattr_init(&value);
+    sigset_t none;
+    sigset_t defaults;
+    sigemptyset(&none);
+    sigemptyset(&defaults);
+    for (const int signal : {SIGINT, SIGTERM, SIGPIPE}) sigaddset(&defaults, signal);
+    posix_spawnattr_setsigmask(&value, &none);
+    posix_spawnattr_setsigdefault(&value, &defaults);
+    int flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF;
+    if (own_group) {
+      posix_spawnattr_setpgroup(&value, 0);
+      flags |= POSIX_SPAWN_SETPGROUP;
+    }
+    posix_spawnattr_setflags(&value, static_cast<short>(flags));
+  }
   ~Attributes() { posix_spawnattr_destroy(&value); }
   Attributes(const Attributes&) = delete;
   Attributes& operator=(const Attributes&) = delete;
@@ -170,8 +202,9 @@ std::vector<std::string> environment_with(
   for (char** entry = environ; inherits && *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     // Our own parent is no concern of a child's.
-    bool replaced = text.substr(0, text.find('=')) == kParentVariable;
-    for (const auto& [name, value] : extra) replaced |= text.substr(0, text.find('=')) == name;
+    const std::string_view inherited = text.substr(0, text.find('='));
+    bool replaced = inherited == kParentVariable || inherited == kResumeVariable;
+    for (const auto& [name, value] : extra) replaced |= inherited == name;
     if (!replaced) out.emplace_back(text);
   }
   for (const auto& [name, value] : extra) out.push_back(fmt::format("{}={}", name, value));
@@ -224,35 +257,33 @@ Result<std::unique_ptr<Process>> start_process(Loop& loop, const ProcessOptions&
   if (!options.directory.empty())
     posix_spawn_file_actions_addchdir_np(&actions.value, options.directory.c_str());
 
-  // A child starts as from a shell: no signal blocked, none ignored.
-  Attributes attributes;
-  sigset_t none;
-  sigset_t defaults;
-  sigemptyset(&none);
-  sigemptyset(&defaults);
-  for (const int signal : {SIGINT, SIGTERM, SIGPIPE}) sigaddset(&defaults, signal);
-  posix_spawnattr_setsigmask(&attributes.value, &none);
-  posix_spawnattr_setsigdefault(&attributes.value, &defaults);
-  int flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF;
-  if (options.own_group) {
-    posix_spawnattr_setpgroup(&attributes.value, 0);
-    flags |= POSIX_SPAWN_SETPGROUP;
-  }
-  posix_spawnattr_setflags(&attributes.value, static_cast<short>(flags));
+  const Attributes attributes(options.own_group);
 
   std::vector<std::string> arguments = options.arguments;
   std::vector<std::pair<std::string, std::string>> extra = options.environment;
-  if (options.ends_with_us) extra.emplace_back(kParentVariable, std::to_string(getpid()));
+  if (options.ends_with_us && !options.with_descendants)
+    extra.emplace_back(kParentVariable, std::to_string(getpid()));
   std::vector<std::string> environment = environment_with(options.inherits_environment, extra);
+  const std::vector<char*> words = pointers(arguments);
+  const std::vector<char*> variables = pointers(environment);
+  const auto spawn = [&](pid_t& child) {
+    return posix_spawnp(&child, options.is_this_program ? "/proc/self/exe" : program.c_str(),
+                        &actions.value, &attributes.value, words.data(), variables.data());
+  };
   pid_t pid = -1;
-  const int error = posix_spawnp(&pid, options.is_this_program ? "/proc/self/exe" : program.c_str(),
-                                 &actions.value, &attributes.value, pointers(arguments).data(),
-                                 pointers(environment).data());
-  if (error != 0) return failed(error);
-  return std::make_unique<PosixProcess>(loop, pid, std::move(input_write), std::move(output_read));
+  std::unique_ptr<Keeper> keeper;
+  if (options.with_descendants) {
+    keeper = TRY(Keeper::start(program, spawn));
+    pid = keeper->child();
+  } else if (const int error = spawn(pid); error != 0) {
+    return failed(error);
+  }
+  return std::make_unique<PosixProcess>(loop, pid, std::move(keeper), std::move(input_write),
+                                        std::move(output_read));
 }
 
 void end_with_parent_if_asked() {
+  if (std::getenv(kResumeVariable) != nullptr) prctl(PR_SET_PDEATHSIG, SIGCONT);
   const char* parent = std::getenv(kParentVariable);
   if (parent == nullptr) return;
   prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -8,6 +8,10 @@
 
 namespace taffrail::posix {
 
+/// A child that is this program and has this variable is resumed when its parent ends. Even if it
+/// was paused, it can then notice the end of its input, and stop in order.
+inline constexpr const char* kResumeVariable = "TAFFRAIL_RESUME_WITHOUT_PARENT";
+
 /// May block for as long as the kernel needs to load a program. Errors: kNotFound, kIo.
 Result<std::unique_ptr<Process>> start_process(Loop& loop, const ProcessOptions& options);
 

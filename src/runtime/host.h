@@ -55,6 +55,10 @@ struct ProcessOptions {
   bool is_this_program = false;
   /// False: the child's variables are only those of `environment`.
   bool inherits_environment = true;
+  /// Signals also reach the child's descendants. They and the child are killed when its Process is
+  /// destroyed, and when this process exits or is killed. They are also killed when the child ends,
+  /// unless it was sent SIGTERM or SIGINT: then they may finish. Works for any program.
+  bool with_descendants = false;
 };
 
 /// A child process. It keeps running when this object is destroyed.

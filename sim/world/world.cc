@@ -169,6 +169,13 @@ void World::run_to(Instant at) {
   engine_.advance_to(at);
 }
 
+void World::run_due(Instant at) {
+  const Running here(*this);
+  settle();
+  while (engine_.next_time() <= at)
+    if (!step()) return;
+}
+
 bool World::run_until(const std::function<bool()>& done, Duration limit) {
   const Running here(*this);
   settle();

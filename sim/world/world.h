@@ -67,6 +67,9 @@ class World {
   Instant now() const { return engine_.now(); }
   void run_for(Duration duration) { run_to(now() + duration); }
   void run_to(Instant at);
+  /// Runs the events that are due by `at`, and leaves the clock at the last of them. Unlike
+  /// run_to(), it gives the same hash however a stretch of time is divided into calls.
+  void run_due(Instant at);
   /// Runs until `done` holds, checked after every event, or `limit` has passed. Returns its last
   /// value.
   [[nodiscard]] bool run_until(const std::function<bool()>& done, Duration limit);

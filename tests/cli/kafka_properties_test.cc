@@ -171,7 +171,7 @@ TEST(KafkaSettings, ThreeNodesFindEachOther) {
   EXPECT_EQ(config.listeners.at("OUTSIDE").advertised, (Endpoint{"localhost", 29092}));
   EXPECT_THAT(config.data_dirs, ElementsAre("/disk1", "/disk2"));
   EXPECT_EQ(config.groups.offsets_retention, Duration::from_ms(604'800'000));
-  EXPECT_EQ(config.groups.initial_rebalance_delay, 1_ms);
+  EXPECT_EQ(config.groups.initial_rebalance_delay, Duration{});
   EXPECT_EQ(config.rack, "7");
   EXPECT_EQ(settings.static_configs,
             (ConfigMap{{"log.retention.ms", "86400000"}, {"min.insync.replicas", "2"}}));

@@ -50,8 +50,7 @@ bool means_no_limit(const NodeSetting& setting, int64_t number) {
 
 /// Kafka allows 0 for these times. The shortest time here is 1 ms.
 bool allows_no_time(const NodeSetting& setting) {
-  return setting.kafka == "group.initial.rebalance.delay.ms" ||
-         setting.kafka == "group.consumer.assignment.interval.ms" ||
+  return setting.kafka == "group.consumer.assignment.interval.ms" ||
          setting.kafka == "group.min.session.timeout.ms";
 }
 

@@ -17,7 +17,7 @@ set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|co
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
   "src/schema/json_schema/(compare|documents|load)"
-  src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
+  src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/outside/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
   src/schema/avro/ src/schema/protobuf/)
 list(APPEND taffrail_cold_sources src/gateway/console/ src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
 foreach(request alter create de elect incremental list_[^o] sasl update)

@@ -61,11 +61,11 @@ set(of_tests gmock/gmock.h gtest/gtest.h rapidcheck/gtest.h sim/world/world.h)
 taffrail_precompile(basic_headers HEADERS ${of_all})
 # partition must not see the coordinator: at -O2, g++ would call its methods directly, and need its library.
 taffrail_precompile(replica_headers HEADERS ${of_all} ${of_replicas} FOR controller coordinator group txn settings)
-taffrail_precompile(client_headers HEADERS ${of_all} ${of_clients} FOR client admin registry query pipe gateway)
-taffrail_precompile(broker_headers HEADERS ${of_all} ${of_brokers} FOR api node monitoring sim cli with_simulator)
+taffrail_precompile(client_headers HEADERS ${of_all} ${of_clients} FOR client admin registry query pipe gateway cli_outside)
+taffrail_precompile(broker_headers HEADERS ${of_all} ${of_brokers} FOR api node monitoring sim sim_outside cli with_simulator)
 taffrail_precompile(test_headers HEADERS ${of_all} ${of_tests})
 taffrail_precompile(cluster_test_headers HEADERS ${of_all} ${of_brokers} ${of_tests} gateway/gateway.h sim/kafka/cluster.h
   FOR access_tests broker_tests cli_tests)
 taffrail_precompile(client_test_headers HEADERS ${of_all} ${of_clients} gmock/gmock.h gtest/gtest.h sim/kafka/cluster.h
   FOR audit_tests console_tests gateway_tests monitoring_tests partition_tests pipe_tests proxy_tests query_tests
-    registry_tests regressions_tests sim_tests)
+    outside_tests registry_tests regressions_tests sim_tests)

@@ -1,7 +1,11 @@
-// taffrail sim: the simulator's commands (cli/sim) with Kafka's model, and check-history.
+// taffrail sim: the simulator's commands (cli/sim) with Kafka's model, those for real clients
+// (cli/outside), and check-history.
 #include "cli/commands.h"
+#include "cli/outside/commands.h"
+#include "cli/outside/journal_files.h"
 #include "cli/sim/commands.h"
 #include "cli/version.h"
+#include "schema/schema.h"
 #include "sim/kafka/checkers/history_text.h"
 #include "sim/kafka/model.h"
 
@@ -38,8 +42,16 @@ Result<ExitCode> check_history(Task& task, Session& session, const std::string& 
 
 void add_sim(Subcommand root) {
   static const sim::KafkaModel model(exact_commit());
+  static const outside::JournalReplays journals(model);
   const Subcommand sim = root.add_group("sim", "Test clusters in a deterministic simulator");
-  add_sim_commands(sim.parser(), sim.invocation(), model);
+  sim.after_parsing([](Parsed& parsed) -> Result<> {
+    parsed.invocation.stack_bytes = schema::kStackBytes;  // For the SQL of --id.
+    return {};
+  });
+  outside::add_sim_test(sim, model);
+  outside::add_sim_serve(sim, model);
+  outside::add_sim_fault(sim);
+  add_sim_commands(sim.parser(), sim.invocation(), model, &journals);
   const Subcommand c =
       sim.add("check-history",
               "Check what the clients of a real cluster saw, with the simulator's oracles");

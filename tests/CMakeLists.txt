@@ -41,6 +41,7 @@ taffrail_tests(console NEEDS sim SUPPORT gateway)
 taffrail_tests(sim NEEDS sim sim_viewer)
 taffrail_tests(campaign NEEDS sim_explore)
 taffrail_tests(audit NEEDS sim)
+taffrail_tests(outside NEEDS sim_outside)
 taffrail_tests(cli NEEDS with_simulator)
 taffrail_tests(monitoring NEEDS with_simulator SUPPORT cli)
 taffrail_tests(regressions NEEDS sim)
@@ -66,6 +67,12 @@ set_tests_properties(sql_command apply_command PROPERTIES TIMEOUT 600)
 
 add_test(NAME pipe_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/pipe_command $<TARGET_FILE:taffrail>)
 set_tests_properties(pipe_command PROPERTIES TIMEOUT 600)
+
+add_test(NAME up_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/up_command $<TARGET_FILE:taffrail>)
+set_tests_properties(up_command PROPERTIES TIMEOUT 600)
+
+add_test(NAME application_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/application_commands $<TARGET_FILE:taffrail>)
+set_tests_properties(application_commands PROPERTIES TIMEOUT 600)
 
 add_test(NAME restore_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/restore_command $<TARGET_FILE:taffrail>)
 set_tests_properties(restore_command PROPERTIES TIMEOUT 600)

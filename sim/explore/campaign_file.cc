@@ -115,7 +115,9 @@ bool shards_are_valid(const Campaign& campaign) {
   return !campaign.shards.empty() && done == campaign.seeds;
 }
 
-/// XML cannot hold most control characters, not even as references.
+}  // namespace
+
+// XML cannot hold most control characters, not even as references.
 std::string xml_text(std::string_view text) {
   std::string out;
   while (!text.empty()) {
@@ -130,8 +132,6 @@ std::string xml_text(std::string_view text) {
   }
   return out;
 }
-
-}  // namespace
 
 std::string print_campaign(const Campaign& campaign) {
   return dumped(with_checksum(campaign), 1) + "\n";

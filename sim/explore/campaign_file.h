@@ -16,6 +16,8 @@ std::string print_campaign(const Campaign& campaign);
 /// Errors: kInvalid, which says whether the text is cut short, damaged or no result file at all.
 Result<Campaign> parse_campaign(std::string_view text);
 
+/// Makes any bytes safe as the text of an element or of an attribute in quotation marks.
+std::string xml_text(std::string_view text);
 /// A test case for each signature, one for the shards and one for the rates of `counters`.
 std::string print_junit(const Campaign& campaign, const std::vector<DeclaredCounter>& counters);
 

@@ -271,8 +271,11 @@ Parsed Parser::parse(const std::vector<std::string>& arguments) {
   } catch (const CLI::CallForVersion& e) {
     return {{}, Answer{fmt::format("{}\n", e.what()), ""}};
   } catch (const CLI::ParseError& e) {
-    const std::string mistyped = mistyped_word(words(), arguments);
-    return {{}, answer_to_mistake(mistyped.empty() ? e.what() : mistyped)};
+    std::string mistake = mistyped_word(words(), arguments);
+    // CLI11 would blame the words after --.
+    if (mistake.empty() && e.get_name() == "ExtrasError" && std::ranges::count(arguments, "--") > 0)
+      mistake = "there are too many arguments; check that each word before -- belongs to an option";
+    return {{}, answer_to_mistake(mistake.empty() ? e.what() : mistake)};
   }
   for (const auto& [app, step] : tree_->steps) {
     if (!app->parsed()) continue;

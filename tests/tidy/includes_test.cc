@@ -50,6 +50,8 @@ const Edges& allowed() {
       {"sim_explore", {"sim_faults"}},
       {"sim_viewer", {"sim_explore"}},
       {"sim", {"sim_explore", "node", "admin", "gateway", "pipe"}},
+      {"sim_outside", {"sim"}},
+      {"cli_outside", {"cli", "cli_sim", "sim_outside"}},
       {"cli_base", {"runtime"}},
       {"cli_sim", {"cli_base", "sim_viewer", "posix"}},
       {"cli", {"cli_base", "node", "monitoring", "gateway", "pipe", "posix"}},

@@ -30,6 +30,7 @@ struct TopicCreate {
   int32_t partitions = -1;
   int16_t replication_factor = -1;
   std::vector<std::string> configs;  ///< "key=value".
+  bool if_not_exists = false;
 };
 
 struct TopicListing {
@@ -105,6 +106,23 @@ std::string_view loss_with_topic(std::string_view name) {
   return "";
 }
 
+/// The numbers are null for a user who may create the topic, but not describe it.
+Result<ExitCode> show_existing_topic(Task& task, Session& session, client::Cluster& cluster,
+                                     const std::string& name, Instant deadline) {
+  const client::TopicView topic = cluster.topic(task, name, deadline).value_or(client::TopicView());
+  const auto& all = topic.partitions;
+  TRY(session.out.fields(
+      task,
+      {{"topic", name},
+       {"id", topic.id.is_zero() ? Value() : Value(topic.id.text())},
+       {"partitions", all.empty() ? Value() : Value(int64_t{std::ssize(all)})},
+       {"replication factor", all.empty() ? Value() : Value(int64_t{std::ssize(all[0].replicas)})},
+       {"created", false}}));
+  TRY(session.out.note(
+      task, fmt::format("topic {} already exists, and is left unchanged", printable(name))));
+  return ExitCode::kOk;
+}
+
 Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& options) {
   client::NewTopic topic{.name = options.name,
                          .partitions = options.partitions,
@@ -115,13 +133,17 @@ Result<ExitCode> topic_create(Task& task, Session& session, const TopicCreate& o
       task, session, needs_on_topics(security::Operation::kCreate, {options.name}),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         const auto answer = client::Admin(cluster).create_topic(task, topic, deadline);
+        if (!answer && answer.error().code == Errc::kExists && options.if_not_exists)
+          return show_existing_topic(task, session, cluster, options.name, deadline);
         if (!answer)
           return std::unexpected(with_config_meant(answer.error(), unknown_config(topic.configs)));
         const client::CreatedTopic& made = *answer;
-        TRY(session.out.fields(task, {{"topic", options.name},
-                                      {"id", made.id.is_zero() ? Value() : Value(made.id.text())},
-                                      {"partitions", int64_t{made.partitions}},
-                                      {"replication factor", int64_t{made.replication_factor}}}));
+        Fields fields{{"topic", options.name},
+                      {"id", made.id.is_zero() ? Value() : Value(made.id.text())},
+                      {"partitions", int64_t{made.partitions}},
+                      {"replication factor", int64_t{made.replication_factor}}};
+        if (options.if_not_exists) fields.emplace_back("created", true);
+        TRY(session.out.fields(task, fields));
         TRY(note_topic_configs(task, session, cluster, options.name, configs, deadline));
         TRY(note_two_replicas(task, session, options.name, made));
         return ExitCode::kOk;
@@ -394,6 +416,7 @@ void add_topic_create(Subcommand topic) {
            "Number of replicas of each partition (default: the brokers' topics.replicas)")
       .range(1, 1000);
   c.option("-C,--config", o.configs, kSetConfigHelp);
+  c.flag("--if-not-exists", o.if_not_exists, "If the topic exists, leave it unchanged and succeed");
 }
 
 void add_topic_rm(Subcommand topic) {

@@ -17,6 +17,7 @@
 #include "cli/node/node_draft.h"
 #include "cli/node/node_file.h"
 #include "cli/node/safeguards.h"
+#include "cli/node/until_stopped.h"
 #include "cli/security/gateway_plan.h"
 #include "cli/security/loader.h"
 #include "cli/security/missing_secret.h"
@@ -98,17 +99,6 @@ void read_schemas_as_client(Runtime& runtime, Node& node) {
   node.set_schema_source([&] {
     return registry::open_known_ids(runtime, [&] { return gateway_access(node.context()); });
   });
-}
-
-/// Standard input ends with the process that started this one.
-void stop_at_end_of_input(Task& task, Session& session) {
-  uint8_t ignored[256];
-  for (;;) {
-    const auto read = session.host.read_input(task, ignored);
-    if (read && *read > 0) continue;
-    if (read || read.error().code != Errc::kCancelled) session.stop.set();
-    return;
-  }
 }
 
 /// Refuses a new node for its objections. An earlier version ran with them, so a node that has data

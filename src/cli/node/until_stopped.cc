@@ -42,4 +42,14 @@ Result<> until_stopped(Task& task, Session& session, const std::function<Result<
   return done;
 }
 
+void stop_at_end_of_input(Task& task, Session& session) {
+  uint8_t ignored[256];
+  for (;;) {
+    const auto read = session.host.read_input(task, ignored);
+    if (read && *read > 0) continue;
+    if (read || read.error().code != Errc::kCancelled) session.stop.set();
+    return;
+  }
+}
+
 }  // namespace taffrail::cli

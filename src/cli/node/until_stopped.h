@@ -16,4 +16,7 @@ namespace taffrail::cli {
 Result<> until_stopped(Task& task, Session& session, const std::function<Result<>(Task&)>& body,
                        const std::function<std::string()>& waits_for);
 
+/// Sets Session::stop when standard input ends, as it does with the process that started this one.
+void stop_at_end_of_input(Task& task, Session& session);
+
 }  // namespace taffrail::cli

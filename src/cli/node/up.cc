@@ -3,11 +3,12 @@
 //   DIR/node-1/node.toml      its configuration, which `taffrail serve --config` also takes
 //   DIR/node-1/data/          its data
 //   DIR/node-1/taffrail.log   its log
+//   DIR/up.control            where `taffrail local` reaches this process (up_control.h)
 //
 // With --secure, the files of security/cluster_files.h lie beside them.
 //
 // The files are written once and then read, so that a cluster comes up again under its old
-// addresses. A node that exits is reported and not restarted, so that users can try out failures.
+// addresses. A node that exits is restarted only on request, so that users can try out failures.
 //
 // The first node runs the gateway. Its address is chosen at each start and passed in a variable, so
 // that earlier versions can still read node.toml. Only a protected cluster stores it, because its
@@ -15,18 +16,22 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <deque>
 
 #include "base/text/strings.h"
 #include "cli/apply/apply.h"
 #include "cli/client_options.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
+#include "cli/kafka/node.h"
 #include "cli/node/node_file.h"
+#include "cli/node/until_stopped.h"
+#include "cli/node/up_control.h"
+#include "cli/node/up_files.h"
+#include "cli/node/up_nodes.h"
+#include "cli/node/up_settings.h"
 #include "cli/security/cluster_files.h"
-#include "cli/security/gateway_plan.h"
 #include "client/metadata.h"
-#include "node/startup/identity.h"
+#include "posix/process.h"
 #include "schema/schema.h"
 
 namespace taffrail::cli {
@@ -34,10 +39,15 @@ namespace {
 
 struct Up {
   std::optional<int32_t> nodes;  ///< Absent: as many as the directory has, or 3.
-  std::string data = "./taffrail-data";
+  std::string data = kUpDirectory;
   bool ephemeral = false;
   std::optional<uint16_t> port;  ///< The first node's; 9092 if absent, 0: free ones.
   std::string ready_file;
+  std::string ready_format = "addresses";
+  std::vector<std::string> set;  ///< After parsing, as read_up_settings() returns them.
+  std::vector<std::string> topic_texts;
+  std::vector<FirstTopic> topics;
+  bool stop_with_input = false;
   std::string declared_file;
   uint32_t shards = 1;
   bool secure = false;
@@ -50,64 +60,42 @@ struct Up {
 constexpr uint16_t kFirstPort = 9092;
 /// A node's internal port is this much higher than its client port.
 constexpr uint16_t kInternalAbove = 10'000;
-constexpr const char* kListener = "PLAINTEXT";
 constexpr const char* kConsoleVariable = "TAFFRAIL_GATEWAY_CONSOLE";
-constexpr size_t kLastLines = 10;
 constexpr Duration kGatewayStartMax = 10_s;
-
-struct Child {
-  NodeConfig config;
-  std::string directory;
-  std::unique_ptr<Process> process;
-  std::optional<ProcessExit> ended;
-  bool is_secure() const { return !config.listeners.contains(kListener); }
-  bool gateway_has_tls() const { return config.gateway.tls.value_or(is_secure()); }
-  Endpoint address() const {
-    return config.listeners.at(is_secure() ? kSecureListener : kListener).bind;
-  }
-  std::string log() const { return directory + "/taffrail.log"; }
-  std::string file() const { return directory + "/node.toml"; }
-};
 
 class LocalCluster {
  public:
-  LocalCluster(Session& session, const Up& options, std::string directory)
-      : session_(session), options_(options), directory_(std::move(directory)) {}
+  LocalCluster(Session& session, const Up& options, UpFiles& files, std::string directory)
+      : session_(session), options_(options), files_(files), directory_(std::move(directory)) {}
 
   Result<ExitCode> run(Task& task);
 
  private:
   Result<> plan(Task& task);
-  Result<bool> has_left(Task& task, const Child& child);
   Result<> plan_new(Task& task, int32_t count);
   Result<> write_files(Task& task);
   Result<> check_port(Task& task, uint16_t wanted);
   Result<Endpoint> find_gateway_address(Task& task, const Endpoint& wanted);
   Result<> plan_gateway_address(Task& task);
   Result<> wait_for_gateway(Task& task);
-  Result<> start_all(Task& task);
+  void plan_command(UpNode& child) const;
   Result<> wait_until_ready(Task& task);
-  Result<ExitCode> apply_declared_file(Task& task);
+  Result<ExitCode> create_contents(Task& task);
+  std::string ready_text() const;
   Result<> announce_gateway(Task& task);
   Result<> announce(Task& task, Instant started);
-  Result<bool> notice_ends(Task& task);
-  void stop_all(Task& task);
-  size_t alive() const;
+  Result<ExitCode> start_and_watch(Task& task, UpControl& control, Instant started);
 
   Session& session_;
   const Up& options_;
+  UpFiles& files_;
   std::string directory_;
-  std::vector<Child> children_;
+  std::vector<UpNode> children_;
   client::ClusterOptions client_;  ///< Without addresses.
   Endpoint gateway_;               ///< Without a host: there is none.
   bool is_new_ = false;            ///< This run has made the files of all nodes.
-  bool some_ended_ = false;
+  std::optional<UpNodes> nodes_;   ///< Set once the plan is complete.
 };
-
-std::string what_ended(const ProcessExit& exit) {
-  if (exit.signal != 0) return fmt::format("was killed by signal {}", exit.signal);
-  return fmt::format("exited with status {}", exit.code);
-}
 
 /// Checks that a port of an existing cluster is free.
 Result<> LocalCluster::check_port(Task& task, uint16_t wanted) {
@@ -121,34 +109,32 @@ Result<> LocalCluster::check_port(Task& task, uint16_t wanted) {
                           at.text(), listener.error().message, directory_));
 }
 
-// Whether it was decommissioned: such a node would refuse to start.
-Result<bool> LocalCluster::has_left(Task& task, const Child& child) {
-  const std::string& data = child.config.data_dirs.front();
-  const std::string file = fmt::format(
-      "{}{}/{}", data.starts_with('/') ? "" : child.directory + "/", data, kIdentityFile);
-  if (!TRY(session_.host.path_exists(task, file))) return false;
-  const auto identity =
-      NodeIdentity::decode(TRY(session_.host.read_whole_file(task, file, 64_KiB)));
-  return identity && identity->left;
+/// Only one node could listen at the address of --set http.bind.
+Result<> check_http_bind(const Up& options, int32_t count) {
+  for (const std::string& pair : options.set)
+    if (count > 1 && pair.starts_with("http.bind="))
+      return fail(Errc::kInvalid,
+                  "--set http.bind needs --nodes 1; for several nodes, set it in each node.toml");
+  return {};
 }
 
 Result<> LocalCluster::plan(Task& task) {
   int32_t found = 0;
   for (;; ++found) {
-    Child child;
+    UpNode child;
     child.directory = fmt::format("{}/node-{}", directory_, found + 1);
     if (!TRY(session_.host.path_exists(task, child.file()))) break;
     const std::string text = TRY(session_.host.read_whole_file(task, child.file(), 1_MiB));
-    child.config = TRY(parse_node_file(text, child.file()));
+    child.config = TRY(parse_node_file(text, child.file(), options_.set));
     if (child.is_secure() && !child.config.listeners.contains(kSecureListener))
       return fail(Errc::kInvalid, fmt::format("{}: there is no listener {} or {}", child.file(),
-                                              kListener, kSecureListener));
+                                              kUpListener, kSecureListener));
     if (options_.secure && !child.is_secure())
       return fail(Errc::kInvalid,
                   fmt::format("{} holds a cluster that is not protected; leave --secure out, or "
                               "choose another directory with --data",
                               directory_));
-    if (TRY(has_left(task, child)))
+    if (TRY(child.has_left(task, session_.host)))
       TRY(session_.out.note(task, fmt::format("node {} has left the cluster, and is not started",
                                               child.config.id.value)));
     else
@@ -156,6 +142,7 @@ Result<> LocalCluster::plan(Task& task) {
   }
   if (found > 0 && children_.empty())
     return fail(Errc::kInvalid, fmt::format("all nodes in {} have left their cluster", directory_));
+  TRY(check_http_bind(options_, found > 0 ? found : options_.nodes.value_or(3)));
   if (found == 0) return plan_new(task, options_.nodes.value_or(3));
   if (options_.nodes && *options_.nodes != found)
     return fail(Errc::kInvalid,
@@ -167,7 +154,7 @@ Result<> LocalCluster::plan(Task& task) {
                 fmt::format("the cluster in {0} already uses the ports from {1} up: leave --port "
                             "out, or change the ports and seeds in every {0}/node-*/node.toml",
                             directory_, children_.front().address().port));
-  for (const Child& child : children_) TRY(check_port(task, child.address().port));
+  for (const UpNode& child : children_) TRY(check_port(task, child.address().port));
   return plan_gateway_address(task);
 }
 
@@ -176,7 +163,7 @@ Result<Endpoint> LocalCluster::find_gateway_address(Task& task, const Endpoint& 
   for (std::vector<std::unique_ptr<Listener>> held;;) {
     held.push_back(TRY(session_.runtime.net().listen(task, wanted)));
     const uint16_t port = held.back()->local().port;
-    if (std::ranges::none_of(children_, [&](const Child& child) {
+    if (std::ranges::none_of(children_, [&](const UpNode& child) {
           return child.address().port == port || child.config.internal.bind.port == port;
         }))
       return Endpoint{wanted.host, port};
@@ -188,7 +175,7 @@ Result<Endpoint> LocalCluster::find_gateway_address(Task& task, const Endpoint& 
 // is likely to run beside another, and leaves 8081 to it.
 Result<> LocalCluster::plan_gateway_address(Task& task) {
   if (options_.no_gateway) return {};
-  const Child& first = children_.front();
+  const UpNode& first = children_.front();
   Endpoint wanted = first.config.gateway.bind;
   if (wanted.host.empty())
     wanted = {"127.0.0.1", first.address().port == kFirstPort ? kGatewayPort : uint16_t{0}};
@@ -229,7 +216,7 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
     return at;
   };
   for (int32_t i = 0; i < count; ++i) {
-    Child& child = children_.emplace_back();
+    UpNode& child = children_.emplace_back();
     child.directory = fmt::format("{}/node-{}", directory_, i + 1);
     NodeConfig& config = child.config;
     config.id = BrokerId(i + 1);
@@ -237,101 +224,74 @@ Result<> LocalCluster::plan_new(Task& task, int32_t count) {
     config.shards = options_.shards;
     if (options_.ephemeral) config.queues.stop_max = {};  // Its jobs are deleted at the stop.
     const auto port = static_cast<uint16_t>(first == 0 ? 0 : first + i);
-    config.listeners[options_.secure ? kSecureListener : kListener].bind = TRY(choose(port));
+    config.listeners[options_.secure ? kSecureListener : kUpListener].bind = TRY(choose(port));
     config.internal.bind =
         TRY(choose(first == 0 ? uint16_t{0} : static_cast<uint16_t>(port + kInternalAbove)));
   }
   std::vector<Endpoint> seeds;
-  for (const Child& child : children_) seeds.push_back(child.config.internal.bind);
-  for (Child& child : children_) child.config.seeds = seeds;
+  for (const UpNode& child : children_) seeds.push_back(child.config.internal.bind);
+  for (UpNode& child : children_) child.config.seeds = seeds;
   TRY(plan_gateway_address(task));
   if (options_.secure) children_.front().config.gateway.bind = gateway_;
   is_new_ = true;
-  return write_files(task);
+  if (options_.set.empty()) return write_files(task);
+  // The settings are checked before any file is written, but they are not stored.
+  std::vector<UpNode> with_settings = children_;
+  for (UpNode& child : with_settings)
+    child.config = TRY(parse_node_file(write_node_file(child.config), "--set", options_.set));
+  TRY(write_files(task));
+  children_ = std::move(with_settings);
+  return {};
 }
 
 Result<> LocalCluster::write_files(Task& task) {
   if (options_.secure) {
     std::vector<NodeFiles> nodes;
-    for (const Child& child : children_) nodes.push_back({child.directory, child.config});
+    for (const UpNode& child : children_) nodes.push_back({child.directory, child.config});
     return write_secure_cluster(task, session_, directory_, nodes, kCertificateDays);
   }
-  for (const Child& child : children_) {
+  for (const UpNode& child : children_) {
     TRY(session_.host.make_directories(task, child.directory));
     TRY(session_.host.write_file_atomically(task, child.file(), write_node_file(child.config)));
   }
   return {};
 }
 
-Result<> LocalCluster::start_all(Task& task) {
-  Table table{{"NODE", "PID", "ADDRESS", "DIRECTORY"}, {}};
-  for (Child& child : children_) {
-    ProcessOptions process;
-    process.arguments = {session_.host.executable(),
-                         "serve",
-                         "--config",
-                         child.file(),
-                         "--stop-with-input",
-                         fmt::format("--nodes-on-machine={}", children_.size())};
-    if (is_new_) process.arguments.emplace_back("--new-cluster");
-    // An empty variable leaves the setting of node.toml in force.
-    const bool is_first = &child == &children_.front();
-    process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"
-                                                     : is_first          ? gateway_.text()
-                                                                         : ""}};
-    if (options_.no_console) process.environment.emplace_back(kConsoleVariable, "false");
-    if (options_.console_read_only)
-      process.environment.emplace_back("TAFFRAIL_GATEWAY_CONSOLE_READ_ONLY", "true");
-    process.output_file = child.log();
-    process.input_ends_with_us = true;
-    child.process = TRY(session_.host.start(task, process));
-    table.rows.push_back({int64_t{child.config.id.value}, child.process->pid(),
-                          child.address().text(), child.directory});
-  }
-  return session_.out.table(task, table);
-}
+void LocalCluster::plan_command(UpNode& child) const {
+  const Host& host = session_.host;
+  ProcessOptions& process = child.command;
+  process.arguments = {host.executable(),   "serve",
+                       "--config",          child.file(),
+                       "--stop-with-input", fmt::format("--nodes-on-machine={}", children_.size())};
+  for (const std::string& pair : options_.set) process.arguments.push_back("--set=" + pair);
+  // An empty variable leaves the setting of node.toml in force.
+  const bool is_first = &child == &children_.front();
+  process.environment = {{"TAFFRAIL_GATEWAY_BIND", options_.no_gateway ? "off"
+                                                   : is_first          ? gateway_.text()
+                                                                       : ""}};
+  if (options_.no_console) process.environment.emplace_back(kConsoleVariable, "false");
+  if (options_.console_read_only)
+    process.environment.emplace_back("TAFFRAIL_GATEWAY_CONSOLE_READ_ONLY", "true");
+  process.output_file = child.log();
+  // If this process is killed, a node whose data is kept stops in order.
+  process.input_ends_with_us = true;
+  process.environment.emplace_back(posix::kResumeVariable, "1");
+  process.ends_with_us = options_.ephemeral;
 
-size_t LocalCluster::alive() const {
-  size_t n = 0;
-  for (const Child& child : children_)
-    if (child.process && !child.ended) ++n;
-  return n;
-}
-
-// Reports the children that exited since the last call, and returns whether there were any.
-Result<bool> LocalCluster::notice_ends(Task& task) {
-  bool any = false;
-  for (Child& child : children_) {
-    if (child.ended) continue;
-    child.ended = child.process->poll();
-    if (!child.ended) continue;
-    any = true;
-    if (*child.ended == ProcessExit{} && TRY(has_left(task, child))) {
-      TRY(session_.out.note(
-          task, fmt::format("node {} has left the cluster and exited", child.config.id.value)));
-      continue;
-    }
-    some_ended_ = true;
-    TRY(session_.out.note(task,
-                          fmt::format("node {} {}. The last lines of {}:", child.config.id.value,
-                                      what_ended(*child.ended), child.log())));
-    const auto log = session_.host.read_whole_file(task, child.log(), 64_MiB);
-    std::deque<std::string_view> last;
-    for (std::string_view rest = log ? std::string_view(*log) : std::string_view();
-         !rest.empty();) {
-      const size_t end = std::min(rest.find('\n'), rest.size());
-      last.push_back(rest.substr(0, end));
-      if (last.size() > kLastLines) last.pop_front();
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-    }
-    for (const std::string_view line : last) TRY(session_.out.note(task, "  | " + printable(line)));
-  }
-  return any;
+  const Endpoint& gateway = is_first ? gateway_ : child.config.gateway.bind;
+  if (!options_.no_gateway && gateway.port != 0) child.gateway = gateway;
+  const std::string console = host.environment(kConsoleVariable).value_or("");
+  child.has_console =
+      !options_.no_console && (console.empty() ? child.config.gateway.console : console == "true");
+  // Among several nodes it is not known which one gets this address.
+  if (const auto at = host.environment("TAFFRAIL_HTTP");
+      at && children_.size() == 1 && child.config.http.host.empty())
+    child.config.http = Endpoint::parse(*at).value_or(Endpoint());
 }
 
 Result<> LocalCluster::wait_until_ready(Task& task) {
   client::ClusterOptions options = client_;
-  for (const Child& child : children_) options.bootstrap.push_back(child.address());
+  for (const UpNode& child : children_) options.bootstrap.push_back(child.address());
   client::Cluster cluster(session_.runtime, options);
   Runtime& runtime = session_.runtime;
   Instant next_note = runtime.now() + 10_s;
@@ -344,7 +304,7 @@ Result<> LocalCluster::wait_until_ready(Task& task) {
       ready = fail(Errc::kCancelled, "stopped before the cluster was ready");
       break;
     }
-    const auto ended = notice_ends(task);
+    const auto ended = nodes_->notice_ends(task);
     if (!ended || *ended) {
       ready = !ended ? Result<>(std::unexpected(ended.error()))
                      : fail(Errc::kIo,
@@ -384,47 +344,64 @@ Result<> LocalCluster::wait_for_gateway(Task& task) {
     if (session_.stop.wait(task, runtime.now() + 5_ms) || task.cancelled())
       return fail(Errc::kCancelled, "stopped before the cluster was ready");
     if (runtime.now() < deadline) continue;
-    gateway_ = {};
+    gateway_ = children_.front().gateway = {};
     return session_.out.note(task, "the gateway has not started; see " + children_.front().log());
   }
   return {};
 }
 
 // The user's flags and variables may name another cluster, so none of their addresses is used.
-Result<ExitCode> LocalCluster::apply_declared_file(Task& task) {
-  const Child& first = children_.front();
+Result<ExitCode> LocalCluster::create_contents(Task& task) {
+  const UpNode& first = children_.front();
   GlobalOptions global = session_.global;
   global.bootstrap = first.address().text();
   global.bootstrap_is_default = false;
   global.command_config = first.is_secure() ? directory_ + kClientFile : "";
   Session local{session_.runtime, session_.host, session_.stop, session_.out, global};
+  if (!options_.topics.empty()) TRY(create_up_topics(task, local, options_.topics));
+  if (options_.declared_file.empty()) return ExitCode::kOk;
   ApplyOptions apply{options_.declared_file};
-  if (!gateway_.host.empty()) apply.registry = gateway_url(gateway_, first.gateway_has_tls());
+  if (!gateway_.host.empty()) apply.registry = first.registry_url();
   return apply_file(task, local, apply);
 }
 
 Result<> LocalCluster::announce_gateway(Task& task) {
-  const Child& first = children_.front();
-  const bool has_tls = first.gateway_has_tls();
-  const std::string url = gateway_url(gateway_, has_tls);
-  TRY(session_.out.say(task, fmt::format("http   {}  schema registry and records", url)));
-  const std::string variable = session_.host.environment(kConsoleVariable).value_or("");
-  const bool has_console = variable.empty() ? first.config.gateway.console : variable == "true";
-  if (options_.no_console || !has_console) return {};
-  TRY(session_.out.say(task, fmt::format("open   {}/console/  the console", url)));
+  const UpNode& first = children_.front();
+  TRY(session_.out.say(
+      task, fmt::format("http   {}  schema registry and records", first.registry_url())));
+  if (!first.has_console) return {};
+  TRY(session_.out.say(task, fmt::format("open   {}  the console", first.console_url())));
   if (!first.is_secure()) return {};
   TRY(session_.out.say(task, fmt::format("       log in as admin, with the password in {}{}",
                                          directory_, kClientFile)));
-  if (!has_tls) return {};
+  if (!first.gateway_has_tls()) return {};
   return session_.out.say(
       task, fmt::format("       the browser warns unless it trusts {}/ca.pem", directory_));
 }
 
+std::string LocalCluster::ready_text() const {
+  const auto address = [](const UpNode& child) { return child.address().text(); };
+  if (options_.ready_format != "json") return joined(children_, "\n", address) + "\n";
+  const UpNode& first = children_.front();
+  const std::string directory = directory_.starts_with('/')
+                                    ? directory_
+                                    : session_.host.current_directory() + "/" +
+                                          directory_.substr(directory_.starts_with("./") ? 2 : 0);
+  const std::string fields = render(
+      Fields{{"bootstrap servers", joined(children_, ",", address)},
+             {"schema registry", text_or_null(first.registry_url())},
+             {"console", text_or_null(first.console_url())},
+             {"command config", text_or_null(first.is_secure() ? directory + kClientFile : "")},
+             {"directory", directory},
+             {"pid", session_.host.pid()}},
+      Format::kJson);
+  // A field cannot hold a table, so the nodes are inserted before the closing brace.
+  return fmt::format("{},\"nodes\":{}}}\n", fields.substr(0, fields.rfind('}')),
+                     trimmed(render(nodes_->addresses(), Format::kJson)));
+}
+
 Result<> LocalCluster::announce(Task& task, Instant started) {
-  std::string addresses;
-  for (const Child& child : children_) addresses += child.address().text() + "\n";
-  if (!options_.ready_file.empty())
-    TRY(session_.host.write_file_atomically(task, options_.ready_file, addresses));
+  TRY(files_.write_ready_file(task, ready_text()));
   const std::string first = children_.front().address().text();
   const bool is_secure = children_.front().is_secure();
   const std::string flag = is_secure || first == fmt::format("127.0.0.1:{}", kFirstPort)
@@ -444,69 +421,73 @@ Result<> LocalCluster::announce(Task& task, Instant started) {
   return session_.out.say(task, "Ctrl-C stops all nodes");
 }
 
-void LocalCluster::stop_all(Task& task) {
-  for (const Child& child : children_)
-    if (child.process && !child.ended) (void)child.process->send(Signal::kTerminate);
-  // A node's gateway waits for running jobs, and then the node does.
-  const Instant deadline = session_.runtime.now() + 30_s;
-  for (Child& child : children_) {
-    if (!child.process || child.ended) continue;
-    auto ended = child.process->wait(task, deadline + child.config.queues.stop_max);
-    if (!ended) {
-      (void)child.process->send(Signal::kKill);
-      ended = child.process->wait(task);
-    }
-    if (ended) child.ended = *ended;
+Result<ExitCode> LocalCluster::start_and_watch(Task& task, UpControl& control, Instant started) {
+  TRY(nodes_->start_all(task, is_new_));
+  Table table = nodes_->states(session_.out.format());
+  if (!session_.out.json()) {
+    // The last column would say "running" for every node.
+    table.columns.pop_back();
+    for (std::vector<Value>& row : table.rows) row.pop_back();
   }
+  TRY(session_.out.table(task, table));
+  TRY(wait_until_ready(task));
+  TRY(wait_for_gateway(task));
+  if (const ExitCode code = TRY(create_contents(task)); code != ExitCode::kOk) return code;
+  // The brokers also start on a full disk.
+  if (const Result<> listens = control.start(task); !listens)
+    TRY(session_.out.note(task,
+                          "`taffrail local` will not work: " + printable(listens.error().text())));
+  TRY(announce(task, started));
+  while (!nodes_->all_exited() && !session_.stop.wait(task, session_.runtime.now() + 200_ms) &&
+         !task.cancelled()) {
+    if (!TRY(nodes_->notice_ends(task))) continue;
+    const std::string hint = fmt::format(
+        "; `taffrail local start NODE --data {}` starts a node again", printable(directory_));
+    TRY(session_.out.note(task, fmt::format("{} of {} nodes are still running{}", nodes_->alive(),
+                                            children_.size(), nodes_->all_exited() ? "" : hint)));
+  }
+  return ExitCode::kOk;
 }
 
 Result<ExitCode> LocalCluster::run(Task& task) {
   const Instant started = session_.runtime.now();
+  TRY(files_.start_cleaner(task));
   TRY(plan(task));
+  // Only now is it certain that the ready file is not that of a running `up` of this cluster.
+  TRY(files_.prepare_ready_file(task));
   if (children_.front().is_secure())
     client_.connection =
         TRY(cluster_options_of_file(task, session_, directory_ + kClientFile)).connection;
-  Result<> going = start_all(task);
-  if (going) going = wait_until_ready(task);
-  if (going) going = wait_for_gateway(task);
-  if (going && !options_.declared_file.empty()) {
-    const Result<ExitCode> applied = apply_declared_file(task);
-    if (!applied || *applied != ExitCode::kOk) {
-      stop_all(task);
-      return applied;
-    }
-  }
-  if (going) going = announce(task, started);
-  while (going && alive() > 0 && !session_.stop.is_set()) {
-    const Result<> stopped = session_.stop.wait(task, session_.runtime.now() + 200_ms);
-    if (!stopped && stopped.error().code == Errc::kCancelled) break;
-    if (stopped) break;
-    const auto ended = notice_ends(task);
-    if (!ended)
-      going = std::unexpected(ended.error());
-    else if (*ended)
-      going = session_.out.note(
-          task, fmt::format("{} of {} nodes are still running; nodes are not restarted", alive(),
-                            children_.size()));
-  }
-  stop_all(task);
-  if (!going && !(session_.stop.is_set() && going.error().code == Errc::kCancelled))
-    return std::unexpected(going.error());
-  return some_ended_ ? ExitCode::kUnhealthy : ExitCode::kOk;
+  for (UpNode& child : children_) plan_command(child);
+  UpControl control(session_, nodes_.emplace(session_, children_, client_), directory_);
+  const Result<ExitCode> code = start_and_watch(task, control, started);
+  files_.remove_ready_file(task);
+  control.stop(task);
+  nodes_->stop_all(task);
+  const bool is_ok = code ? *code == ExitCode::kOk
+                          : session_.stop.is_set() && code.error().code == Errc::kCancelled;
+  if (!is_ok) return code;
+  return nodes_->has_failed() ? ExitCode::kUnhealthy : ExitCode::kOk;
 }
 
 /// Returns kUnhealthy if a node exited by itself.
 Result<ExitCode> up(Task& task, Session& session, const Up& options) {
+  if (UpFiles::is_cleaner(session.host)) return UpFiles::run_cleaner(task, session);
   if (options.nodes && (*options.nodes < 1 || *options.nodes > 100))
     return fail(Errc::kInvalid, "--nodes must be from 1 to 100");
+  if (!note_on_unread_variables(session.host).empty())
+    TRY(session.out.note(
+        task, "`up` ignores the variables KAFKA_... that configure a broker; use --set"));
   std::string directory = options.data;
   if (options.ephemeral) directory = TRY(session.host.make_temporary_directory(task, "taffrail-"));
-  const Result<ExitCode> code = LocalCluster(session, options, directory).run(task);
-  if (options.ephemeral) {
-    const Result<> removed = session.host.remove_tree(task, directory);
-    if (!removed)
-      TRY(session.out.note(task, "could not delete " + directory + ": " + removed.error().text()));
-  }
+  UpFiles files(session, options.ready_file, options.ephemeral ? directory : "");
+  Scope input;
+  if (options.stop_with_input)
+    session.runtime.spawn(input, "up/input", [&](Task& t) { stop_at_end_of_input(t, session); });
+  const Result<ExitCode> code = LocalCluster(session, options, files, directory).run(task);
+  input.cancel();
+  input.join(task);
+  files.finish(task);
   return code;
 }
 
@@ -530,9 +511,22 @@ void add_up(Subcommand root) {
   c.flag("--no-gateway", o.no_gateway, "Run only the brokers").excludes("--gateway-port");
   c.flag("--no-console", o.no_console, "Do not serve the console");
   c.flag("--console-read-only", o.console_read_only, "Refuse every change from the console");
-  c.option("--ready-file", o.ready_file,
-           "Write the brokers' addresses to this file once the cluster is ready")
+  c.option(
+       "--ready-file", o.ready_file,
+       "Write the brokers' addresses to this file once the cluster is ready, and delete it on exit")
       .completes(kFileNames);
+  c.option("--ready-format", o.ready_format,
+           "Content of the ready file: a broker on each line, or JSON with every address")
+      .one_of({"addresses", "json"})
+      .shows_default()
+      .needs("--ready-file");
+  c.flag("--stop-with-input", o.stop_with_input, "Stop when standard input is closed");
+  c.option("--set", o.set,
+           "Override a setting of every node for this run: KEY=VALUE, such as "
+           "topics.auto_create=false. May be repeated");
+  c.option("--topic", o.topic_texts,
+           "Create this topic unless it exists: NAME[:PARTITIONS[:REPLICAS[:CLEANUP_POLICY]]]. May "
+           "be repeated");
   c.option("--apply", o.declared_file,
            "Apply this file, as `taffrail apply` does, before the cluster counts as ready")
       .not_empty("must name a file")
@@ -540,7 +534,11 @@ void add_up(Subcommand root) {
   c.flag("--secure", o.secure,
          "Use TLS, logins and access rules, and write a client.properties for the user admin");
   c.option("--shards", o.shards, "Number of threads of each node").range(1, 1024).shows_default();
-  c.after_parsing([](Parsed& parsed) -> Result<> {
+  c.after_parsing([&o](Parsed& parsed) -> Result<> {
+    if (o.stop_with_input && o.declared_file == "-")
+      return fail(Errc::kInvalid, "--stop-with-input and --apply - both read standard input");
+    o.set = TRY(read_up_settings(o.set, !o.no_gateway));
+    o.topics = TRY(read_up_topics(o.topic_texts));
     parsed.invocation.winds_down = true;
     parsed.invocation.stack_bytes = schema::kStackBytes;
     return {};

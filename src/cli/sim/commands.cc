@@ -8,16 +8,18 @@
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "cli/base/quantity.h"
+#include "cli/sim/journals.h"
 
 namespace taffrail::cli {
 
-void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model) {
+void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model,
+                      const Journals* journals) {
   add_run(sim, chosen, model);
   add_merge(sim, chosen, model);
-  add_replay(sim, chosen, model);
-  add_shrink(sim, chosen, model);
-  add_explain(sim, chosen, model);
-  add_blame(sim, chosen, model);
+  add_replay(sim, chosen, model, journals);
+  add_shrink(sim, chosen, model, journals);
+  add_explain(sim, chosen, model, journals);
+  add_blame(sim, chosen, model, journals);
   add_verify_determinism(sim, chosen, model);
 }
 
@@ -114,6 +116,20 @@ Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Mod
   for (const std::string& warning : warnings)
     TRY(session.out.note(task, printable(fmt::format("warning: {}: {}", what, warning))));
   return scenario;
+}
+
+Result<> refuse_journal(Task& task, Session& session, const Journals* journals,
+                        const std::string& what) {
+  if (journals == nullptr || !journals->is_journal(task, session, what)) return {};
+  return fail(Errc::kInvalid, what +
+                                  " is a journal, which cannot be varied, because its requests "
+                                  "depend on earlier responses; `replay` and `explain` accept it");
+}
+
+std::string first_given(const CLI::App& command, const std::vector<std::string>& flags) {
+  for (const std::string& flag : flags)
+    if (command.count(flag) > 0) return flag;
+  return "";
 }
 
 std::vector<std::string> words_before_command(const sim::Model& model) {

@@ -17,17 +17,24 @@ class App;
 
 namespace taffrail::cli {
 
+class Journals;
+
 /// Adds every command to `sim`. The CLI11 callback of the command that was typed fills `chosen`.
-/// `model` outlives the command's run.
-void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model);
+/// `model` and `journals` outlive the command's run.
+void add_sim_commands(CLI::App& sim, Command& chosen, const sim::Model& model,
+                      const Journals* journals = nullptr);
 
 // Each of these adds one command.
 void add_run(CLI::App& sim, Command& chosen, const sim::Model& model);
 void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model);
-void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model);
-void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model);
-void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model);
-void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model);
+void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model,
+                const Journals* journals = nullptr);
+void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model,
+                const Journals* journals = nullptr);
+void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model,
+                 const Journals* journals = nullptr);
+void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model,
+               const Journals* journals = nullptr);
 void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& model);
 
 // Arguments that several commands have.
@@ -52,6 +59,12 @@ Result<std::string> read_named_file(Task& task, Session& session, const std::str
 /// `what` is a token, a seed, a scenario file or its text. Errors: kInvalid, with the line.
 Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Model& model,
                                     const std::string& what);
+
+/// Errors: kInvalid if `what` is a journal, for a command that changes scenarios.
+Result<> refuse_journal(Task& task, Session& session, const Journals* journals,
+                        const std::string& what);
+/// The first of `flags` that was typed, or an empty string.
+std::string first_given(const CLI::App& command, const std::vector<std::string>& flags);
 
 /// Plants that bug for all that this process runs; empty: none. Errors: kUnsupported in a build
 /// without plants, kNotFound if this build does not contain the bug.

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/sim/commands.h"
+#include "cli/sim/journals.h"
 #include "cli/sim/outputs.h"
 #include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
@@ -107,6 +108,16 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   return ExitCode::kOk;
 }
 
+Result<ExitCode> explain_journal(Task& task, Session& session, const Journals& journals,
+                                 const ExplainArguments& arguments, const std::string& unfit_flag) {
+  if (!unfit_flag.empty()) return fail(Errc::kInvalid, unfit_flag + " does not apply to a journal");
+  TRY(choose_plant(task, session.host, arguments.rerun.plant));
+  using enum JournalView::Kind;
+  return journals.show(task, session, arguments.rerun.what,
+                       {.kind = arguments.json || session.out.json() ? kNotesAsJson : kExplanation,
+                        .html = arguments.html});
+}
+
 std::string blame_json(const sim::Blame& blame, std::span<const sim::ExplanationLine> lines) {
   std::string curve;
   for (const sim::Blame::Point& point : blame.curve)
@@ -155,10 +166,12 @@ Result<ExitCode> blame_scenario(Task& task, Session& session, const sim::Model& 
 
 }  // namespace
 
-void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
+void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model,
+                 const Journals* journals) {
   auto* command = sim.add_subcommand("explain", "Print in at most 15 lines why a scenario fails");
   auto arguments = std::make_shared<ExplainArguments>();
   add_rerun_arguments(*command, arguments->rerun);
+  if (journals != nullptr) command->get_option("SCENARIO")->description(kScenarioOrJournalHelp);
   command->add_flag("--no-shrink", arguments->no_shrink,
                     "Explain the scenario as it is, without shrinking it first");
   command
@@ -181,21 +194,27 @@ void add_explain(CLI::App& sim, Command& chosen, const sim::Model& model) {
                     "Print the explanation and all notes of the run as JSON, as -o json does");
   // Reruns::record() starts its process with this flag.
   command->add_flag("--each", arguments->each)->group("");
-  command->callback([&chosen, &model, arguments] {
+  command->callback([&chosen, &model, arguments, journals, command] {
     chosen.computes = arguments->each;
-    chosen.body = [&model, arguments](Task& task, Session& session) {
+    const std::string unfit =
+        first_given(*command, {"--about", "--window", "--save", "--seed-limit", "--each"});
+    chosen.body = [&model, arguments, journals, unfit](Task& task,
+                                                       Session& session) -> Result<ExitCode> {
+      if (journals != nullptr && journals->is_journal(task, session, arguments->rerun.what))
+        return explain_journal(task, session, *journals, *arguments, unfit);
       return explain_scenario(task, session, model, *arguments);
     };
   });
 }
 
-void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model) {
+void add_blame(CLI::App& sim, Command& chosen, const sim::Model& model, const Journals* journals) {
   auto* command =
       sim.add_subcommand("blame", "Find the time in which the failure of a scenario became likely");
   auto arguments = std::make_shared<RerunArguments>();
   add_rerun_arguments(*command, *arguments);
-  command->callback([&chosen, &model, arguments] {
-    chosen.body = [&model, arguments](Task& task, Session& session) {
+  command->callback([&chosen, &model, arguments, journals] {
+    chosen.body = [&model, arguments, journals](Task& task, Session& session) -> Result<ExitCode> {
+      TRY(refuse_journal(task, session, journals, arguments->what));
       return blame_scenario(task, session, model, *arguments);
     };
   });

@@ -7,6 +7,7 @@
 #include "base/text/numbers.h"
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
+#include "cli/sim/journals.h"
 #include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
 #include "sim/explore/run_summary.h"
@@ -121,13 +122,27 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
   return report.violation ? ExitCode::kViolated : ExitCode::kOk;
 }
 
+Result<ExitCode> replay_journal(Task& task, Session& session, const Journals& journals,
+                                const ReplayArguments& arguments, const std::string& unfit_flag) {
+  if (!unfit_flag.empty()) return fail(Errc::kInvalid, unfit_flag + " does not apply to a journal");
+  TRY(choose_plant(task, session.host, arguments.plant));
+  const Instant from = TRY(parse_seconds(arguments.from));
+  JournalView view{.shown = {arguments.nodes, arguments.about, from}, .html = arguments.html};
+  if (arguments.print)
+    view.kind = JournalView::Kind::kDescription;
+  else if (!arguments.quiet && arguments.html.empty())
+    view.kind = JournalView::Kind::kTimeLine;
+  return journals.show(task, session, arguments.what, view);
+}
+
 }  // namespace
 
-void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model) {
+void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model, const Journals* journals) {
   auto* command = sim.add_subcommand(
       "replay", "Run one scenario, and print the logs of all nodes as one timeline");
   auto arguments = std::make_shared<ReplayArguments>();
   add_scenario_argument(*command, arguments->what);
+  if (journals != nullptr) command->get_option("SCENARIO")->description(kScenarioOrJournalHelp);
   add_plant_option(*command, arguments->plant);
   command->add_flag("--quiet", arguments->quiet, "Print the result without the timeline");
   command
@@ -149,9 +164,13 @@ void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_html_option(*command, arguments->html);
   for (const char* other : {"--each", "--print", "--checkpoints", "--entries", "--node", "--about"})
     command->get_option("--html")->excludes(other);
-  command->callback([&chosen, &model, arguments] {
+  command->callback([&chosen, &model, arguments, journals, command] {
     chosen.computes = true;
-    chosen.body = [&model, arguments](Task& task, Session& session) {
+    const std::string unfit = first_given(*command, {"--each", "--checkpoints", "--entries"});
+    chosen.body = [&model, arguments, journals, unfit](Task& task,
+                                                       Session& session) -> Result<ExitCode> {
+      if (journals != nullptr && journals->is_journal(task, session, arguments->what))
+        return replay_journal(task, session, *journals, *arguments, unfit);
       return replay(task, session, model, *arguments);
     };
   });

@@ -43,7 +43,7 @@ Result<ExitCode> shrink_scenario(Task& task, Session& session, const sim::Model&
 
 }  // namespace
 
-void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model) {
+void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model, const Journals* journals) {
   auto* command =
       sim.add_subcommand("shrink", "Print a smaller scenario that fails in the same way");
   auto arguments = std::make_shared<ShrinkArguments>();
@@ -52,9 +52,10 @@ void add_shrink(CLI::App& sim, Command& chosen, const sim::Model& model) {
       ->add_option("--runs", arguments->runs,
                    "Stop after this many runs; default: as many as take about 30 seconds")
       ->check(CLI::Range(1u, 1'000'000u));
-  command->callback([&chosen, &model, arguments] {
+  command->callback([&chosen, &model, arguments, journals] {
     chosen.winds_down = true;
-    chosen.body = [&model, arguments](Task& task, Session& session) {
+    chosen.body = [&model, arguments, journals](Task& task, Session& session) -> Result<ExitCode> {
+      TRY(refuse_journal(task, session, journals, arguments->what));
       return shrink_scenario(task, session, model, *arguments);
     };
   });

@@ -165,6 +165,9 @@ public final class Client {
         var records = consumer.poll(Duration.ofMillis(200));
         StringBuilder lines = new StringBuilder();
         for (var record : records) lines.append(record.partition()).append(' ').append(record.offset()).append('\n');
+        // A commit that throws may have taken effect, so the records are reported first.
+        System.out.print(lines);
+        lines.setLength(0);
         if (!records.isEmpty()) consumer.commitSync();
         Set<Integer> now = new TreeSet<>();
         for (TopicPartition at : consumer.assignment()) now.add(at.partition());

@@ -298,18 +298,16 @@ def registry() -> list[str]:
     return [*JVM, "-jar", *glob.glob(f"{where}/apicurio-registry-app-*-runner.jar")]
 
 
-def go(client: str) -> Command:
-    name = os.path.basename(client)
+def go(client: str, program: str = "") -> Command:
+    """`program`: the folder of one program, if the module has several."""
+    name = program or os.path.basename(client)
 
     def build(where: str) -> None:
         packages([(command("go"), "golang-go")])
         env = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly"}
         step(["go", "mod", "download"], fetches=True, cwd=source(client, ""), env=env)
-        step(
-            ["go", "build", "-buildvcs=false", "-o", os.path.join(where, name), "."],
-            cwd=source(client, ""),
-            env=env,
-        )
+        target = [where, "./..."] if program else [os.path.join(where, name), "."]
+        step(["go", "build", "-buildvcs=false", "-o", *target], cwd=source(client, ""), env=env)
 
     return lambda: [os.path.join(built(client, build, ("golib",)), name)]
 

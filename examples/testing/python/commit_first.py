@@ -1,0 +1,31 @@
+"""Writes an invoice for each order. Bug: it commits the orders before it writes their invoices."""
+
+import json
+import os
+
+from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer
+
+
+def delivered(error: KafkaError | None, _: Message) -> None:
+    if error:
+        raise KafkaException(error)
+
+
+brokers = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
+group = {"group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+producer = Producer(brokers)
+consumer = Consumer(brokers | group)
+consumer.subscribe(["orders"])
+
+while True:
+    messages = consumer.consume(5, timeout=0.2)
+    if not messages:
+        continue
+    consumer.commit(asynchronous=False)
+    for message in messages:
+        if message.error():
+            raise KafkaException(message.error())
+        order = json.loads(message.value())
+        invoice = {"order": order["order"], "due": order["total"]}
+        producer.produce("invoices", json.dumps(invoice), on_delivery=delivered)
+    producer.flush()

@@ -1,0 +1,62 @@
+#include "sim/kafka/outside/backlog.h"
+
+namespace taffrail::sim::outside {
+namespace {
+
+std::set<std::string> input_topics(const RunSpec& spec, const Traffic& traffic) {
+  std::set<std::string> topics = traffic.committed;
+  for (const InputTopic& input : spec.inputs) topics.insert(input.topic);
+  for (const std::string& topic : traffic.fetched)
+    if (!traffic.written.contains(topic) && !(spec.calm && spec.calm->written.contains(topic)))
+      topics.insert(topic);
+  if (spec.calm)
+    for (const auto& [topic, count] : spec.calm->read) topics.insert(topic);
+  return topics;
+}
+
+// Consumers need not commit past markers and aborted records.
+Offset end_of_records(const Ledger& log) {
+  for (auto batch = log.batches.rbegin(); batch != log.batches.rend(); ++batch)
+    if (log.is_committed(*batch)) return batch->next;
+  return Offset(0);
+}
+
+// The lowest offset among the groups that have committed any partition of the topic.
+Offset committed_by_all(const std::map<std::string, OffsetMap>& groups, const TopicPartition& at) {
+  std::optional<Offset> lowest;
+  for (const auto& [name, offsets] : groups) {
+    const auto sibling = offsets.lower_bound({at.topic, 0});
+    if (sibling == offsets.end() || sibling->first.topic != at.topic) continue;
+    const Offset offset = offsets.contains(at) ? offsets.at(at) : Offset(0);
+    lowest = std::min(lowest.value_or(offset), offset);
+  }
+  return lowest.value_or(Offset(0));
+}
+
+}  // namespace
+
+Backlog backlog_of(Stage& stage, Traffic& traffic, uint64_t process) {
+  Conduct& own = traffic.conduct[process];
+  // Some applications take a new group at each start, so the newest instance with a group decides.
+  std::set<std::string> used;
+  for (const auto& [id, conduct] : traffic.conduct)
+    if (!conduct.groups.empty()) used = conduct.groups;
+  std::map<std::string, OffsetMap> groups = stage.oracles.committed_offsets();
+  std::erase_if(groups, [&](const auto& group) { return !used.contains(group.first); });
+  Backlog backlog;
+  backlog.topics = input_topics(stage.spec, traffic);
+  for (const std::string& topic : backlog.topics)
+    for (const Ledger* log : stage.oracles.logs_of(topic)) {
+      const TopicPartition at{topic, log->key.partition};
+      const Offset end = end_of_records(*log);
+      if (committed_by_all(groups, at) >= end) continue;
+      backlog.uncommitted.insert(topic);
+      if (own.reached[at] < end && !own.reads_queue) backlog.unfetched.push_back(at.text());
+    }
+  if (stage.spec.calm)
+    for (const std::string& topic : stage.spec.calm->committed)
+      backlog.owes_commit |= backlog.uncommitted.contains(topic);
+  return backlog;
+}
+
+}  // namespace taffrail::sim::outside

@@ -1,0 +1,96 @@
+#include "sim/kafka/outside/promises.h"
+
+#include "base/text/strings.h"
+
+namespace taffrail::sim::outside {
+namespace {
+
+// The order of time matters only if one key is written to several partitions.
+std::vector<PlacedBatch> committed_batches(Stage& stage, const std::string& topic) {
+  std::multimap<Instant, PlacedBatch> by_time;
+  for (const Ledger* log : stage.oracles.logs_of(topic))
+    for (const LedgerBatch& batch : log->batches)
+      if (log->is_committed(batch)) by_time.insert({batch.by, {log->key.partition, batch.bytes}});
+  std::vector<PlacedBatch> batches;
+  for (auto& [time, batch] : by_time) batches.push_back(std::move(batch));
+  return batches;
+}
+
+void find_differences(const IdCounts& calm, Comparison& comparison) {
+  for (const auto& [id, wanted] : calm) {
+    const uint64_t count = comparison.found.contains(id) ? comparison.found.at(id) : 0;
+    if (count < wanted) comparison.missing[id] = wanted - count;
+    if (count > wanted) comparison.repeated[id] = count - wanted;
+  }
+  for (const auto& [id, count] : comparison.found)
+    if (!calm.contains(id)) comparison.unexpected[id] = count;
+}
+
+}  // namespace
+
+uint64_t total_of(const IdCounts& counts) {
+  uint64_t total = 0;
+  for (const auto& [id, count] : counts) total += count;
+  return total;
+}
+
+bool Comparison::is_broken() const {
+  if (!missing.empty()) return true;
+  return expectation->promise != Promise::kAtLeastOnce && !(repeated.empty() && unexpected.empty());
+}
+
+std::string Comparison::summary() const {
+  const std::string& topic = expectation->topic;
+  if (expectation->promise == Promise::kLatest && is_broken())
+    return fmt::format("{} ends with a wrong record for {}", topic,
+                       count_of(std::max(missing.size(), unexpected.size()), "key"));
+  if (!missing.empty())
+    return fmt::format("{} lacks {}", topic, count_of(total_of(missing), "record"));
+  std::string extra;
+  if (!repeated.empty()) extra = count_of(total_of(repeated), "duplicate");
+  if (!unexpected.empty())
+    append_item(extra, count_of(total_of(unexpected), "unexpected record"), " and ");
+  if (extra.empty()) return "";
+  return fmt::format("{} has {}{}", topic, extra, is_broken() ? "" : ", which is allowed");
+}
+
+std::vector<std::string> Comparison::examples() const {
+  std::vector<std::string> lines;
+  const auto add = [&](std::string_view label, const IdCounts& ids) {
+    if (ids.empty()) return;
+    const uint64_t more = total_of(ids) - 1;
+    lines.push_back(fmt::format("{}: {}{}", label, ids.begin()->first,
+                                more > 0 ? fmt::format(" and {} more.", more) : ""));
+  };
+  const bool is_latest = expectation->promise == Promise::kLatest;
+  add(is_latest ? "Expected" : "Missing", missing);
+  if (expectation->promise == Promise::kExactlyOnce) add("Duplicated", repeated);
+  add(is_latest ? "Found" : "Unexpected", unexpected);
+  return lines;
+}
+
+Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectation,
+                                       std::span<const PlacedBatch> batches) {
+  return identify(expectation, batches, stage.oracles.logs_of("_schemas"));
+}
+
+Result<std::vector<Comparison>> compare_output(Stage& stage) {
+  std::vector<Comparison> all;
+  for (const Expectation& expectation : stage.spec.expectations) {
+    const std::vector<PlacedBatch> batches = committed_batches(stage, expectation.topic);
+    const std::vector<RecordId> ids = TRY(identify(stage, expectation, batches));
+    Comparison& comparison = all.emplace_back(Comparison{&expectation});
+    comparison.has_only_nulls = !ids.empty();
+    std::set<std::string_view> keys;
+    for (auto record = ids.rbegin(); record != ids.rend(); ++record) {
+      comparison.has_only_nulls &= record->is_null;
+      if (expectation.promise != Promise::kLatest || keys.insert(record->key).second)
+        ++comparison.found[record->id];
+    }
+    if (stage.spec.calm && stage.spec.calm->ids.contains(expectation.topic))
+      find_differences(stage.spec.calm->ids.at(expectation.topic), comparison);
+  }
+  return all;
+}
+
+}  // namespace taffrail::sim::outside

@@ -1,0 +1,32 @@
+// Compares the committed output of a run with that of the calm runs.
+#pragma once
+
+#include "sim/kafka/outside/ids.h"
+#include "sim/kafka/outside/stage.h"
+
+namespace taffrail::sim::outside {
+
+struct Comparison {
+  const Expectation* expectation = nullptr;
+  IdCounts found = {};
+  // In a calm run these three are empty.
+  IdCounts missing = {};
+  IdCounts repeated = {};
+  IdCounts unexpected = {};  ///< The ids that the calm runs lack.
+  bool has_only_nulls = false;
+
+  bool is_broken() const;
+  /// "invoices lacks 5 records". Empty if the output is that of the calm runs.
+  std::string summary() const;
+  /// A sentence with an example for each kind of difference that breaks the promise.
+  std::vector<std::string> examples() const;
+};
+
+uint64_t total_of(const IdCounts& counts);
+/// Errors: as identify().
+Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectation,
+                                       std::span<const PlacedBatch> batches);
+/// One for each expectation. Errors: as identify().
+Result<std::vector<Comparison>> compare_output(Stage& stage);
+
+}  // namespace taffrail::sim::outside

@@ -1,0 +1,177 @@
+// sim test: reads the command line and the input files, and writes the reports.
+#include <algorithm>
+
+#include "base/text/strings.h"
+#include "cli/outside/commands.h"
+#include "cli/outside/saved_text.h"
+#include "cli/outside/test_runs.h"
+#include "cli/sim/outputs.h"
+#include "cli/sim/results.h"
+#include "posix/output_path.h"
+
+namespace taffrail::cli::outside {
+namespace {
+
+using sim::outside::Expectation;
+
+/// The results of all runs stay in memory.
+constexpr uint64_t kSeedsMax = 100'000;
+
+struct TestArguments : RunArguments {
+  std::vector<std::string> inputs;
+  std::vector<std::string> expectations;
+  std::vector<std::string> ids;
+  std::string dead_letters;
+  std::optional<std::string> seeds;
+  std::string junit;
+  int64_t timeout_s = 120;
+  int64_t settle_s = 10;
+  TestOptions options;
+};
+
+/// Splits "TOPIC=VALUE". `form` is that pattern in the words of `flag`.
+Result<std::pair<std::string, std::string>> topic_and_value(std::string_view flag,
+                                                            std::string_view form,
+                                                            const std::string& text) {
+  const size_t sign = text.find('=');
+  if (sign == 0 || sign == std::string::npos || sign + 1 == text.size())
+    return fail(Errc::kInvalid, fmt::format("{} {}: write it as {}", flag, for_shell(text), form));
+  return std::pair(text.substr(0, sign), text.substr(sign + 1));
+}
+
+Result<sim::outside::InputTopic> read_input_file(Task& task, Host& host, const std::string& topic,
+                                                 const std::string& file) {
+  const std::string bytes = TRY(host.read_whole_file(task, file, sim::outside::kSentBytesMax));
+  const std::string text = TRY(plain_lines(bytes));
+  return sim::outside::parse_input(topic, text);
+}
+
+Result<std::vector<Expectation>> read_expectations(const TestArguments& arguments) {
+  std::vector<Expectation> all;
+  for (const std::string& text : arguments.expectations) {
+    const auto [topic, word] =
+        TRY(topic_and_value("--expect", "TOPIC=PROMISE, such as invoices=at-least-once", text));
+    const auto promise = sim::outside::parse_promise(word);
+    if (!promise) return fail(promise.error(), "--expect " + text);
+    all.push_back({topic, *promise});
+  }
+  for (const std::string& text : arguments.ids) {
+    const auto [topic, expression] = TRY(topic_and_value("--id", "TOPIC=EXPRESSION", text));
+    const auto expected = std::ranges::find(all, topic, &Expectation::topic);
+    if (expected == all.end())
+      return fail(Errc::kInvalid, fmt::format("--id names {}, which no --expect names", topic));
+    if (!expected->id.empty())
+      return fail(Errc::kInvalid, fmt::format("--id names {} twice", topic));
+    expected->id = expression;
+  }
+  return all;
+}
+
+Result<RunSpec> spec_of_test(Task& task, Session& session, const TestArguments& arguments) {
+  RunSpec spec = TRY(basic_spec(task, session, arguments));
+  spec.is_test = true;
+  spec.has_setup = !arguments.setup.empty();
+  spec.has_feed = !arguments.feed.empty();
+  spec.has_check = !arguments.check.empty();
+  spec.dead_letters = arguments.dead_letters;
+  spec.timeout = 1_s * arguments.timeout_s;
+  spec.settle = 1_s * arguments.settle_s;
+  spec.expectations = TRY(read_expectations(arguments));
+  for (const std::string& text : arguments.inputs) {
+    const auto [topic, file] = TRY(topic_and_value("--input", "TOPIC=FILE", text));
+    auto input = read_input_file(task, session.host, topic, file);
+    if (!input) return fail(input.error(), "--input " + text);
+    spec.inputs.push_back(*std::move(input));
+  }
+  TRY(check_spec(spec));
+  return spec;
+}
+
+Result<ExitCode> test_application(Task& task, Session& session, const TestArguments& arguments) {
+  if (is_worker(session.host)) return work(task, session, arguments);
+  const OutputFile junit{"--junit", arguments.junit};
+  TRY(junit.check_content(task, session, "the JUnit report of a test", is_junit_report));
+  // After an error, CI must not publish the report of an earlier test.
+  TRY(posix::withdraw_output(junit.path));
+  Result<RunSpec> spec = spec_of_test(task, session, arguments);
+  if (!spec) return refuse_arguments(task, session, spec.error());
+  const std::string& journals = arguments.options.journals;
+  if (TRY(session.host.path_exists(task, journals)) && !session.host.list_directory(task, journals))
+    return fail(Errc::kInvalid,
+                journals + " is not a readable directory; name another with --journals");
+
+  const TestReport report = TRY(run_test(task, session, *std::move(spec), arguments.options));
+  const Result<> printed =
+      session.out.raw(task, session.out.json() ? report_as_json(report) : closing_lines(report));
+  if (!junit.path.empty()) TRY(write_results(task, session, junit.path, report_as_junit(report)));
+  // A closed output must not turn a failure into a success.
+  if (!printed && printed.error().code != Errc::kClosed) return std::unexpected(printed.error());
+  return report.status();
+}
+
+Result<> complete_arguments(TestArguments& arguments) {
+  if (arguments.parsed_command.empty())
+    return fail(Errc::kInvalid, "give the application's command after --");
+  if (arguments.expectations.empty() && arguments.check.empty())
+    return fail(Errc::kInvalid,
+                "declare what the application promises, with --expect TOPIC=at-least-once or "
+                "--check COMMAND");
+  if (arguments.port != 0 && arguments.options.jobs > 1)
+    return fail(Errc::kInvalid, "several --jobs cannot share one --port");
+  if (!arguments.seeds) return {};
+  const NumberRange seeds = TRY(parse_range("--seeds", *arguments.seeds));
+  if (seeds.end - seeds.first > kSeedsMax)
+    return fail(Errc::kInvalid, fmt::format("--seeds: give at most {} seeds", kSeedsMax));
+  arguments.options.seeds = seeds;
+  return {};
+}
+
+}  // namespace
+
+void add_sim_test(Subcommand parent, const sim::Model& model) {
+  const Subcommand c = parent.add(
+      "test", "Run a Kafka application under faults, and report lost or doubled records");
+  TestArguments& o = c.runs(&test_application);
+  c.option("--input", o.inputs, "TOPIC=FILE: write each line of the file as a record (repeatable)");
+  c.option("--expect", o.expectations,
+           "TOPIC=PROMISE: at-least-once, exactly-once or latest (repeatable)");
+  c.option("--id", o.ids,
+           "TOPIC=EXPRESSION: identify records by SQL such as \"value->>'order'\" (default: by key "
+           "and value)");
+  c.option("--dead-letters", o.dead_letters,
+           "Create this topic, and let each further record in it excuse a missing one")
+      .not_empty("the name is empty");
+  const std::string is_empty = "the command is empty";
+  c.option("--setup", o.setup, "A shell command to run before the application, in each run")
+      .not_empty(is_empty);
+  c.option("--feed", o.feed, "A shell command that writes input once the application fetches")
+      .not_empty(is_empty);
+  c.option("--check", o.check, "A shell command whose exit status judges each run")
+      .not_empty(is_empty);
+  add_run_arguments(c, o, model);
+  c.option("--fault", o.faults,
+           "Make only one run, with this fault; `sim fault --help` lists the kinds (repeatable)");
+  c.option("--seeds", o.seeds,
+           "Make a run with up to four faults for one seed, or for FIRST..END, excluding END")
+      .excludes("--fault");
+  c.option("--jobs", o.options.jobs, "Make this many runs at once").range(1, 64).shows_default();
+  c.flag("--keep-going", o.options.keep_going, "Continue after a failure");
+  const Flag timeout =
+      c.option("--timeout", o.timeout_s, "The limit of each run, in seconds or with a unit (5m)")
+          .seconds()
+          .shows_default();
+  c.option("--settle", o.settle_s, "How long a run waits for missing output")
+      .seconds()
+      .shows_default();
+  add_path_option(c, "--junit", o.junit, "Write a report in JUnit's XML to this file");
+  add_path_option(c, "--journals", o.options.journals,
+                  "Keep the journals of failed runs in this directory (default: taffrail-runs)");
+  c.flag("--keep-journals", o.options.keep_journals, "Keep the journals of all runs");
+  c.after_parsing([&o, timeout](Parsed& parsed) -> Result<> {
+    if (!timeout.given() && parsed.invocation.global.timeout_s != GlobalOptions().timeout_s)
+      return fail(Errc::kInvalid, "to limit the runs, put --timeout after `sim test`");
+    return complete_arguments(o);
+  });
+}
+
+}  // namespace taffrail::cli::outside

@@ -1,0 +1,191 @@
+#include "cli/outside/test_runs.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/text/strings.h"
+#include "base/text/utf8.h"
+#include "runtime/at_once.h"
+#include "sim/kafka/outside/plan.h"
+
+namespace taffrail::cli::outside {
+namespace {
+
+constexpr const char* kEraseLine = "\r\x1b[K";
+
+class TestRuns {
+ public:
+  TestRuns(Session& session, RunSpec spec, const TestOptions& options)
+      : session_(session),
+        spec_(std::move(spec)),
+        options_(options),
+        store_(session.host, options.journals) {}
+
+  Result<TestReport> run(Task& task);
+
+ private:
+  void compare_calm_runs(Task& task);
+  std::vector<PlannedRun> make_plan();
+  Result<> run_all(Task& task, const std::vector<PlannedRun>& plan);
+  Result<FinishedRun> run_one(Task& task, const PlannedRun& planned, const std::string& title,
+                              uint64_t position);
+  void print_result(Task& task, const ReportedRun& run);
+  void print(Task& task, std::string_view text);
+  void show_progress(Task& task, const std::string& line);
+  bool goes_on() const { return !halted_ && !session_.stop.is_set(); }
+
+  Session& session_;
+  RunSpec spec_;
+  const TestOptions& options_;
+  JournalStore store_;
+  TestReport report_;
+  bool halted_ = false;
+  std::set<uint64_t> running_;  ///< Positions in the test. The first shows its progress.
+
+  Mutex printing_;             ///< It is held while a job writes, so that lines do not mix.
+  std::string progress_line_;  ///< What the terminal shows.
+  size_t name_width_ = 0;
+  std::set<std::string> explained_causes_;
+};
+
+Result<TestReport> TestRuns::run(Task& task) {
+  report_.command = spec_.command;
+  TRY(run_all(task, {PlannedRun{"calm run 1"}, PlannedRun{"calm run 2"}}));
+  if (goes_on()) compare_calm_runs(task);
+  if (goes_on()) {
+    const std::vector<PlannedRun> plan = make_plan();
+    report_.planned = plan.size();
+    for (const std::string& remark : report_.remarks) print(task, remark + "\n");
+    TRY(run_all(task, plan));
+  }
+  report_.interrupted = session_.stop.is_set();
+  return std::move(report_);
+}
+
+void TestRuns::compare_calm_runs(Task& task) {
+  ReportedRun& second = report_.runs.at(1);
+  sim::outside::Baseline baseline =
+      sim::outside::compare_calm_runs(spec_, report_.runs.at(0).outcome, second.outcome);
+  spec_.calm = std::move(baseline.behaviour);
+  if (spec_.calm) {
+    report_.calm = taffrail::joined(baseline.lines, " ");
+    return print(task, taffrail::joined(baseline.lines, "\n") + "\n");
+  }
+  halted_ = true;
+  second.outcome.status = Status::kUnusable;
+  second.outcome.summary = "its output differs from that of calm run 1";
+  second.outcome.conclusion = std::move(baseline.lines);
+  print_result(task, second);
+}
+
+std::vector<PlannedRun> TestRuns::make_plan() {
+  std::vector<PlannedRun> plan;
+  if (!spec_.faults.empty()) {
+    plan.push_back({taffrail::joined(spec_.faults), spec_.faults});
+  } else if (options_.seeds) {
+    for (uint64_t seed = options_.seeds->first; seed < options_.seeds->end; ++seed)
+      plan.push_back({fmt::format("seed {}", seed), faults_of_seed(spec_, seed)});
+  } else {
+    sim::outside::Plan usual = default_plan(spec_);
+    for (const std::string& fault : usual.faults) plan.push_back({fault, {fault}});
+    report_.remarks = std::move(usual.remarks);
+  }
+  return plan;
+}
+
+Result<> TestRuns::run_all(Task& task, const std::vector<PlannedRun>& plan) {
+  for (const PlannedRun& planned : plan) name_width_ = std::max(name_width_, planned.name.size());
+  const uint64_t first = report_.runs.size();
+  const auto job = [&](Task& own, const PlannedRun& planned) -> Result<> {
+    if (!goes_on()) return {};
+    const auto index = static_cast<uint64_t>(&planned - plan.data());
+    const std::string title =
+        spec_.calm ? fmt::format("[{}/{}] {}", index + 1, plan.size(), planned.name) : planned.name;
+    running_.insert(first + index);
+    Result<FinishedRun> run = run_one(own, planned, title, first + index);
+    running_.erase(first + index);
+    if (!run && run.error().code != Errc::kCancelled) {
+      halted_ = true;
+      return std::unexpected(run.error());
+    }
+    // A signal that has reached only the worker interrupts the test too.
+    if (!run && goes_on()) session_.stop.set();
+    if (!run || !goes_on()) return {};
+    if (spec_.calm) run->outcome.behaviour = {};
+    if (is_failure(run->outcome.status) && !(options_.keep_going && spec_.calm)) halted_ = true;
+    print_result(own, report_.runs[first + index] = ReportedRun{planned, *std::move(run)});
+    return {};
+  };
+  const Result<> done =
+      for_each_at_once(task, session_.runtime, "outside/job", std::span(plan), options_.jobs, job);
+  show_progress(task, "");
+  return done;
+}
+
+Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
+                                      const std::string& title, uint64_t position) {
+  RunSpec spec = spec_;
+  spec.faults = planned.faults;
+  const Instant began = session_.runtime.now();
+  const auto on_tick = [&](Task& own, const std::string& progress) {
+    const int64_t seconds = (session_.runtime.now() - began).ms() / 1000;
+    if (position == *running_.begin())
+      show_progress(own, fmt::format("{}  {} s  {}", printable(title), seconds, progress));
+    return goes_on();
+  };
+  const auto keeps = [&](Status status) {
+    return goes_on() && (options_.keep_journals || is_failure(status));
+  };
+  FinishedRun run = TRY(run_in_worker(task, session_, spec, {on_tick, keeps, store_}));
+  // The run itself is content if any fault strikes, but the user has asked for each.
+  for (const FaultStatus& fault : run.outcome.faults) {
+    if (fault.number > spec_.faults.size() || !spec_.calm) break;
+    if (run.outcome.status != Status::kOk || fault.state == FaultStatus::State::kStruck) continue;
+    run.outcome.status = Status::kNotStruck;
+    run.outcome.summary = printable(fault.line) + " never struck";
+    if (!fault.detail.empty()) run.outcome.summary += ": " + fault.detail;
+  }
+  return run;
+}
+
+void TestRuns::print_result(Task& task, const ReportedRun& run) {
+  const Outcome& outcome = run.outcome;
+  const bool failed = is_failure(outcome.status);
+  if (!failed && run.faults.empty() && run.journal.empty()) return;
+  std::string text = row_of(run, name_width_);
+  // A cause is explained once. The journal has the explanation of each further run.
+  if (failed && (outcome.cause.empty() || explained_causes_.insert(outcome.cause).second)) {
+    for (const std::string& part : {details_of(outcome), next_steps(run, run.faults)})
+      if (!part.empty()) text += "\n" + part;
+    text += "\n";
+  } else if (!run.journal.empty()) {
+    text += fmt::format("        taffrail sim explain {}\n", printable(for_shell(run.journal)));
+  }
+  print(task, text);
+}
+
+void TestRuns::print(Task& task, std::string_view text) {
+  if (session_.out.json()) return;
+  const Result<Mutex::Lock> lock = printing_.lock(task);
+  if (!std::exchange(progress_line_, {}).empty())
+    (void)session_.host.write(task, Stream::kError, kEraseLine);
+  if (!session_.out.raw(task, text)) session_.stop.set();
+}
+
+void TestRuns::show_progress(Task& task, const std::string& line) {
+  if (!session_.host.is_terminal(Stream::kError)) return;
+  const Result<Mutex::Lock> lock = printing_.lock(task);
+  if (std::exchange(progress_line_, line) == line) return;
+  // A line that wraps could not be erased.
+  const size_t width = std::max(session_.host.terminal_width(), 8u) - 4;
+  (void)session_.host.write(task, Stream::kError, kEraseLine + shortened(line, width));
+}
+
+}  // namespace
+
+Result<TestReport> run_test(Task& task, Session& session, RunSpec spec,
+                            const TestOptions& options) {
+  return TestRuns(session, std::move(spec), options).run(task);
+}
+
+}  // namespace taffrail::cli::outside

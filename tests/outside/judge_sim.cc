@@ -1,0 +1,175 @@
+// Goal: a run fails only on a declared promise, and any other end says what went wrong. Method:
+// whole runs of odd applications, on a host that stalls or cannot kill them.
+#include <gmock/gmock.h>
+
+#include "outside/support/programs.h"
+#include "sim/kafka/outside/plan.h"
+
+namespace taffrail::sim::outside {
+namespace {
+
+using testing::Contains;
+using testing::HasSubstr;
+
+void expect_end(const Outcome& outcome, Status status, const char* words) {
+  EXPECT_EQ(outcome.status, status);
+  EXPECT_THAT(outcome.summary, HasSubstr(words));
+}
+
+TEST(Judge, OutputThatVariesNeedsAnId) {
+  int serial = 0;
+  const Main stamping = billing({.invoice = [&](const std::string& order) {
+    return client::Record{{}, fmt::format(R"({{"of":{},"serial":{}}})", order, ++serial)};
+  }});
+  RunSpec spec = billing_test();
+  const auto calm_run = [&] { return FakeHost(spec, stamping).pump_to_end(); };
+  const Baseline differing = compare_calm_runs(spec, calm_run(), calm_run());
+  EXPECT_FALSE(differing.behaviour);
+  EXPECT_THAT(differing.lines, Contains(HasSubstr("--id")));
+  spec.expectations[0].id = "value->'of'->>'order'";
+  const Baseline agreeing = compare_calm_runs(spec, calm_run(), calm_run());
+  EXPECT_EQ(agreeing.behaviour.value().ids.at("invoices").at("17"), 1u);
+  spec.expectations[0].id = "value->>'ordre'";
+  expect_end(calm_run(), Status::kUnusable, "--id is NULL");
+  spec.expectations[0].id = "value->>";
+  EXPECT_FALSE(check_spec(spec));
+}
+
+TEST(Judge, IdenticalRecordsAreCountedUnlessOnlyTheLatestMatters) {
+  const Main constant = billing({.commits_first = true, .invoice = [](const std::string&) {
+                                   return client::Record{"key", "\x1b[2J\n"};
+                                 }});
+  const Outcome counted =
+      run_with(calibrated(billing_test(), constant), constant, "crash on=produce#4");
+  expect_end(counted, Status::kBroken, "invoices lacks 3 records");
+  EXPECT_EQ(counted.conclusion.at(0), "Missing: key => \\x1b[2J\\x0a and 2 more.");
+  const RunSpec latest = calibrated(billing_test(Promise::kLatest), constant);
+  EXPECT_EQ(run_with(latest, constant, "crash on=produce#4").status, Status::kOk);
+}
+
+TEST(Judge, LatestFindsAWrongTotal) {
+  int total = 0;
+  const Main counting = billing({.invoice = [&](const std::string&) {
+    return client::Record{"total", std::to_string(++total)};
+  }});
+  const RunSpec spec = calibrated(billing_test(Promise::kLatest), counting);
+  total = 0;
+  const Outcome outcome = run_with(spec, counting, "crash on=commit#2");
+  EXPECT_THAT(outcome.conclusion, Contains("Found: total => 33"));
+  EXPECT_EQ(outcome.cause, "redelivery");
+}
+
+TEST(Judge, OnlyDeclaredDeadLettersExcuseMissingRecords) {
+  const Main careful = billing({.writes_dead_letters = true});
+  RunSpec spec = calibrated(billing_test(), careful);
+  EXPECT_EQ(run_with(spec, careful, "refuse on=produce#4").status, Status::kBroken);
+  spec.dead_letters = "dead";
+  const Outcome outcome = run_with(spec, careful, "refuse on=produce#4");
+  EXPECT_EQ(outcome.status, Status::kOk);
+  EXPECT_THAT(outcome.remarks, Contains(HasSubstr("more than in the calm runs")));
+  const Main careless = billing({.ignores_errors = true});
+  EXPECT_EQ(run_with(spec, careless, "refuse on=produce#4").status, Status::kBroken);
+}
+
+TEST(Judge, SetupFeedAndCheckRunInOrderAndAreSpared) {
+  int count = -1;
+  RunSpec spec;
+  spec.is_test = spec.has_setup = spec.has_feed = spec.has_check = true;
+  spec.topics = {"orders"};
+  const auto run = [&](std::vector<std::string> faults) {
+    spec.faults = std::move(faults);
+    FakeHost host(spec, billing({.invoice = [&](const std::string&) {
+                    return client::Record{{}, std::to_string(++count)};
+                  }}));
+    host.programs[Program::kSetup] = [&](const Process&) {
+      count = 0;
+      return Result<>();
+    };
+    host.programs[Program::kFeed] = uploader({}, "orders");
+    host.programs[Program::kCheck] = [&](const Process&) {
+      return count == kOrders ? Result<>() : fail(Errc::kInvalid, "a wrong count");
+    };
+    return host.pump_to_end();
+  };
+  spec.calm = run({}).behaviour;
+  EXPECT_EQ(run({"lose_response on=produce:orders"}).status, Status::kNotStruck);
+  const Outcome outcome = run({"crash on=commit#2"});
+  expect_end(outcome, Status::kBroken, "--check has failed with status 1");
+  EXPECT_THAT(outcome.output, Contains("a wrong count"));
+}
+
+TEST(Judge, AStalledApplicationIsRestartedAndNotBlamed) {
+  const Outcome outcome = run_with(calibrated(billing_test(), billing()),
+                                   billing({.hangs_once = true}), "move_leader on=produce");
+  EXPECT_EQ(outcome.status, Status::kOk) << outcome.summary;
+  EXPECT_EQ(outcome.restarts, 1u);
+}
+
+TEST(Judge, AStalledPumpExpiresNothing) {
+  FakeHost host(calibrated(billing_test(Promise::kExactlyOnce), billing()), billing());
+  for (int i = 0; i < 5; ++i) {
+    host.pump_for(100_ms);
+    host.stall(200_s);
+  }
+  const Outcome outcome = host.pump_to_end();
+  EXPECT_EQ(outcome.status, Status::kOk) << outcome.summary;
+  EXPECT_EQ(outcome.restarts, 0u);
+}
+
+TEST(Judge, UnusableApplicationsAreToldApart) {
+  RunSpec spec = billing_test();
+  spec.timeout = 8_s;
+  const auto run = [&](const Main& application) {
+    return FakeHost(spec, application).pump_to_end();
+  };
+  const Main sleeper = [](const Process& p) {
+    p.sleep(60_min);
+    return Result<>();
+  };
+  expect_end(run(sleeper), Status::kUnended, "never connected");
+  expect_end(run([](const Process&) { return Result<>(); }), Status::kUnusable, "never connected");
+  expect_end(run(uploader({})), Status::kUnusable, "before it had read all input");
+  spec.expectations[0].topic = "bills";
+  expect_end(run(billing()), Status::kUnusable, "wrote nothing to bills");
+  spec.inputs[0].topic = "sales";
+  spec.topics = {"orders"};
+  expect_end(run(billing()), Status::kUnended, "never fetched from sales");
+}
+
+TEST(Judge, AConnectionThatOutlivesAKillGivesNoVerdict) {
+  RunSpec spec = calibrated(billing_test(), billing());
+  spec.faults = {"crash on=commit"};
+  FakeHost host(spec, billing());
+  host.kills_processes = false;
+  expect_end(host.pump_to_end(), Status::kNoVerdict, "has outlived its process");
+}
+
+TEST(Judge, ALimitEndsATestButOnlyTheChecksOfServe) {
+  for (const bool is_test : {true, false}) {
+    FakeHost host(is_test ? billing_test() : RunSpec(), uploader({}));
+    host.run().opened(1000, Entrance::kBroker, 0);
+    for (int i = 0; i < 17; ++i) host.run().received(1000, std::string(1_MiB, '\x16'));
+    const Outcome outcome = host.pump_to_end();
+    if (is_test) {
+      expect_end(outcome, Status::kNoVerdict, "16 MiB");
+      continue;
+    }
+    EXPECT_THAT(host.said, Contains(HasSubstr("not a Kafka request")));
+    EXPECT_THAT(host.said, Contains(HasSubstr("stops recording and checking")));
+    EXPECT_EQ(outcome.behaviour.requests.at("produce"), uint64_t{kOrders});
+  }
+}
+
+TEST(Inputs, AreSplitIntoLinesOrRefused) {
+  EXPECT_THAT(parse_input("t", "a\r\n\n \nb").value().lines, testing::ElementsAre("a", "b"));
+  EXPECT_FALSE(parse_input("t", "\n"));
+  EXPECT_FALSE(parse_input("t", std::string(2_MiB, 'x')));
+  RunSpec spec = billing_test();
+  spec.inputs.push_back(spec.inputs[0]);
+  EXPECT_FALSE(check_spec(spec));
+  spec.inputs[1].topic = "a b";
+  EXPECT_FALSE(check_spec(spec));
+}
+
+}  // namespace
+}  // namespace taffrail::sim::outside

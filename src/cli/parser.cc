@@ -273,7 +273,8 @@ Parsed Parser::parse(const std::vector<std::string>& arguments) {
   } catch (const CLI::ParseError& e) {
     std::string mistake = mistyped_word(words(), arguments);
     // CLI11 would blame the words after --.
-    if (mistake.empty() && e.get_name() == "ExtrasError" && std::ranges::count(arguments, "--") > 0)
+    const bool has_extras = dynamic_cast<const CLI::ExtrasError*>(&e) != nullptr;
+    if (mistake.empty() && has_extras && std::ranges::count(arguments, "--") > 0)
       mistake = "there are too many arguments; check that each word before -- belongs to an option";
     return {{}, answer_to_mistake(mistake.empty() ? e.what() : mistake)};
   }

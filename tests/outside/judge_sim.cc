@@ -71,6 +71,14 @@ TEST(Judge, OnlyDeclaredDeadLettersExcuseMissingRecords) {
   EXPECT_EQ(run_with(spec, careless, "refuse on=produce#4").status, Status::kBroken);
 }
 
+TEST(Judge, APromiseThatCouldNotFailIsRefused) {
+  expect_end(FakeHost(billing_test(Promise::kLatest), billing()).pump_to_end(), Status::kUnusable,
+             "have no keys");
+  RunSpec spec = billing_test();
+  spec.expectations[0].topic = "orders";
+  expect_end(FakeHost(spec, billing()).pump_to_end(), Status::kUnusable, "wrote nothing to orders");
+}
+
 TEST(Judge, SetupFeedAndCheckRunInOrderAndAreSpared) {
   int count = -1;
   RunSpec spec;

@@ -174,7 +174,7 @@ class SimulatedCluster(Cluster):
         self.journal: Path = directory.absolute() / "run.journal"
         self._last_faults: list[Any] | None = None
         super().__init__(directory, "sim", "serve", "--journal", str(self.journal), *options)
-        self.bootstrap_servers = self._ready["bootstrap"]
+        self.bootstrap_servers = self._ready["bootstrap_servers"]
         #: The address of the control API.
         self.control_url: str = self._ready["control"]
 

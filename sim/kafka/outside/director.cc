@@ -222,8 +222,12 @@ void Director::reject_calm_exit() {
   if (application.is_signalled()) return;
   const std::string exited =
       fmt::format("the application has exited with status {}", *application.status);
-  if (!conduct().heard)
-    stage_.end({Status::kUnusable, exited + ", and never connected", kConnectAdvice});
+  if (!conduct().heard && application.could_not_start())
+    stage_.end({Status::kUnusable, "the application could not be started",
+                "After --, give an executable program and each of its arguments as a word."});
+  else if (!conduct().heard)
+    stage_.end({Status::kUnusable, exited + ", and never connected",
+                std::string("Its output may tell why. ") + kConnectAdvice});
   else if (application.status != 0)
     stage_.end({Status::kUnusable, exited + " without any fault",
                 "Run it under `taffrail sim serve` to find the reason."});
@@ -233,7 +237,8 @@ void Director::reject_calm_exit() {
 }
 
 Ending Director::timeout_ending() {
-  const auto unended = [&](const std::string& what, const char* advice) {
+  const auto unended = [&](const std::string& what, std::string advice) {
+    if (faults_.is_lasting()) advice = "A fault of a broker is still in effect. End it with for=.";
     return Ending{Status::kUnended, what + " within " + print_time(spec_.timeout), advice};
   };
   if (!conduct().heard && restarts_ == 0)
@@ -250,9 +255,11 @@ Ending Director::timeout_ending() {
   if (stage_.oracles.has_open_transaction())
     return unended("a transaction has not ended",
                    "Keep the transactional.id across restarts, or raise --timeout.");
+  const std::string topics =
+      traffic_.written.empty() ? "" : " to " + joined_up_to(5, traffic_.written);
   return unended("the application has not ended",
-                 "It must exit with 0, or commit all input and stop writing. If it is only slow, "
-                 "raise --timeout.");
+                 "It must exit with 0, or commit all input and stop writing" + topics +
+                     ". If it is only slow, raise --timeout.");
 }
 
 std::string Director::progress() const {

@@ -28,6 +28,8 @@ class Faults {
   bool has_armed(Effect effect) const;
   /// Whether a fault is in effect that will end by itself.
   bool is_active() const { return active_ > 0; }
+  /// Whether a fault is in effect that lasts until it is healed.
+  bool is_lasting() const { return lasting_ > 0; }
   bool is_refusing() const { return is_refusing_; }
 
  private:

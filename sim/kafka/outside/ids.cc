@@ -74,11 +74,12 @@ query::Answer<std::vector<RecordId>> evaluate_ids(Task& task, Runtime& runtime,
     for (const client::ConsumedRecord& record : read->records) {
       RecordId& one = ids.emplace_back();
       one.batch = i;
+      one.has_key = record.key.has_value();
       one.key = short_id(stored.decoded(record, query::Side::kKey));
       if (expression) {
         const query::Cell cell =
             TRY(expression->evaluate(task, batches[i].partition, record)).cells[0];
-        one.is_null = cell.kind == query::Cell::kNull && record.value;
+        one.is_null = cell.kind == query::Cell::kNull;
         one.id = cell.kind == query::Cell::kNull ? "(null)" : short_id(cell.bytes);
       } else {
         one.id = short_id(stored.decoded(record, query::Side::kValue));

@@ -17,8 +17,9 @@ struct PlacedBatch {
 struct RecordId {
   size_t batch = 0;  ///< Its index among the batches.
   std::string key;
-  std::string id;        ///< Under Promise::kLatest it includes the key.
-  bool is_null = false;  ///< The expression gives NULL, although the record has a value.
+  std::string id;  ///< Under Promise::kLatest it includes the key.
+  bool has_key = false;
+  bool is_null = false;  ///< The expression gives NULL.
 };
 
 /// The ids of all records, in order. `schemas` are the logs of the registry's topic. It works in a

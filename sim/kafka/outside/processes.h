@@ -17,6 +17,7 @@ struct Child {
   bool is_killed = false;
   std::string output = {};
 
+  bool could_not_start() const { return status == 126 || status == 127; }
   bool is_signalled() const { return is_killed || terminated != Instant::never(); }
 };
 

@@ -84,6 +84,7 @@ Result<std::vector<Comparison>> compare_output(Stage& stage) {
     std::set<std::string_view> keys;
     for (auto record = ids.rbegin(); record != ids.rend(); ++record) {
       comparison.has_only_nulls &= record->is_null;
+      comparison.lacks_keys |= !record->has_key;
       if (expectation.promise != Promise::kLatest || keys.insert(record->key).second)
         ++comparison.found[record->id];
     }

@@ -14,6 +14,7 @@ struct Comparison {
   IdCounts repeated = {};
   IdCounts unexpected = {};  ///< The ids that the calm runs lack.
   bool has_only_nulls = false;
+  bool lacks_keys = false;
 
   bool is_broken() const;
   /// "invoices lacks 5 records". Empty if the output is that of the calm runs.

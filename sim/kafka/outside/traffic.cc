@@ -164,7 +164,10 @@ void Traffic::read_request(const RequestPtr& request, const Slice& frame, bool i
   request->correlation = decoded->header.correlation_id;
   stage_.oracles.see_request(request->key);
   if (request->key == ApiKey::kProduce) read_produce(*request, decoded->body);
-  if (is_spared) return;
+  if (is_spared) {
+    for (const Piece& piece : request->pieces) spared_written.insert(piece.at.topic);
+    return;
+  }
   Conduct& own = conduct[request->process];
   if (!std::exchange(own.heard, request->sent)) ++steps;
   read_body(*request, decoded->body);

@@ -41,6 +41,7 @@ class Traffic {
   std::set<std::string> fetched;  ///< The names of topics.
   std::set<std::string> written;
   std::set<std::string> committed;
+  std::set<std::string> spared_written;  ///< The topics that --setup, --feed and --check write.
   /// Only `requests` and the flags about writes are filled in.
   Behaviour behaviour;
   uint64_t steps = 0;  ///< It grows whenever the application gets on with its work.

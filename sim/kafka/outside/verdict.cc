@@ -55,10 +55,13 @@ void check_struck(const RunSpec& spec, Outcome& outcome) {
 }
 
 // A dead letter may have any form, so only the numbers can be compared.
-void excuse_dead_letters(const RunSpec& spec, std::span<Comparison> comparisons, Outcome& outcome) {
+void excuse_dead_letters(Stage& stage, std::span<Comparison> comparisons, Outcome& outcome) {
+  const RunSpec& spec = stage.spec;
   const auto letters_in = [&](const Behaviour& run) -> uint64_t {
     return run.written.contains(spec.dead_letters) ? run.written.at(spec.dead_letters) : 0;
   };
+  // Input that is delivered again repeats the letters of the calm runs.
+  if (letters_in(*spec.calm) > 0 && Clues(stage).strike_of(Effect::kRefuse) == nullptr) return;
   const uint64_t letters = letters_in(outcome.behaviour);
   const uint64_t added = letters - std::min(letters, letters_in(*spec.calm));
   for (Comparison& one : comparisons) {
@@ -78,12 +81,17 @@ void JournalledRun::judge_calm_run(const std::vector<Comparison>& comparisons,
                                    Outcome& outcome) const {
   for (const Comparison& one : comparisons) {
     const std::string& topic = one.expectation->topic;
-    if (one.found.empty())
+    const bool is_input = traffic_.spared_written.contains(topic) ||
+                          std::ranges::count(stage_.spec.inputs, topic, &InputTopic::topic) > 0;
+    if (one.found.empty() || (is_input && !traffic_.written.contains(topic)))
       return conclude(outcome, Status::kUnusable, "the application wrote nothing to " + topic,
                       traffic_.written.empty() || traffic_.written.contains(topic)
-                          ? "Check that the input suits it, and that it commits what it writes."
+                          ? "Check that it gets input that suits it, and commits what it writes."
                           : "It wrote to " + joined_up_to(5, traffic_.written) +
                                 ". Check the topic of --expect.");
+    if (one.expectation->promise == Promise::kLatest && one.lacks_keys)
+      return conclude(outcome, Status::kUnusable, "records of " + topic + " have no keys",
+                      "`latest` would compare only one of them. Use another promise, or --check.");
     if (one.has_only_nulls)
       return conclude(outcome, Status::kUnusable, "--id is NULL for every record of " + topic,
                       "Check the names of the fields in the expression.");
@@ -93,7 +101,9 @@ void JournalledRun::judge_calm_run(const std::vector<Comparison>& comparisons,
     return conclude(
         outcome, Status::kUnusable,
         fmt::format("--check has failed with status {} without any fault", *check->status),
-        "Reset what it examines with --setup, so that each run starts alike.");
+        check->could_not_start()
+            ? "The shell could not run the command."
+            : "Reset what it examines with --setup, so that each run starts alike.");
   }
   if (outcome.behaviour.requests.empty())
     conclude(outcome, Status::kUnusable, "the application neither read nor wrote a record",
@@ -108,7 +118,7 @@ void JournalledRun::judge_test(Outcome& outcome) {
   for (const Comparison& one : *comparisons)
     outcome.behaviour.ids[one.expectation->topic] = one.found;
   if (!stage_.spec.calm) return judge_calm_run(*comparisons, outcome);
-  excuse_dead_letters(stage_.spec, *comparisons, outcome);
+  excuse_dead_letters(stage_, *comparisons, outcome);
   for (const Comparison& one : *comparisons) {
     if (one.is_broken()) {
       outcome.conclusion = one.examples();

@@ -44,7 +44,7 @@ Result<> until_stopped(Task& task, Session& session, const std::function<Result<
 
 void stop_at_end_of_input(Task& task, Session& session) {
   uint8_t ignored[256];
-  for (;;) {
+  for (;; give_way(task)) {
     const auto read = session.host.read_input(task, ignored);
     if (read && *read > 0) continue;
     if (read || read.error().code != Errc::kCancelled) session.stop.set();

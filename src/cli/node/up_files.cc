@@ -14,10 +14,10 @@ constexpr const char* kCleanerDirectoryVariable = "TAFFRAIL_CLEANER_DIRECTORY";
 constexpr ByteCount kReadyTextMax = 1_MiB;
 
 bool is_ready_text(std::string_view text) {
-  return text.starts_with("{\"bootstrap_servers\":") ||
-         std::ranges::all_of(split_at(trimmed(text), "\n"), [](std::string_view line) {
-           return is_alphanumeric(line, ".-:[]") && Endpoint::parse(line).has_value();
-         });
+  if (text.starts_with("{\"bootstrap_servers\":")) return text.contains("\"nodes\":[");
+  return std::ranges::all_of(split_at(trimmed(text), "\n"), [](std::string_view line) {
+    return line.starts_with("127.0.0.1:") && Endpoint::parse(line).has_value();
+  });
 }
 
 bool has_node_in(Task& task, Host& host, const std::string& directory) {

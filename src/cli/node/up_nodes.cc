@@ -12,10 +12,14 @@
 namespace taffrail::cli {
 namespace {
 
-constexpr int kSigkill = 9;
-/// It ends a node that has not installed its handlers yet.
-constexpr int kSigterm = 15;
 constexpr size_t kLastLines = 10;
+
+// SIGINT and SIGTERM end a node that has not installed its handlers yet.
+bool is_crash(const ProcessExit& exit) {
+  constexpr int kInterrupt = 2, kKill = 9, kTerminate = 15;
+  return exit.signal != 0 && exit.signal != kInterrupt && exit.signal != kKill &&
+         exit.signal != kTerminate;
+}
 
 std::string what_ended(const ProcessExit& exit) {
   if (exit.signal != 0) return fmt::format("was killed by signal {}", exit.signal);
@@ -74,8 +78,12 @@ void UpNodes::stop_all(Task& task) {
   // A node's gateway waits for running jobs, and then the node does.
   const Instant deadline = session_.runtime.now() + 30_s;
   for (Child& child : children_) {
-    if (!child.process || child.process->wait(task, deadline + child.node->config.queues.stop_max))
+    if (child.state == State::kExited) continue;
+    if (const auto ended =
+            child.process->wait(task, deadline + child.node->config.queues.stop_max)) {
+      if (is_crash(*ended)) (void)note_end(task, *child.node, *ended);
       continue;
+    }
     child.tell_to_end(Signal::kKill);
     (void)child.process->wait(task);
   }
@@ -112,7 +120,7 @@ Result<> UpNodes::act(Task& task, UpAction action, const std::vector<int32_t>& i
     if (action == UpAction::kPause || action == UpAction::kResume) {
       TRY(child->process->send(action == UpAction::kPause ? Signal::kPause : Signal::kResume));
       child->state = action == UpAction::kPause ? State::kPaused : State::kRunning;
-    } else if (action != UpAction::kStart) {
+    } else if (action != UpAction::kStart && child->state != State::kExited) {
       child->tell_to_end(action == UpAction::kKill ? Signal::kKill : Signal::kTerminate);
     }
   }
@@ -121,7 +129,7 @@ Result<> UpNodes::act(Task& task, UpAction action, const std::vector<int32_t>& i
     const auto ended = child->process->wait(task, deadline);
     if (!ended)
       return fail(ended.error().code, fmt::format("node {} is still stopping", child->id()));
-    if (*ended == ProcessExit{} || ended->signal == kSigkill || ended->signal == kSigterm) continue;
+    if (!is_crash(*ended)) continue;
     child->state = State::kExited;
     TRY(note_end(task, *child->node, *ended));
     return fail(Errc::kIo, fmt::format("node {} {}; see {}", child->id(), what_ended(*ended),

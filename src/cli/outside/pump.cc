@@ -96,7 +96,7 @@ Result<> Pump::listen(Task& task) {
     spec_.spared_ports[i] = TRY(sockets_.listen(task, {spec_.host, 0}, Entrance::kSparedBroker, i));
   registry_url_ = fmt::format("http://{}:{}", spec_.host, registry_port);
   control_url_ = fmt::format("http://{}:{}", spec_.host, control_port);
-  addresses_ = json::Object{{"bootstrap", brokers_at(spec_.ports)},
+  addresses_ = json::Object{{"bootstrap_servers", brokers_at(spec_.ports)},
                             {"schema_registry", registry_url_},
                             {"control", control_url_}};
   return {};

@@ -6,12 +6,12 @@
 
 namespace taffrail::cli::outside {
 
-/// During a test, the pump prints a line that begins so twice a second.
+/// During a test, the pump prints a line with this prefix twice a second.
 inline constexpr std::string_view kProgressMark = "progress: ";
 
 struct PumpedRun {
   Outcome outcome;
-  int32_t command_status = 0;  ///< Of the last process that ended, as a shell has it.
+  int32_t command_status = 0;  ///< The status of the last process that ended, as a shell has it.
 };
 
 /// Lasts until the run is over or Session::stop is set, and leaves no process. It fills in the

@@ -1,9 +1,9 @@
 // sim serve: a simulated cluster for real clients, which order their own faults.
 #include <algorithm>
-#include <array>
 
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
+#include "cli/node/until_stopped.h"
 #include "cli/outside/commands.h"
 #include "cli/outside/report.h"
 #include "cli/sim/outputs.h"
@@ -35,7 +35,7 @@ Result<> check_serve_files(Task& task, Session& session, const ServeArguments& a
   TRY(ready.check_differs_from(journal.path, "the journal"));
   TRY(journal.check_content(task, session, "a journal", sim::outside::is_journal));
   return ready.check_content(task, session, "a ready file", [](std::string_view text) {
-    return text.starts_with("{\"bootstrap\":");
+    return text.starts_with("{\"bootstrap_servers\":") && text.contains("\"control\":");
   });
 }
 
@@ -47,11 +47,8 @@ Result<FinishedRun> serve_until_stopped(Task& task, Session& session,
   remove_ready_file();
   Scope scope;
   if (arguments.stop_with_input)
-    session.runtime.spawn(scope, "outside/input", [&](Task& own) {
-      std::array<uint8_t, 4_KiB> ignored;
-      while (session.host.read_input(own, ignored).value_or(0) > 0) give_way(own);
-      session.stop.set();
-    });
+    session.runtime.spawn(scope, "outside/input",
+                          [&](Task& own) { stop_at_end_of_input(own, session); });
   JournalStore store(session.host, kJournalDirectory);
   const auto goes_on = [&](Task&, const std::string&) { return !session.stop.is_set(); };
   const auto keeps = [&](Status status) {

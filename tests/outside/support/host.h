@@ -14,7 +14,7 @@ struct Process {
   const bool& is_terminated;
 
   Instant after(Duration time) const { return cluster.runtime().now() + time; }
-  void sleep(Duration time) const { (void)cluster.runtime().sleep_for(task, time); }
+  void pause(Duration time) const { (void)cluster.runtime().sleep_for(task, time); }
 };
 /// An error is printed, and gives the exit status 1.
 using Main = std::function<Result<>(const Process&)>;

@@ -49,7 +49,7 @@ Main billing(Billing habits) {
         if (habits.abandons_batch && p.is_terminated) break;
         if (habits.hangs_once && order.value == order_line(kOrders - 1) &&
             !std::exchange(has_hung, true))
-          p.sleep(60_s);
+          p.pause(60_s);
         const client::Record invoice =
             habits.invoice ? habits.invoice(*order.value) : client::Record{{}, order.value};
         Result<> written = write_one(p, producer, "invoices", invoice);

@@ -131,7 +131,7 @@ TEST(Judge, UnusableApplicationsAreToldApart) {
     return FakeHost(spec, application).pump_to_end();
   };
   const Main sleeper = [](const Process& p) {
-    p.sleep(60_min);
+    p.pause(60_min);
     return Result<>();
   };
   expect_end(run(sleeper), Status::kUnended, "never connected");

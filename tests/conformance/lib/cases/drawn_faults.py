@@ -71,7 +71,9 @@ class Run:
         self.server = self.start("server", [simulated.BINARY, "sim", "serve", *options])
         self.wait(ready.exists, "the cluster is ready")
         self.addresses = json.loads(ready.read_text())
-        self.cluster = Elsewhere(simulated.BINARY, str(directory), self.addresses["bootstrap_servers"])
+        self.cluster = Elsewhere(
+            simulated.BINARY, str(directory), self.addresses["bootstrap_servers"]
+        )
 
     def start(self, name: str, command: list[str]) -> Process:
         process = Process(command, self.directory / name)

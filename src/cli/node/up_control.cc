@@ -118,7 +118,9 @@ void UpControl::stop(Task& task) {
   scope_.cancel();
   scope_.join(task);
   listener_.reset();
-  (void)session_.host.remove_tree(task, file_);
+  // While all nodes were stopped, another `up` may have taken the directory over.
+  if (session_.host.read_whole_file(task, file_, 1_KiB).value_or("").contains(key_))
+    (void)session_.host.remove_tree(task, file_);
 }
 
 void UpControl::accept_all(Task& task) {

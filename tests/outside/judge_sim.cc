@@ -162,6 +162,7 @@ TEST(Judge, ALimitEndsATestButOnlyTheChecksOfServe) {
       expect_end(outcome, Status::kNoVerdict, "16 MiB");
       continue;
     }
+    expect_end(outcome, Status::kNoVerdict, "a limit has ended the checks");
     EXPECT_THAT(host.said, Contains(HasSubstr("not a Kafka request")));
     EXPECT_THAT(host.said, Contains(HasSubstr("stops recording and checking")));
     EXPECT_EQ(outcome.behaviour.requests.at("produce"), uint64_t{kOrders});

@@ -80,11 +80,12 @@ query::Answer<std::vector<RecordId>> evaluate_ids(Task& task, Runtime& runtime,
         const query::Cell cell =
             TRY(expression->evaluate(task, batches[i].partition, record)).cells[0];
         one.is_null = cell.kind == query::Cell::kNull;
-        one.id = cell.kind == query::Cell::kNull ? "(null)" : short_id(cell.bytes);
-      } else {
-        one.id = short_id(stored.decoded(record, query::Side::kValue));
+        one.id = short_id(cell.bytes);
       }
-      if (record.key && (!expression || expectation.promise == Promise::kLatest))
+      // If NULL were an id, a duplicate of one such record would hide the loss of another.
+      const bool lacks_id = !expression || one.is_null;
+      if (lacks_id) one.id = short_id(stored.decoded(record, query::Side::kValue));
+      if (record.key && (lacks_id || expectation.promise == Promise::kLatest))
         one.id = one.key + " => " + one.id;
     }
   }

@@ -74,6 +74,13 @@ Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectat
   return identify(expectation, batches, stage.oracles.logs_of("_schemas"));
 }
 
+uint64_t count_distinct(Stage& stage, const std::string& topic) {
+  std::set<std::string> distinct;
+  if (const auto ids = identify(stage, {topic}, committed_batches(stage, topic)))
+    for (const RecordId& record : *ids) distinct.insert(record.id);
+  return distinct.size();
+}
+
 Result<std::vector<Comparison>> compare_output(Stage& stage) {
   std::vector<Comparison> all;
   for (const Expectation& expectation : stage.spec.expectations) {

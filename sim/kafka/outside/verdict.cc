@@ -62,7 +62,8 @@ void excuse_dead_letters(Stage& stage, std::span<Comparison> comparisons, Outcom
   };
   // Input that is delivered again repeats the letters of the calm runs.
   if (letters_in(*spec.calm) > 0 && Clues(stage).strike_of(Effect::kRefuse) == nullptr) return;
-  const uint64_t letters = letters_in(outcome.behaviour);
+  uint64_t letters = letters_in(outcome.behaviour);
+  if (outcome.restarts > 0) letters = std::min(letters, count_distinct(stage, spec.dead_letters));
   const uint64_t added = letters - std::min(letters, letters_in(*spec.calm));
   for (Comparison& one : comparisons) {
     if (one.missing.empty() || total_of(one.missing) > added) continue;
@@ -146,10 +147,11 @@ Outcome JournalledRun::judge() {
   outcome.hash = stage_.world.hash().text();
   const bool is_test = stage_.spec.is_test;
   outcome.remarks = is_test ? stage_.remarks : stage_.oracles.remarks();
-  const bool is_cut_short = is_test && !(stage_.ending && stage_.oracles.is_checking());
+  const bool is_cut_short = (is_test && !stage_.ending) || !stage_.oracles.is_checking();
   Ending ending = stage_.ending.value_or(Ending{});
   if (is_cut_short && ending.status == Status::kOk)
-    ending = {Status::kNoVerdict, "the run was cut short"};
+    ending = {Status::kNoVerdict,
+              is_test ? "the run was cut short" : "a limit has ended the checks"};
   conclude(outcome, ending.status, ending.summary, ending.advice);
   if (is_test && outcome.status == Status::kOk) judge_test(outcome);
   if (outcome.status == Status::kOk)

@@ -5,6 +5,7 @@
 #include "cli/outside/journal_files.h"
 #include "cli/outside/programs.h"
 #include "cli/outside/sockets.h"
+#include "posix/output_path.h"
 
 namespace taffrail::cli::outside {
 namespace {
@@ -216,6 +217,10 @@ void Pump::stop(Task& task) {
   serving_ = false;
   // A call that has begun may still start a process.
   const Result<Mutex::Lock> lock = turn_.lock(task);
+  // Another cluster may have replaced the file.
+  const std::string& ready_file = arguments_.ready_file;
+  if (session_.host.read_whole_file(task, ready_file, 4_KiB) == addresses_.text() + "\n")
+    (void)posix::withdraw_output(ready_file);
   programs_.stop(task);
   sockets_.stop(task);
   control_.stop(task);

@@ -41,10 +41,8 @@ Result<> check_serve_files(Task& task, Session& session, const ServeArguments& a
 
 Result<FinishedRun> serve_until_stopped(Task& task, Session& session,
                                         const ServeArguments& arguments, const RunSpec& spec) {
-  const auto remove_ready_file = [&] {
-    if (!arguments.ready_file.empty()) (void)posix::withdraw_output(arguments.ready_file);
-  };
-  remove_ready_file();
+  // With fixed ports, the file may be that of a running cluster, and this start is going to fail.
+  if (arguments.port == 0) (void)posix::withdraw_output(arguments.ready_file);
   Scope scope;
   if (arguments.stop_with_input)
     session.runtime.spawn(scope, "outside/input",
@@ -57,7 +55,7 @@ Result<FinishedRun> serve_until_stopped(Task& task, Session& session,
   Result<FinishedRun> run = run_in_worker(task, session, spec, {goes_on, keeps, store});
   scope.cancel();
   scope.join(task);
-  remove_ready_file();
+  if (run && run->crashed) (void)posix::withdraw_output(arguments.ready_file);
   if (run && !arguments.journal.empty()) run->journal = arguments.journal;
   return run;
 }

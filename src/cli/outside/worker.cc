@@ -4,8 +4,6 @@
 
 #include <array>
 
-#include "posix/output_path.h"
-
 namespace taffrail::cli::outside {
 namespace {
 
@@ -171,10 +169,7 @@ Result<ExitCode> work(Task& task, Session& session, const RunArguments& argument
       host.write_file_atomically(task, directory + "/result", encode_result(run));
   scope.cancel();
   scope.join(task);
-  if (parent_died) {
-    if (!arguments.ready_file.empty()) (void)posix::withdraw_output(arguments.ready_file);
-    (void)host.remove_tree(task, directory);
-  }
+  if (parent_died) (void)host.remove_tree(task, directory);
   return written ? ExitCode::kOk : ExitCode::kHarness;
 }
 

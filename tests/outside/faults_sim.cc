@@ -66,6 +66,9 @@ TEST(RequestFaults, ARestartFindsAConsumerThatBeginsAtTheEnd) {
   RunSpec spec = calibrated(billing_test(), billing({.begins_at_end = true}));
   EXPECT_EQ(run_with(spec, billing({.begins_at_end = true}), "crash on=fetch#2").cause,
             "skipped-input");
+  // All input is written while the write is held, so the next instance has nothing to commit.
+  EXPECT_EQ(run_with(spec, billing({.begins_at_end = true}), "overtake on=produce for=60s").cause,
+            "skipped-input");
 }
 
 TEST(RequestFaults, LoseLeaderFindsWeakAcks) {

@@ -141,7 +141,34 @@ TEST(Judge, UnusableApplicationsAreToldApart) {
   expect_end(run(billing()), Status::kUnusable, "wrote nothing to bills");
   spec.inputs[0].topic = "sales";
   spec.topics = {"orders"};
-  expect_end(run(billing()), Status::kUnended, "never fetched from sales");
+  const Outcome outcome = run(billing());
+  expect_end(outcome, Status::kUnended, "never fetched from sales");
+  EXPECT_THAT(outcome.conclusion, Contains(HasSubstr("It asked for orders")));
+}
+
+TEST(Judge, AFeedOfAnotherTopicIsNamed) {
+  RunSpec spec = billing_test();
+  spec.inputs.clear();
+  spec.topics = {"orders", "order"};
+  spec.has_feed = true;
+  for (const Duration timeout : {20_s, 120_s}) {
+    spec.timeout = timeout;
+    FakeHost host(spec, billing());
+    host.programs[Program::kFeed] = uploader({}, "order");
+    EXPECT_THAT(host.pump_to_end().conclusion,
+                Contains("--feed wrote to order, but the application reads orders."));
+  }
+}
+
+TEST(Judge, ACalmRunWaitsForSlowOutputOrRemarksOnIt) {
+  RunSpec spec = billing_test();
+  const auto run = [&] {
+    return FakeHost(spec, billing({.commits_first = true, .hangs_once = true})).pump_to_end();
+  };
+  spec.settle = 1_s;
+  EXPECT_THAT(run().remarks, Contains(HasSubstr("fewer records than it read")));
+  spec.settle = 40_s;
+  EXPECT_EQ(run().behaviour.written.at("invoices"), uint64_t{kOrders});
 }
 
 TEST(Judge, AConnectionThatOutlivesAKillGivesNoVerdict) {

@@ -33,6 +33,14 @@ Offset committed_by_all(const std::map<std::string, OffsetMap>& groups, const To
   return lowest.value_or(Offset(0));
 }
 
+bool has_begun_at_end(const Story& story, uint64_t process, const TopicPartition& at, Offset end) {
+  std::optional<Offset> lowest;
+  for (const Seek& seek : story.seeks)
+    if (seek.process == process && seek.at == at)
+      lowest = std::min(lowest.value_or(seek.to), seek.to);
+  return lowest && *lowest >= end;
+}
+
 }  // namespace
 
 Backlog backlog_of(Stage& stage, Traffic& traffic, uint64_t process) {
@@ -52,10 +60,9 @@ Backlog backlog_of(Stage& stage, Traffic& traffic, uint64_t process) {
       if (committed_by_all(groups, at) >= end) continue;
       backlog.uncommitted.insert(topic);
       if (own.reached[at] < end && !own.reads_queue) backlog.unfetched.push_back(at.text());
+      if (stage.spec.calm && std::ranges::count(stage.spec.calm->committed, topic) > 0)
+        backlog.owes_commit |= !has_begun_at_end(stage.story, process, at, end);
     }
-  if (stage.spec.calm)
-    for (const std::string& topic : stage.spec.calm->committed)
-      backlog.owes_commit |= backlog.uncommitted.contains(topic);
   return backlog;
 }
 

@@ -12,7 +12,8 @@ struct Backlog {
   /// The partitions with records that are neither committed nor were sent to this instance.
   std::vector<std::string> unfetched;
   std::set<std::string> uncommitted;  ///< The topics with records that are not committed.
-  /// One of these topics is committed to its end in the calm runs.
+  /// One of these topics is committed to its end in the calm runs. A partition does not count if
+  /// this instance began at its end, because a further start would skip the same records.
   bool owes_commit = false;
 };
 

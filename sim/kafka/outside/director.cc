@@ -109,6 +109,10 @@ void Director::test(Task& task) {
     }
     await_disconnection(task);
     if (!has_failed) drain(task);
+    if (application.is_signalled() && application.status != 0 && may_lack_output())
+      stage_.remarks.emplace_back(
+          "The application had written fewer records than it read when SIGTERM ended it. Unless it "
+          "filters or combines records, it loses some without any fault.");
     if (!spec_.calm) return reject_calm_exit();
     const Backlog left = backlog();
     const bool has_work = !feeder_.is_done() || left.owes_commit || !left.unfetched.empty();
@@ -156,7 +160,8 @@ bool Director::seems_done(Duration quiet) {
   for (const Expectation& one : spec_.expectations)
     is_decided &= one.promise == Promise::kAtLeastOnce;
   if (is_decided) return true;
-  if (left.uncommitted.empty()) return quiet >= (is_lacking ? settled : kQuietTime);
+  const bool awaits_more = is_lacking || (may_lack_output() && stage_.now() + 1_s < deadline_);
+  if (left.uncommitted.empty()) return quiet >= (awaits_more ? settled : kQuietTime);
   if (is_complete) return quiet >= (left.owes_commit || faults_.has_armed() ? settled : kQuietTime);
   const bool may_commit = spec_.calm ? left.owes_commit : !conduct().groups.empty();
   const bool is_due = conduct().reads_queue || (may_commit && traffic_.has_uncommitted_fetch);
@@ -174,6 +179,18 @@ bool Director::lacks_output() {
   if (const auto comparisons = compare_output(stage_))
     for (const Comparison& one : *comparisons) lacks_output_ |= !one.missing.empty();
   return lacks_output_;
+}
+
+bool Director::may_lack_output() {
+  if (spec_.calm || spec_.expectations.empty()) return false;
+  for (const Expectation& one : spec_.expectations)
+    if (one.promise == Promise::kLatest) return false;
+  uint64_t input = 0, output = 0;
+  for (const std::string& topic : traffic_.fetched)
+    input += stage_.oracles.committed_records(topic);
+  for (const std::string& topic : traffic_.written)
+    output += stage_.oracles.committed_records(topic);
+  return output > 0 && output < input;
 }
 
 // The last writes and the markers of the last transaction may not be committed yet.
@@ -199,7 +216,10 @@ void Director::await_disconnection(Task& task) {
 void Director::restart(Task& task) {
   const Child& ended = processes_.application();
   if (stage_.is_over()) return;
-  if (!ended.is_killed) stage_.tell(' ', kApp, fmt::format("exits with status {}", *ended.status));
+  if (!ended.is_killed)
+    stage_.tell(' ', kApp,
+                fmt::format("exits with status {}{}", *ended.status,
+                            ended.is_signalled() ? " after SIGTERM" : ""));
   if (spec_.is_test && restarts_ == kRestartsMax)
     return stage_.end(
         {Status::kUnended,
@@ -236,6 +256,16 @@ void Director::reject_calm_exit() {
                 "Input arrives while it runs. Make it wait, or write the input with --setup."});
 }
 
+std::string Director::describe_unread_feed() const {
+  if (!spec_.has_feed || !spec_.inputs.empty() || traffic_.spared_written.empty() ||
+      traffic_.fetched.empty())
+    return "";
+  for (const std::string& topic : traffic_.spared_written)
+    if (traffic_.fetched.contains(topic)) return "";
+  return fmt::format("--feed wrote to {}, but the application reads {}.",
+                     joined_up_to(5, traffic_.spared_written), joined_up_to(5, traffic_.fetched));
+}
+
 Ending Director::timeout_ending() {
   const auto unended = [&](const std::string& what, std::string advice) {
     if (faults_.is_lasting()) advice = "A fault of a broker is still in effect. End it with for=.";
@@ -243,12 +273,17 @@ Ending Director::timeout_ending() {
   };
   if (!conduct().heard && restarts_ == 0)
     return unended("the application never connected", kConnectAdvice);
+  const std::string asked = traffic_.looked_up.empty()
+                                ? ""
+                                : " It asked for " + joined_up_to(5, traffic_.looked_up) + ".";
   for (const InputTopic& input : spec_.inputs)
     if (!traffic_.fetched.contains(input.topic) && !conduct().reads_queue)
       return unended("the application never fetched from " + input.topic,
-                     "Check that --input names the topic that it reads.");
+                     "Check that --input names the topic that it reads." + asked);
   if (feeder_.is_command_running())
     return unended("--feed has not ended", "Make it exit when it is done, or raise --timeout.");
+  if (const std::string unread = describe_unread_feed(); !unread.empty())
+    return unended("the application got no input", unread);
   if (const Backlog left = backlog(); !left.unfetched.empty())
     return unended("the application has not read all of " + joined_up_to(3, left.unfetched),
                    "It may be stuck, or skip partitions. If it is only slow, raise --timeout.");

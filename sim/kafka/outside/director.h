@@ -21,6 +21,8 @@ class Director {
   std::string progress() const;
   /// The process of --check, once it has ended; otherwise null.
   const Child* check() const { return check_; }
+  /// A sentence if the application reads none of the topics that its helpers write; else empty.
+  std::string describe_unread_feed() const;
   /// All but the ids.
   Behaviour behaviour();
 
@@ -34,6 +36,8 @@ class Director {
   void watch(Task& task);
   bool seems_done(Duration quiet);
   bool lacks_output();
+  /// Whether a calm run has less output than input, as a filter or unfinished work has.
+  bool may_lack_output();
   void drain(Task& task);
   void await_disconnection(Task& task);
   void restart(Task& task);

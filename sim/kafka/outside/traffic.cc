@@ -2,6 +2,7 @@
 
 #include "base/text/strings.h"
 #include "controller/controller.h"
+#include "protocol/messages/metadata.h"
 #include "protocol/messages/share_group_heartbeat.h"
 #include "protocol/messages/streams_group_heartbeat.h"
 #include "record/records.h"
@@ -14,6 +15,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr size_t kMembersMax = 1000;
+constexpr size_t kLookedUpMax = 100;
 
 Piece* set_result(Request& request, const TopicPartition& at, ErrorCode error) {
   for (Piece& piece : request.pieces) {
@@ -123,6 +125,12 @@ void Traffic::read_body(Request& request, const Slice& body) {
       return;
     case ApiKey::kFetch:
       return read_fetch(request, body);
+    case ApiKey::kMetadata:
+      if (const auto asked = protocol::decode<protocol::MetadataRequest>(body, request.version);
+          asked && asked->topics)
+        for (const auto& topic : *asked->topics)
+          if (topic.name && looked_up.size() < kLookedUpMax) looked_up.insert(shown(*topic.name));
+      return;
     case ApiKey::kShareFetch:
       conduct[request.process].reads_queue = true;
       return;

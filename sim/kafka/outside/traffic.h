@@ -41,6 +41,7 @@ class Traffic {
   std::set<std::string> fetched;  ///< The names of topics.
   std::set<std::string> written;
   std::set<std::string> committed;
+  std::set<std::string> looked_up;       ///< The first names in Metadata requests, made printable.
   std::set<std::string> spared_written;  ///< The topics that --setup, --feed and --check write.
   /// Only `requests` and the flags about writes are filled in.
   Behaviour behaviour;

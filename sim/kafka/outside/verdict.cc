@@ -154,6 +154,8 @@ Outcome JournalledRun::judge() {
               is_test ? "the run was cut short" : "a limit has ended the checks"};
   conclude(outcome, ending.status, ending.summary, ending.advice);
   if (is_test && outcome.status == Status::kOk) judge_test(outcome);
+  if (outcome.status == Status::kUnusable && !director_.describe_unread_feed().empty())
+    outcome.conclusion.push_back(director_.describe_unread_feed());
   if (outcome.status == Status::kOk)
     for (std::string& remark : remark_on(Clues(stage_)))
       outcome.remarks.push_back(std::move(remark));

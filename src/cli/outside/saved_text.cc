@@ -38,10 +38,12 @@ Result<std::string> plain_lines(std::string_view bytes) {
     bytes = converted;
   }
   std::string text;
+  const char line_end = bytes.contains('\n') ? '\n' : '\r';
   for (size_t number = 1; !bytes.empty(); ++number) {
-    std::string_view line = bytes.substr(0, bytes.find_first_of("\r\n"));
+    std::string_view line = bytes.substr(0, bytes.find(line_end));
     bytes.remove_prefix(line.size());
-    if (!bytes.empty()) bytes.remove_prefix(bytes.starts_with("\r\n") ? 2 : 1);
+    if (!bytes.empty()) bytes.remove_prefix(1);
+    if (line.ends_with('\r')) line.remove_suffix(1);
     // Files that were joined have a mark on later lines too.
     while (saved_as(line).byte_order_mark) line.remove_prefix(3);
     if (!is_utf8(line) || line.contains('\0'))

@@ -127,8 +127,12 @@ Result<FinishedRun> TestRuns::run_one(Task& task, const PlannedRun& planned,
   RunSpec spec = spec_;
   spec.faults = planned.faults;
   const Instant began = session_.runtime.now();
+  // A log has no line of progress, so it is told once what a long first run is doing.
+  bool owes_note = position == 0 && !session_.host.is_terminal(Stream::kError);
   const auto on_tick = [&](Task& own, const std::string& progress) {
     const int64_t seconds = (session_.runtime.now() - began).ms() / 1000;
+    if (seconds >= 30 && std::exchange(owes_note, false))
+      (void)session_.out.note(own, fmt::format("{} after {} s: {}", title, seconds, progress));
     if (position == *running_.begin())
       show_progress(own, fmt::format("{}  {} s  {}", printable(title), seconds, progress));
     return goes_on();
@@ -153,6 +157,8 @@ void TestRuns::print_result(Task& task, const ReportedRun& run) {
   const bool failed = is_failure(outcome.status);
   if (!failed && run.faults.empty() && run.journal.empty()) return;
   std::string text = row_of(run, name_width_);
+  if (outcome.status == Status::kNotStruck && !spec_.faults.empty())
+    for (const std::string& sentence : outcome.conclusion) text += "        " + sentence + "\n";
   // A cause is explained once. The journal has the explanation of each further run.
   if (failed && (outcome.cause.empty() || explained_causes_.insert(outcome.cause).second)) {
     for (const std::string& part : {details_of(outcome), next_steps(run, run.faults)})

@@ -461,7 +461,9 @@ Result<ExitCode> LocalCluster::run(Task& task) {
   for (UpNode& child : children_) plan_command(child);
   UpControl control(session_, nodes_.emplace(session_, children_, client_), directory_);
   const Result<ExitCode> code = start_and_watch(task, control, started);
-  files_.remove_ready_file(task);
+  // A successor writes the same addresses, and only the JSON has a pid that tells the files apart.
+  if (options_.ready_format == "json" || !control.has_successor(task))
+    files_.remove_ready_file(task);
   control.stop(task);
   nodes_->stop_all(task);
   const bool is_ok = code ? *code == ExitCode::kOk

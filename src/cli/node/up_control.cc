@@ -117,10 +117,13 @@ void UpControl::stop(Task& task) {
   if (!listener_) return;
   scope_.cancel();
   scope_.join(task);
+  if (!has_successor(task)) (void)session_.host.remove_tree(task, file_);
   listener_.reset();
-  // While all nodes were stopped, another `up` may have taken the directory over.
-  if (session_.host.read_whole_file(task, file_, 1_KiB).value_or("").contains(key_))
-    (void)session_.host.remove_tree(task, file_);
+}
+
+bool UpControl::has_successor(Task& task) const {
+  return listener_ &&
+         !session_.host.read_whole_file(task, file_, 1_KiB).value_or(key_).contains(key_);
 }
 
 void UpControl::accept_all(Task& task) {

@@ -25,6 +25,8 @@ class UpControl {
 
   /// Errors: as Net::listen and Host::write_private_file.
   Result<> start(Task& task);
+  /// Whether another `up` has taken the directory over, as it can while all nodes are stopped.
+  bool has_successor(Task& task) const;
   /// Cancels the requests in progress, and removes the file.
   void stop(Task& task);
 

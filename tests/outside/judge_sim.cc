@@ -2,6 +2,7 @@
 // whole runs of odd applications, on a host that stalls or cannot kill them.
 #include <gmock/gmock.h>
 
+#include "client/consumer/group_member.h"
 #include "outside/support/programs.h"
 #include "sim/kafka/outside/plan.h"
 
@@ -169,6 +170,40 @@ TEST(Judge, ACalmRunWaitsForSlowOutputOrRemarksOnIt) {
   EXPECT_THAT(run().remarks, Contains(HasSubstr("fewer records than it read")));
   spec.settle = 40_s;
   EXPECT_EQ(run().behaviour.written.at("invoices"), uint64_t{kOrders});
+}
+
+// It reads all orders, writes one invoice, and then writes only to "beats".
+Main beating_filter(Duration interval) {
+  return [interval](const Process& p) {
+    client::Producer producer(p.cluster, {});
+    client::GroupMember member(p.cluster, {.group = "billing", .topics = {"orders"}});
+    const Result<> result = [&]() -> Result<> {
+      TRY(member.stay_joined(p.task));
+      for (std::string topic = "invoices"; !p.is_terminated; topic = "beats") {
+        TRY(TRY(producer.send(p.task, topic, 0, {{}, "x"})).wait(p.task));
+        for (const Instant next = p.after(interval); p.after({}) < next;) {
+          const std::vector<client::Polled> batches = TRY(member.poll(p.task, next));
+          for (const client::Polled& batch : batches)
+            TRY(member.commit(p.task, {{batch.from, batch.position}}, p.after(60_s)));
+        }
+      }
+      return {};
+    }();
+    member.close(p.task);
+    producer.close(p.task);
+    return result;
+  };
+}
+
+TEST(Judge, OnlyFrequentWritesToAnotherTopicKeepACalmRunFromEnding) {
+  RunSpec spec = billing_test();
+  spec.topics = {"beats"};
+  spec.timeout = 60_s;
+  const Outcome outcome = FakeHost(spec, beating_filter(4_s)).pump_to_end();
+  EXPECT_EQ(outcome.status, Status::kOk) << outcome.summary;
+  EXPECT_LT(outcome.length, 40_s);
+  EXPECT_THAT(FakeHost(spec, beating_filter(1_s)).pump_to_end().conclusion,
+              Contains(HasSubstr("stop writing to beats.")));
 }
 
 TEST(Judge, AConnectionThatOutlivesAKillGivesNoVerdict) {

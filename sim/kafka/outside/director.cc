@@ -128,9 +128,11 @@ void Director::watch(Task& task) {
   while (!stage_.await(task, kWatchInterval, has_exited)) {
     if (stage_.now() >= deadline_) return stage_.end(timeout_ending());
     const Conduct& own = conduct();
-    if (std::exchange(steps, traffic_.steps) != traffic_.steps || !own.heard ||
-        !feeder_.is_done() || faults_.is_active() || bridge_.has_pending_change() ||
-        processes_.application().is_signalled()) {
+    // Periodic writes to other topics must not prolong a calm run's wait for late output.
+    const bool has_worked = std::exchange(steps, traffic_.steps) != traffic_.steps &&
+                            records_at_rest_ != promised_records();
+    if (has_worked || !own.heard || !feeder_.is_done() || faults_.is_active() ||
+        bridge_.has_pending_change() || processes_.application().is_signalled()) {
       quiet = {};
       continue;
     }
@@ -161,6 +163,8 @@ bool Director::seems_done(Duration quiet) {
     is_decided &= one.promise == Promise::kAtLeastOnce;
   if (is_decided) return true;
   const bool awaits_more = is_lacking || (may_lack_output() && stage_.now() + 1_s < deadline_);
+  if (!spec_.calm && left.uncommitted.empty() && quiet >= kQuietTime)
+    records_at_rest_ = promised_records();
   if (left.uncommitted.empty()) return quiet >= (awaits_more ? settled : kQuietTime);
   if (is_complete) return quiet >= (left.owes_commit || faults_.has_armed() ? settled : kQuietTime);
   const bool may_commit = spec_.calm ? left.owes_commit : !conduct().groups.empty();
@@ -168,11 +172,16 @@ bool Director::seems_done(Duration quiet) {
   return quiet >= (is_due ? std::max(settled, kCommitTime) : settled);
 }
 
-bool Director::lacks_output() {
-  if (!spec_.calm) return false;
+uint64_t Director::promised_records() {
   uint64_t records = 0;
   for (const Expectation& one : spec_.expectations)
     records += stage_.oracles.committed_records(one.topic);
+  return records;
+}
+
+bool Director::lacks_output() {
+  if (!spec_.calm) return false;
+  const uint64_t records = promised_records();
   if (std::exchange(compared_records_, records) == records) return lacks_output_;
   lacks_output_ = false;
   // The verdict reports an expression that fails.
@@ -290,8 +299,12 @@ Ending Director::timeout_ending() {
   if (stage_.oracles.has_open_transaction())
     return unended("a transaction has not ended",
                    "Keep the transactional.id across restarts, or raise --timeout.");
-  const std::string topics =
-      traffic_.written.empty() ? "" : " to " + joined_up_to(5, traffic_.written);
+  std::set<std::string> recent;
+  for (const RequestPtr& request : stage_.story.requests)
+    if (request->aim == Aim::kProduce && request->sent + kQuietTime + spec_.settle > stage_.now())
+      for (const Piece& piece : request->pieces)
+        if (traffic_.written.contains(piece.at.topic)) recent.insert(piece.at.topic);
+  const std::string topics = recent.empty() ? "" : " to " + joined_up_to(5, recent);
   return unended("the application has not ended",
                  "It must exit with 0, or commit all input and stop writing" + topics +
                      ". If it is only slow, raise --timeout.");

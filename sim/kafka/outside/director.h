@@ -35,6 +35,8 @@ class Director {
   /// Waits until the application has exited or seems to be done, or the run is over.
   void watch(Task& task);
   bool seems_done(Duration quiet);
+  /// The committed records in the topics of --expect.
+  uint64_t promised_records();
   bool lacks_output();
   /// Whether a calm run has less output than input, as a filter or unfinished work has.
   bool may_lack_output();
@@ -62,6 +64,8 @@ class Director {
   std::map<std::string, uint64_t> requests_;
   std::optional<uint64_t> compared_records_;  ///< The size of the output for `lacks_output_`.
   bool lacks_output_ = false;
+  /// The size of the output when a calm run was last quiet with all its input committed.
+  std::optional<uint64_t> records_at_rest_;
 };
 
 }  // namespace taffrail::sim::outside

@@ -156,8 +156,13 @@ Baseline compare_calm_runs(const RunSpec& spec, const Outcome& first, const Outc
         " each time."};
     if (of_first) lines.push_back(fmt::format("Only the first:  {}", *of_first));
     if (of_second) lines.push_back(fmt::format("Only the second: {}", *of_second));
-    lines.push_back(fmt::format(
-        "Name the field that identifies a record, as in --id \"{}=value->>'id'\".", one.topic));
+    if (one.id.empty())
+      lines.push_back(
+          fmt::format("Name the field that identifies a record, as in --id \"{}=value->>'FIELD'\".",
+                      one.topic));
+    else
+      lines.emplace_back(
+          "--id must not vary between runs. Where it is NULL, key and value are compared.");
     lines.emplace_back(
         "Reset other state with --setup. Output that depends on timing needs `latest` or --check.");
     return {std::nullopt, std::move(lines)};

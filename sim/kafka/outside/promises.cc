@@ -74,11 +74,11 @@ Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectat
   return identify(expectation, batches, stage.oracles.logs_of("_schemas"));
 }
 
-uint64_t count_distinct(Stage& stage, const std::string& topic) {
-  std::set<std::string> distinct;
+IdCounts count_by_content(Stage& stage, const std::string& topic) {
+  IdCounts counts;
   if (const auto ids = identify(stage, {topic}, committed_batches(stage, topic)))
-    for (const RecordId& record : *ids) distinct.insert(record.id);
-  return distinct.size();
+    for (const RecordId& record : *ids) ++counts[record.id];
+  return counts;
 }
 
 Result<std::vector<Comparison>> compare_output(Stage& stage) {

@@ -27,8 +27,8 @@ uint64_t total_of(const IdCounts& counts);
 /// Errors: as identify().
 Result<std::vector<RecordId>> identify(Stage& stage, const Expectation& expectation,
                                        std::span<const PlacedBatch> batches);
-/// The number of committed records of `topic` that differ in key or value.
-uint64_t count_distinct(Stage& stage, const std::string& topic);
+/// Counts the committed records of `topic` by key and value.
+IdCounts count_by_content(Stage& stage, const std::string& topic);
 /// One for each expectation. Errors: as identify().
 Result<std::vector<Comparison>> compare_output(Stage& stage);
 

@@ -20,6 +20,8 @@ constexpr size_t kInputLinesMax = 100'000;
 Result<> check_named_topic(std::string_view flag, const std::string& topic,
                            std::set<std::string>& seen) {
   std::optional<std::string> flaw = bad_topic_name(topic);
+  if (flag == "--topic" && topic.contains(':'))
+    flaw = "give only a name; for other than three partitions, use `taffrail topic create`";
   if (is_internal_topic(topic)) flaw = "the topic belongs to the brokers";
   if (!seen.insert(topic).second) flaw = "the topic is named twice";
   if (!flaw) return {};

@@ -55,6 +55,7 @@ struct Behaviour {
   bool exits = false;                        ///< It ends without a signal.
   bool has_weak_acks = false;                ///< It writes with acks=0 or acks=1.
   bool lacks_idempotence = false;            ///< It writes without a producer id.
+  IdCounts dead_letters;                     ///< By key and value.
 };
 
 struct RunSpec {

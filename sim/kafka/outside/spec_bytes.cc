@@ -16,7 +16,7 @@ void walk_fields(Struct& s, auto& walk) {
     walk(s.topic, s.promise, s.id);
   else if constexpr (std::is_same_v<T, Behaviour>)
     walk(s.ids, s.read, s.written, s.requests, s.committed, s.exits, s.has_weak_acks,
-         s.lacks_idempotence);
+         s.lacks_idempotence, s.dead_letters);
   else if constexpr (std::is_same_v<T, RunSpec>)
     walk(s.build, s.wall_start.ms, s.host, s.ports, s.spared_ports, s.is_test, s.command, s.faults,
          s.seed, s.inputs, s.topics, s.has_setup, s.has_feed, s.has_check, s.expectations,

@@ -57,16 +57,24 @@ void check_struck(const RunSpec& spec, Outcome& outcome) {
 // A dead letter may have any form, so only the numbers can be compared.
 void excuse_dead_letters(Stage& stage, std::span<Comparison> comparisons, Outcome& outcome) {
   const RunSpec& spec = stage.spec;
-  const auto letters_in = [&](const Behaviour& run) -> uint64_t {
-    return run.written.contains(spec.dead_letters) ? run.written.at(spec.dead_letters) : 0;
-  };
+  const IdCounts& calm = spec.calm->dead_letters;
+  const IdCounts& own = outcome.behaviour.dead_letters;
   // Input that is delivered again repeats the letters of the calm runs.
-  if (letters_in(*spec.calm) > 0 && Clues(stage).strike_of(Effect::kRefuse) == nullptr) return;
-  uint64_t letters = letters_in(outcome.behaviour);
-  if (outcome.restarts > 0) letters = std::min(letters, count_distinct(stage, spec.dead_letters));
-  const uint64_t added = letters - std::min(letters, letters_in(*spec.calm));
+  if (!calm.empty() && Clues(stage).strike_of(Effect::kRefuse) == nullptr) return;
+  const auto count = [&](const IdCounts& letters) -> uint64_t {
+    return outcome.restarts > 0 ? letters.size() : total_of(letters);
+  };
+  const uint64_t added = count(own) - std::min(count(own), count(calm));
+  // Each start may have repeated a letter whose content varies, such as by a timestamp.
+  uint64_t doubtful = 0;
+  for (const auto& [letter, times] : calm)
+    if (!own.contains(letter)) doubtful += times * outcome.restarts;
   for (Comparison& one : comparisons) {
     if (one.missing.empty() || total_of(one.missing) > added) continue;
+    if (total_of(one.missing) + doubtful > added && outcome.status == Status::kOk)
+      conclude(outcome, Status::kNoVerdict,
+               one.summary() + ", and the further dead letters may be duplicates",
+               "Dead letters differ in each run. Use input that causes none without a fault.");
     outcome.remarks.push_back(fmt::format("{}, but {} has {} more than in the calm runs.",
                                           one.summary(), spec.dead_letters,
                                           count_of(added, "dead letter")));
@@ -118,6 +126,8 @@ void JournalledRun::judge_test(Outcome& outcome) {
                     comparisons.error().message, "");
   for (const Comparison& one : *comparisons)
     outcome.behaviour.ids[one.expectation->topic] = one.found;
+  if (traffic_.written.contains(stage_.spec.dead_letters))
+    outcome.behaviour.dead_letters = count_by_content(stage_, stage_.spec.dead_letters);
   if (!stage_.spec.calm) return judge_calm_run(*comparisons, outcome);
   excuse_dead_letters(stage_, *comparisons, outcome);
   for (const Comparison& one : *comparisons) {

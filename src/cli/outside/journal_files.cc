@@ -60,7 +60,9 @@ Result<ExitCode> show_replay(Task& task, Session& session, const std::string& fi
     TRY(session.out.raw(task, sim::recording_as_json(recording, replay.explanation) + "\n"));
   } else if (explains) {
     const std::string text = print_explanation(replay.outcome);
-    TRY(session.out.raw(task, text.empty() ? headline_of(replay.outcome) + "\n" : text));
+    // Only the explanation of a broken promise says by itself what has happened.
+    const bool is_whole = !text.empty() && replay.outcome.status == Status::kBroken;
+    TRY(session.out.raw(task, is_whole ? text : headline_of(replay.outcome) + "\n" + text));
   } else {
     TRY(print_replay(task, session.out, file, replay));
   }

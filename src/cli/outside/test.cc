@@ -90,6 +90,8 @@ Result<RunSpec> spec_of_test(Task& task, Session& session, const TestArguments& 
 Result<ExitCode> test_application(Task& task, Session& session, const TestArguments& arguments) {
   if (is_worker(session.host)) return work(task, session, arguments);
   const OutputFile junit{"--junit", arguments.junit};
+  if (const size_t slash = junit.path.rfind('/'); slash != std::string::npos && slash > 0)
+    TRY(session.host.make_directories(task, junit.path.substr(0, slash)));
   TRY(junit.check_content(task, session, "the JUnit report of a test", is_junit_report));
   // After an error, CI must not publish the report of an earlier test.
   TRY(posix::withdraw_output(junit.path));

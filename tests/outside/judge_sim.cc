@@ -60,6 +60,17 @@ TEST(Judge, LatestFindsAWrongTotal) {
   EXPECT_EQ(outcome.cause, "redelivery");
 }
 
+TEST(Judge, AnExitWithZeroDoesNotHideUncommittedInput) {
+  const Main quitting = [](const Process& p) {
+    (void)billing()(p);
+    return Result<>();
+  };
+  const RunSpec spec = calibrated(billing_test(Promise::kExactlyOnce), quitting);
+  const auto last_commit =
+      fmt::format("evict on=commit#{}", spec.calm->requests.at("commit:billing"));
+  expect_end(run_with(spec, quitting, last_commit), Status::kBroken, "duplicate");
+}
+
 TEST(Judge, OnlyDeclaredDeadLettersExcuseMissingRecords) {
   const Main careful = billing({.writes_dead_letters = true});
   RunSpec spec = calibrated(billing_test(), careful);

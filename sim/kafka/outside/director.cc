@@ -20,6 +20,12 @@ constexpr Duration kSilenceMax = 6_s;
 constexpr const char* kConnectAdvice =
     "Make it read KAFKA_BOOTSTRAP_SERVERS, or pass {brokers} as an argument. It must not use TLS.";
 
+bool allows_duplicates(const RunSpec& spec) {
+  return std::ranges::all_of(spec.expectations, [](const Expectation& one) {
+    return one.promise == Promise::kAtLeastOnce;
+  });
+}
+
 }  // namespace
 
 Director::Director(Stage& stage, Processes& processes, Traffic& traffic, Bridge& bridge,
@@ -116,7 +122,9 @@ void Director::test(Task& task) {
     if (!spec_.calm) return reject_calm_exit();
     const Backlog left = backlog();
     const bool has_work = !feeder_.is_done() || left.owes_commit || !left.unfetched.empty();
-    if (!has_failed && !(has_work && (spec_.has_check || lacks_output()))) return;
+    // Duplicates of uncommitted input would only appear at the next start.
+    const bool may_repeat = left.owes_commit && restarts_ == 0 && !allows_duplicates(spec_);
+    if (!has_failed && !may_repeat && !(has_work && (spec_.has_check || lacks_output()))) return;
     restart(task);
   }
 }
@@ -128,7 +136,7 @@ void Director::watch(Task& task) {
   while (!stage_.await(task, kWatchInterval, has_exited)) {
     if (stage_.now() >= deadline_) return stage_.end(timeout_ending());
     const Conduct& own = conduct();
-    // Periodic writes to other topics must not prolong a calm run's wait for late output.
+    // Periodic writes to other topics must not prolong the wait for late output.
     const bool has_worked = std::exchange(steps, traffic_.steps) != traffic_.steps &&
                             records_at_rest_ != promised_records();
     if (has_worked || !own.heard || !feeder_.is_done() || faults_.is_active() ||
@@ -158,12 +166,9 @@ bool Director::seems_done(Duration quiet) {
     if (spec_.calm && spec_.calm->exits) return false;
     return quiet >= (is_complete ? kQuietTime : std::max(settled, kCommitTime));
   }
-  bool is_decided = is_complete && !faults_.has_armed();
-  for (const Expectation& one : spec_.expectations)
-    is_decided &= one.promise == Promise::kAtLeastOnce;
-  if (is_decided) return true;
+  if (is_complete && !faults_.has_armed() && allows_duplicates(spec_)) return true;
   const bool awaits_more = is_lacking || (may_lack_output() && stage_.now() + 1_s < deadline_);
-  if (!spec_.calm && left.uncommitted.empty() && quiet >= kQuietTime)
+  if ((!spec_.calm || is_lacking) && left.uncommitted.empty() && quiet >= kQuietTime)
     records_at_rest_ = promised_records();
   if (left.uncommitted.empty()) return quiet >= (awaits_more ? settled : kQuietTime);
   if (is_complete) return quiet >= (left.owes_commit || faults_.has_armed() ? settled : kQuietTime);
@@ -223,6 +228,7 @@ void Director::await_disconnection(Task& task) {
 }
 
 void Director::restart(Task& task) {
+  records_at_rest_.reset();
   const Child& ended = processes_.application();
   if (stage_.is_over()) return;
   if (!ended.is_killed)

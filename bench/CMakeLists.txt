@@ -3,7 +3,8 @@ taffrail_main(taffrail-ceiling ceiling.cc NEEDS record)
 target_sources(taffrail-ceiling PRIVATE ceiling_log.cc)
 add_executable(taffrail-bench main.cc compaction_workloads.cc crowd.cc generator.cc group_workloads.cc machine.cc probes.cc report.cc target.cc txn_workloads.cc wire.cc
                workloads.cc cluster_workloads.cc link.cc security_workloads.cc gateway_workloads.cc http_load.cc own_client.cc
-               fresh_workloads.cc java_workloads.cc join_workload.cc queue_workers.cc queue_workloads.cc keyed_topic.cc tail_workloads.cc)
+               fresh_workloads.cc java_workloads.cc join_workload.cc queue_workers.cc queue_workloads.cc keyed_topic.cc tail_workloads.cc
+               mirror_workloads.cc)
 # The generator has to be faster than any broker.
 target_compile_options(taffrail-bench PRIVATE ${taffrail_warm_flags})
 set_source_files_properties(generator.cc queue_workers.cc PROPERTIES COMPILE_OPTIONS -O2)

@@ -99,6 +99,13 @@ Measured measure(const Workload& w, const Setup& setup, int pairs, int seconds) 
   return m;
 }
 
+bool has_mirror_maker(const std::string& libs) {
+  std::error_code ignored;
+  for (const auto& jar : std::filesystem::directory_iterator(libs, ignored))
+    if (jar.path().filename().string().starts_with("connect-mirror-")) return true;
+  return false;
+}
+
 /// Empty if a name is unknown.
 std::vector<Workload> choose(const Options& options) {
   const std::vector<Workload> known = all_workloads();
@@ -123,6 +130,9 @@ std::vector<Workload> choose(const Options& options) {
       if (options.kafka_libs.empty() &&
           std::erase_if(chosen, [](const auto& w) { return w.needs_kafka_tools; }) > 0)
         fmt::print(stderr, "the workloads of Kafka's tools are left out: they need --kafka-libs\n");
+      if (!has_mirror_maker(options.kafka_libs) &&
+          std::erase_if(chosen, [](const auto& w) { return w.name.ends_with("-mm2"); }) > 0)
+        fmt::print(stderr, "MirrorMaker is left out: --kafka-libs lacks connect-mirror\n");
       continue;
     }
     const auto at =

@@ -60,6 +60,7 @@ std::vector<Workload> fresh_workloads();
 std::vector<Workload> gateway_workloads();
 std::vector<Workload> group_workloads();
 std::vector<Workload> java_workloads();
+std::vector<Workload> mirror_workloads();
 std::vector<Workload> queue_workloads();
 std::vector<Workload> security_workloads();
 std::vector<Workload> tail_workloads();

@@ -14,7 +14,7 @@ list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|numbe
   "src/gateway/records/(filter|scan_forward|topic_reader)")
 set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
   src/protocol/messages_cluster)
-set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/monitoring/ src/settings/
+set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/controller/mirror/ src/monitoring/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/outside/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
@@ -58,6 +58,8 @@ endif()
 set(TAFFRAIL_BATCH_KB 300 CACHE STRING "The most source text that a batch should hold; less makes edits quicker")
 # Each of these instantiates a template for every request, and costs as much as a batch.
 set(taffrail_lone_sources src/api/table.cc)
+# Each folder that matches is a batch of its own.
+set(taffrail_lone_folders "/mirror(/|$)")
 
 # Writes a source that includes the paths in `ARGN`, and appends it to `batches`. The paths are relative, so that ccache
 # knows them in another clone.
@@ -99,8 +101,13 @@ function(taffrail_batches result target)
     if(TAFFRAIL_QUICK AND its_class STREQUAL "hot")
       set(its_class warm)
     endif()
-    if(path IN_LIST taffrail_lone_sources)
+    get_filename_component(folder ${path} DIRECTORY)
+    if(path IN_LIST taffrail_lone_sources OR folder STREQUAL "tests/mirror")
       list(APPEND lone_${its_class} ${path})
+    elseif(folder MATCHES "${taffrail_lone_folders}")
+      string(MAKE_C_IDENTIFIER ${folder} folder)
+      list(APPEND folders_${its_class} ${folder})
+      list(APPEND paths_${its_class}_${folder} ${path})
     else()
       list(APPEND paths_${its_class} ${path})
       file(SIZE ${source} bytes)
@@ -120,6 +127,10 @@ function(taffrail_batches result target)
         endif()
       endforeach()
     endif()
+    list(REMOVE_DUPLICATES folders_${class})
+    foreach(folder ${folders_${class}})
+      taffrail_write_batch(${target}_${class}_${folder} ${class} ${paths_${class}_${folder}})
+    endforeach()
     foreach(path ${lone_${class}})
       get_filename_component(name ${path} NAME_WE)
       taffrail_write_batch(${target}_${name} ${class} ${path})

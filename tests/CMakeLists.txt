@@ -37,6 +37,7 @@ taffrail_tests(gateway NEEDS sim SUPPORT access)
 taffrail_tests(proxy NEEDS sim SUPPORT gateway)
 taffrail_tests(query NEEDS sim)
 taffrail_tests(pipe NEEDS pipe sim)
+taffrail_tests(mirror NEEDS sim SUPPORT access)
 taffrail_tests(console NEEDS sim SUPPORT gateway)
 taffrail_tests(sim NEEDS sim sim_viewer)
 taffrail_tests(campaign NEEDS sim_explore)
@@ -76,6 +77,9 @@ set_tests_properties(application_commands PROPERTIES TIMEOUT 600)
 
 add_test(NAME restore_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/restore_command $<TARGET_FILE:taffrail>)
 set_tests_properties(restore_command PROPERTIES TIMEOUT 600)
+
+add_test(NAME mirror_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/mirror_command $<TARGET_FILE:taffrail>)
+set_tests_properties(mirror_command PROPERTIES TIMEOUT 600)
 
 if(NOT TAFFRAIL_SANITIZE)
   add_test(NAME allocators COMMAND ${PROJECT_SOURCE_DIR}/tests/posix/allocators $<TARGET_FILE:taffrail>)

@@ -113,6 +113,23 @@ groups:
           summary: "A sync of {{ $labels.directory }} on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average."
           description: "Writes with acks=all wait for syncs. Check the disk and its other load."
 
+  - name: taffrail-mirrors
+    rules:
+      - alert: TaffrailMirrorStopped
+        expr: sum by (job, mirror) (taffrail_mirror_stopped_partitions) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of the mirror {{ $labels.mirror }} have stopped copying."
+          description: "`taffrail mirror show {{ $labels.mirror }}` gives the reason."
+      - alert: TaffrailMirrorBehind
+        expr: max by (job, mirror) (taffrail_mirror_lag_seconds) > 60 or (sum by (job, mirror) (taffrail_mirror_partitions) > 0 unless on (job, mirror) taffrail_mirror_round_age_seconds < 300)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The records or offsets of the mirror {{ $labels.mirror }} are behind its source."
+          description: "`taffrail mirror show {{ $labels.mirror }}` names what holds it up."
+
   - name: taffrail-security
     rules:
       - alert: TaffrailCertificateExpires

@@ -95,6 +95,7 @@ struct ModelFlag {
   std::string name;  ///< "--groups".
   std::string help;
   uint32_t max = 0;  ///< The flag takes a number from 1, its default, to this. 0: it is a switch.
+  bool is_alone = false;  ///< It cannot be combined with another switch.
 };
 /// The flags that differ from their defaults, by name. A switch has the value 1.
 using Choices = std::map<std::string, uint32_t>;

@@ -71,6 +71,11 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
       Process* p = process.get();
       if (options_.credentials)
         p->node.set_credentials(options_.credentials(i, world_.name(brokers_[i])));
+      p->node.set_mirror_sources(
+          [this, i](Task&, const std::string& name) -> Result<client::ClusterOptions> {
+            if (!mirror_sources) return fail(Errc::kNotFound, "mirror.sources_dir is not set");
+            return mirror_sources(i, name);
+          });
       if (on_start) on_start(i);
       p->node.on_metadata = [this, i](const Entry* entry) {
         if (on_metadata) on_metadata(i, entry);

@@ -131,6 +131,8 @@ class SimCluster {
   std::function<void(uint32_t)> on_start;
   /// Called as Node::on_metadata is.
   std::function<void(uint32_t, const Entry*)> on_metadata;
+  /// Stands for the files in mirror.sources_dir of broker `i`.
+  std::function<Result<client::ClusterOptions>(uint32_t i, const std::string& name)> mirror_sources;
 
   /// Makes the observer of each connection of a client that starts from bootstrap().
   decltype(client::ConnectionOptions::observe) observe_clients;

@@ -4,6 +4,7 @@
 // Measure without flags, with --large and with --groups, and take the greatest distance.
 #include <algorithm>
 
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/model.h"
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
@@ -22,6 +23,7 @@ enum class Among : uint8_t {
   kRegistry,  ///< The rate holds with --registry. Few default seeds have a registry.
   kOperator,  ///< The rate holds with --operator. Some default seeds have an operator.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
+  kMirrors,   ///< The rate holds with --mirrors.
   kFragile,   ///< Only campaigns without flags draw fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
@@ -179,6 +181,22 @@ constexpr LeastRate kLeastRates[] = {
     {"records piped", 10, Among::kRegistry},
     {"records read over HTTP", 10, Among::kRegistry},
     {"offsets committed over HTTP", 10, Among::kRegistry},
+    {"batches mirrored", 2, Among::kMirrors},
+    {"gaps mirrored", 8, Among::kMirrors},
+    {"offsets mirrored", 4, Among::kMirrors},
+    {"rules mirrored", 20, Among::kMirrors},
+    {"mirrored partitions stopped", 20, Among::kMirrors},
+    {"sealed promotions", 10, Among::kMirrors},
+    {"unsealed promotions", 35, Among::kMirrors},
+    {"forced promotions", 10, Among::kMirrors},
+    {"promotions cancelled", 30, Among::kMirrors},
+    {"transactions aborted at a fork", 50, Among::kMirrors},
+    {"topics rejoined", 80, Among::kMirrors},
+    {"topics rescued", 30, Among::kMirrors},
+    {"sources rewound", 40, Among::kMirrors},
+    {"mirror", 2, Among::kMirrors},
+    {"cut_sites", 7, Among::kMirrors},
+    {"lose_site", 9, Among::kMirrors},
 
     {"heal", 4},
     {"hold", 6},
@@ -234,6 +252,8 @@ constexpr LeastRate kLeastRates[] = {
 
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
+  if (choices.contains("--mirrors")) return among == Among::kMirrors ? 1 : 0;
+  if (among == Among::kMirrors) return choices.empty() ? kSeedsPerMirror : 0;
   if (among == Among::kOperator)
     return choices.contains("--operator") ? 1 : choices.empty() ? kSeedsPerOperator : 0;
   if (among == Among::kRegistry && choices.empty()) return kSeedsPerRegistry;

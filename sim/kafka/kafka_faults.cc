@@ -26,6 +26,11 @@ constexpr std::string_view kRuinNames[] = {"wal", "segment", "snapshot", "disk"}
 constexpr std::string_view kErrandNames[] = {"configs", "rights", "topics", "backup", "survey",
                                              "moves",   "voters", "drain",  "roll",   "restore"};
 constexpr FaultWord kErrandWords[] = {{"what", kErrandNames}};
+constexpr std::string_view kMirrorStepNames[] = {
+    "add",       "pause",   "trim",  "grow",       "create",    "recreate",
+    "uncompact", "access",  "queue", "move_group", "misdirect", "switch",
+    "cancel",    "promote", "force", "rejoin",     "rewind"};
+constexpr FaultWord kMirrorWords[] = {{"what", kMirrorStepNames}};
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};
 constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
@@ -84,6 +89,9 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kCrowdDisk, "crowd_disk", 1},
     {KafkaFault::kAdminister, "administer", 0, kErrandWords},
     {KafkaFault::kStutter, "stutter", 0},
+    {KafkaFault::kMirror, "mirror", 0, kMirrorWords},
+    {KafkaFault::kCutSites, "cut_sites", 0},
+    {KafkaFault::kLoseSite, "lose_site", 0},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

@@ -135,6 +135,14 @@ struct KafkaFault {
   /// For `duration`, the fibers of some names are held again and again on all brokers, each time
   /// for up to `amount` ms.
   static constexpr FaultKind kStutter = model_fault(44);
+
+  // These need a second cluster (sim/kafka/mirror).
+  /// The operator of the mirrors does what the fault's first word names.
+  static constexpr FaultKind kMirror = model_fault(71);
+  /// The two clusters do not reach each other for `duration`.
+  static constexpr FaultKind kCutSites = model_fault(72);
+  /// All brokers of cluster `amount` are down for `duration`.
+  static constexpr FaultKind kLoseSite = model_fault(73);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/text/strings.h"
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/simpler.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/compounds.h"
@@ -82,16 +83,19 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--caching", "Put topics with write.caching into every scenario"},
       {"--queues", "Put share groups and their workers into every scenario"},
       {"--operator", "Add an operator to every scenario that follows no script"},
+      {"--mirrors", "Draw only scenarios with two clusters, of which one mirrors the other", 0,
+       true},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
 }
 
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
-  Scenario drawn = choices.contains("--groups")  ? Scenario::with_group(seed)
-                   : choices.contains("--large") ? large_scenario(seed)
-                   : !choices.empty()            ? ordinary_scenario(seed)
-                                                 : Scenario::from_seed(seed);
+  Scenario drawn = choices.contains("--groups")    ? Scenario::with_group(seed)
+                   : choices.contains("--mirrors") ? mirror_scenario(seed)
+                   : choices.contains("--large")   ? large_scenario(seed)
+                   : !choices.empty()              ? ordinary_scenario(seed)
+                                                   : Scenario::from_seed(seed);
   if (choices.contains("--registry") || choices.contains("--queues"))
     drawn = without_theme(std::move(drawn));
   if (choices.contains("--transactions")) drawn = drawn.with_transactions();

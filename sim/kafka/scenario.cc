@@ -12,6 +12,7 @@
 #include "base/text/numbers.h"
 #include "crypto/release.h"
 #include "runtime/note.h"
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/caching.h"
@@ -42,10 +43,12 @@ constexpr char kRegistryMark = 'r';
 constexpr char kCachingMark = 'w';
 constexpr char kQueuesMark = 'q';
 constexpr char kOperatorMark = 'a';
+constexpr char kMirrorsMark = 'm';
 constexpr char kStretchMark = 'x';
 
 // The marks of the flags that make `s` of its seed's ordinary scenario, and its stretch.
 std::pair<std::string, int64_t> marks_of(const Scenario& s) {
+  if (has_mirrors(s)) return {{kMirrorsMark}, s.length.ns / mirror_scenario(s.seed).length.ns};
   const bool small = is_small(s.seed) && is_small(s);
   Scenario drawn = is_fragile(s) ? fragile_scenario(s.seed)
                    : small       ? small_scenario(s.seed)
@@ -98,6 +101,7 @@ void draw_groups_and_transactions(Scenario& s, Tape& tape) {
 
 Scenario Scenario::from_seed(uint64_t seed) {
   if (is_fragile(seed)) return fragile_scenario(seed);
+  if (is_mirrored(seed)) return mirror_scenario(seed);
   Scenario s = ordinary_scenario(seed);
   // The registry's clients would replace the audited ones, or run beside expensive others.
   const bool is_plain = is_small(s) && s.stated.contains("states") &&
@@ -251,6 +255,9 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
       mark == std::string_view::npos ? 1 : parse_number<uint64_t>(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
   const bool has_marks = !parse_number<uint64_t>(digits);
+  const bool mirrors =
+      digits.ends_with(kMirrorsMark) && parse_number<uint64_t>(digits.substr(0, digits.size() - 1));
+  if (mirrors) digits.remove_suffix(1);
   const bool operates = digits.ends_with(kOperatorMark);
   if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
@@ -275,6 +282,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
                 fmt::format("\"{}\" is not a token like {}123 or {}123x60, nor a seed", token,
                             kToken, kToken));
   Scenario s = grouped     ? with_group(*seed)
+               : mirrors   ? mirror_scenario(*seed)
                : large     ? large_scenario(*seed)
                : has_marks ? ordinary_scenario(*seed)
                            : from_seed(*seed);
@@ -486,6 +494,7 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
       return fmt::format("machine {} is a {}'s, and {} is for brokers: 1 to {}", node + 1,
                          is_gateway ? "gateway" : "client", fault_kind_name(fault.kind), s.brokers);
   }
+  if (std::string why = why_sites_ignore(fault, s); !why.empty()) return why;
   const bool configures = fault.kind == KafkaFault::kRetain || fault.kind == KafkaFault::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
   if ((fault.kind == KafkaFault::kRecreate || fault.kind == KafkaFault::kWiden) && !s.recreation)

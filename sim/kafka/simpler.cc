@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/run/settings.h"
 
 namespace taffrail::sim {
@@ -69,7 +70,7 @@ bool stays_within_promise(const Scenario& fewer) {
 template <uint32_t kBroker>
 void remove_broker(Scenario& s) {
   Scenario fewer = s;
-  if (kBroker >= fewer.brokers-- || kBroker < s.seeds) return;
+  if (kBroker >= fewer.brokers-- || kBroker < s.seeds || has_mirrors(s)) return;
   if (remove_from_faults(fewer.faults, kBroker) && stays_within_promise(fewer))
     s = std::move(fewer);
 }

@@ -24,6 +24,7 @@ enum class Knob : uint32_t {
   kLostMajority = 16,
   kTransactions = 20,
   kDataFiles = 21,
+  kMirrors = 70,
 };
 
 // Streams of StreamKind::kWorkload. A "first" one is followed by one for each client of its kind.
@@ -71,5 +72,6 @@ inline constexpr uint32_t kFirstOperatorStream = 73'000;
 inline constexpr uint32_t kFirstStuckStream = 74'000;
 inline constexpr uint32_t kFirstQueueStream = 59'000;
 inline constexpr uint32_t kFirstStreamsGroupStream = 60'000;
+inline constexpr uint32_t kFirstMirrorStream = 80'000;
 
 }  // namespace taffrail::sim

@@ -14,10 +14,11 @@ Trimmed trimmed_by(const protocol::DeleteRecordsResponse::Partition& done) {
     case kNone:
       return {Trimmed::kDeleted, done.low_watermark.value};
     case kPolicyViolation:
-      return {Trimmed::kNotDeleted, 0,
-              client::kafka_error(done.error_code,
-                                  "the topic is only compacted; deleting records needs "
-                                  "cleanup.policy=compact,delete")};
+      return {
+          Trimmed::kNotDeleted, 0,
+          client::kafka_error(done.error_code,
+                              "the topic follows a mirror, is sealed, or is only compacted; in the "
+                              "last case, deleting records needs cleanup.policy=compact,delete")};
     case kInvalidTopicException:
       return {Trimmed::kNotDeleted, 0,
               client::kafka_error(done.error_code, "the topic is internal")};

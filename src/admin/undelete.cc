@@ -3,40 +3,21 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <deque>
 #include <set>
 
+#include "admin/mirror/mirrors.h"
 #include "admin/trash.h"
-#include "base/conditional_append.h"
 #include "base/internal_topics.h"
 #include "client/admin/admin.h"
-#include "client/consumer/fetched.h"
-#include "client/producer/producer.h"
 #include "consensus/raft/configuration.h"
-#include "protocol/messages/describe_configs.h"
+#include "record/builder.h"
 #include "record/control.h"
 
 namespace taffrail::admin {
 namespace {
 
 constexpr int32_t kUndeletePartitionsMax = 1'000'000;
-
-/// With these, the new topic accepts every old record as it is. The check of offsets keeps an
-/// old record from following another client's, which it would replace in a compacted topic.
-constexpr std::pair<const char*, const char*> kConfigsWhileCopying[] = {
-    {"cleanup.policy", "delete"},
-    {"confluent.key.schema.validation", "false"},
-    {"confluent.value.schema.validation", "false"},
-    {"max.message.bytes", "2147483647"},
-    {"message.timestamp.after.max.ms", "9223372036854775807"},
-    {"message.timestamp.before.max.ms", "9223372036854775807"},
-    {"message.timestamp.type", "CreateTime"},
-    {"taffrail.check.offsets", "true"},
-    {"write.caching", "false"}};
-
-/// In ascending order of how much they compress.
-constexpr Codec kCodecsByStrength[] = {Codec::kNone, Codec::kSnappy, Codec::kLz4, Codec::kGzip,
-                                       Codec::kZstd};
+constexpr ByteCount kUndeleteAppendBytes = 4_MiB;
 
 /// What the first reading has found in one partition.
 struct CopyPlan {
@@ -51,14 +32,11 @@ struct CopyPlan {
   std::map<ProducerId, Offset> open;
   /// The ends of aborted and open transactions, by their producers and first offsets.
   std::map<std::pair<ProducerId, Offset>, Offset> omitted;
-  Codec codec = Codec::kNone;  ///< The strongest of any batch, so that the copy does not grow.
+  Offset start;  ///< It may lie within a batch.
   UndeletedPartition result;
 
   void note(const BatchView& batch) {
     if (!batch.is_control() && batch.record_count() > 0) {
-      codec = std::ranges::max(codec, batch.codec().value_or(codec), {}, [](Codec each) {
-        return std::ranges::find(kCodecsByStrength, each);
-      });
       if (batch.is_transactional()) open.try_emplace(batch.producer_id(), batch.base_offset());
     } else if (const auto marker = read_end_marker(batch)) {
       const auto ended = open.extract(marker->producer);
@@ -119,10 +97,10 @@ class Undeletion {
   Result<std::optional<Offset>> walk(Task& task, CopyPlan::Stretch& stretch, const Visit& visit);
   bool is_prefix(Task& task, const ClosedLog& log, ClosedLog best);
   Result<> plan(Task& task, size_t partition);
-  Result<> copy(Task& task, client::Producer& producer, size_t partition);
-  Result<> open_to_producers(Task& task, const ConfigMap& configs);
-  Result<bool> leader_checks_offsets(Task& task, size_t partition, Instant deadline);
-  Result<> fill(Task& task, const ConfigMap& configs);
+  Result<> append(Task& task, MirrorRequest& request);
+  Result<> copy(Task& task, const PartitionKey& key);
+  Result<MirrorTopic> create(Task& task, const client::NewTopic& topic);
+  Result<> fill(Task& task, const MirrorTopic& topic);
 
   client::Cluster& cluster_;
   const UndeleteOptions& options_;
@@ -255,6 +233,7 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   Offset at = best.start;
   for (const ClosedLog* log : made.logs)
     if (log->last.term == best.last.term) at = std::max(at, log->start);
+  made.start = at;
   while (at < best.end) {
     const Offset from = at;
     Offset readable = best.end;
@@ -276,90 +255,102 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   return {};
 }
 
-Result<> Undeletion::copy(Task& task, client::Producer& producer, size_t partition) {
-  CopyPlan& planned = plans_[partition];
-  std::deque<client::Delivery> sent;
-  const auto settle = [&](bool all) -> Result<> {
-    for (; !sent.empty() && (all || sent.front().settled()); sent.pop_front()) {
-      TRY(sent.front().wait(task));
-      ++planned.result.records;
+// Commits the request's batches, and prepares it for the next ones. A repetition appends nothing.
+Result<> Undeletion::append(Task& task, MirrorRequest& request) {
+  const client::TopicPartition to{name_, request.partitions.front().key.partition};
+  const Instant deadline = cluster_.runtime().now() + options_.timeout * 4;
+  for (client::Backoff pause = cluster_.backoff();;) {
+    const Result<client::LeaderView> leader = cluster_.leader(task, to, soon());
+    const Result<MirrorReply> reply =
+        leader ? ask_about_mirrors(task, cluster_, request, soon(), leader->broker)
+               : std::unexpected(leader.error());
+    if (reply) {
+      if (reply->partitions.size() != 1) return client::mismatched_response("DescribeCluster");
+      request.partitions.front().end = reply->partitions.front().end;
+      request.batches.clear();
+      return {};
     }
+    const protocol::ErrorCode code = client::kafka_code(reply.error());
+    const Instant next = cluster_.runtime().now() + pause.next();
+    if (next >= deadline || (code != protocol::ErrorCode::kNone && !protocol::is_retriable(code) &&
+                             code != protocol::ErrorCode::kBrokerNotAvailable))
+      return fail(reply.error(), fmt::format("partition {}", to.partition));
+    if (leader) cluster_.forget_leader(to, leader->epoch);
+    TRY(cluster_.runtime().sleep_until(task, next));
+  }
+}
+
+Result<> Undeletion::copy(Task& task, const PartitionKey& key) {
+  CopyPlan& planned = plans_[static_cast<size_t>(key.partition)];
+  if (planned.logs.empty()) return {};
+  MirrorRequest request{.action = MirrorRequest::Action::kAppend,
+                        .partitions = {{.key = key, .source_start = planned.start}}};
+  Offset end;
+  int64_t timestamp_ms = 0;
+  const Visit send = [&](const BatchView& batch) -> Result<> {
+    timestamp_ms = batch.max_timestamp();
+    if (planned.omits(batch)) return {};
+    if (request.batches.size() + batch.size_bytes() > kUndeleteAppendBytes)
+      TRY(append(task, request));
+    request.batches += as_text(batch.bytes());
+    end = batch.next_offset();
+    if (!batch.is_control())
+      planned.result.records +=
+          std::min<int64_t>(batch.record_count(), end.value - planned.start.value);
     return {};
   };
-  for (CopyPlan::Stretch rest : planned.stretches) {
-    const Visit send = [&](const BatchView& batch) -> Result<> {
-      if (planned.omits(batch)) return {};
-      for (Offset next = rest.from; next < batch.next_offset();) {
-        client::Fetched some = TRY(client::read_fetched(batch.bytes(), next, {}, nullptr, 16_MiB));
-        next = some.next;
-        for (client::ConsumedRecord& old : some.records) {
-          client::Record record{std::move(old.key), std::move(old.value), std::move(old.headers),
-                                old.timestamp_ms};
-          sent.push_back(TRY(producer.send(task, name_, static_cast<int32_t>(partition),
-                                           std::move(record), 0, soon())));
-        }
-      }
-      return settle(false);
-    };
+  for (CopyPlan::Stretch rest : planned.stretches)
     if (TRY(walk(task, rest, send)))
       return fail(Errc::kCorrupt, fmt::format("partition {} can no longer be read at offset {}",
-                                              partition, rest.from.value));
+                                              key.partition, rest.from.value));
+  // An empty batch fills the log to its old end, so that no new record gets an old offset.
+  if (const Offset old_end = planned.logs.front()->end; end < old_end) {
+    BatchBuilder gap({.max_timestamp_ms = timestamp_ms,
+                      .base_offset = Offset(old_end.value - 1),
+                      .last_offset_delta = 0});
+    request.batches += as_text(gap.finish().view());
   }
-  return settle(true);
+  return append(task, request);
 }
 
-Result<> Undeletion::fill(Task& task, const ConfigMap& configs) {
-  // The broker that is asked may not know the new topic yet.
-  for (const Instant deadline = soon();
-       !cluster_.topic(task, name_, deadline) && cluster_.runtime().now() < deadline;)
-    TRY(cluster_.runtime().sleep_for(task, 100_ms));
-  for (size_t p = 0; p < plans_.size(); ++p) {
-    client::Producer producer(cluster_, {.codec = plans_[p].codec,
-                                         .batch_bytes = 512_KiB,
-                                         .buffer_bytes = 128_MiB,
-                                         .request_timeout = options_.timeout,
-                                         .delivery_timeout = options_.timeout * 4,
-                                         .create_topics = false,
-                                         .conditional = true});
-    const Result<> copied = copy(task, producer, p);
-    producer.close(task);
-    if (copied) continue;
-    if (copied.error().cause != Cause::kOtherEndOffset) return copied;
-    TRY(open_to_producers(task, configs));
-    return fail(Errc::kFenced, fmt::format("another client has written to partition {}", p));
-  }
-  return open_to_producers(task, configs);
+Result<MirrorTopic> Undeletion::create(Task& task, const client::NewTopic& topic) {
+  // By this id the controller tells a repetition of the request from another undelete.
+  TopicId attempt;
+  attempt.high = cluster_.runtime().random().next();
+  attempt.low = cluster_.runtime().random().next();
+  MirrorRequest request{.action = MirrorRequest::Action::kChange};
+  request.change.kind = MirrorChange::Kind::kCreate;
+  request.change.topics.push_back({.name = name_,
+                                   .partitions = static_cast<int32_t>(plans_.size()),
+                                   .mirror = {.source_id = attempt},
+                                   .configs = {topic.configs.begin(), topic.configs.end()},
+                                   .replicas = topic.replication_factor});
+  const MirrorReply reply = TRY(ask_about_mirrors(task, cluster_, request, soon()));
+  if (reply.topics.size() == 1 && reply.topics.front().mirror.source_id == attempt)
+    return reply.topics.front();
+  return fail(Errc::kNotFound, "the new topic has been deleted");
 }
 
-Result<bool> Undeletion::leader_checks_offsets(Task& task, size_t partition, Instant deadline) {
-  const client::LeaderView leader =
-      TRY(cluster_.leader(task, {name_, static_cast<int32_t>(partition)}, deadline, false));
-  protocol::DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = protocol::ConfigResourceType::kTopic;
-  resource.resource_name = name_;
-  resource.configuration_keys = {std::string(kCheckOffsetsConfig)};
-  const auto response = TRY(cluster_.call(task, leader.broker, request, deadline));
-  for (const auto& result : response.results)
-    for (const auto& config : result.configs)
-      if (config.name == kCheckOffsetsConfig) return config.value == "true";
-  return false;
-}
-
-Result<> Undeletion::open_to_producers(Task& task, const ConfigMap& configs) {
-  std::map<std::string, std::optional<std::string>> changes;
-  for (const auto& [name, value] : kConfigsWhileCopying) {
-    const auto old = configs.find(name);
-    changes[name] = old == configs.end() ? std::nullopt : std::optional(old->second);
+Result<> Undeletion::fill(Task& task, const MirrorTopic& topic) {
+  for (int32_t p = 0; p < std::ssize(plans_); ++p) TRY(copy(task, {topic.id, p}));
+  const MirrorRequest promotion{
+      .action = MirrorRequest::Action::kChange,
+      .change = {.kind = MirrorChange::Kind::kPromote, .topics = {topic}, .is_forced = true}};
+  // A repetition finds that the role has changed.
+  if (const Result<MirrorReply> done = ask_about_mirrors(task, cluster_, promotion, soon());
+      !done && client::kafka_code(done.error()) != protocol::ErrorCode::kInvalidUpdateVersion)
+    return std::unexpected(done.error());
+  // Producers do not retry what a leader refuses before it has learnt of the change. The copy is
+  // complete even if a leader does not answer.
+  const MirrorRequest question{MirrorRequest::Action::kDescribe, {}, {topic.id}};
+  const auto has_learnt = [&](const MirrorPartition& partition) {
+    return partition.state.serial > topic.mirror.serial;
+  };
+  for (const Instant deadline = soon(); cluster_.runtime().now() < deadline;) {
+    const Result<MirrorReply> seen = ask_about_mirrors(task, cluster_, question, deadline);
+    if (seen && std::ranges::all_of(seen->partitions, has_learnt)) break;
+    TRY(cluster_.runtime().sleep_for(task, 20_ms));
   }
-  TRY(client::Admin(cluster_).alter_topic(task, name_, changes, soon()));
-  if (changes[std::string(kCheckOffsetsConfig)] == "true") return {};
-  // Producers do not retry what a leader refuses before it has learnt of the change.
-  const Instant deadline = soon();
-  for (size_t p = 0; p < plans_.size(); ++p)
-    while (cluster_.runtime().now() < deadline &&
-           leader_checks_offsets(task, p, deadline).value_or(false))
-      TRY(cluster_.runtime().sleep_for(task, 20_ms));
   return {};
 }
 
@@ -379,21 +370,18 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
                          {old.configs.begin(), old.configs.end()},
                          true};
   if (options_.replicas > 0) topic.replication_factor = options_.replicas;
-  for (const auto& [name, value] : kConfigsWhileCopying) topic.configs[name] = value;
+  // The policy of a stray is unknown, and the cluster's default may compact it.
+  if (!found_.topic) topic.configs["cleanup.policy"] = "delete";
   // Old records would otherwise expire as they arrive.
   topic.configs["retention.ms"] = topic.configs["retention.bytes"] = "-1";
   TRY(client::Admin(cluster_).create_topic(task, topic, soon()));
   for (size_t p = 0; p < plans_.size(); ++p) TRY(plan(task, p));
-  topic.validate_only = false;
-  TRY(client::Admin(cluster_).create_topic(task, topic, soon()));
-  // The policy of a stray is unknown, and the cluster's default may compact it.
-  const ConfigMap configs = found_.topic ? old.configs : ConfigMap{{"cleanup.policy", "delete"}};
-  if (const Result<> filled = fill(task, configs); !filled)
-    return fail(
-        filled.error(),
-        fmt::format(
-            "the new topic {} is incomplete, so undelete again with another name after --as",
-            name_));
+  const MirrorTopic made = TRY(create(task, topic));
+  if (const Result<> filled = fill(task, made); !filled)
+    return fail(filled.error(),
+                fmt::format("the new topic {} may be incomplete and read-only, so undelete again "
+                            "with another name after --as",
+                            name_));
   std::vector<UndeletedPartition> results;
   results.reserve(plans_.size());
   for (CopyPlan& done : plans_) results.push_back(std::move(done.result));

@@ -1,4 +1,4 @@
-// Copies the records of closed logs into a new topic (I-M21).
+// Copies the records of closed logs into a new topic, at their old offsets (I-M21).
 //
 // The old topic is not revived. Replicas that have purged their logs could elect an empty leader,
 // and transactions have meanwhile ended without their markers there.
@@ -27,11 +27,11 @@ struct UndeletedPartition {
   std::vector<std::pair<ProducerId, Offset>> open;
 };
 
-/// Keeps partitions, order, keys, values, headers, timestamps and configs, but not offsets, and
-/// gives the new topic an unlimited retention. All logs are read once before it is created.
+/// Keeps partitions, batches, offsets and configs, and gives the new topic an unlimited retention.
+/// All logs are read once before it is created, and it is read-only until it is complete.
 /// Errors: kNotFound; kExists; kInvalid if the name is ambiguous; kCorrupt if records may be
-/// missing; kFenced if another client writes to the new topic first; and those of the client. An
-/// error says so if it leaves an incomplete topic.
+/// missing; kUnsupported below format level 5; and those of the client. An error says so if it
+/// leaves an incomplete topic.
 Result<std::vector<UndeletedPartition>> undelete(Task& task, client::Cluster& cluster,
                                                  const UndeleteOptions& options);
 

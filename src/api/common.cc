@@ -43,6 +43,8 @@ ErrorCode error_of(const Fault& fault) {
     case PartitionFault::kOverloaded:
     case PartitionFault::kUnverified:
       return ErrorCode::kNotEnoughReplicas;
+    case PartitionFault::kReadOnly:
+      return ErrorCode::kPolicyViolation;
     case PartitionFault::kDeleted:
       return ErrorCode::kUnknownTopicOrPartition;
   }

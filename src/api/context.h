@@ -35,6 +35,7 @@ class FetchSessions;
 class Jobs;
 class Logins;
 class MemoryBudget;
+class Mirrors;
 class PeerChannel;
 class ProducerIds;
 class Quotas;
@@ -111,6 +112,7 @@ class BrokerContext {
   /// The logs of this shard; null while it has none.
   virtual Store* store() = 0;
   virtual Trash& trash() = 0;
+  virtual Mirrors& mirrors() = 0;
   virtual RaftDriver* driver() = 0;
   /// The error with which this shard's data directory failed; empty if it has not failed.
   virtual const std::string& directory_failure() const = 0;

@@ -1,5 +1,5 @@
 // Gives out producer ids from blocks that group 0 allocates to this shard. The rest of a block is
-// dropped at a restart, and if a rewind of the metadata has moved the first id past it.
+// dropped at a restart, and if a rewind or a mirror has moved the first id past it.
 #pragma once
 
 #include "base/check.h"
@@ -15,7 +15,8 @@ class ProducerIds {
   /// A producer id that was never given out before (I-T8). Errors: as Controller::submit.
   Result<ProducerId> next(Task& task, Instant deadline) {
     const Mutex::Lock held = TRY(asking_.lock(task, deadline));
-    if (left_ == 0 || next_ < cluster_.image().rewound().first_producer_id) {
+    if (left_ == 0 || next_ < cluster_.image().rewound().first_producer_id ||
+        next_ < cluster_.image().mirror_floors().producer_id) {
       const ControllerReply reply =
           TRY(cluster_.submit(task, AllocateProducerIdsCommand{self_}, deadline));
       if (reply.producer_id_count <= 0)

@@ -41,6 +41,7 @@ const CommandTable& command_table() {
     COMMAND(alter_tokens);
     COMMAND(log_out);
     COMMAND(balance);
+    COMMAND(mirrors);
     return all;
   }();
 #undef COMMAND
@@ -92,6 +93,7 @@ constexpr auto kQuorumFields = [](auto& self, auto& walk) {
 }  // namespace
 
 bool changes_access(const ControllerCommand& command) {
+  if (const auto* mirror = std::get_if<MirrorCommand>(&command)) return mirror->has_access;
   return std::holds_alternative<CreateRulesCommand>(command) ||
          std::holds_alternative<DeleteRulesCommand>(command) ||
          std::holds_alternative<AlterCredentialsCommand>(command) ||

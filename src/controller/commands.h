@@ -194,14 +194,18 @@ struct BalanceCommand {
   std::vector<Move> moves;
 };
 
-using ControllerCommand =
-    std::variant<CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand,
-                 AlterConfigsCommand, RegisterBrokerCommand, AllocateProducerIdsCommand,
-                 MovePartitionsCommand, FinishMoveCommand, DescribeQuorumCommand,
-                 UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
-                 AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand,
-                 AlterCredentialsCommand, CreateTokenCommand, ChangeTokenCommand,
-                 RemoveExpiredTokensCommand, BalanceCommand, RewindCommand, LogOutCommand>;
+/// It needs format level 5. See make_mirror_command() in controller/mirror/messages.h.
+struct MirrorCommand {
+  std::string change;       ///< An encoded MirrorChange.
+  bool has_access = false;  ///< It may change rules or users.
+};
+using ControllerCommand = std::variant<
+    CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand, AlterConfigsCommand,
+    RegisterBrokerCommand, AllocateProducerIdsCommand, MovePartitionsCommand, FinishMoveCommand,
+    DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
+    AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
+    CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand, BalanceCommand,
+    RewindCommand, LogOutCommand, MirrorCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 

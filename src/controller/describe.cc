@@ -99,6 +99,19 @@ class RecordText {
                        escaped(r.token.owner), r.token.expires.ms);
   }
   std::string operator()(const RemoveToken& r) const { return "remove token " + escaped(r.id); }
+  std::string operator()(const MirrorRecord& r) const {
+    return "set mirror " + escaped(r.spec.name);
+  }
+  std::string operator()(const RemoveMirror& r) const { return "remove mirror " + escaped(r.name); }
+  std::string operator()(const SetTopicMirror& r) const {
+    static constexpr std::string_view kRoles[] = {"writable", "sealed", "following"};
+    return fmt::format("give {} the role {} with serial {}", topic(r.topic),
+                       kRoles[static_cast<size_t>(r.mirror.role)], r.mirror.serial);
+  }
+  std::string operator()(const MirrorFloors& r) const {
+    return fmt::format("give out producer ids from {} and schema ids from {}", r.producer_id,
+                       r.schema_id);
+  }
   std::string operator()(const SetLogout& r) const {
     return (r.time ? "log out " : "forget the logout of ") + escaped(r.principal);
   }
@@ -150,7 +163,8 @@ std::string_view command_name(const ControllerCommand& command) {
                                                 "RemoveExpiredTokens",
                                                 "Balance",
                                                 "Rewind",
-                                                "LogOut"};
+                                                "LogOut",
+                                                "Mirror"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

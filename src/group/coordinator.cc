@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/utf16.h"
+#include "group/mirror_mark.h"
 #include "regex/regex.h"
 
 namespace taffrail::group {
@@ -279,6 +280,8 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
                                     : check_committer(call.now, call.version, request);
   if (shares_.find(request.group)) reply.error = ErrorCode::kGroupIdNotFound;
   const Live* live = find(request.group);
+  if (request.mirror_round > 0 && live != nullptr && live->members() > 0)
+    reply.error = kGroupHasMoved;
   const size_t pending = live == nullptr ? 0 : live->offsets.size() + live->staged.size();
   if (reply.error == ErrorCode::kNone && !name_fits(request, table_.find(request.group), pending))
     reply.error = ErrorCode::kInvalidCommitOffsetSize;
@@ -292,7 +295,14 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
       code = ErrorCode::kOffsetMetadataTooLarge;
       continue;
     }
+    if (const auto verdict =
+            request.mirror_round > 0 ? judge_copy(request, item, live) : std::nullopt) {
+      code = *verdict;
+      continue;
+    }
     protocol::OffsetCommitValue value = item.value;
+    MirrorMark{topics_.following(value.topic_id).since, request.mirror_round}.add_to(
+        value.unknown_tags);
     value.commit_timestamp = call.wall.ms;
     if (request.retention_ms >= 0 && request.retention_ms <= INT64_MAX - call.wall.ms)
       value.expire_timestamp = call.wall.ms + request.retention_ms;
@@ -631,6 +641,10 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
     if (stored.consumers.epoch || stored.streams.epoch)
       base = std::max(base, value.commit_timestamp);
+    // The consumers of a mirrored topic may arrive only after its promotion.
+    const Following following = topics_.following(value.topic_id);
+    if (following.goes_on) continue;
+    if (following.since > 0) base = std::max(base, following.promoted_at.ms);
     const bool over = value.expire_timestamp >= 0 ? wall.ms >= value.expire_timestamp
                                                   : wall.ms - base >= retention.ms();
     if (over) out.push_back(at);

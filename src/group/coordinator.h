@@ -36,6 +36,7 @@ struct CommitRequest {
     /// Offset, epoch, metadata, topic id; the times are filled in.
     protocol::OffsetCommitValue value;
     protocol::ErrorCode error = protocol::ErrorCode::kNone;  ///< Refused before it came here.
+    int64_t mirror_since = 0;  ///< With `mirror_round`: the Following::since that it was read for.
   };
   std::string group;
   int32_t generation = -1;
@@ -44,6 +45,8 @@ struct CommitRequest {
   int64_t retention_ms = -1;
   std::vector<Item> items;
   std::optional<TransactionRef> transaction = {};  ///< The offsets count only if it commits.
+  int64_t mirror_round = 0;     ///< Above 0, that round of a mirror has copied the offsets.
+  bool is_final_round = false;  ///< Unchanged copies are stored too, which fences older rounds.
 };
 
 /// Asks for the offsets of `wanted`, or for all. Members of consumer groups identify themselves.
@@ -185,6 +188,10 @@ class Coordinator {
   /// Whether the sender may commit offsets, by the rules of that version of OffsetCommit.
   protocol::ErrorCode check_committer(Instant now, int16_t version, const CommitRequest& request);
   protocol::ErrorCode check_transactional_committer(const Call& call, const CommitRequest& request);
+  /// Decides on an offset that a mirror has copied. Nothing if it is to be stored.
+  std::optional<protocol::ErrorCode> judge_copy(const CommitRequest& request,
+                                                const CommitRequest::Item& item,
+                                                const Live* live) const;
   /// Ends a decision: schedules the group's next deadline, and drops the group from memory if the
   /// table holds all its state.
   void settle(const std::string& group, const Effects& decided);

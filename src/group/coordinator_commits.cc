@@ -1,6 +1,7 @@
 // Which commits of offsets the coordinator takes, and what it knows of those that transactions have
 // staged.
 #include "group/coordinator.h"
+#include "group/mirror_mark.h"
 
 namespace taffrail::group {
 
@@ -40,6 +41,25 @@ ErrorCode Coordinator::check_transactional_committer(const Call& call,
   if (error == ErrorCode::kRebalanceInProgress) return ErrorCode::kNone;
   const bool is_new = error == ErrorCode::kGroupIdNotFound || error == ErrorCode::kStaleMemberEpoch;
   return is_new && call.version < 6 ? ErrorCode::kIllegalGeneration : error;
+}
+
+std::optional<ErrorCode> Coordinator::judge_copy(const CommitRequest& request,
+                                                 const CommitRequest::Item& item,
+                                                 const Live* live) const {
+  const MirrorMark copy{item.mirror_since, request.mirror_round};
+  const protocol::OffsetCommitValue* old =
+      live == nullptr ? nullptr : find_offset(request.group, *live, item.at);
+  const MirrorMark stored = old == nullptr ? MirrorMark{} : MirrorMark::in(old->unknown_tags);
+  if (const auto verdict = copy.judge(topics_.following(item.value.topic_id), stored))
+    return verdict;
+  // A copy would drop the offset that a local transaction has staged.
+  if (live != nullptr && is_staged(request.group, *live, item.at)) return kGroupHasMoved;
+  const bool is_unchanged = old != nullptr && stored.since == copy.since &&
+                            stored.term() == copy.term() && old->topic_id == item.value.topic_id &&
+                            old->offset == item.value.offset &&
+                            old->metadata == item.value.metadata;
+  if (is_unchanged && !request.is_final_round) return ErrorCode::kNone;
+  return std::nullopt;
 }
 
 // A classic group is also written if the log has refused an earlier eviction.

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "group/mirror_mark.h"
 #include "protocol/limits.h"
 #include "protocol/records/prefixed.h"
 
@@ -32,6 +33,7 @@ Slice encode_offset(const protocol::OffsetCommitValue& value) {
   time.i64(value.expire_timestamp);
   protocol::OffsetCommitValue tagged = value;
   tagged.unknown_tags = {};
+  MirrorMark::in(value.unknown_tags).add_to(tagged.unknown_tags);
   tagged.unknown_tags.add(kExpiryTag, std::string(time.view().begin(), time.view().end()));
   return with_prefix(kOffsetValueVersion, tagged, kOffsetValueVersion);
 }

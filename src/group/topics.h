@@ -31,6 +31,13 @@ struct Settings {
   std::optional<Duration> assignment_interval = {};
 };
 
+/// A topic's last period of following a mirror (partition/mirror/role.h).
+struct Following {
+  int64_t since = 0;  ///< It identifies the period; 0: there was none.
+  bool goes_on = false;
+  WallTime promoted_at = {};
+};
+
 /// This broker's view of the topics. It may lag, but never goes back.
 class Topics {
  public:
@@ -48,6 +55,7 @@ class Topics {
   virtual Duration longest_offsets_retention() const { return {}; }
   /// The generation that the cluster's last restore began; zero if there was none.
   virtual ClusterId last_restore() const { return {}; }
+  virtual Following following(const TopicId&) const { return {}; }
   /// Whether all brokers read the records and messages of format level 5.
   virtual bool has_operations_format() const { return true; }
 

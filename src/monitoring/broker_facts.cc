@@ -104,6 +104,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.audit = shard.audit().counts();
   out.lanes = shard.channel().lanes();
   out.share_sessions = shard.share_sessions().size();
+  out.mirrors = shard.mirrors().figures();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();

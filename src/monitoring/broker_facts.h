@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/access/audit.h"
+#include "api/mirrors.h"
 #include "api/request_meter.h"
 #include "monitoring/operations.h"
 #include "net/admission.h"
@@ -43,6 +44,7 @@ struct ShardFacts {
   std::vector<std::string> offsets;  ///< The committed offsets, printed, in pieces.
   std::vector<LedQueueFacts> queues;
   uint64_t share_sessions = 0;
+  std::map<std::string, MirrorFigures> mirrors;
   uint32_t directory = 0;
   bool disk_full = false;
   bool disk_failed = false;

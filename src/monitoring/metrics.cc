@@ -88,6 +88,24 @@ constexpr Metric kQueueStalled{"taffrail_queue_stalled", "gauge", "group, topic,
 constexpr Metric kShareSessions{
     "taffrail_share_sessions", "gauge", "",
     "Number of share sessions on this broker. The limit is group.share.max.share.sessions."};
+constexpr Metric kMirrorPartitions{"taffrail_mirror_partitions", "gauge", "mirror",
+                                   "Number of a mirror's partitions that this broker leads."};
+constexpr Metric kMirrorStopped{
+    "taffrail_mirror_stopped_partitions", "gauge", "mirror",
+    "Number of a mirror's partitions led by this broker that have stopped copying."};
+constexpr Metric kMirrorRecords{"taffrail_mirror_lag_records", "gauge", "mirror",
+                                "Number of offsets that a mirror's partitions led by this broker "
+                                "lack, by the source's last response."};
+constexpr Metric kMirrorLag{
+    "taffrail_mirror_lag_seconds", "gauge", "mirror",
+    "Age of the newest state of the source that all partitions led by this broker have copied. It "
+    "also grows while the source is unreachable, and while a partition is paused or stopped."};
+constexpr Metric kMirrorRound{
+    "taffrail_mirror_round_age_seconds", "gauge", "mirror",
+    "Age of a mirror's last completed round, and so of its groups' offsets. The leader of the "
+    "metadata reports it once it has completed a round."};
+constexpr Metric kMirrorBytes{"taffrail_mirror_copied_bytes_total", "counter", "mirror",
+                              "Bytes of records that this broker has fetched for a mirror."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
                        "Free space on the disk of a data directory."};
 constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory",
@@ -164,6 +182,12 @@ constexpr std::array kMetrics{kBuild,
                               kQueueFinished,
                               kQueueStalled,
                               kShareSessions,
+                              kMirrorPartitions,
+                              kMirrorStopped,
+                              kMirrorRecords,
+                              kMirrorLag,
+                              kMirrorRound,
+                              kMirrorBytes,
                               kFree,
                               kSize,
                               kFull,
@@ -307,6 +331,36 @@ void print_queues(Task& task, const std::vector<ShardFacts>& shards, Exposition&
   print_one(kShareSessions, sessions, out);
 }
 
+void print_mirrors(const std::vector<ShardFacts>& shards, Exposition& out) {
+  std::map<std::string, MirrorFigures> all;
+  for (const ShardFacts& shard : shards)
+    for (const auto& [name, part] : shard.mirrors) {
+      MirrorFigures& sum = all[name];
+      sum.partitions += part.partitions;
+      sum.stopped += part.stopped;
+      sum.lag_records += part.lag_records;
+      sum.lag_ms = std::max(sum.lag_ms, part.lag_ms);
+      sum.copied_bytes += part.copied_bytes;
+      sum.round_age_ms = std::max(sum.round_age_ms, part.round_age_ms);
+    }
+  const auto count = [&](const Metric& metric, auto field) {
+    out.begin(metric);
+    for (const auto& [name, sum] : all)
+      out.add({{"mirror", name}}, static_cast<uint64_t>(sum.*field));
+  };
+  const auto age = [&](const Metric& metric, auto field) {
+    out.begin(metric);
+    for (const auto& [name, sum] : all)
+      if (sum.*field >= 0) out.add({{"mirror", name}}, Duration::from_ms(sum.*field));
+  };
+  count(kMirrorPartitions, &MirrorFigures::partitions);
+  count(kMirrorStopped, &MirrorFigures::stopped);
+  count(kMirrorRecords, &MirrorFigures::lag_records);
+  age(kMirrorLag, &MirrorFigures::lag_ms);
+  age(kMirrorRound, &MirrorFigures::round_age_ms);
+  count(kMirrorBytes, &MirrorFigures::copied_bytes);
+}
+
 struct DirectoryFacts {
   std::optional<DiskSpace> space;
   bool full = false;
@@ -418,6 +472,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_one(kLeaderless, facts.leaderless, out);
   print_replicas(task, facts.shards, out);
   print_queues(task, facts.shards, out);
+  print_mirrors(facts.shards, out);
   print_disks(facts, out);
   print_lanes(facts, out);
   print_security(facts, out);

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "controller/balance/metadata_members.h"
+#include "mirror/service.h"
 #include "node/balance/balancer.h"
 #include "node/balance/hand_over.h"
 #include "node/exchange/queue_messages.h"
@@ -47,6 +48,10 @@ void Node::set_credentials(security::CredentialsPtr credentials) {
   CHECK(credentials != nullptr, "a node without keys has empty credentials");
   state_->set_credentials(std::move(credentials));
 }
+void Node::set_mirror_sources(mirror::Service::ReadSource read) {
+  mirror::Service::of(context()).set_sources(std::move(read));
+}
+
 void Node::set_schema_source(std::function<std::unique_ptr<SubjectIdsReader>()> open) {
   state_->shard_.schemas().set_source(std::move(open));
 }

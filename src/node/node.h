@@ -15,6 +15,9 @@
 
 namespace taffrail {
 
+namespace client {
+struct ClusterOptions;
+}
 class Controller;
 class BrokerShard;
 class RaftGroup;
@@ -50,6 +53,10 @@ class Node {
   /// Before start(): how the node reads the schema registry. `open` is called on shard 0 each time
   /// a topic begins to need it. Without a source, topics that validate records accept no schema id.
   void set_schema_source(std::function<std::unique_ptr<SubjectIdsReader>()> open);
+  /// Before start(): how the node reads the file of a mirror's source, given the source's name.
+  /// `read` is called on shard 0, and its result may be used on any shard.
+  void set_mirror_sources(
+      std::function<Result<client::ClusterOptions>(Task&, const std::string&)> read);
 
   /// The address of a listener, with the port really bound.
   Endpoint listener(std::string_view name) const;

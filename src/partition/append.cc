@@ -166,6 +166,9 @@ std::optional<Faulty<Appended>> Appender::settle(const BatchView& batch, Acks ac
   const auto fault = [](PartitionFault what, std::string why) {
     return Faulty<Appended>(std::unexpected(Fault{what, std::move(why), {}}));
   };
+  if (p_.mirroring.is_used())
+    if (auto refused = p_.mirroring.refuse_batch(batch))
+      return std::unexpected(*std::move(refused));
   if (batch.has_producer()) {
     const ProducerVerdict verdict = p_.producers.check(batch);
     switch (verdict.kind) {
@@ -389,7 +392,7 @@ std::variant<Faulty<Appended>, std::shared_ptr<PendingAppend>> Appender::begin_a
     first_batches_.note(*sent, p_.runtime.now());
   // A topic that checks offsets joins no transaction, so that it gets no marker.
   if (transaction != nullptr && !p_.config.check_offsets && !refuse_all() && sent &&
-      p_.transactions.must_wait(*sent)) {
+      p_.transactions.must_wait(*sent) && !p_.mirroring.refuse_write()) {
     incoming.make_pending();
     if (auto refused = p_.transactions.enqueue(
             {transaction->id, sent->producer_id(), sent->producer_epoch(), transaction->version},

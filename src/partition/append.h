@@ -56,7 +56,7 @@ class Appender {
   /// nothing. The result of a queued batch goes to `batch.pending`, which is created if null.
   std::optional<Faulty<Appended>> append_in_turn(IncomingBatch& batch);
   /// Gives a batch its place at the end of the log, and starts its replication. Its checksum has to
-  /// be right. Errors: kNotLeader.
+  /// be right, and the role has to allow it (partition/mirror/mirroring.h). Errors: kNotLeader.
   Result<EntryId> put(const Slice& batch);
   /// The reason why this replica appends nothing now, if there is one.
   std::optional<Fault> refuse_all();

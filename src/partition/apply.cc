@@ -158,6 +158,7 @@ bool Applier::apply_command(const Entry& entry) {
         entry.meta.index.value, command.error().text(),
         loses ? "; this replica serves no share group of the partition until that is reset" : "");
     if (loses) p_.queues.lose_all();
+    p_.mirroring.lose(entry.meta.index);
     return false;
   }
   switch (command->kind) {
@@ -179,6 +180,10 @@ bool Applier::apply_command(const Entry& entry) {
       return true;
     case PartitionCommand::Kind::kGiveUp:
       p_.queues.lose_all();
+      p_.mirroring.lose(entry.meta.index);
+      break;
+    case PartitionCommand::Kind::kMirror:
+      p_.mirroring.apply(*command, entry.meta.index);
       break;
     case PartitionCommand::Kind::kBeginTransaction:
       p_.producers.apply_begin(command->producer, {command->transaction, entry.meta.index});
@@ -217,6 +222,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
       next = entry.meta.index + 1;
       // Applied meanwhile: then it is not speculation any more.
       if (entry.meta.index > owner.applied().index) producers.speculate(entry);
+      if (entry.meta.index > owner.applied().index) mirroring.speculate(entry);
     }
   }
   if (!current()) return;
@@ -241,6 +247,7 @@ void PartitionState::run_opener(Task& task, Term opened) {
   retention.check_soon();
   runtime.log().debug("partition", "{}: leads in epoch {} from offset {}", name(), opened.value,
                       log.next_offset().value);
+  mirroring.wake();
   queues.on_applied();
   leadership_changed();
 }

@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include "base/crc32c.h"
+#include "partition/mirror/history.h"
+
 namespace taffrail {
 namespace {
 
@@ -23,6 +26,10 @@ Slice PartitionCommand::encode() const {
   } else if (kind == Kind::kBeginTransaction) {
     out.i64(producer.value);
     out.i64(transaction);
+  } else if (kind == Kind::kMirror) {
+    write_mirror_state(out, *mirror);
+    out.u8(forgets_producers ? 1 : 0);
+    out.u32(crc32c(out.view()));
   } else if (kind == Kind::kExpireProducers) {
     out.u32(static_cast<uint32_t>(producers.size()));
     for (const auto& [id, entry] : producers) {
@@ -52,6 +59,11 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
   } else if (command.kind == Kind::kBeginTransaction) {
     command.producer = ProducerId(in.i64());
     command.transaction = in.i64();
+  } else if (command.kind == Kind::kMirror) {
+    command.mirror = std::make_shared<const MirrorState>(read_mirror_state(in));
+    command.forgets_producers = in.u8() != 0;
+    const uint32_t crc = crc32c(bytes.first(bytes.size() - in.left()));
+    if (in.u32() != crc) return fail(Errc::kCorrupt, "the command has a wrong checksum");
   } else if (command.kind == Kind::kExpireProducers) {
     for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
       const ProducerId id(in.i64());

@@ -1,13 +1,15 @@
 // The entries of a partition's log that take no offset: they delete something on every replica,
-// change a queue, or identify a transaction.
+// change a queue, identify a transaction, or state the role in a mirror.
 #pragma once
 
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/entry.h"
 #include "base/result.h"
+#include "partition/mirror/state.h"
 #include "queue/change.h"
 
 namespace taffrail {
@@ -21,7 +23,8 @@ struct PartitionCommand {
     kForget = 3,
     kQueue = 4,
     kGiveUp = 5,
-    kBeginTransaction = 6
+    kBeginTransaction = 6,
+    kMirror = 7
   };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
@@ -34,6 +37,8 @@ struct PartitionCommand {
   /// Joined::start.
   ProducerId producer = kNoProducer;
   int64_t transaction = 0;
+  std::shared_ptr<const MirrorState> mirror = {};  ///< kMirror.
+  bool forgets_producers = false;                  ///< kMirror.
 
   Slice encode() const;
   static Result<PartitionCommand> decode(ByteView bytes);

@@ -305,6 +305,7 @@ Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   // A replica that replays the replacements loses its queues, although they have survived here.
   if (const auto last = giving_up.last_replaced(); last && *last <= applier.last().index)
     queues.restate_all();
+  if (giving_up.last_replaced()) mirroring.restate_soon();
   std::string losses = giving_up.losses();
   if (done) return losses;
   return fail(Errc::kBusy,

@@ -170,6 +170,7 @@ void Partition::mark(const TransactionMark& mark, std::function<void(Marked)> do
   state_->transactions.mark(mark, std::move(done));
 }
 Queues& Partition::queues() const { return state_->queues; }
+Mirroring& Partition::mirroring() const { return state_->mirroring; }
 Partition::CompactionView Partition::compaction() const { return state_->compaction.view(); }
 const PartitionKey& Partition::key() const { return state_->key; }
 const std::string& Partition::topic_name() const { return state_->topic_name; }
@@ -301,6 +302,7 @@ void PartitionState::on_role(Role new_role, Term new_term, BrokerId new_leader) 
       transactions.end_leadership(not_leader());
       queues.end_leadership();
       lock_drain.end_leadership();
+      mirroring.end_leadership();
       retention.end_leadership();
       paces.clear();
       appender.end_leadership();

@@ -52,7 +52,8 @@ enum class PartitionFault : uint8_t {
   /// 19 too: its coordinator could not be asked about its transaction, or has to be asked again; or
   /// the schema registry could not be read.
   kUnverified,
-  kDeleted,  ///< 3: the topic is being removed.
+  kDeleted,   ///< 3: the topic is being removed.
+  kReadOnly,  ///< 44: the topic is sealed, or follows a mirror.
 };
 
 struct Fault {
@@ -111,6 +112,7 @@ class FetchWatch {
   WaitQueue queue_;
 };
 
+class Mirroring;
 class Queues;
 class ScanBudget;
 class SchemaIdCache;
@@ -228,6 +230,8 @@ class Partition {
 
   /// The state of share groups in this partition (partition/queues/queues.h).
   Queues& queues() const;
+  /// Its role, and the appends of a mirror (partition/mirror/mirroring.h).
+  Mirroring& mirroring() const;
 
   /// Moves the log's start to `before`, or to the high watermark if that is -1: an entry like
   /// retention's, committed and carried out here when this returns. Gives the start, which stays
@@ -296,6 +300,8 @@ class Partition {
 
   /// Called whenever leader, epoch or the in-sync set changed: the node tells the others.
   std::function<void(Partition&)> on_leadership;
+  /// Called when Mirroring::ticket() or a stop may have changed within one leadership.
+  std::function<void(Partition&)> on_mirror_change;
   /// For checkers, which keep what compaction removes: called with each entry that is applied.
   std::function<void(const Entry&)> on_apply;
   /// For checkers: called with each batch that this replica appends as the leader, and with each

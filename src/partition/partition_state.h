@@ -16,6 +16,7 @@
 #include "partition/command.h"
 #include "partition/heavy_work.h"
 #include "partition/lock_drain.h"
+#include "partition/mirror/mirroring.h"
 #include "partition/partition.h"
 #include "partition/producers/idle_producers.h"
 #include "partition/producers/transaction_participant.h"
@@ -136,6 +137,7 @@ struct PartitionState : GroupEvents {
   TransactionParticipant transactions{*this};
   Queues queues{*this};
   LockDrain lock_drain{*this};
+  Mirroring mirroring{*this};
   Appender appender{*this};
   Acknowledger acknowledger{*this};
 

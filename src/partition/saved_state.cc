@@ -18,8 +18,11 @@ constexpr uint16_t kSnapshotFormatOfCompaction = 4;
 constexpr uint16_t kSnapshotFormatOfQueues = 5;
 /// The same with the openings of the queues.
 constexpr uint16_t kSnapshotFormatOfOpenings = 6;
+/// The same with the roles of a partition that has been sealed or mirrored.
+constexpr uint16_t kSnapshotFormatOfMirrors = 7;
 
 uint16_t snapshot_format_of(const PartitionState& replica) {
+  if (!replica.mirroring.history().empty()) return kSnapshotFormatOfMirrors;
   if (!replica.queues.openings().empty() && replica.driver.peers_read_level_5)
     return kSnapshotFormatOfOpenings;
   if (!replica.queues.table().empty()) return kSnapshotFormatOfQueues;
@@ -76,6 +79,7 @@ Slice encode_state(const PartitionState& replica, Offset begins) {
       out.i64(opening.start.value);
     }
   }
+  if (format >= kSnapshotFormatOfMirrors) replica.mirroring.history().encode(out);
   return Slice::make(out.size() + table.size(), [&](MutableBytes into) {
     auto at = into.begin();
     for (const ByteView part :
@@ -87,12 +91,12 @@ Slice encode_state(const PartitionState& replica, Offset begins) {
 Result<SavedState> SavedState::decode(const Slice& bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
-  if (in.ok() && (format < 1 || format > kSnapshotFormatOfOpenings))
+  if (in.ok() && (format < 1 || format > kSnapshotFormatOfMirrors))
     return fail(
         Errc::kUnsupported,
         fmt::format(
             "the partition's snapshot has format {}, but this version reads only formats up to {}",
-            format, kSnapshotFormatOfOpenings));
+            format, kSnapshotFormatOfMirrors));
   SavedState state;
   state.last.index = LogIndex(in.i64());
   state.last.term = Term(in.i64());
@@ -121,6 +125,7 @@ Result<SavedState> SavedState::decode(const Slice& bytes) {
     opening.start = Offset(in.i64());
     if (state.queues.find(group) == nullptr || opening.start > queue::kOffsetLimit) in.fail();
   }
+  if (format >= kSnapshotFormatOfMirrors) state.mirror = MirrorHistory::decode(in);
   if (!in.done() || state.begins < Offset(0))
     return fail(Errc::kCorrupt, "a partition's snapshot is truncated or too long");
   TRY(state.producers.decode(table));
@@ -139,6 +144,7 @@ void cut(SavedState& state, const LogFront& front) {
   state.forget_below = std::min(state.forget_below, front.next_offset);
   state.aborted_from = std::min(state.aborted_from, front.next_offset);
   cut_queues(state, front);
+  state.mirror.cut(front.prefix.index);
 }
 
 }  // namespace taffrail

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "partition/command.h"
+#include "partition/mirror/history.h"
 #include "partition/producers/producers.h"
 #include "partition/queues/queues.h"
 
@@ -28,6 +29,7 @@ struct SavedState {
   std::optional<Slice> machine;  ///< StateMachine::save(); nothing stands for an empty table.
   queue::Table queues;
   QueueOpenings openings;
+  MirrorHistory mirror;
   /// Batches that the state machine applies after it has loaded `machine`. They are not stored.
   std::vector<Entry> machine_batches;
 

@@ -124,6 +124,7 @@ void Snapshots::adopt_tables(SavedState state) {
   p_.queues.restore(std::move(state.queues), std::move(state.openings));
   p_.compaction.restore(state.forget_below, state.aborted_from);
   p_.log_start.restore(state.requested_start);
+  p_.mirroring.restore(std::move(state.mirror));
   p_.applier.restore(state.last);
   p_.log.set_committed(state.last.index);
   state_missing_ = false;
@@ -184,8 +185,10 @@ Result<> Snapshots::load(Task& task, const Configuration& bootstrap) {
 Result<> Snapshots::restart_from(Task& task, SavedState state) {
   if (!state_missing_ || installing_)
     return fail(Errc::kBusy, "another replica has sent its snapshot");
+  const bool is_lost = state.last.index < p_.log.prefix().index;
   TRY(cut_and_rebuild(task, state, front_of(p_.log)));
   adopt_tables(std::move(state));
+  if (is_lost) p_.mirroring.lose(p_.log.prefix().index);
   return {};
 }
 

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/mirror_tags.h"
+
 namespace taffrail::protocol::walks {
 namespace {
 
@@ -77,7 +80,10 @@ namespace {
         return in.fail(
             fmt::format("a structure has more than {} unknown tagged fields", kUnknownTagsMax),
             Errc::kTooLarge);
-      if (!in.add_items(1) || !in.add_text(size)) return;
+      // The request about mirrors may carry a batch of any size, so its handler has the limits.
+      const bool is_text =
+          walk.wanted != kMirrorTag || each != &decode_each<DescribeClusterRequest>;
+      if (!in.add_items(1) || (is_text && !in.add_text(size))) return;
       if (!in.charge(sizeof(UnknownTags::Tag) + size)) return;
       unknown_tags.add(walk.wanted, std::string(in.text(size)));
     }

@@ -75,6 +75,12 @@ struct QueuesConfig {
   bool operator==(const QueuesConfig&) const = default;
 };
 
+struct MirrorConfig {
+  std::string sources_dir;    ///< It holds a file NAME.properties for each source.
+  ByteCount memory = 32_MiB;  ///< For the records that one shard has fetched, beyond one batch.
+  bool operator==(const MirrorConfig&) const = default;
+};
+
 /// The node's gateway (gateway/gateway.h), which is a child process of `taffrail serve`.
 struct GatewayConfig {
   Endpoint bind;  ///< Disabled without a host.
@@ -174,6 +180,7 @@ struct NodeConfig {
   ServerConfig server;
   group::Options groups;
   QueuesConfig queues;
+  MirrorConfig mirror;
   txn::Options transactions;
 
   bool operator==(const NodeConfig&) const = default;

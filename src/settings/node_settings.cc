@@ -260,6 +260,27 @@ std::vector<NodeSetting> share_and_streams_settings() {
   };
 }
 
+std::vector<NodeSetting> mirror_settings() {
+  return {
+      {"mirror.sources_dir",
+       "",
+       "text",
+       "",
+       "",
+       "The directory that holds a client's file NAME.properties for each source of a mirror. "
+       "Every node needs the files, including nodes that are controllers only.",
+       {},
+       [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {
+         c.mirror.sources_dir = TRY(text_of_given(g));
+         return {};
+       },
+       [](const NodeConfig& c, const std::string&) { return c.mirror.sources_dir; }},
+      size_bytes({"mirror.memory_bytes"}, 64 << 10, kSizeMax, FIELD(mirror.memory),
+                 "Memory in which each shard holds the records of mirrors, from their fetch until "
+                 "they are committed. One fetch uses up to 3/8 of it, but at least one batch."),
+  };
+}
+
 }  // namespace
 
 std::vector<NodeSetting> node_settings() {
@@ -502,6 +523,7 @@ std::vector<NodeSetting> node_settings() {
               FIELD(server.idle_max), "A connection that is idle for this long is closed."),
   };
   for (NodeSetting& row : share_and_streams_settings()) rows.push_back(std::move(row));
+  for (NodeSetting& row : mirror_settings()) rows.push_back(std::move(row));
   for (NodeSetting& row : security_settings()) rows.push_back(std::move(row));
   return rows;
 }

@@ -59,6 +59,7 @@ class Compactor {
   using KeyVisitor = std::function<Result<>(KeyHash, uint64_t)>;
 
   Result<> choose_end();
+  Result<> end_after_records(uint64_t most);
   Result<> pause(ByteCount bytes = 0);
   Result<> for_entries(const Stretch& stretch, const EntryVisitor& visit);
   Result<> for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& visit);
@@ -87,6 +88,7 @@ class Compactor {
   CodecLimits limits_;
   CodecScratch scratch_;
   Offset next_offset_ = clean_point_;  ///< The offset after pass_.last.
+  uint64_t dirty_records_ = 0;         ///< The entries of the pass have at most so many.
   Offset forget_below_;
   Stretch clean_{.compacted = true};
   Stretch dirty_;
@@ -132,6 +134,7 @@ Result<> Compactor::choose_end() {
   pass_.last = prefix_;
   if (plan_.through == prefix_.index) return {};
   const auto most = static_cast<int64_t>(kClassesMax * KeyMap::capacity_of(plan_.map_bytes));
+  if (plan_.is_sparse) return end_after_records(static_cast<uint64_t>(most));
   LogIndex through = plan_.through;
   log_.for_pieces([&](const LogPiece& piece) {
     if (piece.next_offset - clean_point_ < most) return true;
@@ -141,7 +144,23 @@ Result<> Compactor::choose_end() {
   const EntryMeta last = TRY(log_.read_meta(task_, through));
   pass_.last = last.id();
   next_offset_ = last.next_offset();
+  dirty_records_ = static_cast<uint64_t>(next_offset_ - clean_point_);
   return {};
+}
+
+Result<> Compactor::end_after_records(uint64_t most) {
+  EntryMeta last = TRY(log_.read_meta(task_, plan_.through));
+  pass_.last = last.id();
+  const Result<> counted =
+      for_entries(dirty_, [&](const Entry& entry, const BatchView* batch, uint64_t) -> Result<> {
+        if (batch != nullptr) dirty_records_ += static_cast<uint64_t>(batch->record_count());
+        if (dirty_records_ < most) return {};
+        last = entry.meta;
+        return fail(Errc::kTooLarge);
+      });
+  pass_.last = last.id();
+  next_offset_ = last.next_offset();
+  return dirty_records_ < most ? counted : Result<>();
 }
 
 // Lets others run, for as long as `bytes` take at the plan's rate.
@@ -241,7 +260,8 @@ Result<> Compactor::find_survivors() {
   // The map takes rising numbers, and the entries are newer than the old file.
   constexpr uint64_t kOfEntries = uint64_t{1} << 62;
   const bool maps_old = TRY(may_repeat_keys());
-  const auto records = static_cast<uint64_t>(next_offset_ - (maps_old ? Offset(0) : clean_point_));
+  const uint64_t records =
+      dirty_records_ + static_cast<uint64_t>(maps_old ? clean_point_.value : 0);
   KeyMap newest(std::min(KeyMap::capacity_of(plan_.map_bytes), records + 1));
   const KeyMap::Pause between_blocks = [this] { return pause(); };
   for (std::vector<KeyClass> left(1); !left.empty();) {

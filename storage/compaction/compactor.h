@@ -39,6 +39,8 @@ struct CompactionPlan {
   std::optional<WallTime> cleared = {};
   /// The time to record for the end of the pass. Null: the runtime's wall clock.
   std::function<WallTime()> stamp = nullptr;
+  /// The entries may have far fewer records than offsets, so a further reading counts them.
+  bool is_sparse = false;
 };
 
 struct CompactionPass {

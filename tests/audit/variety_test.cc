@@ -212,6 +212,8 @@ constexpr Excuse kUndrawnNodeSettings[] = {
     {"cluster.generation tls.self_check", "They refuse a first start; tests/cli covers them."},
     {"limits.decompressed_bytes",
      "Batches of runs are smaller. A fault point has them read in pieces."},
+    {"mirror.sources_dir mirror.memory_bytes",
+     "Runs with two clusters stand in for the files, and draw the memory themselves."},
     {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "

@@ -42,6 +42,8 @@ constexpr std::string_view kConfigsWithoutLoss =
     "share.heartbeat.interval.ms share.session.timeout.ms streams.assignment.interval.ms "
     "streams.heartbeat.interval.ms streams.initial.rebalance.delay.ms "
     "streams.num.standby.replicas streams.session.timeout.ms "
+    // Offsets that are copied later only repeat more records after a failover.
+    "taffrail.mirror.interval.ms "
     // A file cannot name this one.
     "taffrail.retention.paused";
 

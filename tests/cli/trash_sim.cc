@@ -223,7 +223,7 @@ TEST(Undelete, KeepsItsSourceFromExpiring) {
   EXPECT_FALSE(t.keeps(id));
 }
 
-TEST(Undelete, CopiesNoRecordBehindThatOfAnotherProducer) {
+TEST(Undelete, RefusesProducersUntilItIsComplete) {
   TrashTerminal t(12);
   const std::string id = t.fill("t", {"-C", "cleanup.policy=compact"});
   t.ok({"topic", "rm", "t", "--yes"});
@@ -242,14 +242,28 @@ TEST(Undelete, CopiesNoRecordBehindThatOfAnotherProducer) {
     client::Cluster view(beside, t.cluster.bootstrap());
     client::Producer producer(view, {});
     const auto sent = producer.send(task, "t", 0, {"k", "newer", {}, 1});
-    EXPECT_TRUE(sent && sent->wait(task));
+    EXPECT_FALSE(sent && sent->wait(task));
     producer.close(task);
     view.close(task);
   });
-  EXPECT_THAT(t.type({"topic", "undelete", "t"}).error, HasSubstr("another client has written"));
+  t.ok({"topic", "undelete", "t"});
   t.meanwhile = nullptr;
   t.ok({"produce", "t", "-k", "k", "-v", "newest"});
-  EXPECT_EQ(t.ok({"consume", "t", "-e"}), "newer\nnewest\n");
+  EXPECT_EQ(t.ok({"consume", "t", "-e"}), "value of t\nnewest\n");
+}
+
+TEST(Undelete, KeepsOffsetsAndAStartWithinABatch) {
+  TrashTerminal t(14, 3);
+  t.ok({"topic", "create", "t", "-p", "1"});
+  t.ok({"produce", "t", "-v", "a"});
+  t.ok({"produce", "t"}, "b\nc\nd\n");
+  t.ok({"topic", "trim", "t", "--before", "2", "--yes"});
+  t.world.run_for(3_s);
+  t.ok({"topic", "rm", "t", "--yes"});
+  t.world.run_for(3_s);
+  t.ok({"topic", "undelete", "t"});
+  t.ok({"produce", "t", "-v", "new"});
+  EXPECT_EQ(t.ok({"consume", "t", "-e", "-f", "%o %v,"}), "2 c,3 d,4 new,");
 }
 
 TEST(Undelete, KeepsCompressedRecordsCompressed) {

@@ -80,6 +80,8 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
   const std::vector<Choices> flags = {{},
                                       {{"--large", 1}},
                                       {{"--operator", 1}},
+                                      {{"--mirrors", 1}},
+                                      {{"--mirrors", 1}, {"--stretch", 3}},
                                       {{"--registry", 1}},
                                       {{"--caching", 1}},
                                       {{"--stretch", 2}},

@@ -36,11 +36,12 @@ const Edges& allowed() {
       {"txn", {"coordinator"}},
       {"settings", {"group", "txn", "security"}},
       {"api", {"settings", "controller", "group", "partition", "protocol"}},
-      {"node", {"api", "net_http"}},
+      {"mirror", {"api", "client"}},
+      {"node", {"mirror", "net_http"}},
       {"net_http", {"net"}},
       {"monitoring", {"api", "net_http"}},
       {"client", {"net", "protocol", "security"}},
-      {"admin", {"client", "controller"}},
+      {"admin", {"registry", "controller", "regex"}},
       {"registry", {"schema", "client"}},
       {"query", {"schema", "client"}},
       {"pipe", {"query"}},
@@ -180,7 +181,7 @@ TEST(Includes, ASourceFilePullsInTensOfProjectHeadersNotHundreds) {
     collect(path, headers);
     weights.push_back({headers.size(), path});
     // A test of a broker reads the ninety headers of Kafka's messages besides those of the node.
-    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 210u : 182u) << path;
+    EXPECT_LT(headers.size(), path.starts_with("tests/") ? 210u : 186u) << path;
   }
   std::sort(weights.rbegin(), weights.rend());
   std::printf("most project headers behind one file:\n");

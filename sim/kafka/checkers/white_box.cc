@@ -304,10 +304,13 @@ void WhiteBox::attach(Partition* partition) {
                    partition->key());
   };
   // Any topic may become compacted later.
-  partition->on_apply = [applied = applied_, key = partition->key()](const Entry& entry) {
+  partition->on_apply = [self = self_, applied = applied_,
+                         key = partition->key()](const Entry& entry) {
     // The first version stays, because an unclean election puts stand-ins into holes.
-    if (const auto [kept, fresh] = (*applied)[key].try_emplace(entry.meta.index); fresh)
-      kept->second = {entry.meta, Slice(entry.payload.view())};
+    const auto [kept, fresh] = (*applied)[key].try_emplace(entry.meta.index);
+    if (!fresh) return;
+    kept->second = {entry.meta, Slice(entry.payload.view())};
+    if (*self != nullptr && (*self)->on_entry) (*self)->on_entry(key, entry);
   };
 }
 

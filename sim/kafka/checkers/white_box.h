@@ -30,6 +30,9 @@ class WhiteBox {
   /// Whether a fault holds a fiber of that broker now. The broker then owes nothing by a deadline.
   std::function<bool(uint32_t)> holds_fiber;
 
+  /// Called with each entry of a partition when the first replica applies it.
+  std::function<void(const PartitionKey&, const Entry&)> on_entry;
+
   /// Cheap checks, for many moments of a run. The first violation, by name.
   std::optional<Violation> check_now();
   /// Everything, when the cluster has settled: reads every log of every replica. By broker, whether

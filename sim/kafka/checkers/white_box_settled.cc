@@ -47,6 +47,15 @@ Slice comparable_producers(ProducerTable table, Offset start) {
   return Slice(out.view());
 }
 
+// A topic's policy may have changed since some of its replicas compacted their logs.
+bool was_compacted(const SimCluster& cluster, const Partition& partition) {
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+    if (const RaftGroup* replica = cluster.replica(i, partition.key());
+        replica && replica->log().compacted())
+      return true;
+  return partition.config().compacted;
+}
+
 // A state that was cut is exact again only when the replay has caught up.
 bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
   return partition.log().prefix().index > LogIndex(0) && !history.empty() &&
@@ -59,6 +68,7 @@ void replay_for_producers(const Entry& entry, ProducerTable& table) {
   if (entry.meta.kind != EntryKind::kCommand) return;
   const auto command = PartitionCommand::decode(entry.payload);
   if (!command) return;
+  if (command->forgets_producers) table.forget_all();
   for (const auto& [id, newest] : command->producers) table.apply_expiry(id, newest);
   if (command->kind == PartitionCommand::Kind::kBeginTransaction)
     table.apply_begin(command->producer, {command->transaction, entry.meta.index});
@@ -406,7 +416,7 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
           const LogIndex at = partition->applied().index;
           // Each replica drops aborted ranges when it has compacted their records.
           const Offset from =
-              partition->config().compacted ? Offset(INT64_MAX) : partition->view().log_start;
+              was_compacted(cluster_, *partition) ? Offset(INT64_MAX) : partition->view().log_start;
           const AppliedLog& history = (*applied_)[partition->key()];
           if (may_be_replaying(*partition, history)) continue;
           if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) {

@@ -43,7 +43,8 @@ class TrashDrill final : public ClientActivity {
   Stream& draws_;
   const std::string topic_ = "gone";
   TopicId id_;
-  std::array<std::vector<client::Record>, kPartitions> committed_;
+  std::array<std::map<Offset, client::Record>, kPartitions> committed_;
+  std::array<Offset, kPartitions> ends_ = {};  ///< After the last acknowledged record of any kind.
   int64_t serial_ = 0;
 };
 
@@ -63,17 +64,23 @@ void TrashDrill::settle() {
 }
 
 Result<> TrashDrill::send(Client& c, auto& producer, bool counts) {
-  std::vector<client::Delivery> sent;
+  std::vector<std::pair<client::Delivery, client::Record>> sent;
   for (int64_t left = draws_.draw_between(2, 8, "records"); left > 0; --left) {
     const auto partition = static_cast<int32_t>(++serial_ % kPartitions);
     const std::string key = std::to_string(serial_);
     client::Record record{
         key, std::string(draws_.draw(1'500, "bytes"), 'v'), {{"of", key}}, serial_};
     if (draws_.hits(1, 8, "a tombstone")) record.value.reset();
-    if (counts) committed_.at(static_cast<size_t>(partition)).push_back(record);
-    sent.push_back(TRY(producer.send(c.task, topic_, partition, std::move(record), 0, c.in(30_s))));
+    client::Delivery delivery =
+        TRY(producer.send(c.task, topic_, partition, record, 0, c.in(30_s)));
+    sent.emplace_back(std::move(delivery), std::move(record));
   }
-  for (const client::Delivery& delivery : sent) TRY(delivery.wait(c.task, c.in(30_s)));
+  for (const auto& [delivery, record] : sent) {
+    const Offset offset = TRY(delivery.wait(c.task, c.in(30_s)));
+    const auto partition = static_cast<size_t>(delivery.to().partition);
+    ends_.at(partition) = offset + 1;
+    if (counts) committed_.at(partition).emplace(offset, record);
+  }
   return {};
 }
 
@@ -144,28 +151,25 @@ uint32_t TrashDrill::harm() {
 Result<> TrashDrill::judge_copy(Client& c, int32_t partition, bool is_complete) {
   const client::TopicPartition from{topic_, partition};
   const Offset end = TRY(client::Admin(c.view).offsets(c.task, from, c.in(30_s))).end;
-  const std::vector<client::Record>& expected = committed_.at(static_cast<size_t>(partition));
-  if (is_complete && end.value != std::ssize(expected))
-    blame(violated("I-M21 undelete", "{} had {} committed records, and its complete copy has {}",
-                   from.text(), expected.size(), end.value));
+  std::map<Offset, client::Record> missing = committed_.at(static_cast<size_t>(partition));
   client::Consumer consumer(c.view, {});
   consumer.assign(from, client::StartAt::offset(Offset(0)));
-  auto next = expected.begin();
   while (consumer.position(from) < end && !look() && rest(c, 1_ms))
     for (const auto& some :
          consumer.poll(c.task, c.in(1_s)).value_or(std::vector<client::Polled>()))
       for (const client::ConsumedRecord& r : some.records) {
-        next = std::find(next, expected.end(),
-                         client::Record{r.key, r.value, r.headers, r.timestamp_ms});
-        if (next != expected.end())
-          ++next;
-        else
-          blame(violated(
-              "I-M21 undelete",
-              "offset {} of the copy of {} is altered, out of order or was never committed",
-              r.offset.value, from.text()));
+        const auto old = missing.extract(r.offset);
+        if (!old || old.mapped() != client::Record{r.key, r.value, r.headers, r.timestamp_ms})
+          blame(violated("I-M21 undelete",
+                         "offset {} of the copy of {} is altered, was at another offset or was "
+                         "never committed",
+                         r.offset.value, from.text()));
       }
   consumer.close(c.task);
+  if (is_complete && (!missing.empty() || end < ends_.at(static_cast<size_t>(partition))))
+    blame(violated("I-M21 undelete",
+                   "the complete copy of {} ends at offset {}, and lacks {} committed records",
+                   from.text(), end.value, missing.size()));
   return {};
 }
 
@@ -246,6 +250,7 @@ void TrashDrill::start() {
   const NodeId away = cluster_.broker(any_broker());
   world_.kill(away);
   write(Ending::kPlain);
+  if (draws_.hits(1, 4, "an open transaction at the end")) write(Ending::kOpen);
   as_client(
       [this](Client& c) { return client::Admin(c.view).delete_topic(c.task, topic_, c.in(30_s)); });
   world_.restart(away);

@@ -9,6 +9,7 @@
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "sim/kafka/drills/stuck.h"
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
@@ -330,6 +331,17 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("streams.members", 0, 0, 16),
     switch_setting("streams.commits", has_streams_group),
     number_setting("streams.standbys", 0, 0, 2, has_streams_group, evenly<0, 2>),
+
+    // So many of the last brokers form a second cluster (sim/kafka/mirror).
+    number_setting("mirror.brokers", 0, 0, kSmallClusterMax, has_mirrors),
+    time_setting("mirror.interval", 300_ms, 100_ms, 5_s, has_mirrors),
+    switch_setting("mirror.own_retention", has_mirrors),
+    switch_setting("mirror.from_end", has_mirrors),
+    switch_setting("mirror.schemas", has_mirrors),
+    // For these limits, 0 leaves the default.
+    number_setting("mirror.rate_bytes", 0, 0, 1 << 30, has_mirrors),
+    number_setting("mirror.memory_bytes", 0, 0, 1 << 30, has_mirrors),
+    number_setting("mirror.tombstone_ms", 0, 0, 60'000, has_mirrors),
 
     // The balancer runs (sim/kafka/drills/balancing.h).
     number_setting("controllers", 0, 0, 5, may_have_controllers),

@@ -112,6 +112,11 @@ void limit_latencies(Scenario& s, Stream& draws) {
 
 }  // namespace
 
+void quicken(Scenario& scenario, Stream& draws) {
+  shorten_waits(scenario, draws);
+  limit_latencies(scenario, draws);
+}
+
 // The seed is hashed, so that every shard of a campaign gets its share of the large scenarios.
 bool is_small(uint64_t seed) { return mix64(seed, 0) % (theme_of(seed) ? 10 : 50) != 0; }
 
@@ -126,15 +131,13 @@ Scenario small_scenario(uint64_t seed) {
   Tape tape(seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "small scenario"});
   if (draw_placement(s, tape)) {
-    shorten_waits(s, draws);
-    limit_latencies(s, draws);
+    quicken(s, draws);
     return s;
   }
   draw_small_cluster(s, tape, draws);
   const uint64_t work = draws.draw(40, "which clients");
   const char* clients = draw_small_work(s, work, draws);
-  shorten_waits(s, draws);
-  limit_latencies(s, draws);
+  quicken(s, draws);
   add_audited_clients(s, clients);
   if (has_clients(s, "clients.members") && draws.hits(1, 2, "more to assign")) s.partitions = 3;
   // Housekeeping has little to do in the other runs.
@@ -152,8 +155,7 @@ Scenario fragile_scenario(uint64_t seed) {
   Tape tape(seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "small scenario"});
   draw_fragile(s, tape);
-  shorten_waits(s, draws);
-  limit_latencies(s, draws);
+  quicken(s, draws);
   return s;
 }
 

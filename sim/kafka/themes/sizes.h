@@ -14,6 +14,9 @@ bool is_small(uint64_t seed);
 /// Whether the scenario was drawn by small_scenario().
 bool is_small(const Scenario& scenario);
 
+/// States the settings that keep a run short: few waits, and mostly a quick world.
+void quicken(Scenario& scenario, Stream& draws);
+
 /// Three seconds of faults, with one kind of client beside a few plain writes.
 Scenario small_scenario(uint64_t seed);
 /// A theme for one seed in three, and the general profile for the others.

@@ -13,7 +13,7 @@ namespace {
 // stops compiling when the state gets a new field, which then has to be compared or excused here.
 std::string state_difference(SavedState one, SavedState other) {
   auto& [last, begins, producers, requested_start, forget_below, aborted_from, machine, queues,
-         openings, machine_batches] = one;
+         openings, mirror, machine_batches] = one;
   // `begins` and `machine_batches` are no state of a replica. Each replica drops aborted ranges
   // and raises `aborted_from` when it compacts, and WhiteBox compares those that readers need.
   producers.apply_start(Offset(INT64_MAX));
@@ -28,6 +28,9 @@ std::string state_difference(SavedState one, SavedState other) {
                        other.forget_below.value);
   if (machine != other.machine) return "the coordinator's table";
   if (queues != other.queues) return "their queues";
+  if (!mirror.newest().is_unsure && !other.mirror.newest().is_unsure &&
+      mirror.newest().state != other.mirror.newest().state)
+    return "their role in a mirror";
   // Snapshots below format level 5 lack the openings.
   for (const auto& [group, opening] : openings)
     if (const auto its = other.openings.find(group);

@@ -65,4 +65,7 @@ void check_required_replicas(Task& task, client::Cluster& cluster,
                              const std::vector<client::TopicView>& topics, Instant deadline,
                              Findings& findings);
 
+// mirror/report.cc
+void check_mirrors(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings);
+
 }  // namespace taffrail::admin

@@ -118,6 +118,8 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
             task, cluster, std::min(deadline, cluster.runtime().now() + 3_s), findings);
         !seen)
       findings.note("not checked", "queues", printable(seen.error().text()));
+  if (presence.has_mirrors)
+    check_mirrors(task, cluster, std::min(deadline, cluster.runtime().now() + 4_s), findings);
   if (task.cancelled()) return fail(Errc::kCancelled);
   return Health{std::move(findings), brokers.size(), partitions};
 }

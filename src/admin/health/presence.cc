@@ -7,6 +7,7 @@
 
 #include "admin/words.h"
 #include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::admin {
 namespace {
@@ -114,6 +115,7 @@ Presence presence_in(const BrokerAnswers& answers) {
   presence.alive = contacts_of(witness, answers);
   presence.witness = witness;
   presence.voters = seen.voters;
+  presence.has_mirrors = seen.unknown_tags.contains(protocol::kMirrorTag);
   for (const auto& [id, answer] : answers) presence.versions[id] = answer.program_version;
   const BrokerId leader = seen.broker_id == kNoBroker ? seen.controller_id : seen.metadata_leader;
   if (presence.alive.contains(leader)) presence.controller = leader;

@@ -33,6 +33,7 @@ struct Presence {
   std::vector<BrokerId> voters;  ///< Empty if the witness runs a version before 0.3.0.
   /// An entry for each broker that has answered. Versions before 0.3.0 and Kafka give no text.
   std::map<BrokerId, std::string> versions;
+  bool has_mirrors = false;  ///< There is a mirror, or a topic that is sealed or following.
 
   /// `alive` without the controllers.
   std::set<BrokerId> alive_brokers() const;

@@ -112,11 +112,14 @@ bool Access::permits(const Right& right) const { return check(right, mode() == A
 
 bool Access::permits_strictly(const Right& right) const { return check(right, true); }
 
-bool Access::permits_super_user(std::string_view what) const {
+bool Access::is_super_user() const {
   const Right any = security::on_cluster(security::Operation::kAlter);
-  if (!is_on() || (!principal().empty() &&
-                   authorizer().explain(any).reason == security::Verdict::Reason::kSuperUser))
-    return true;
+  return !is_on() || (!principal().empty() &&
+                      authorizer().explain(any).reason == security::Verdict::Reason::kSuperUser);
+}
+
+bool Access::permits_super_user(std::string_view what) const {
+  if (is_super_user()) return true;
   broker_.audit().refusal({principal(), host_}, request_, std::string(what),
                           "it needs a super user", true);
   return false;

@@ -55,6 +55,8 @@ class Access {
   bool permits_strictly(const security::Right& right) const;
   /// For a request that no rule can allow. `what` names it in the audit log. "warn" refuses too.
   bool permits_super_user(std::string_view what) const;
+  /// The same without an audit.
+  bool is_super_user() const;
   /// For leaving items out of a list, which is not audited. With "warn" it returns true.
   bool shows(const security::Right& right) const;
   /// What the rules say, also with "warn", and without an audit: for the first of two rights of

@@ -5,8 +5,10 @@
 #include "api/access/relayed.h"
 #include "api/common.h"
 #include "api/controller_reports.h"
+#include "api/mirror/request.h"
 #include "api/routing/partition_view.h"
 #include "consensus/driver/driver.h"
+#include "protocol/messages/mirror_tags.h"
 #include "runtime/remote.h"
 
 namespace taffrail::handlers {
@@ -28,6 +30,12 @@ protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
   for (const ReplicaId& voter : metadata->configuration().voters)
     response.voters.push_back(voter.node);
   response.metadata_leader = metadata->leader();
+  // The empty tag tells `cluster health` that there are mirrors to ask about.
+  const ClusterImage& image = first_shard.controller().image();
+  if (!image.mirrors().empty() || std::ranges::any_of(image.topics(), [](const auto& each) {
+        return each.second.mirror.role != MirrorRole::kWritable;
+      }))
+    response.unknown_tags.add(protocol::kMirrorTag, "");
   return response;
 }
 
@@ -47,6 +55,14 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
         "this endpoint belongs to a broker, but the request is for another type of endpoint";
     return response;
   }
+  if (message.unknown_tags.contains(protocol::kMirrorTag))
+    return Outcome<protocol::DescribeClusterResponse>::later(
+        [request, response, tags = std::move(message.unknown_tags)](Task& task) mutable {
+          const ByteView asked = as_bytes(*protocol::find_tag_data(tags, protocol::kMirrorTag));
+          response.unknown_tags.add(protocol::kMirrorTag,
+                                    serve_mirror_request(task, request, asked));
+          return std::move(response);
+        });
   const Access access(broker, request.connection, "DescribeCluster");
   if (message.include_cluster_authorized_operations)
     response.cluster_authorized_operations = access.cluster_operations();

@@ -154,7 +154,8 @@ protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& 
       if (!message.include_documentation) config.documentation.reset();
     }
   }
-  response.first_schema_id = broker.controller().image().rewound().first_schema_id;
+  response.first_schema_id = std::max(broker.controller().image().rewound().first_schema_id,
+                                      broker.controller().image().mirror_floors().schema_id);
   return response;
 }
 

@@ -20,6 +20,7 @@
 #include "api/serve.h"
 #include "base/check.h"
 #include "net/memory_budget.h"
+#include "partition/mirror/mirroring.h"
 
 namespace taffrail::handlers {
 
@@ -261,6 +262,17 @@ void copy_scattered(std::span<Slice> batches) {
   }
 }
 
+// With `aborted`, only committed records are read.
+Faulty<std::vector<Slice>> read_for_fetch(Task& task, Partition& replica, Offset from,
+                                          const ReadView& view, ByteCount max, bool at_least_one,
+                                          std::vector<AbortedTransaction>* aborted,
+                                          LocatedBatches* in_files) {
+  if (Mirroring& mirroring = replica.mirroring(); mirroring.may_have_fillers(from))
+    return mirroring.read_past_fillers(task, from, view, max, at_least_one, aborted);
+  if (aborted == nullptr) return replica.read(task, from, view, max, at_least_one, in_files);
+  return replica.read_committed(task, from, view, max, at_least_one, *aborted, in_files);
+}
+
 // A fetch from a file has no batches in memory, so it passes where they end.
 void Fetch::note_records(const Found& found, Offset from, const FetchResponse::Partition& out,
                          const Slice* last_batch, Offset end) const {
@@ -325,12 +337,9 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   const bool at_least_one = at_least_one_ && !has_records_;
   std::vector<AbortedTransaction> aborted;
   LocatedBatches in_files;
-  LocatedBatches* const may_locate = can_send_file_ ? &in_files : nullptr;
   Faulty<std::vector<Slice>> batches =
-      committed_only()
-          ? found.replica->read_committed(task, partition.fetch_offset, view, max, at_least_one,
-                                          aborted, may_locate)
-          : found.replica->read(task, partition.fetch_offset, view, max, at_least_one, may_locate);
+      read_for_fetch(task, *found.replica, partition.fetch_offset, view, max, at_least_one,
+                     committed_only() ? &aborted : nullptr, can_send_file_ ? &in_files : nullptr);
   if (committed_only()) out.aborted_transactions.emplace();
   if (!batches) {
     out.error_code = code_of(batches.error());

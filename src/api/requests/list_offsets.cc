@@ -5,6 +5,7 @@
 #include "api/common.h"
 #include "api/routing/pace.h"
 #include "net/memory_budget.h"
+#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::handlers {
 
@@ -14,6 +15,9 @@ using protocol::ListOffsetsTimestamp;
 namespace {
 
 const NoteKind kNoteListOffsets("api.list_offsets");
+
+/// How long after its arrival a request may wait for other replicas.
+constexpr Duration kListOffsetsWait = 2_s;
 
 /// The first version in which a negative timestamp has a meaning. No version knows the other
 /// negative numbers.
@@ -41,7 +45,14 @@ bool searches(int64_t timestamp) {
 
 // Readers of a topic that checks offsets conclude from its end that a record does not exist. A
 // deposed leader would report an end before records that its successor has acknowledged.
-ErrorCode confirm_end(Task& task, BrokerContext& broker, Partition& replica) {
+ErrorCode confirm_end(Task& task, BrokerContext& broker, Partition& replica,
+                      const protocol::ListOffsetsRequest::Partition& asked, Instant arrived) {
+  // A mirror needs only the records that were acknowledged before its request arrived (I-F5), so
+  // one exchange of heartbeats confirms all its partitions.
+  if (asked.unknown_tags.contains(protocol::kConfirmedEndTag)) {
+    const auto doubt = replica.confirm_leads(task, arrived, arrived + kListOffsetsWait);
+    return doubt ? error_of(*doubt) : ErrorCode::kNone;
+  }
   if (!replica.config().check_offsets) return ErrorCode::kNone;
   const std::optional<Fault> fault = replica.confirm_leads(task, broker.runtime().now() + 2_s);
   return fault ? error_of(*fault) : ErrorCode::kNone;
@@ -81,9 +92,8 @@ void note_listed_offset(Runtime& runtime, const PartitionKey& key, const ReadVie
 }
 
 void answer(Task& task, BrokerContext& broker, std::string_view principal, bool takes_answers,
-            int16_t version, bool committed_only, const CachedRecords& cached,
-            Instant cached_deadline, const std::string& name,
-            const protocol::ListOffsetsRequest::Partition& asked,
+            int16_t version, bool committed_only, const CachedRecords& cached, Instant arrived,
+            const std::string& name, const protocol::ListOffsetsRequest::Partition& asked,
             protocol::ListOffsetsResponse::Partition& out) {
   out.partition_index = asked.partition_index;
   if (asked.timestamp < 0 && version < first_version_of(asked.timestamp)) {
@@ -101,8 +111,8 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
     }
     space = *std::move(later);
   }
-  const auto leader =
-      find_leader_with_cached(task, broker, version, name, asked, cached, cached_deadline);
+  const auto leader = find_leader_with_cached(task, broker, version, name, asked, cached,
+                                              arrived + kListOffsetsWait);
   if (!leader) {
     out.error_code = leader.error();
     return;
@@ -128,7 +138,7 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
   Faulty<Partition::TimedOffset> found;
   switch (asked.timestamp) {
     case ListOffsetsTimestamp::kLatest:
-      out.error_code = confirm_end(task, broker, *replica);
+      out.error_code = confirm_end(task, broker, *replica, asked, arrived);
       if (out.error_code == ErrorCode::kNone) report(end, view.epoch);
       return;
     case ListOffsetsTimestamp::kEarliest:
@@ -166,7 +176,7 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
         constexpr size_t kStepsPerSearch = 100;
         protocol::ListOffsetsResponse response;
         Pace pace(task);
-        const Instant cached_deadline = broker.runtime().now() + 2_s;
+        const Instant arrived = broker.runtime().now();
         const CachedRecords cached(broker, message.topics, pace);
         for (const auto& topic : message.topics) {
           auto& topic_out = response.topics.emplace_back();
@@ -175,7 +185,7 @@ Outcome<protocol::ListOffsetsResponse> list_offsets(const Request& request,
             pace.step(searches(partition.timestamp) ? kStepsPerSearch : 1);
             answer(task, broker, principal, takes_answers, version,
                    message.isolation_level == protocol::IsolationLevel::kReadCommitted, cached,
-                   cached_deadline, topic.name, partition, topic_out.partitions.emplace_back());
+                   arrived, topic.name, partition, topic_out.partitions.emplace_back());
           }
         }
         return response;

@@ -6,6 +6,7 @@
 #include "api/routing/on_partitions.h"
 #include "api/routing/pace.h"
 #include "api/routing/transactions.h"
+#include "partition/mirror/mirroring.h"
 
 namespace taffrail::handlers {
 
@@ -21,6 +22,7 @@ void abort_in_partition(BrokerContext& broker, const std::string& topic, int32_t
   if (mark.commit) return reply(ErrorCode::kClusterAuthorizationFailed);
   const auto leader = find_leader(broker, topic, partition, -1);
   if (!leader) return reply(leader.error());
+  if ((*leader)->mirroring().has_foreign_producers()) return reply(ErrorCode::kPolicyViolation);
   const ProducerState* state = (*leader)->producer_table().find(mark.producer);
   if (state == nullptr) return reply(ErrorCode::kNone);
   if (mark.epoch != state->epoch) return reply(ErrorCode::kInvalidProducerEpoch);

@@ -109,8 +109,8 @@ Result<> print_undeleted(Task& task, Out& out, const std::vector<admin::Undelete
   }
   TRY(out.table(task, table));
   return out.note(task,
-                  "note: the records have new offsets, and the topic keeps them until you set "
-                  "retention.ms or retention.bytes");
+                  "note: the records have their old offsets, and the topic keeps them until you "
+                  "set retention.ms or retention.bytes");
 }
 
 Result<ExitCode> topic_undelete(Task& task, Session& session, const TopicUndelete& given) {

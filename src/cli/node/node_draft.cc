@@ -66,6 +66,8 @@ Result<DraftPtr> merge_node_sources(Task& task, Host& host, const Serve& options
   draft->directory = as_kafka ? "" : file.substr(0, file.rfind('/') + 1);
   for (std::string& path : draft->config.data_dirs)
     if (!path.starts_with('/')) path.insert(0, draft->directory);
+  if (std::string& path = draft->config.mirror.sources_dir; !path.empty() && !path.starts_with('/'))
+    path.insert(0, draft->directory);
   draft->has_default_data =
       !sets_node_data(options) &&
       (kafka.is_whole ? !kafka.names_directories

@@ -13,6 +13,7 @@
 #include "cli/completion.h"
 #include "cli/kafka/directories.h"
 #include "cli/kafka/node.h"
+#include "cli/mirror/sources.h"
 #include "cli/node/gateway_child.h"
 #include "cli/node/node_draft.h"
 #include "cli/node/node_file.h"
@@ -95,9 +96,12 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
                         started.error().text());
 }
 
-void read_schemas_as_client(Runtime& runtime, Node& node) {
+/// A node is a client of the schema registry, and of the sources of its mirrors.
+void set_up_clients(Session& session, const NodeConfig& config, Node& node) {
+  node.set_mirror_sources(mirror_source_reader(session, config.mirror.sources_dir));
   node.set_schema_source([&] {
-    return registry::open_known_ids(runtime, [&] { return gateway_access(node.context()); });
+    return registry::open_known_ids(session.runtime,
+                                    [&] { return gateway_access(node.context()); });
   });
 }
 
@@ -312,7 +316,7 @@ Result<> serve_node(Task& task, Session& session, const NodePlan& plan,
     return operations.answer(t, request);
   });
   Node node(runtime, plan.config, std::move(shards));
-  read_schemas_as_client(runtime, node);
+  set_up_clients(session, plan.config, node);
   operations.protect(site, node.context());
   GatewayChild gateway(session, node.context());
   Scope watchers;

@@ -205,6 +205,16 @@ class CampaignRun {
   Instant saved_{};
 };
 
+std::string conflict_of_flags(const sim::Model& model, const sim::Choices& choices) {
+  std::vector<sim::ModelFlag> given = model.flags();
+  std::erase_if(given,
+                [&](const auto& flag) { return flag.max > 0 || !choices.contains(flag.name); });
+  const auto alone = std::ranges::find_if(given, &sim::ModelFlag::is_alone);
+  if (alone == given.end() || given.size() == 1) return {};
+  return fmt::format("{} cannot be combined with {}", alone->name,
+                     given[alone == given.begin() ? 1 : 0].name);
+}
+
 Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& model,
                               const SimRunArguments& arguments) {
   const NumberRange range = TRY(parse_seeds(arguments.seeds));
@@ -214,6 +224,10 @@ Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& mo
     TRY(session.out.note(
         task,
         fmt::format("--seeds {} has no end: add an end, or a time with --for", arguments.seeds)));
+    return ExitCode::kUsage;
+  }
+  if (const std::string why = conflict_of_flags(model, arguments.choices); !why.empty()) {
+    TRY(session.out.note(task, why));
     return ExitCode::kUsage;
   }
   TRY(choose_plant(task, session.host, arguments.plant));

@@ -195,7 +195,8 @@ namespace {
 /// DeleteRecords answers without a message.
 std::string why_not_trimmed(ErrorCode code) {
   if (code == ErrorCode::kPolicyViolation)
-    return " is only compacted. Trimming needs cleanup.policy=compact,delete, under which "
+    return " follows a mirror, is sealed, or is only compacted. In the last case, trimming needs "
+           "cleanup.policy=compact,delete, under which "
            "retention.ms and retention.bytes delete records too";
   if (code == ErrorCode::kInvalidTopicException) return " belongs to an internal topic";
   return "";

@@ -116,7 +116,7 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
        change.name == kRetentionPausedConfig || is_cluster_restriction(change.name) ||
-       bounds_group_configs(change.name)))
+       change.name == kMirrorIntervalConfig || bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -168,7 +168,8 @@ Result<> check_changed_limits(const ClusterImage& image, const std::vector<Chang
   // A broker of an earlier release would ignore these.
   for (const auto& [name, op, value] : changes)
     if (op == Op::kSet && feature_level(image, kFormatVersion) < kOperationsFormatLevel &&
-        (is_cluster_restriction(name) || name.starts_with(ConnectionLimits().per_user.config)))
+        (is_cluster_restriction(name) || name == kMirrorIntervalConfig ||
+         name.starts_with(ConnectionLimits().per_user.config)))
       return fail(Errc::kInvalid,
                   fmt::format("{} can be set once every broker runs version 0.5 or later.", name));
   // An upgraded cluster accepts what its release did, and `cluster health` reports the flaw.
@@ -237,6 +238,22 @@ std::expected<Target, Refusal> target_of(const ClusterImage& image,
   return target;
 }
 
+// The next round would restore the source's value, but not the records that were deleted (I-F2).
+std::optional<std::string> why_source_decides(const TopicRecord& topic, ConfigMap after) {
+  if (topic.mirror.role != MirrorRole::kFollowing || topic.mirror.mirror.empty())
+    return std::nullopt;
+  ConfigMap before = topic.configs;
+  for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms",
+                           "retention.bytes", "retention.ms"}) {
+    if (topic.mirror.has_own_retention && std::string_view(name).starts_with("retention."))
+      continue;
+    if (before[name] != after[name])
+      return fmt::format("Topic {} follows mirror {}, so {} can be changed only at the source.",
+                         topic.name, topic.mirror.mirror, name);
+  }
+  return std::nullopt;
+}
+
 Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource& resource,
                   const DecisionContext& context) {
   const auto refused = [](ErrorCode error, std::string message) {
@@ -276,6 +293,9 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
   if (kind.of == Kind::kTopic)
     if (const auto why = unserved_topic_config(image, resource.name, *target->before, configs))
       return refused(ErrorCode::kInvalidConfig, *why);
+  if (kind.of == Kind::kTopic)
+    if (const auto why = why_source_decides(*image.find_topic(target->topic), configs))
+      return refused(ErrorCode::kPolicyViolation, *why);
   if (kind.of == Kind::kOneBroker)
     if (const auto why = why_it_cannot_retire(image, target->broker, configs))
       return refused(ErrorCode::kInvalidRequest, *why);

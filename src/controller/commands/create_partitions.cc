@@ -27,6 +27,12 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
   if (topic == nullptr)
     return refuse(ErrorCode::kUnknownTopicOrPartition,
                   "This server does not host this topic-partition.");
+  if (const TopicMirror& role = topic->mirror; role.role != MirrorRole::kWritable)
+    return refuse(ErrorCode::kPolicyViolation,
+                  fmt::format("Topic {} {}, so partitions cannot be added.", topic->name,
+                              role.role == MirrorRole::kSealed ? "is sealed"
+                              : role.mirror.empty()            ? "is being undeleted"
+                                                               : "follows mirror " + role.mirror));
   const auto present = static_cast<int32_t>(topic->partitions.size());
   if (wanted.count == present)
     return refuse(ErrorCode::kInvalidPartitions,

@@ -171,6 +171,10 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Maximum number of connections of one user. Super users are exempt.", 0},
     {"taffrail.max.connections.per.user.overrides", kString, "", "", true,
      "The limits of particular users, as a list of NAME:COUNT."},
+    {kMirrorIntervalConfig, kInt, "5000", "", true,
+     "Interval at which mirrors copy their sources' topics, configs, group offsets, users and "
+     "rules. Records are copied continuously. It is set for all brokers.",
+     10, 3'600'000},
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
      "do not expire. The cluster sets it for all brokers "

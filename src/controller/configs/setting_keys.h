@@ -41,6 +41,9 @@ Retirement retirement_of(const ClusterImage& image, BrokerId broker);
 /// Whether the cluster, when it chooses, puts new replicas on a registered broker.
 bool takes_replicas(const ClusterImage& image, BrokerId broker);
 
+/// The cluster config that paces the rounds of mirrors.
+inline constexpr std::string_view kMirrorIntervalConfig = "taffrail.mirror.interval.ms";
+
 // Configs of groups.
 inline constexpr std::string_view kDeadLetterTopicConfig = "errors.deadletterqueue.topic.name";
 inline constexpr std::string_view kDeadLetterCopyConfig =

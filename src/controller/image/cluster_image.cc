@@ -201,6 +201,10 @@ std::vector<MetadataRecord> ClusterImage::later_records() const {
   if (rewound_ != Rewound{}) records.push_back(rewound_);
   for (const auto& [principal, time] : accounts_.logouts)
     records.emplace_back(SetLogout{principal, time});
+  for (const auto& [name, mirror] : mirrors_) records.emplace_back(mirror);
+  if (mirror_floors_ != MirrorFloors{}) records.emplace_back(mirror_floors_);
+  for (const auto& [id, topic] : topics_)
+    if (topic.mirror.serial > 0) records.emplace_back(SetTopicMirror{id, topic.mirror});
   for (const auto& [id, topic] : topics_)
     if (topic.replication_factor > 0)
       records.push_back(SetReplicationFactor{id, topic.replication_factor});

@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "controller/image/cluster_settings.h"
 #include "controller/image/removals.h"
+#include "controller/mirror/records.h"
 #include "partition/topic_config.h"
 #include "runtime/net.h"
 #include "security/rules.h"
@@ -98,6 +99,7 @@ struct TopicRecord {
       TopicPlacement::kAutomatic;  ///< A CreateTopic record does not hold it.
   /// What `topic alter --replicas` has asked for, or 0. A CreateTopic record does not hold it.
   int16_t replication_factor = 0;
+  TopicMirror mirror = {};  ///< A CreateTopic record does not hold it.
   bool operator==(const TopicRecord&) const = default;
 };
 
@@ -323,7 +325,8 @@ using MetadataRecord =
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
-                 SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm, SetLogout>;
+                 SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm, SetLogout,
+                 MirrorRecord, RemoveMirror, SetTopicMirror, MirrorFloors>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -354,6 +357,9 @@ class ClusterImage {
   /// The index of the last change of the rules, or 0 if there are none.
   int64_t rules_revision() const { return rules_revision_; }
   const security::Accounts& accounts() const { return accounts_; }
+  const std::map<std::string, MirrorRecord, std::less<>>& mirrors() const { return mirrors_; }
+  const MirrorRecord* find_mirror(std::string_view name) const;
+  const MirrorFloors& mirror_floors() const { return mirror_floors_; }
   /// Whether a log of some partition is, may be or shall be on a broker, whatever its disk.
   bool has_replicas_on(BrokerId id) const;
   int64_t next_producer_id() const { return next_producer_id_; }
@@ -395,6 +401,10 @@ class ClusterImage {
   bool apply_one(const RemoveToken& record, LogIndex index);
   bool apply_one(const SetLogout& record, LogIndex index);
   bool apply_one(const SetPlacement& record, LogIndex index);
+  bool apply_one(const MirrorRecord& record, LogIndex index);
+  bool apply_one(const RemoveMirror& record, LogIndex index);
+  bool apply_one(const SetTopicMirror& record, LogIndex index);
+  bool apply_one(const MirrorFloors& record, LogIndex index);
   Slice encode_core() const;
   static Result<ClusterImage> decode_core(ByteView bytes);
   std::vector<MetadataRecord> later_records() const;
@@ -415,6 +425,8 @@ class ClusterImage {
   int64_t rules_revision_ = 0;
   security::Accounts accounts_;
   Rewound rewound_;
+  std::map<std::string, MirrorRecord, std::less<>> mirrors_;
+  MirrorFloors mirror_floors_;
   int64_t next_producer_id_ = 0;
 };
 

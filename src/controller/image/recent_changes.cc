@@ -54,6 +54,10 @@ class AffectedBy {
   Affected operator()(const SetToken& r) const { return {"token " + r.token.id}; }
   Affected operator()(const RemoveToken& r) const { return {"token " + r.id}; }
   Affected operator()(const SetLogout& r) const { return {"logout " + r.principal}; }
+  Affected operator()(const MirrorRecord& r) const { return {"mirror " + r.spec.name}; }
+  Affected operator()(const RemoveMirror& r) const { return {"mirror " + r.name}; }
+  Affected operator()(const SetTopicMirror& r) const { return part("role", topic(r.topic)); }
+  Affected operator()(const MirrorFloors&) const { return {}; }
   // A second block of ids is merely unused, and the end of a move names its revision.
   Affected operator()(const AllocateProducerIds&) const { return {}; }
   Affected operator()(const FinishMove&) const { return {}; }

@@ -24,6 +24,9 @@ Outcome<http::Response> get_broker_partitions(Task& task, Call& call);
 Outcome<http::Response> change_drain(Task& task, Call& call);
 // cluster_balance.cc
 Outcome<http::Response> get_balance(Task& task, Call& call);
+// cluster_mirrors.cc
+Outcome<http::Response> get_mirrors(Task& task, Call& call);
+Outcome<http::Response> get_mirror(Task& task, Call& call);
 // cluster_quotas.cc
 Outcome<http::Response> get_quotas(Task& task, Call& call);
 Outcome<http::Response> change_quota(Task& task, Call& call);

@@ -41,9 +41,15 @@ constexpr Field kPartitionsQuery[] = {
     kOffsetField, kLimitField};
 
 constexpr Field kMovesQuery[] = {kOffsetField, kLimitField};
-constexpr Field kQuotasQuery[] = {kSearchField,
+constexpr Field kByNameQuery[] = {kSearchField,
                                   sort_field("name. A leading \"-\" reverses the order."),
                                   kOffsetField, kLimitField};
+constexpr Field kMirrorQuery[] = {
+    {"search", kString, "Lists only the partitions of topics whose name contains this text."},
+    sort_field("topic (the default), lag, or state with the worst first. A leading \"-\" reverses "
+               "the order."),
+    kOffsetField,
+    kLimitField};
 constexpr Field kQuotaBody[] = {
     {"entity", kObject, "Names by type: user, client-id or ip. Null stands for the default.",
      kRequired},
@@ -92,8 +98,12 @@ std::vector<Route> table() {
           "Shows the Raft state of the cluster's metadata."),
       row("GET", "/api/v1/cluster/balance", get_balance,
           "Shows the balancer's state, and lists the running and waiting moves.", kMovesQuery),
+      row("GET", "/api/v1/mirrors", get_mirrors,
+          "Lists the mirrors, with their states and lag.", kByNameQuery),
+      row("GET", "/api/v1/mirrors/{mirror}", get_mirror,
+          "Shows a mirror, and lists its partitions.", kMirrorQuery),
       row("GET", "/api/v1/quotas", get_quotas,
-          "Lists the quotas of users, client ids and addresses.", kQuotasQuery),
+          "Lists the quotas of users, client ids and addresses.", kByNameQuery),
       row("PATCH", "/api/v1/quotas", change_quota,
           "Sets and removes limits of a quota.", {}, kQuotaBody),
       row("GET", "/api/v1/brokers", get_brokers,

@@ -161,15 +161,20 @@ void ShareGroup::renew_epoch(bool bump, Effects& out) {
 void ShareGroup::open_queues(Effects& out) {
   std::vector<Topic> lacking;
   std::set<std::string> missing;
+  std::map<TopicId, int64_t> mirrored;
   for (const std::string& name : subscriptions_.names()) {
     const auto topic = context_.topics.find(name);
     if (topic && queues_.lacks_queues(*topic)) lacking.push_back(*topic);
     if (!topic && name.size() <= protocol::kOrdinaryName) missing.insert(name);
+    if (const int64_t since = topic ? context_.topics.following(topic->id).since : 0; since > 0)
+      mirrored[topic->id] = since;
   }
-  if (lacking.empty() && std::ranges::includes(queues_.awaited(), missing)) return;
+  if (lacking.empty() && mirrored.empty() && std::ranges::includes(queues_.awaited(), missing))
+    return;
   ShareQueues queues = queues_;
   if (!lacking.empty()) queues.take_serial(context_.applied, context_.serial_skip);
   for (const Topic& topic : lacking) queues.open_missing(topic);
+  for (const auto& [topic, since] : mirrored) queues.set_mirror_mark(topic, since, 0);
   queues.await(missing);
   store(queues, out);
 }
@@ -245,6 +250,10 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
       queues.complete(one.topic, one.partition, start, one.offset);
     else
       queues.open(one.topic, one.partition, start, one.offset);
+    // Declaring a queue at the second site does not end the copying of its start.
+    if (one.mode != QueueReset::Mode::kComplete)
+      queues.set_mirror_mark(one.topic.id, context_.topics.following(one.topic.id).since,
+                             one.mirror_round);
   }
   store(queues, out);
 }

@@ -35,6 +35,8 @@ struct QueueReset {
   int32_t partition = 0;
   Offset offset = kNoOffset;  ///< kNoOffset: as the group's share.auto.offset.reset says.
   Mode mode = Mode::kReset;
+  int64_t mirror_round = 0;  ///< These two are as in a CommitRequest.
+  int64_t mirror_since = 0;
 };
 
 class ShareGroup {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/utf16.h"
+#include "group/mirror_mark.h"
 
 namespace taffrail::group {
 
@@ -43,6 +44,24 @@ std::optional<std::string> flaw_of(const ShareGroup::Request& request) {
 
 std::string why_no_share_group(const std::string& group, bool is_taken) {
   return "Group " + group + (is_taken ? " is not a share group." : " not found.");
+}
+
+MirrorMark mirror_mark_of(const ShareGroup* group, const TopicId& topic) {
+  if (group == nullptr || !group->queues().topics().contains(topic)) return {};
+  const ShareQueues::OfTopic& known = group->queues().topics().at(topic);
+  return {known.mirror_since, known.mirror_round};
+}
+
+/// Whether the group has no members, and only queues whose starts a mirror may replace.
+bool is_only_a_copy(const ShareGroup* group, const Topics& topics) {
+  if (group == nullptr) return true;
+  for (const auto& [id, topic] : group->queues().topics()) {
+    if (!topics.find(id) || !topic.keeps_any()) continue;
+    const Following following = topics.following(id);
+    if (!following.goes_on || (topic.mirror_since == following.since && topic.mirror_round == 0))
+      return false;
+  }
+  return group->state().members.empty();
 }
 
 }  // namespace
@@ -134,6 +153,19 @@ ErrorCode ShareGroups::check_change(const std::string& group, bool creates) cons
 
 Effects ShareGroups::reset(const Call& call, const std::string& group,
                            const std::vector<QueueReset>& resets) {
+  // A mirror copies the queues of one topic in each call.
+  if (!resets.empty() && resets.front().mirror_round > 0) {
+    const TopicId& topic = resets.front().topic.id;
+    // Without a topic, it asks whether it may replace the group's configs.
+    if (topic.is_zero()) {
+      const bool may = is_only_a_copy(find(group), context_.topics);
+      return only_answer(call, group, OffsetsReply{may ? ErrorCode::kNone : kGroupHasMoved, {}});
+    }
+    const MirrorMark copy{resets.front().mirror_since, resets.front().mirror_round};
+    if (const auto verdict =
+            copy.judge(context_.topics.following(topic), mirror_mark_of(find(group), topic)))
+      return only_answer(call, group, OffsetsReply{*verdict, {}});
+  }
   ErrorCode error = check_change(group, true);
   if (error == ErrorCode::kNonEmptyGroup && !resets.empty() &&
       std::ranges::count(resets, QueueReset::Mode::kReset, &QueueReset::mode) == 0)

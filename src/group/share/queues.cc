@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "group/mirror_mark.h"
+
 namespace taffrail::group {
 
 bool ShareQueues::OfTopic::keeps(int32_t partition) const {
@@ -21,8 +23,11 @@ ShareQueues::ShareQueues(const std::optional<Value>& value) {
   const auto add = [this](const auto& stored, const std::optional<QueueOrder>& order) -> OfTopic& {
     OfTopic& topic = topics_[stored.topic_id];
     topic.name = stored.topic_name;
-    if constexpr (requires { stored.first_partition_count; })
+    if constexpr (requires { stored.first_partition_count; }) {
       topic.first_partition_count = stored.first_partition_count;
+      const MirrorMark mark = MirrorMark::in(stored.unknown_tags);
+      set_mirror_mark(stored.topic_id, mark.since, mark.round);
+    }
     for (const int32_t partition : stored.partitions) topic.partitions[partition] = order;
     return topic;
   };
@@ -47,6 +52,7 @@ std::optional<ShareQueues::Value> ShareQueues::value(bool has_operations_format)
     Value::Topic open{.topic_id = id,
                       .topic_name = topic.name,
                       .first_partition_count = topic.first_partition_count};
+    MirrorMark{topic.mirror_since, topic.mirror_round}.add_to(open.unknown_tags);
     Value::Topic opening = open;
     Value::DeletingTopic dropping{.topic_id = id, .topic_name = topic.name};
     for (const auto& [partition, order] : topic.partitions) {
@@ -94,6 +100,12 @@ void ShareQueues::await(const std::set<std::string>& names) {
     }
     awaited_.insert(name);
   }
+}
+
+void ShareQueues::set_mirror_mark(const TopicId& topic, int64_t since, int64_t round) {
+  OfTopic& known = topics_.at(topic);
+  known.mirror_since = since;
+  known.mirror_round = round;
 }
 
 void ShareQueues::forget(const TopicId& topic) {

@@ -47,6 +47,10 @@ class ShareQueues {
     std::string name;
     /// How many partitions the topic had when the group first came to it; 0 if it was awaited.
     int32_t first_partition_count = 0;
+    /// The period of following in which the queues were last copied or used, and the round that
+    /// copied them. The round is 0 once the group has used them here.
+    int64_t mirror_since = 0;
+    int64_t mirror_round = 0;
     /// An open queue has no order.
     std::map<int32_t, std::optional<QueueOrder>> partitions;
     /// Whether the partition has a queue that is opening or open.
@@ -72,6 +76,8 @@ class ShareQueues {
   void open_missing(const Topic& topic);
   /// Drops all queues of the topic, which must be in topics().
   void drop(const TopicId& topic);
+  /// The topic must be in topics().
+  void set_mirror_mark(const TopicId& topic, int64_t since, int64_t round);
   /// Forgets a deleted topic, which must be in topics(), and awaits its successor.
   void forget(const TopicId& topic);
   /// Notes that the topics of these names are missing. At kAwaitedMax they displace other names.

@@ -16,14 +16,14 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
   if constexpr (kIsAnyOf<R, CreateTopic>) {
     topics.push_back(record.topic.id);
   } else if constexpr (kIsAnyOf<R, DeleteTopic, AddPartitions, MovePartition, FinishMove,
-                                SetPlacement, SetReplicationFactor, SetFirstTerm>) {
+                                SetPlacement, SetReplicationFactor, SetFirstTerm, SetTopicMirror>) {
     topics.push_back(record.topic);
   } else if constexpr (kIsAnyOf<R, SetConfigs>) {
     if (record.topic.is_zero()) return false;  // The cluster's configs concern every topic.
     topics.push_back(record.topic);
   } else if constexpr (!kIsAnyOf<R, AllocateProducerIds, SetGroupConfigs, SetQuotas, AddRule,
                                  RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken,
-                                 SetLogout>) {
+                                 SetLogout, MirrorRecord, RemoveMirror, MirrorFloors>) {
     return false;
   }
   return true;

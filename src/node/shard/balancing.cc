@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
+#include "mirror/service.h"
 #include "node/balance/balancer.h"
 #include "node/balance/hand_over.h"
 #include "node/balance/moves.h"
@@ -77,6 +78,7 @@ Result<protocol::BalancingStatus> BrokerShard::describe_balancing(Task& task, In
 }
 
 void BrokerShard::on_leadership(Partition& partition) {
+  mirrors_->on_leadership(partition);
   if (!announcer_->report(partition)) return;
   // A pass of run_movers() visits every partition, so thousands of elections must not each start
   // one.

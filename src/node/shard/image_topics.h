@@ -61,6 +61,12 @@ class ImageTopics final : public group::Topics {
     return cluster_ == nullptr ? ClusterId{} : cluster_->image().rewound().generation;
   }
   bool has_operations_format() const override;
+  group::Following following(const TopicId& id) const override {
+    const TopicRecord* topic = cluster_ == nullptr ? nullptr : cluster_->image().find_topic(id);
+    if (topic == nullptr) return {};
+    const TopicMirror& of = topic->mirror;
+    return {of.since, of.role == MirrorRole::kFollowing, of.promoted_at};
+  }
   group::ShareOptions share_options(std::string_view group,
                                     const group::ShareOptions& options) const override;
   group::StreamsOptions streams_options(std::string_view group,

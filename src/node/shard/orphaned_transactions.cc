@@ -3,6 +3,7 @@
 #include "base/internal_topics.h"
 #include "controller/coordinator_partitions.h"
 #include "coordinator/kinds.h"
+#include "partition/mirror/mirroring.h"
 #include "runtime/limit.h"
 #include "runtime/remote.h"
 #include "txn/service.h"
@@ -76,6 +77,8 @@ Result<> OrphanedTransactions::check(Task& task) {
   std::set<ProducerId> producers;
   for (const Partition* partition : broker_.partitions()) {
     if (!partition->is_leader() || !partition->producer_table().oldest_open()) continue;
+    // The coordinators of a mirror's source end its transactions.
+    if (partition->mirroring().has_foreign_producers()) continue;
     for (const auto& [producer, state] : partition->producer_table().applied()) {
       if (state.open == kNoOffset) continue;
       const Open open{partition->key(), state.open};

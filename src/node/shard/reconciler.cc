@@ -10,6 +10,7 @@
 #include "coordinator/kinds.h"
 #include "node/shard/announcer.h"
 #include "node/shard/trash.h"
+#include "partition/mirror/mirroring.h"
 #include "partition/queues/queues.h"
 #include "runtime/limit.h"
 #include "storage/store.h"
@@ -129,6 +130,7 @@ void Reconciler::give_configs() {
       if (topic != nullptr) config = effective_config(*topic);
     }
     if (topic != nullptr) partition->set_config(config);
+    if (topic != nullptr) partition->mirroring().set_wanted(topic->mirror);
   }
 }
 
@@ -227,6 +229,7 @@ Result<> Reconciler::open_and_close(Task& task, const TopicSelection& changed) {
       } else {
         if (!config) config = effective_config(topic);
         open->second->set_config(*config);
+        open->second->mirroring().set_wanted(topic.mirror);
       }
     }
   };
@@ -340,6 +343,8 @@ Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
                                           effective_config(topic), partition_options());
   made->on_leadership = shard_.on_leadership;
+  made->on_mirror_change = shard_.on_mirror_change;
+  made->mirroring().set_wanted(topic.mirror);
   Partition& opened = *made;
   partitions_[key] = std::move(made);
   shard_.coordinators.open(opened);

@@ -28,6 +28,7 @@ class Reconciler {
     SchemaIdCache& schema_ids;
     Notices& notices;
     std::function<void(Partition&)> on_leadership;
+    std::function<void(Partition&)> on_mirror_change;
   };
   Reconciler(Runtime& runtime, const NodeConfig& config, Needs shard)
       : runtime_(runtime), config_(config), shard_(std::move(shard)) {}

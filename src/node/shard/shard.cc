@@ -10,6 +10,7 @@
 #include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
 #include "coordinator/kinds.h"
+#include "mirror/service.h"
 #include "net/admission.h"
 #include "node/balance/leader_return.h"
 #include "node/exchange/raft_gate.h"
@@ -57,6 +58,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       admission_(std::make_unique<Admission>(runtime)),
       connections_(std::make_unique<Connections>(*this)),
       schemas_(std::make_unique<SchemaFollower>(*this)),
+      mirrors_(std::make_unique<mirror::Service>(*this)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
       queues_(std::make_unique<ShardQueues>(
@@ -92,10 +94,12 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       runtime, config,
       Reconciler::Needs{identity_.replica, broker_configs_, *announcer_, *trash_, *coordinators_,
                         *txn_exchange_, *queues_, clearances_, schemas_->cache(), notices_,
-                        [this](Partition& partition) { on_leadership(partition); }});
+                        [this](Partition& partition) { on_leadership(partition); },
+                        [this](Partition& partition) { mirrors_->on_leadership(partition); }});
 }
 BrokerShard::~BrokerShard() = default;
 
+Mirrors& BrokerShard::mirrors() { return *mirrors_; }
 Trash& BrokerShard::trash() { return *trash_; }
 const Leaders& BrokerShard::leaders() const { return announcer_->leaders(); }
 
@@ -181,6 +185,7 @@ void BrokerShard::join(const NodeIdentity& node, ClusterView& cluster,
 void BrokerShard::set_registered() {
   announcer_->set_registered();
   reconciler_->set_registered();
+  mirrors_->set_registered();
   clearances_.learn_time();
   on_applied();
 }
@@ -211,6 +216,7 @@ void BrokerShard::stop_partitions(Task& task) {
   jobs_.stop(task);
   scope_.cancel();
   scope_.join(task);
+  mirrors_->stop(task);
   if (survey_) survey_->stop(task);
   reconciler_->stop(task);
 }
@@ -244,6 +250,7 @@ void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (cluster_ != nullptr) queues_->on_applied();
   if (survey_) survey_->on_applied();
   reconciler_->on_applied(topics);
+  mirrors_->on_applied();
   movers_wake_.notify_all();
 }
 

@@ -32,6 +32,9 @@
 
 namespace taffrail {
 
+namespace mirror {
+class Service;
+}
 class Balancer;
 class LeaderAnnouncer;
 class Listeners;
@@ -82,6 +85,7 @@ class BrokerShard final : public BrokerContext {
   Result<protocol::BalancingStatus> describe_balancing(Task& task, Instant deadline) override;
   Store* store() override { return store_.get(); }
   Trash& trash() override;
+  Mirrors& mirrors() override;
   RaftDriver* driver() override { return driver_.get(); }
   const std::string& directory_failure() const override { return directory_failure_; }
   void post(ShardId to, std::move_only_function<void(BrokerContext&)> what) override {
@@ -204,6 +208,7 @@ class BrokerShard final : public BrokerContext {
   bool image_has_loss_ = false;  ///< has_unconfirmed_loss().
   ConfigMap broker_configs_;     ///< keeping_configs() of this broker.
   const std::unique_ptr<SchemaFollower> schemas_;
+  const std::unique_ptr<mirror::Service> mirrors_;
   const std::unique_ptr<TxnExchange> txn_exchange_;
   const std::unique_ptr<ShardQueues> queues_;
   std::unique_ptr<Reconciler> reconciler_;  ///< Its replicas outlive their coordinators.

@@ -8,6 +8,7 @@
 #include "controller/image/rewinds.h"
 #include "controller/newcomers.h"
 #include "controller/roles.h"
+#include "mirror/service.h"
 #include "node/node_state.h"
 #include "node/shard/announcer.h"
 #include "node/startup/first_users.h"
@@ -32,6 +33,14 @@ constexpr Duration kGoneWithin = 15_s;
 constexpr Duration kFirstFormatWait = 500_ms;
 // Clients do not repeat a failed login, so a broker waits so long for the cluster's first users.
 constexpr Duration kFirstUsersWait = 5_s;
+
+void serve_mirrors(Peers& peers, BrokerContext& shard) {
+  peers.serve(mirror::kPeerService,
+              [&shard](Task& task, const PeerIdentity&, Slice body) -> Result<Chain> {
+                Slice reply = TRY(mirror::Service::of(shard).serve_peer(task, body));
+                return Chain{std::move(reply)};
+              });
+}
 
 }  // namespace
 
@@ -199,6 +208,7 @@ Result<> Node::State::start_peers(Task& task) {
                      return fail(Errc::kUnavailable, "this node is starting or stopping");
                    return controller_report(shard_);
                  });
+  serve_mirrors(peers_, shard_);
   serve_other_run(peers_);
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});

@@ -106,6 +106,7 @@ CompactionScan Compaction::scan_log(WallTime time) const {
   const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : forget_below_;
   CompactionScan::Bounds bounds{p_.log.prefix_offset(), last_compactable(), first_undecided(),
                                 needed};
+  bounds.stable = std::min(bounds.stable, p_.mirroring.compactable_end());
   // Without a compacted file, Retention::drop_leading_commands() deletes them for less.
   if (!p_.queues.table().empty() && p_.log.compacted()) bounds.commands_from = p_.log.first_index();
   CompactionScan scan(p_.config, bounds, p_.log.segment_bytes(), time.ms);
@@ -113,11 +114,12 @@ CompactionScan Compaction::scan_log(WallTime time) const {
   return scan;
 }
 
-// Returns the time to decide by. Errors: kBusy without a clearance, or if the config has changed so
-// that nothing is compacted.
+// Returns the time to decide by. Errors: kBusy without a clearance, or if the config or the role
+// has changed so that nothing is compacted.
 Result<WallTime> Compaction::obtain_clearance(Task& task) {
   const Result<Clearance> cleared = p_.options.clearances->obtain_to_delete(task);
   if (!cleared || !p_.config.compacts()) return fail(Errc::kBusy);
+  if (p_.mirroring.compactable_end() < p_.log.prefix_offset()) return fail(Errc::kBusy);
   return cleared->time;
 }
 
@@ -151,10 +153,11 @@ void Compaction::erase_dropped() {
 }
 
 Result<> Compaction::check(Task& task) {
+  if (p_.mirroring.compactable_end() < p_.log.prefix_offset()) return {};
   if (planned_) {
     if (is_awaited_by_members(*planned_)) return {};
     const WallTime cleared = TRY(obtain_clearance(task));
-    // Any change of the config has dropped the plan.
+    // Any change of the config or of the role has dropped the plan.
     if (const auto planned = planned_; planned && *planned >= p_.log.prefix().index)
       TRY(compact_through(task, *planned, cleared));
     planned_.reset();
@@ -257,6 +260,7 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
                       .bytes_per_second = p_.config.cleaner_bytes_per_second,
                       .cleared = cleared,
                       .stamp = [this] { return p_.options.clearances->stamp(); }};
+  plan.is_sparse = p_.mirroring.may_have_fillers(p_.log.prefix_offset());
   if (p_.runtime.fault_point("compaction.small_map")) plan.map_bytes = 256;
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");

@@ -127,6 +127,8 @@ Faulty<Offset> LogStart::delete_records(Task& task, Offset before, Instant deadl
     return std::unexpected(std::move(*fault));
   }
   if (auto fault = p_.owner.check_leader(-1)) return std::unexpected(std::move(*fault));
+  if (!p_.mirroring.follows_with_own_retention())
+    if (auto fault = p_.mirroring.refuse_write()) return std::unexpected(std::move(*fault));
   if (!p_.owner.high_watermark_is_current())
     return std::unexpected(Fault{PartitionFault::kOffsetNotAvailable, {}, {}});
   const Offset high = p_.owner.view().high_watermark;

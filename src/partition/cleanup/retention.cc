@@ -85,7 +85,7 @@ ByteCount Retention::committed_record_bytes() const {
 
 std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool has_all_queues) {
   while (p_.owner.is_leader() && p_.config.deleted && !p_.log_start.is_pending() &&
-         !task.cancelled()) {
+         p_.mirroring.allows_retention() && !task.cancelled()) {
     const int64_t now_ms = p_.options.clearances->stamp().ms;
     if (const std::optional<WallTime> latest = p_.options.clearances->ceiling())
       if (arrivals_ && std::exchange(untimed_came_, false))
@@ -130,6 +130,7 @@ void Retention::check(Task& task) {
   checked_at_ = runtime.now();
   due_at_ = Instant::never();
   space_bytes_ = UINT64_MAX;
+  p_.mirroring.follow_source_start(task);
   std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now(), /*has_all_queues=*/true);
   if (!scan) return;
   space_bytes_ = scan->space_bytes();

@@ -230,6 +230,13 @@ void ProducerTable::apply_expiry(ProducerId producer, EntryId newest) {
   begins_.erase(producer);
 }
 
+void ProducerTable::forget_all() {
+  applied_.clear();
+  open_.clear();
+  begins_.clear();
+  batches_ = plain_ = 0;
+}
+
 void ProducerTable::cut(EntryId last, Offset end) {
   ProducerTable table;
   for (const auto& [id, later] : applied_)

@@ -120,6 +120,8 @@ class ProducerTable {
   /// Applies a committed expiry: forgets the producer if its newest batch or marker is still
   /// `newest`.
   void apply_expiry(ProducerId producer, EntryId newest);
+  /// Forgets all producers and their open transactions. The aborted ranges stay.
+  void forget_all();
 
   /// Applies a new log start offset.
   void apply_start(Offset start) { aborted_.drop_below(start); }

@@ -50,6 +50,7 @@ void TransactionParticipant::join(const TransactionRef& transaction,
     return then(
         Fault{PartitionFault::kNoTransactions, "this broker does not serve transactions", {}});
   if (auto refused = p_.appender.refuse_all()) return then(std::move(refused));
+  if (auto refused = p_.mirroring.refuse_write()) return then(std::move(refused));
   const ProducerState* state = p_.producers.find(transaction.producer);
   if (state != nullptr && transaction.epoch < state->epoch)
     return then(Fault{PartitionFault::kInvalidProducerEpoch,
@@ -156,6 +157,8 @@ std::optional<Fault> TransactionParticipant::fault_of(const Joining& asked,
     case JoinVerdict::kNoCoordinator:
       return fault(PartitionFault::kUnverified, "has no reachable coordinator");
   }
+  if (auto refused = p_.mirroring.refuse_write()) return refused;
+  if (asked.is_void) return fault(PartitionFault::kUnverified, "has ended a transaction; retry");
   // With version 2 the epoch identifies the transaction. With version 1 a marker written meanwhile
   // may have ended the one we asked about.
   const ProducerState* state = p_.producers.find(transaction.producer);
@@ -239,7 +242,25 @@ void TransactionParticipant::end_leadership(const Fault& fault) {
   for (auto& [producer, order] : std::exchange(marking_, {})) order.done(Marked::kNotHere);
 }
 
+void TransactionParticipant::on_producers_forgotten() {
+  permitted_.clear();
+  ended_.clear();
+}
+
 // --- Markers.
+
+// A marker would take an offset that belongs to another cluster (I-F1), and the transaction has no
+// record here to decide. Another entry proves by its commit that this replica still leads.
+void TransactionParticipant::end_without_marker(const TransactionMark& order,
+                                                std::function<void(Marked)> done) {
+  const Result<EntryId> placed = p_.mirroring.restate();
+  if (!placed) return done(Marked::kNotHere);
+  note_order(kNoteRepeatedMarker, order, "omits, because the partition is read-only,", *placed);
+  permitted_.erase(order.producer);
+  if (const auto asked = joining_.find(order.producer); asked != joining_.end())
+    asked->second.is_void = true;
+  marking_[order.producer] = {*placed, std::move(done)};
+}
 
 // An earlier transaction is still open only if the log has lost its marker. Its outcome is unknown,
 // and the ordered transaction has no batch here.
@@ -290,6 +311,9 @@ void TransactionParticipant::mark(const TransactionMark& order, std::function<vo
     note_order(kNoteRefuseMarker, order, "refuses, because it cannot append in that term,", {});
     return done(Marked::kNotHere);
   }
+  if (p_.mirroring.is_changing()) return done(Marked::kNotHere);
+  if (!p_.mirroring.allows_marker(order.producer))
+    return end_without_marker(order, std::move(done));
   const ProducerState* state = p_.producers.find(order.producer);
   if (state != nullptr && order.coordinator < state->coordinator) {
     note_order(kNoteRefuseMarker, order, "refuses, because it knows a newer coordinator,", {});

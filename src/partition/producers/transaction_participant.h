@@ -40,6 +40,7 @@ class TransactionParticipant {
   /// Completes the calls of mark() whose markers are applied by now.
   void report_applied_markers();
   void on_producer_expired(ProducerId producer) { ended_.erase(producer); }
+  void on_producers_forgotten();
   /// Fails everything that waits for a coordinator or a marker, and forgets all permissions.
   void end_leadership(const Fault& fault);
   bool has_waiters() const { return !joining_.empty() || !marking_.empty(); }
@@ -57,6 +58,7 @@ class TransactionParticipant {
     std::deque<JoiningItem> items;  ///< The pending request is for the first item's transaction.
     uint64_t question = 0;
     bool overtaken = false;  ///< A marker of the producer was appended since the request.
+    bool is_void = false;    ///< Its transaction has ended since, without a marker.
   };
   /// The coordinator's permission for a producer, valid until the producer's next marker.
   struct Permission {
@@ -88,6 +90,7 @@ class TransactionParticipant {
   /// The start of an open transaction for which this leader has no permission; otherwise 0.
   int64_t inherited_start(ProducerId producer) const;
   bool would_commit_earlier_transaction(const TransactionMark& order) const;
+  void end_without_marker(const TransactionMark& order, std::function<void(Marked)> done);
   void note_lost_marker(ProducerId producer) const;
   /// An existing log entry that shows that the order was carried out.
   std::optional<EntryId> find_marker(const TransactionMark& order) const;

@@ -12,12 +12,15 @@
 #include "consensus/raft/wire.h"
 #include "controller/commands.h"
 #include "controller/image/cluster_image.h"
+#include "controller/mirror/messages.h"
 #include "controller/trash_messages.h"
+#include "group/mirror_mark.h"
 #include "group/table.h"
 #include "net/peer_wire.h"
 #include "node/startup/founding.h"
 #include "node/startup/identity.h"
 #include "partition/command.h"
+#include "partition/mirror/history.h"
 #include "partition/producers/producers.h"
 #include "queue/table.h"
 #include "storage/segment/segment.h"
@@ -93,6 +96,28 @@ bool applies_to_queues(ByteView bytes) {
   const Result<queue::Table> loaded = queue::Table::decode(table.encode());
   CHECK(loaded && *loaded == table, "any change leaves a table that a snapshot can hold");
   return true;
+}
+
+MirrorChange mirror_round() {
+  MirrorChange change{MirrorChange::Kind::kSync, {{"m", "s"}, {"c"}}, {{"t", {}, 1}}};
+  change.groups.push_back({"g", {{"share.delivery.count.limit", "3"}}});
+  change.access.rules.push_back({.name = "t", .principal = "User:u"});
+  change.access.quotas.push_back({{{"user", "u"}}, {{"producer_byte_rate", 1}}});
+  change.access.users.push_back({.user = "u", .keys = security::ScramKeys{}});
+  return change;
+}
+
+Result<MirrorHistory> decode_mirror_history(ByteView bytes) {
+  ByteReader in(bytes);
+  MirrorHistory history = MirrorHistory::decode(in);
+  if (!in.done()) return fail(Errc::kCorrupt, "malformed");
+  return history;
+}
+
+Slice encode_mirror_history(const MirrorHistory& history) {
+  ByteWriter out;
+  history.encode(out);
+  return Slice(out.view());
 }
 
 constexpr std::array kLoaders = {
@@ -232,6 +257,52 @@ constexpr std::array kLoaders = {
              header.position = 4096;
              return copy(encode_wal_group_header({{1, 2}}, header));
            }},
+    Loader{[](ByteView b) {
+             return goes_round(
+                 b, [](ByteView x) { return decode_mirror_change({std::string(text_of(x))}); },
+                 [](const MirrorChange& v) { return make_mirror_command(v).change; });
+           },
+           [] { return copy(make_mirror_command(mirror_round()).change); }},
+    Loader{[](ByteView b) { return goes_round(b, decode_mirror_request, encode_mirror_request); },
+           [] {
+             return copy(encode_mirror_request({.change = mirror_round(),
+                                                .partitions = {MirrorPartition{}},
+                                                .offsets = {MirrorOffset{}}}));
+           }},
+    Loader{[](ByteView b) { return goes_round(b, decode_mirror_reply, encode_mirror_reply); },
+           [] {
+             return copy(encode_mirror_reply({.mirrors = {MirrorStatus{}},
+                                              .topics = {MirrorTopic{}},
+                                              .partitions = {MirrorPartition{}},
+                                              .remarks = {MirrorRemark{}}}));
+           }},
+    Loader{[](ByteView b) { return goes_round(b, decode_records, encode_records); },
+           [] {
+             return encode_records(
+                 {mirror_round().mirror, RemoveMirror{"m"}, SetTopicMirror{}, MirrorFloors{}});
+           }},
+    Loader{[](ByteView b) {
+             return goes_round(b, PartitionCommand::decode,
+                               [](const PartitionCommand& v) { return v.encode(); });
+           },
+           [] {
+             PartitionCommand command;
+             command.kind = PartitionCommand::Kind::kMirror;
+             command.mirror = std::make_shared<MirrorState>(MirrorState{.serial = 1});
+             return command.encode();
+           }},
+    Loader{[](ByteView b) { return goes_round(b, decode_mirror_history, encode_mirror_history); },
+           [] {
+             MirrorHistory history;
+             history.add(LogIndex(1), {.serial = 1}, false);
+             return encode_mirror_history(history);
+           }},
+    Loader{[](ByteView b) {
+             protocol::UnknownTags tags;
+             tags.add(group::MirrorMark::kTag, std::string(text_of(b)));
+             return group::MirrorMark::in(tags).since != 0;
+           },
+           [] { return copy(std::string(16, '\1')); }},
 };
 
 }  // namespace

@@ -89,7 +89,9 @@ class TestTopics final : public Topics {
   StreamsOptions streams_options(std::string_view, const StreamsOptions& options) const override {
     return streams.value_or(options);
   }
+  Following following(const TopicId&) const override { return mirrored; }
 
+  Following mirrored;  ///< It applies to every topic.
   /// If set, these replace the coordinator's options for every group.
   std::optional<ShareOptions> share;
   std::optional<StreamsOptions> streams;

@@ -22,6 +22,9 @@ var must = golib.Must
 func reaching(bootstrap string, options ...kgo.Opt) []kgo.Opt {
 	if login := golib.Security(); login != nil {
 		options = append(options, kgo.DialTLSConfig(login.TLS), kgo.SASL(scram.Auth{User: login.User, Pass: login.Password}.AsSha512Mechanism()))
+		if login.SmallestFetch {
+			options = append(options, kgo.FetchMaxPartitionBytes(1))
+		}
 	}
 	return append(options, kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
 }

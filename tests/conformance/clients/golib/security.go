@@ -11,6 +11,8 @@ import (
 type Login struct {
 	TLS            *tls.Config
 	User, Password string
+	// The file has max.partition.fetch.bytes=1.
+	SmallestFetch bool
 }
 
 // Security reads the file that CLIENT_SECURITY names; nil without one.
@@ -33,5 +35,5 @@ func Security() *Login {
 	Must(err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
-	return &Login{&tls.Config{RootCAs: roots}, given["sasl.username"], given["sasl.password"]}
+	return &Login{&tls.Config{RootCAs: roots}, given["sasl.username"], given["sasl.password"], given["max.partition.fetch.bytes"] == "1"}
 }

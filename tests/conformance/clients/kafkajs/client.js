@@ -45,12 +45,17 @@ function* records(path) {
   }
 }
 
+function properties() {
+  if (!process.env.CLIENT_SECURITY) return {}
+  const lines = fs.readFileSync(process.env.CLIENT_SECURITY, 'utf8').trim().split('\n')
+  return Object.fromEntries(lines.map(line => line.split(/=(.*)/)))
+}
+
 // With the TLS and the login of the file that CLIENT_SECURITY names.
 function reaching(bootstrap) {
   const brokers = bootstrap.split(',')
   if (!process.env.CLIENT_SECURITY) return { brokers }
-  const lines = fs.readFileSync(process.env.CLIENT_SECURITY, 'utf8').trim().split('\n')
-  const given = Object.fromEntries(lines.map(line => line.split(/=(.*)/)))
+  const given = properties()
   const sasl = { mechanism: given['sasl.mechanism'].toLowerCase(), username: given['sasl.username'], password: given['sasl.password'] }
   return { brokers, sasl, ssl: { ca: fs.readFileSync(given['ssl.ca.location']) } }
 }
@@ -58,7 +63,7 @@ function reaching(bootstrap) {
 function client(bootstrap) {
   // What is worth a warning goes to standard error: standard output is for records.
   const logCreator = () => ({ log }) => console.error(log.message, log.error || '')
-  return new Kafka({ clientId: 'conformance', ...reaching(bootstrap), logLevel: logLevel.ERROR, logCreator })
+  return new Kafka({ clientId: 'conformance', ...reaching(bootstrap), connectionTimeout: 20_000, logLevel: logLevel.ERROR, logCreator })
 }
 
 async function write(bootstrap, topic, codec, path) {
@@ -144,7 +149,8 @@ async function read(bootstrap, partitions, ...topics) {
 
 async function group(bootstrap, groupId, topic) {
   await zstd.init()
-  const consumer = client(bootstrap).consumer({ groupId, sessionTimeout: 6000, heartbeatInterval: 1000, maxWaitTimeInMs: 200 })
+  const maxBytesPerPartition = Number(properties()['max.partition.fetch.bytes']) || undefined
+  const consumer = client(bootstrap).consumer({ groupId, sessionTimeout: 6000, heartbeatInterval: 1000, maxWaitTimeInMs: 200, maxBytesPerPartition })
   const over = new Promise(done => process.stdin.resume().on('end', done))
   consumer.on(consumer.events.GROUP_JOIN, event => console.log(['own', ...(event.payload.memberAssignment[topic] || [])].join(' ')))
   consumer.on(consumer.events.REBALANCING, () => console.log('own'))

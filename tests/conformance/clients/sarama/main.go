@@ -23,6 +23,9 @@ func settings() *sarama.Config {
 	config.Consumer.MaxWaitTime = 100 * time.Millisecond
 	if login := golib.Security(); login != nil {
 		config.Net.TLS.Enable, config.Net.TLS.Config = true, login.TLS
+		if login.SmallestFetch {
+			config.Consumer.Fetch.Default = 1
+		}
 		sasl := &config.Net.SASL
 		sasl.Enable, sasl.Mechanism, sasl.User, sasl.Password = true, sarama.SASLTypeSCRAMSHA512, login.User, login.Password
 		sasl.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &conversation{} }

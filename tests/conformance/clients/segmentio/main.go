@@ -49,7 +49,11 @@ func write(bootstrap, topic, codec, path string) {
 }
 
 func reader(bootstrap, topic string, partition int, offset int64) *kafka.Reader {
-	from := kafka.NewReader(kafka.ReaderConfig{Brokers: strings.Split(bootstrap, ","), Topic: topic, Partition: partition, MaxBytes: 10_000_000,
+	most := 10_000_000
+	if login := golib.Security(); login != nil && login.SmallestFetch {
+		most = 1
+	}
+	from := kafka.NewReader(kafka.ReaderConfig{Brokers: strings.Split(bootstrap, ","), Topic: topic, Partition: partition, MaxBytes: most,
 		MaxWait: 200 * time.Millisecond, IsolationLevel: kafka.ReadCommitted, Dialer: dialer})
 	must(from.SetOffset(offset))
 	return from
@@ -93,25 +97,25 @@ func read(bootstrap string, partitions int, topics []string) {
 func follow(ctx context.Context, bootstrap, topic string, partition int, offset int64, commit func(int64) error, member *golib.Member) {
 	from := reader(bootstrap, topic, partition, offset)
 	defer from.Close()
-	next := offset
+	var unsaid []int64
 	say := func() {
-		if next == offset {
+		if len(unsaid) == 0 {
 			return
 		}
-		must(commit(next))
-		for ; offset < next; offset++ {
-			member.Read(int32(partition), offset)
+		must(commit(unsaid[len(unsaid)-1] + 1))
+		for _, one := range unsaid {
+			member.Read(int32(partition), one)
 		}
+		unsaid = nil
 	}
 	for ctx.Err() == nil {
 		turn, end := context.WithTimeout(ctx, 200*time.Millisecond)
-		for next-offset < 200 {
+		for len(unsaid) < 200 {
 			m, err := from.ReadMessage(turn)
 			if err != nil {
 				break
 			}
-			// The suite's topics have no gaps.
-			next = m.Offset + 1
+			unsaid = append(unsaid, m.Offset)
 		}
 		end()
 		say()

@@ -20,7 +20,9 @@ def keywords() -> dict[str, Any]:
     given = properties()
     if not given:
         return {}
+    size = given.get("max.partition.fetch.bytes")
     return {
+        **({"max_partition_fetch_bytes": int(size)} if size else {}),
         "security_protocol": given["security.protocol"],
         "ssl_context": ssl.create_default_context(cafile=given["ssl.ca.location"]),
         "sasl_mechanism": given["sasl.mechanism"],

@@ -10,7 +10,8 @@ kcat is driven as it is:
     transact BOOTSTRAP NAME                  commits and aborts, see lib/cases/transactions.py
 
 If CLIENT_SECURITY names a file, every verb but `admin` uses its TLS and its login. The file has
-Java's properties for the Java clients, and librdkafka's for all others.
+Java's properties for the Java clients, and librdkafka's for all others. For `group` it may also set
+max.partition.fetch.bytes=1.
 """
 
 import os

@@ -35,6 +35,7 @@ class Cluster:
         self.data = os.path.join(directory, "data")
         self.nodes = nodes
         self.secure = secure
+        self.flags: list[str] = []  # Further flags of `up`, and of `serve` at a restart.
         self.parent: subprocess.Popen[bytes] | None = None
         self.pids: dict[int, int] = {}
         self.addresses: dict[int, str] = {}
@@ -58,6 +59,7 @@ class Cluster:
                     "--ready-file",
                     ready,
                     *["--secure"] * self.secure,
+                    *self.flags,
                 ],
                 stdin=subprocess.DEVNULL,
                 stdout=out,
@@ -154,7 +156,7 @@ class Cluster:
         home = os.path.join(self.data, f"node-{node}")
         with open(os.path.join(home, "restarted.log"), "ab") as out:
             child = subprocess.Popen(
-                [self.binary, "serve", "--config", os.path.join(home, "node.toml")],
+                [self.binary, "serve", "--config", os.path.join(home, "node.toml"), *self.flags],
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=subprocess.STDOUT,

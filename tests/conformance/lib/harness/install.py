@@ -222,10 +222,10 @@ def java(client: str, *borrowed: tuple[str, str]) -> Command:
     return commands
 
 
-def tools() -> list[str]:
-    """A command that a class of the tools is appended to."""
+def tools(folder: str = "tools") -> list[str]:
+    """A command that a class of the tools or the broker is appended to. `kafka3` has Kafka 3."""
     packages([(command("java"), "default-jdk-headless")])
-    where = built("tools", lambda place: jars(source("tools", "pom.xml"), place))
+    where = built(folder, lambda place: jars(source(folder, "pom.xml"), place))
     # As their scripts start them, but for the heap: several of them are short.
     return [*JVM, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{where}/lib/*"]
 

@@ -25,6 +25,8 @@ const VIEWS = {
   '': 'overview',
   'brokers': 'brokers',
   'brokers/{broker}': 'broker',
+  'mirrors': 'mirrors',
+  'mirrors/{mirror}': 'mirror',
   'topics': 'topics',
   'topics/{topic}': 'topic_records',
   'topics/{topic}/partitions': 'topic_partitions',

@@ -1,0 +1,56 @@
+// Everything that a partition of a run with mirrors has ever committed. No broker keeps that.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/entry.h"
+#include "client/record.h"
+#include "partition/mirror/state.h"
+
+namespace taffrail::sim::mirrors {
+
+/// A record or a marker.
+struct Item {
+  enum class Fate : uint8_t { kCommitted, kAborted, kOpen, kMarker };
+
+  client::Record record = {};
+  ProducerId producer = kNoProducer;
+  Term term = {};
+  Fate fate = Fate::kCommitted;
+  bool commits = false;  ///< For a marker.
+  bool replaces = true;  ///< False if it was written after compaction was switched off.
+
+  bool is_same(const Item& other) const {
+    return record == other.record && producer == other.producer;
+  }
+};
+using Items = std::map<Offset, Item>;
+
+/// Empty for fillers and commands.
+Items items_in(const Entry& entry);
+
+struct LogHistory {
+  Items items;
+  Offset start;
+  Offset end;
+  Offset forget_below;
+  MirrorState state;      ///< By its last kMirror.
+  Offset copied_from;     ///< Its end when it last began to follow.
+  Offset owed;            ///< The source's end when a planned promotion began.
+  bool is_given = false;  ///< Its copy was promoted under a seal, and it does not follow yet.
+  Items rewritten;        ///< What it has applied since its cluster was restored from old disks.
+
+  Offset newest_end() const { return rewritten.empty() ? end : rewritten.rbegin()->first + 1; }
+  const Item* find(Offset offset) const;
+  /// Returns the offsets of the records whose transaction the item ends.
+  std::vector<Offset> add(Offset offset, Item item);
+  /// The last committed record of the key; kNoOffset if there is none.
+  Offset newest(const std::optional<std::string>& key) const;
+  /// Whether compaction may have removed the item. `is_strict` heeds Item::replaces.
+  bool is_obsolete(Offset offset, bool is_strict) const;
+};
+
+}  // namespace taffrail::sim::mirrors

@@ -1,0 +1,323 @@
+#include "sim/kafka/mirror/operator.h"
+
+#include <algorithm>
+
+#include "base/internal_topics.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/config_admin.h"
+#include "client/admin/queue_admin.h"
+#include "controller/configs/setting_keys.h"
+#include "controller/controller.h"
+#include "protocol/messages/delete_topics.h"
+#include "sim/faults/fault_notes.h"
+
+namespace taffrail::sim::mirrors {
+namespace {
+
+constexpr const char* kQueueGroup = "jobs";
+constexpr const char* kQueueConfig = "share.isolation.level";
+
+}  // namespace
+
+Result<> Operator::repeat(Client& c, std::string_view what,
+                          const std::function<Result<>()>& attempt) {
+  const Instant limit = std::max(sites_.world.now(), Instant{} + sites_.scenario.length) + 60_s;
+  for (Duration pause = 20_ms;; pause = std::min(pause * 2, 200_ms)) {
+    const Result<> done = attempt();
+    if (done) return {};
+    const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
+    c.runtime.log().debug("workload", "{}", why);
+    if (sites_.world.now() > limit) {
+      Violation stuck("I-F7 catches up", why);
+      stuck.cause = what;
+      judge_.blame(std::move(stuck));
+      return done;
+    }
+    TRY(c.sleep(pause));
+  }
+}
+
+Result<> Operator::run(Client& c) {
+  TRY(set_up(c));
+  while (!steps_.empty() || sites_.world.now() <= Instant{} + sites_.scenario.length) {
+    if (steps_.empty()) {
+      TRY(c.sleep(20_ms));
+      continue;
+    }
+    const Fault step = steps_.front();
+    steps_.pop_front();
+    c.runtime.log().debug("workload", "the operator begins {}", step.text());
+    note_fault(sites_.world, std::nullopt, step, "carries out " + step.text());
+    TRY(take(c, step));
+    // The programs get some time between the steps of an operator who is late.
+    if (!steps_.empty()) TRY(c.sleep(std::min(steps_.front().at - step.at, 200_ms)));
+  }
+  return finish(c);
+}
+
+Result<> Operator::set_up(Client& c) {
+  const std::map<std::string, std::optional<std::string>> pace = {
+      {std::string(kMirrorIntervalConfig),
+       std::to_string(sites_.settings.time("mirror.interval").ms())}};
+  for (const Site site : {0u, 1u}) {
+    TRY(insist(c, "set the interval", [&]() -> Result<> {
+      const Controller* newest = sites_.cluster(site).newest_controller();
+      if (newest == nullptr ||
+          newest->image().brokers().size() < sites_.cluster(site).broker_count())
+        return fail(Errc::kUnavailable, "the cluster is not founded");
+      return client::ClusterAdmin(c.at(site)).alter_configs(c.task, {}, pace, c.in(2_s));
+    }));
+    if (site == 0) TRY(move_to(c, 0, Link::kNone));
+  }
+  return change_access(c);
+}
+
+Result<> Operator::take(Client& c, const Fault& step) {
+  using enum MirrorStep;
+  const MirrorStep what{step.words[0]};
+  const Link needed = what == kAdd ? Link::kNone : what == kRejoin ? Link::kForked : Link::kFollows;
+  if (judge_.deeds.rewound || (link_ != needed && what != kTrim)) return {};
+  sites_.nemesis().took(step.kind);
+  client::Cluster& target = c.at(standby());
+  switch (what) {
+    case kAdd:
+      link_ = Link::kFollows;
+      return insist(c, "add",
+                    [&] { return admin::add_mirror(c.task, target, spec(), c.in(timeout())); });
+    case kPause:
+      has_paused_ = true;
+      (void)admin::pause_mirror(c.task, target, {whole().mirror, step.amount == 1 ? kTable : ""},
+                                c.in(2_s));
+      TRY(c.sleep(step.duration));
+      return insist(c, "resume", [&] { return mend(c, standby(), whole().mirror, false); });
+    case kMisdirect:
+      sites_.is_misdirected = judge_.deeds.has_misdirected = true;
+      // A file is read when a connection is made.
+      sites_.world.after({}, [this] { sites_.restart(primary_); });
+      TRY(c.sleep(step.duration));
+      sites_.is_misdirected = false;
+      return {};
+    case kAccess:
+      return change_access(c);
+    case kQueue:
+      return set_queue(c);
+    case kMoveGroup:
+      return insist(c, "move a group", [&] { return programs_.commit(c, standby(), {}); });
+    case kSwitch:
+      return switch_over(c, step.duration);
+    case kCancel:
+      return cancel(c, step);
+    case kPromote:
+      return migrate(c, step);
+    case kForce:
+      return force(c, step);
+    case kRejoin:
+      return rejoin(c);
+    case kRewind:
+      return rewind(c, step);
+    default:
+      return change_topics(c, what, step.amount);
+  }
+}
+
+Result<> Operator::create(Client& c, const std::string& name) {
+  client::NewTopic topic{name, name == kOrders ? sites_.scenario.partitions : 1,
+                         sites_.replicas(primary_)};
+  if (primary_ == 1) topic.configs["retention.ms"] = "-1";
+  if (name == kTable && sites_.scenario.compaction)
+    topic.configs.insert({{"cleanup.policy", "compact"},
+                          {"segment.ms", "100"},
+                          {"min.cleanable.dirty.ratio", "0.1"}});
+  if (name == kTable && sites_.settings.on("mirror.tombstone_ms"))
+    topic.configs["delete.retention.ms"] = sites_.settings.word("mirror.tombstone_ms");
+  return insist(c, "create a topic", [&]() -> Result<> {
+    if (judge_.find(primary_, name) == nullptr)
+      TRY(client::Admin(c.at(primary_)).create_topic(c.task, topic, c.in(2_s)));
+    return {};
+  });
+}
+
+// The request names the id, so that a delayed attempt cannot delete the topic's successor.
+Result<> Operator::remove(Client& c, const TopicHistory& topic) {
+  const protocol::DeleteTopicsRequest request{.topics = {{.topic_id = topic.id}},
+                                              .timeout_ms = 1'000};
+  return insist(c, "delete a topic", [&]() -> Result<> {
+    if (topic.is_deleted) return {};
+    const auto answer = TRY(c.at(topic.site).call_any(c.task, request, c.in(2_s)));
+    return client::check_code(answer.responses.at(0).error_code, topic.name);
+  });
+}
+
+Result<> Operator::change_topics(Client& c, MirrorStep what, int64_t amount) {
+  client::Admin admin(c.at(primary_));
+  const TopicHistory& orders = *judge_.find(primary_, kOrders);
+  TopicHistory* table = judge_.find(primary_, kTable);
+  if (what == MirrorStep::kTrim) {
+    const client::TopicPartition of{kOrders, 0};
+    TRY(insist(c, "write", [&] { return programs_.write(c, primary_, of, 3); }));
+    const Offset start = judge_.log({orders.id, 0}).end - c.draws.draw_between(0, 3, "kept");
+    Offset& trimmed = judge_.deeds.trims[{primary_, of}];
+    trimmed = std::max(trimmed, start);
+    (void)client::ClusterAdmin(c.at(primary_)).trim(c.task, of, start, c.in(2_s));
+  } else if (what == MirrorStep::kGrow) {
+    const int32_t added = orders.partitions;
+    return insist(c, "add a partition", [&]() -> Result<> {
+      if (orders.partitions == added) TRY(admin.grow_topic(c.task, kOrders, added + 1, c.in(2_s)));
+      return programs_.write(c, primary_, {kOrders, added});
+    });
+  } else if (what == MirrorStep::kCreate) {
+    const std::string name = fmt::format("news-{}", judge_.topics().size());
+    TRY(create(c, name));
+    return insist(c, "write", [&] { return programs_.write(c, primary_, {name, 0}); });
+  } else if (what == MirrorStep::kRecreate && table != nullptr) {
+    TRY(remove(c, *table));
+    if (amount == 0) return create(c, kTable);
+  } else if (table != nullptr) {
+    TRY(insist(c, "alter a topic", [&] {
+      return admin.alter_topic(c.task, kTable, {{"cleanup.policy", "delete"}}, c.in(2_s));
+    }));
+    table->keeps_all = true;
+    (void)programs_.write(c, primary_, {kTable, 0}, 8);
+  }
+  return {};
+}
+
+Result<> Operator::change_access(Client& c) {
+  if (!has_logins(sites_.scenario)) return {};
+  const std::string before = fmt::format("User:u{}", access_changes_);
+  const std::string user = fmt::format("u{}", ++access_changes_);
+  client::AccessAdmin admin(c.at(primary_));
+  return insist(c, "change the rules", [&]() -> Result<> {
+    TRY(admin.add_rules(c.task,
+                        {{.name = "kept", .principal = "User:" + user},
+                         {.name = "brief", .principal = "User:" + user}},
+                        c.in(2_s)));
+    TRY(admin.remove_rules(c.task, {{.name = "brief", .principal = before}}, c.in(2_s)));
+    if (has_tls(sites_.scenario))
+      TRY(admin.change_passwords(c.task, user, {{.password = user}}, c.in(2_s)));
+    const client::ConfigAdmin::QuotaChange quota{{{"user", user}}, {{"producer_byte_rate", 1'000}}};
+    return client::ConfigAdmin(c.at(primary_)).alter_quotas(c.task, quota, c.in(2_s));
+  });
+}
+
+Result<> Operator::set_queue(Client& c) {
+  has_queue_ = true;
+  const Offset start = judge_.log({judge_.find(primary_, kOrders)->id, 0}).end;
+  return insist(c, "set a queue's start", [&]() -> Result<> {
+    TRY(client::ConfigAdmin(c.at(primary_))
+            .alter(c.task, {protocol::ConfigResourceType::kGroup, kQueueGroup},
+                   {{kQueueConfig, "read_committed"}}, c.in(2_s)));
+    return client::QueueAdmin(c.at(primary_))
+        .set_offsets(c.task, kQueueGroup, {{{kOrders, 0}, start}}, c.in(2_s));
+  });
+}
+
+// The disks are put back without `taffrail restore`, so the source keeps its generation. A start
+// after the backup takes the same epochs as the start after the restore.
+Result<> Operator::rewind(Client& c, const Fault& step) {
+  sites_.world.after({}, [this, step] {
+    if (step.amount == 1) sites_.restart(primary_);
+    sites_.back_up(primary_);
+  });
+  TRY(c.sleep(step.duration + 1_ms));
+  for (const char* topic : {kOrders, kTable})
+    if (judge_.find(primary_, topic) != nullptr)
+      TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {topic, 0}); }));
+  TRY(programs_.drain(c));
+  if (step.amount == 1) TRY(catch_up(c, /*may_stop=*/true));
+  sites_.world.after({}, [this] { sites_.rewind(primary_); });
+  TRY(c.sleep(1_ms));
+  ++judge_.reached["sources rewound"];
+  // A new client knows no epoch that the cluster has lost.
+  return apart(c, [this](Client& fresh) { (void)overwrite(fresh); }, [] {});
+}
+
+Result<> Operator::apart(Client& c, const std::function<void(Client&)>& other_work,
+                         const std::function<void()>& own_work) {
+  bool is_done = false;
+  sites_.spawn("sites/colleague", [&](Client& colleague) {
+    other_work(colleague);
+    is_done = true;
+  });
+  own_work();
+  while (!is_done) TRY(c.sleep(20_ms));
+  return {};
+}
+
+Result<> Operator::overwrite(Client& c) {
+  for (const auto& [id, topic] : judge_.topics()) {
+    if (topic.site != primary_ || topic.is_deleted) continue;
+    for (int32_t p = 0; p < topic.partitions && (topic.name == kOrders || topic.name == kTable);
+         ++p)
+      for (const LogHistory& log = judge_.log({id, p}); !log.rewritten.contains(log.end);)
+        TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {topic.name, p}); }));
+  }
+  return {};
+}
+
+Result<> Operator::catch_up(Client& c, bool may_stop) {
+  return insist(c, "see the mirror catch up", [&]() -> Result<> {
+    const std::string why = judge_.what_lags(standby(), may_stop);
+    if (why.empty()) return {};
+    const auto may_wait = [](const auto& topic) { return topic.second.was_outside; };
+    if (has_paused_ || std::ranges::any_of(judge_.topics(), may_wait))
+      TRY(mend(c, standby(), whole().mirror, !may_stop));
+    return fail(Errc::kTimedOut, why);
+  });
+}
+
+// What a client sees of the things that rounds copy, apart from the pipeline's offset.
+Result<std::string> Operator::copied_state(Client& c, Site site) {
+  client::ConfigAdmin configs(c.at(site));
+  std::string state;
+  const auto add = [&](const client::ConfigResource& of, std::string_view name) -> Result<> {
+    const auto all = TRY(configs.describe(c.task, of, c.in(2_s)));
+    for (const auto& config : all)
+      if (config.name == name) state += fmt::format(" {}={}", name, config.value.value_or(""));
+    return {};
+  };
+  TRY(add({.name = kOrders}, "retention.ms"));
+  if (judge_.find(primary_, kTable) != nullptr) TRY(add({.name = kTable}, "cleanup.policy"));
+  if (has_queue_) {
+    TRY(add({protocol::ConfigResourceType::kGroup, kQueueGroup}, kQueueConfig));
+    const auto queues = TRY(client::QueueAdmin(c.at(site)).states(c.task, kQueueGroup, c.in(2_s)));
+    const Offset start = judge_.log({judge_.find(standby(), kOrders)->id, 0}).start;
+    if (const auto queue = queues.find({kOrders, 0}); queue != queues.end() && queue->second)
+      state += fmt::format(" start={}", std::max(queue->second->start, start).value);
+  }
+  if (!spec().copies_access) return state;
+  client::AccessAdmin access(c.at(site));
+  const auto rules = TRY(access.rules(c.task, {}, c.in(2_s)));
+  for (const security::Rule& rule : rules)
+    state += fmt::format(" {}/{}", rule.principal, rule.name);
+  const auto users = TRY(access.users(c.task, {}, c.in(2_s)));
+  const auto quotas = TRY(configs.quotas(c.task, {}, c.in(2_s)));
+  return fmt::format("{} users={} quotas={}", state, users.size(), quotas.size());
+}
+
+Result<> Operator::finish(Client& c) {
+  TRY(programs_.drain(c));
+  if (link_ == Link::kFollows) TRY(catch_up(c, /*may_stop=*/true));
+  if (judge_.deeds.rewound) return {};
+  if (link_ == Link::kFollows) {
+    TRY(insist(c, "see the same settings", [&]() -> Result<> {
+      TRY(catch_up(c, /*may_stop=*/false));
+      const std::string wanted = TRY(copied_state(c, primary_));
+      const std::string copied = TRY(copied_state(c, standby()));
+      if (copied == wanted) return {};
+      return fail(Errc::kTimedOut, fmt::format("the source has{}, the copy{}", wanted, copied));
+    }));
+  }
+  for (const auto& [id, topic] : judge_.topics())
+    for (int32_t p = 0; p < topic.partitions && topic.mirror.serial > 0; ++p)
+      TRY(insist(c, "read", [&]() -> Result<> {
+        if (link_ == Link::kFollows) TRY(catch_up(c, /*may_stop=*/false));
+        if (topic.is_deleted) return {};
+        TRY(programs_.read_all(c, {id, p}, /*committed=*/true));
+        return programs_.read_all(c, {id, p}, /*committed=*/false);
+      }));
+  return {};
+}
+
+}  // namespace taffrail::sim::mirrors

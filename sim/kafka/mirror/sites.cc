@@ -1,0 +1,172 @@
+#include "sim/kafka/mirror/sites.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "controller/configs/setting_keys.h"
+#include "controller/controller.h"
+#include "partition/partition.h"
+#include "sim/kafka/aimed/node_strikes.h"
+#include "sim/kafka/run/draw.h"
+
+namespace taffrail::sim::mirrors {
+
+Sites::Sites(World& in, const Scenario& written, const RunSettings& set)
+    : world(in), scenario(written), settings(set), judge(in) {
+  sizes_[1] = settings.get<uint32_t>("mirror.brokers");
+  sizes_[0] = scenario.brokers - sizes_[1];
+  const SecurityOptions security = draw_security(scenario, settings);
+  if (security.tls || security.secret || security.has_logins())
+    keyring_.emplace(world, security, scenario.brokers, scenario.clients);
+  judge.deeds.tombstones_expire =
+      settings.on("mirror.tombstone_ms") || settings.on("broker.tombstone_retention_ms");
+  std::vector<NodeId> machines;
+  for (const Site site : {0u, 1u}) {
+    SimCluster& added = clusters_[site].emplace(world, options_of(site));
+    std::ranges::copy(added.machines(), std::back_inserter(machines));
+    added.mirror_sources = [this, site](uint32_t,
+                                        const std::string& name) -> Result<client::ClusterOptions> {
+      if (name != name_of(other(site))) return fail(Errc::kNotFound, "there is no such source");
+      return cluster(is_misdirected ? site : other(site)).bootstrap();
+    };
+    added.on_metadata = [this, site](uint32_t broker, const Entry*) {
+      const Controller& controller = *cluster(site).node(broker)->controller();
+      judge.see_metadata(site, controller.applied(), controller.image());
+    };
+    watch(site);
+  }
+  nemesis_.emplace(world, machines, scenario.faults, Nemesis::Options{.servers = scenario.brokers});
+}
+
+int16_t Sites::replicas(Site site) const {
+  return static_cast<int16_t>(std::min(sizes_[site], 3u));
+}
+
+ClusterOptions Sites::options_of(Site site) {
+  ClusterOptions shape = draw_cluster(scenario, settings).options;
+  shape.brokers = sizes_[site];
+  shape.seeds = shape.controllers = 0;
+  shape.clients = site == 0 ? 0 : scenario.clients;
+  shape.starts.clear();
+  std::ranges::rotate(shape.shards,
+                      shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
+  // A lone seed would first listen for its cluster for some seconds.
+  shape.adjust = [is_alone = sizes_[site] == 1](uint32_t, NodeConfig& config) {
+    config.is_new_cluster |= is_alone;
+  };
+  NodeConfig& config = shape.config;
+  config.groups.offsets_partitions = config.transactions.partitions = 1;
+  config.groups.offsets_replicas = config.transactions.replicas = replicas(site);
+  if (settings.on("mirror.memory_bytes"))
+    config.mirror.memory = settings.get<uint64_t>("mirror.memory_bytes");
+  // East's topics inherit this, and west would delete their old records by its own default.
+  if (site == 0) config.static_configs["log.retention.ms"] = "-1";
+  // A broker whose clock has jumped back would refuse every record for good.
+  config.static_configs["log.message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
+  if (keyring_) keyring_->equip(shape);
+  return shape;
+}
+
+// The checks with deadlines are left to runs with one cluster.
+void Sites::watch(Site site) {
+  insides_[site].emplace(cluster(site), /*prompt=*/false).on_entry =
+      [this, site](const PartitionKey& key, const Entry& entry) {
+        judge.see_entry(site, key, entry);
+      };
+}
+
+void Sites::spawn(std::string name, std::function<void(Client&)> body) {
+  Stream& draws = world.stream(StreamKind::kWorkload, kFirstMirrorStream + spawned_++);
+  ++running_;
+  world.spawn(cluster(1).client(0), std::move(name),
+              [this, &draws, body = std::move(body)](Task& task, Runtime& runtime) {
+                client::Cluster east(runtime, cluster(0).bootstrap());
+                client::Cluster west(runtime, cluster(1).bootstrap());
+                Client c{task, runtime, draws, {&east, &west}};
+                body(c);
+                east.close(task);
+                west.close(task);
+                --running_;
+              });
+}
+
+void Sites::strike(const Fault& fault) {
+  const Duration time = std::max(fault.duration, 1_ms);
+  if (fault.kind == KafkaFault::kCutSites) {
+    // The clients' machine still reaches both sites.
+    Fault bridge{fault.id, FaultKind::kBridge, world.now(), time, {scenario.brokers}};
+    for (uint32_t i = 0; i < sizes_[0]; ++i) bridge.nodes.push_back(i);
+    nemesis_->begin(bridge);
+  } else if (fault.kind == KafkaFault::kLoseSite) {
+    const Site site = fault.amount == 0 ? 0 : 1;
+    for (uint32_t i = 0; i < sizes_[site]; ++i)
+      nemesis_->begin(
+          {fault.id, FaultKind::kPowerCut, world.now(), time, {first_broker(site) + i}});
+  } else if (fault.kind == KafkaFault::kStop && fault.nodes[0] < scenario.brokers) {
+    const Site site = fault.nodes[0] < sizes_[0] ? 0 : 1;
+    const uint32_t broker = fault.nodes[0] - first_broker(site);
+    if (!cluster(site).serving(broker)) return;
+    cluster(site).stop(broker, [this, fault, time] {
+      nemesis_->begin({fault.id, FaultKind::kKill, world.now(), time, fault.nodes});
+    });
+  } else {
+    return;
+  }
+  nemesis_->took(fault.kind);
+}
+
+void Sites::restart(Site site) {
+  for (uint32_t i = 0; i < sizes_[site]; ++i)
+    nemesis_->begin({0, FaultKind::kKill, world.now(), 1_ms, {first_broker(site) + i}});
+}
+
+void Sites::back_up(Site site) {
+  for (uint32_t i = 0; i < sizes_[site]; ++i)
+    for (uint32_t d = 0; d < scenario.directories; ++d)
+      backup_.push_back(
+          copy_of(world.disk(cluster(site).broker(i), d), knob(world, Knob::kMirrors)));
+}
+
+void Sites::rewind(Site site) {
+  restart(site);
+  auto image = backup_.begin();
+  for (uint32_t i = 0; i < sizes_[site]; ++i)
+    for (uint32_t d = 0; d < scenario.directories; ++d)
+      std::swap(world.disk(cluster(site).broker(i), d).image(), *image++);
+  judge.deeds.rewound = site;
+  // Raft's checker would take the restore for a loss, so only the judge goes on looking.
+  cluster(site).on_step = [this, site](const PartitionKey& key, const RaftSent*) {
+    for (uint32_t i = 0; i < sizes_[site]; ++i)
+      if (taffrail::Node* node = cluster(site).node(i))
+        if (Partition* replica = node->find_partition(key); replica && !replica->on_apply)
+          replica->on_apply = [this, site, key](const Entry& entry) {
+            judge.see_entry(site, key, entry);
+          };
+  };
+}
+
+std::vector<bool> Sites::damaged(Site site) const {
+  std::vector<bool> brokers(sizes_[site]);
+  for (const Fault& fault : scenario.faults)
+    for (uint32_t i = 0; i < sizes_[site] && Profile::damages(fault.kind); ++i)
+      if (fault.nodes.empty() || fault.nodes[0] == first_broker(site) + i) brokers[i] = true;
+  return brokers;
+}
+
+bool Sites::refuses_start(Site site, uint32_t broker) {
+  const auto stops = world.stops() | std::views::reverse;
+  const auto last = std::ranges::find(stops, cluster(site).broker(broker), &Stop::node);
+  return last != stops.end() && last->cause == Cause::kUnusableDirectory;
+}
+
+void Sites::replace_disks() {
+  for (const Site site : {0u, 1u})
+    for (uint32_t i = 0; i < sizes_[site]; ++i) {
+      const NodeId node = cluster(site).broker(i);
+      if (world.up(node) || !refuses_start(site, i) || !damaged(site)[i]) continue;
+      world.wipe(node);
+      world.restart(node);
+    }
+}
+
+}  // namespace taffrail::sim::mirrors

@@ -1,0 +1,178 @@
+#include "sim/kafka/mirror/theme.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/note.h"
+#include "sim/kafka/themes/fragile.h"
+#include "sim/kafka/themes/script.h"
+#include "sim/kafka/themes/security.h"
+#include "sim/kafka/themes/sizes.h"
+
+namespace taffrail::sim {
+namespace {
+
+void add_mirror_step(themes::Script& play, MirrorStep step, Duration time = {},
+                     int64_t amount = 0) {
+  play.add(KafkaFault::kMirror, {}, time, amount);
+  play.s.faults.back().words[0] = std::to_underlying(step);
+  play.wait(play.ms(50, 400));
+}
+
+// Each broker costs as much as in a run with one cluster, so most runs have a site of one broker.
+void draw_sites(themes::Script& play) {
+  Scenario& s = play.s;
+  const auto [east, west] = play.one_of<std::pair<uint32_t, uint32_t>>(
+      {{1, 1}, {1, 1}, {1, 1}, {1, 3}, {1, 3}, {1, 3}, {3, 1}, {3, 1}, {3, 3}});
+  s.brokers = east + west;
+  s.partitions = play.one_of({1, 1, 2});
+  s.operations = play.one_of({15u, 25u, 40u});
+  s.transactions = play.one_in(2) ? 1 : 0;
+  s.compaction = play.one_in(2);
+  s.metadata_snapshot = play.one_of({0u, 0u, 10u});
+  s.stated["mirror.brokers"] = west;
+  s.stated["mirror.interval"] = play.ms(150, 600).ns;
+  s.stated["mirror.own_retention"] = play.one_in(6);
+  if (play.one_in(5)) s.stated[play.one_in(3) ? "mirror.from_end" : "mirror.schemas"] = 1;
+  if (play.one_in(8)) s.stated["mirror.rate_bytes"] = play.one_of({20'000, 100'000});
+  if (play.one_in(4)) s.stated["mirror.memory_bytes"] = 1 << 16;
+  if (s.compaction && play.one_in(2)) {
+    s.stated["mirror.tombstone_ms"] = play.ms(100, 1'000).ms();
+    s.stated["clock.offset"] = (1_ms).ns;
+    s.stated["clock.drift_ppm"] = 100;
+  }
+  if (play.one_in(6)) {
+    s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
+    if (play.one_in(5)) s.stated["security.tls"] = s.stated["security.secret"] = 1;
+  }
+  for (const char* name : {"end.drill", "end.trash_drill", "end.loss_drill", "end.two_histories",
+                           "broker.tombstone_retention_ms"})
+    s.stated[name] = 0;
+}
+
+void add_mirror_chores(themes::Script& play, int64_t most) {
+  using enum MirrorStep;
+  if (has_logins(play.s)) add_mirror_step(play, kAccess);
+  for (int64_t left = play.draws.draw_between(0, most, "chores"); left > 0; --left) {
+    if (play.one_in(3)) play.add(KafkaFault::kCutSites, play.ms(200, 1'500));
+    const MirrorStep step = play.one_of({kPause, kPause, kTrim, kTrim, kTrim, kGrow, kCreate,
+                                         kRecreate, kUncompact, kQueue, kMoveGroup, kMisdirect});
+    const Duration time = step == kPause || step == kMisdirect ? play.ms(100, 1'500) : Duration{};
+    add_mirror_step(play, step, time, play.one_in(3) ? 1 : 0);
+    play.wait(time);
+  }
+}
+
+// Returns whether one site still follows the other.
+bool add_mirror_turn(themes::Script& play, bool is_first) {
+  using enum MirrorStep;
+  const MirrorStep step =
+      is_first ? play.one_of({kSwitch, kSwitch, kCancel, kCancel, kForce, kForce, kForce, kPromote})
+               : play.one_of({kSwitch, kSwitch, kCancel, kForce});
+  if (step != kForce) {
+    const Duration timeout = play.ms(1, play.one_of({20, 100, 1'000}));
+    add_mirror_step(play, step, timeout, play.one_in(2) ? 1 : 0);
+    return step != kPromote;
+  }
+  const Duration outage = play.ms(300, 1'200);
+  add_mirror_step(play, kForce, outage, play.one_of({0, 1, 1, 2}));
+  play.wait(outage);
+  if (play.one_in(2)) return false;
+  add_mirror_step(play, kRejoin);
+  return true;
+}
+
+void add_faults_at_mirror_notes(themes::Script& play, Instant from) {
+  using enum FaultKind;
+  std::vector<std::string_view> notes;
+  for (const NoteKind* kind : NoteKind::all())
+    if (kind->name().starts_with("mirror.")) notes.push_back(kind->name());
+  for (int64_t left = play.draws.draw_between(0, 4, "how many"); left > 0; --left) {
+    const FaultKind kind = play.one_of({kKill, kPowerCut, kIsolate, kPause, kHold, kHold});
+    Fault& fault = play.add(kind, play.ms(10, play.one_of({200, 1'500})));
+    fault.at = from + play.ms(0, (play.now - from).ms() * 3 / 4);
+    fault.when.emplace().note = notes.at(play.draws.draw(notes.size(), "which step"));
+    if (kind == kIsolate) fault.amount = 1;
+    if (kind != kHold && play.one_in(2)) fault.when->delay = play.ms(1, 20);
+  }
+}
+
+// Both clusters stay within their promises, so whatever is lost was lost by a mirror.
+void add_faults_of_sites(themes::Script& play, Tape& tape, Instant from, bool may_damage) {
+  Scenario& s = play.s;
+  const auto west = static_cast<uint32_t>(s.stated.at("mirror.brokers"));
+  const uint32_t east = s.brokers - west;
+  const Profile profile{.servers = s.brokers,
+                        .clients = s.clients,
+                        .from = from,
+                        .heal_at = play.now,
+                        .faults_max = 5,
+                        .damage = may_damage};
+  for (const Fault& f : expand(profile, tape)) {
+    if (Profile::damages(f.kind) && (f.nodes[0] < east ? east : west) < 3) continue;
+    if (f.kind == FaultKind::kMisdirected || f.kind == FaultKind::kLostWrite) continue;
+    // Whether a tombstone may have been missed is a matter of time.
+    const bool is_of_clock = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift;
+    if (!is_of_clock || !s.stated.contains("mirror.tombstone_ms")) s.faults.push_back(f);
+  }
+  add_faults_at_mirror_notes(play, from);
+  for (const FaultKind kind : {KafkaFault::kStop, KafkaFault::kLoseSite}) {
+    if (!play.one_in(6)) continue;
+    Fault& fault = play.add(kind, play.ms(1, 1'000));
+    fault.at = from + play.ms(0, (play.now - from).ms() - 1);
+    if (kind == KafkaFault::kStop)
+      fault.nodes = {play.broker()};
+    else
+      fault.amount = play.one_of({0, 1});
+  }
+}
+
+}  // namespace
+
+// Seventeen seeds in twenty are small and not fragile.
+bool is_mirrored(uint64_t seed) {
+  return is_small(seed) && !is_fragile(seed) && mix64(seed, 114) % 17 < 2;
+}
+
+bool has_mirrors(const Scenario& scenario) {
+  const auto west = scenario.stated.find("mirror.brokers");
+  return west != scenario.stated.end() && west->second > 0 && west->second < scenario.brokers;
+}
+
+Scenario mirror_scenario(uint64_t seed) {
+  Scenario s{.seed = seed, .clients = 1, .unstated = Scenario::Unstated::kDrawn};
+  Trace unused;
+  Tape tape(seed, unused);
+  themes::Script play(s, tape, 5000);  // Above the ids of expand().
+  draw_sites(play);
+  quicken(s, play.draws);
+  const Instant from = play.now = Instant{} + 1'500_ms;
+  play.wait(play.ms(0, 600));
+  if (play.one_in(6)) add_mirror_step(play, MirrorStep::kTrim);
+  add_mirror_step(play, MirrorStep::kAdd);
+  play.wait(300_ms);
+  const bool rewinds = play.one_in(12);
+  add_mirror_chores(play, rewinds ? 0 : 3);
+  if (rewinds) {
+    const Duration lost = play.ms(100, 800);
+    add_mirror_step(play, MirrorStep::kRewind, lost, play.one_in(2) ? 1 : 0);
+  } else if (!play.one_in(6) && add_mirror_turn(play, true) && play.one_in(3)) {
+    add_mirror_chores(play, 1);
+    add_mirror_turn(play, false);
+  }
+  play.wait(400_ms);
+  s.length = play.now - Instant{};
+  add_faults_of_sites(play, tape, from, !rewinds);
+  sort_by_time(s.faults);
+  return s;
+}
+
+std::string why_sites_ignore(const Fault& fault, const Scenario& scenario) {
+  const bool needs_two = fault.kind >= KafkaFault::kMirror && fault.kind <= KafkaFault::kLoseSite;
+  if (!has_mirrors(scenario))
+    return needs_two ? "there is no second cluster without the setting mirror.brokers" : "";
+  if (needs_two || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop) return {};
+  return "this fault has no effect in a run with two clusters";
+}
+
+}  // namespace taffrail::sim

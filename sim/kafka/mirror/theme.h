@@ -1,0 +1,49 @@
+// Scenarios with two clusters, east and west, of which one mirrors the other. The last
+// `mirror.brokers` brokers are west. East is the first primary.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "sim/kafka/scenario.h"
+
+namespace taffrail::sim {
+
+class RunSettings;
+
+/// What the fault `mirror` has the operator do. It is the fault's first word. The operator takes
+/// one step after the other, and skips a step that the state of the sites does not allow.
+enum class MirrorStep : uint8_t {
+  kAdd,
+  kPause,      ///< Pauses the mirror, or with amount 1 the table, for `duration`.
+  kTrim,       ///< Deletes the first records of a partition at the primary.
+  kGrow,       ///< Adds a partition there.
+  kCreate,     ///< Creates a further topic there.
+  kRecreate,   ///< Deletes the table there. With amount 0 it is created again.
+  kUncompact,  ///< Ends the compaction of the table there.
+  kAccess,     ///< Changes rules, a quota and a user there.
+  kQueue,      ///< Sets the start and a config of a queue there.
+  kMoveGroup,  ///< The pipeline's group commits at the standby.
+  kMisdirect,  ///< The source's file names the wrong cluster for `duration`.
+  kSwitch,     ///< Seals, promotes and reverses. The first attempt ends after `duration`.
+  kCancel,     ///< The same, and a second operator cancels it after `duration`.
+  kPromote,    ///< Promotes without a seal. With amount 1 a producer stays behind.
+  kForce,      ///< Before it, the primary is cut off (amount 1) or down (2) for `duration`.
+  kRejoin,     ///< The old primary follows, and its own records are rescued.
+  kRewind,     ///< The primary loses `duration` to a restore. With amount 1 its epochs repeat.
+};
+
+inline constexpr uint32_t kSeedsPerMirror = 10;
+
+/// Whether Scenario::from_seed() gives mirror_scenario().
+bool is_mirrored(uint64_t seed);
+bool has_mirrors(const Scenario& scenario);
+Scenario mirror_scenario(uint64_t seed);
+/// Why the fault has no effect with as many clusters as the scenario has; empty if it has one.
+std::string why_sites_ignore(const Fault& fault, const Scenario& scenario);
+
+/// The part of run_scenario() for a scenario with mirrors.
+void run_mirrors(World& world, const Scenario& scenario, const RunSettings& settings,
+                 const RunOptions& options, RunReport& report);
+
+}  // namespace taffrail::sim

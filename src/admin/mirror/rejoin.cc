@@ -1,0 +1,182 @@
+// Lets an old primary follow the cluster that has taken over from it. Nothing is deleted: a topic
+// with records that the other cluster lacks stays sealed.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "admin/mirror/site.h"
+
+namespace taffrail::admin {
+namespace {
+
+/// Says why the sealed topic `ours` cannot follow `copy`, unless it can.
+RejoinedTopic compare_with_copy(const MirroredTopic& ours, const MirroredTopic& copy) {
+  RejoinedTopic verdict{.name = ours.name, .rescue_from = MirrorFrom::kStart};
+  if (copy.mirror.source_id != ours.id) {
+    verdict.why_not = "the other cluster's topic of this name is not a copy of it";
+    return verdict;
+  }
+  for (size_t i = 0; i < std::min(ours.reports.size(), copy.reports.size()); ++i) {
+    const MirrorPartition& p = ours.reports[i];
+    const MirrorState& theirs = copy.reports[i].state;
+    if (theirs.fork < Offset(0)) {
+      verdict.why_not = fmt::format("the copy of partition {} has no record of its fork", i);
+      return verdict;
+    }
+    if (theirs.missed_end > p.start) {
+      verdict.why_not = fmt::format("the copy of partition {} lacks records before offset {}", i,
+                                    theirs.missed_end.value);
+      return verdict;
+    }
+    if (p.end != theirs.fork)
+      verdict.why_not = fmt::format("partition {} ends at offset {}, and was copied up to {}", i,
+                                    p.end.value, theirs.fork.value);
+    if (p.end < theirs.fork) return verdict;
+  }
+  if (copy.partitions < ours.partitions) verdict.why_not = "the copy has fewer partitions";
+  verdict.rescue_from = MirrorFrom::kFork;
+  return verdict;
+}
+
+/// Whether `ours` has followed `copy` beyond the offsets at which `copy` had left `ours`.
+bool was_promoted_later(const MirroredTopic& ours, const MirroredTopic& copy) {
+  if (ours.mirror.since == 0 || ours.mirror.source_id != copy.id) return false;
+  if (copy.mirror.source_id != ours.id) return true;
+  for (size_t i = 0; i < std::min(ours.reports.size(), copy.reports.size()); ++i)
+    if (ours.reports[i].state.fork > std::max(copy.reports[i].state.fork, Offset(0))) return true;
+  return false;
+}
+
+class Rejoiner {
+ public:
+  Rejoiner(client::Cluster& cluster, const MirrorSpec& spec, Instant deadline)
+      : spec_(spec), here_(cluster, deadline) {}
+
+  Result<std::vector<RejoinedTopic>> run(Task& task) {
+    check_ = TRY(check_mirror(task, here_.cluster(), spec_, here_.deadline()));
+    for (const MirrorTopic& topic : check_.topics) names_.insert(topic.name);
+    for (const MirrorRemark& remark : check_.remarks)
+      if (remark.kind == MirrorRemark::Kind::kNameTaken) names_.insert(remark.subject);
+    erase_remarks(check_, MirrorRemark::Kind::kNameTaken);
+    TRY(refuse_obstacles(check_));
+    const MirrorReply before = TRY(describe_mirrors(task, here_.cluster(), "", here_.deadline()));
+    TRY(here_.await(task, [&] { return read_forks(task, before.identity); }));
+    MirroredTopics sealed = TRY(topics_to_seal(task, before));
+    TRY(here_.change(task, {.kind = MirrorChange::Kind::kSeal, .is_forced = true}, "", sealed));
+    sealed = TRY(here_.await_seals(task, sealed));
+    MirroredTopics turning;
+    for (const MirroredTopic& ours : sealed) {
+      const RejoinedTopic verdict = compare_with_copy(ours, copies_[ours.name]);
+      if (verdict.why_not.empty())
+        turning.push_back(following_from_forks(ours, copies_[ours.name]));
+      else
+        report(verdict);
+    }
+    MirrorChange addition{.kind = MirrorChange::Kind::kAdd, .mirror = {spec_, check_.identity}};
+    if (!sealed.empty()) addition.topics.push_back({.id = sealed.front().id});
+    TRY(here_.change(task, std::move(addition)));
+    TRY(here_.follow(task, spec_.name, turning));
+    for (const MirroredTopic& earlier : mirrored_topics(before, spec_.name))
+      if (earlier.follows()) turning.push_back(earlier);
+    TRY(await_verdicts(task, turning));
+    return std::move(verdicts_);
+  }
+
+ private:
+  Result<std::string> read_forks(Task& task, const SourceIdentity& own) {
+    MirrorRequest request{.action = MirrorRequest::Action::kForks};
+    request.change.mirror.spec = spec_;
+    const MirrorReply forks = TRY(here_.ask(task, request));
+    if (forks.identity != check_.identity)
+      return fail(Errc::kFenced, "the source's file has changed meanwhile");
+    copies_.clear();
+    for (const MirroredTopic& copy : mirrored_topics(forks)) {
+      copies_[copy.name] = copy;
+      if (copy.follows() || copy.mirror.source_cluster != own.cluster) continue;
+      if (their_mirror_.name.empty() || names_.contains(copy.name))
+        their_mirror_.name = their_mirror_.source = copy.mirror.mirror;
+      for (const MirrorPartition& p : copy.reports)
+        if (names_.contains(copy.name) &&
+            (p.leader == kNoBroker || p.state.serial < copy.mirror.serial))
+          return fmt::format("the source has not reported the fork of {}", copy.name_of(p));
+    }
+    if (their_mirror_.name.empty())
+      return fail(Errc::kRefused,
+                  "the source has promoted no copy of this cluster's topics; "
+                  "--rejoin is for the old primary");
+    for (const MirrorStatus& status : forks.mirrors)
+      if (status.record.spec.name == their_mirror_.name) their_mirror_ = status.record.spec;
+    return "";
+  }
+
+  Result<MirroredTopics> topics_to_seal(Task& task, const MirrorReply& before) {
+    auto with_roles = topics_by_id(mirrored_topics(before));
+    const auto views = TRY(here_.cluster().list_topics(task, here_.deadline()));
+    MirroredTopics topics;
+    for (const client::TopicView& view : views) {
+      if (!names_.contains(view.name)) continue;
+      const MirroredTopic& copy = copies_[view.name];
+      MirroredTopic ours = with_roles[view.id];
+      if (ours.follows() || (copy.follows() && copy.mirror.source_id == view.id)) continue;
+      if (was_promoted_later(ours, copy))
+        return fail(Errc::kRefused, fmt::format("this cluster has taken topic {} over from the "
+                                                "source; --rejoin is for the old primary",
+                                                view.name));
+      if (copy.mirror.source_id == view.id && copy.mirror.has_own_retention &&
+          !spec_.has_own_retention)
+        return fail(Errc::kRefused,
+                    fmt::format("the source's copy of {} has its own retention, which would delete "
+                                "this cluster's records too; add --retention own",
+                                view.name));
+      ours.name = view.name;
+      ours.id = view.id;
+      ours.mirror.sealed_for = copy.id;
+      ours.mirror.seal_token = copy.mirror.serial;
+      topics.push_back(std::move(ours));
+    }
+    return topics;
+  }
+
+  Result<> await_verdicts(Task& task, const MirroredTopics& following) {
+    const auto is_judged = [](const MirroredTopic& topic,
+                              const MirrorPartition& p) -> Result<std::string> {
+      if (p.is_verified || p.state.stop != MirrorStop::kNone || topic.mirror.is_paused) return "";
+      return "has not been compared with the source" + (p.trouble.empty() ? "" : ": " + p.trouble);
+    };
+    const MirrorReply judged = TRY(here_.await_roles(task, following, is_judged));
+    for (const MirroredTopic& topic : mirrored_topics(judged)) {
+      const MirrorProgress progress = mirror_progress(topic);
+      if (progress.state == MirrorProgress::State::kStopped)
+        report({.name = topic.name, .why_not = progress.reason, .rescue_from = MirrorFrom::kStart});
+      else
+        report({.name = topic.name, .follows = true});
+    }
+    return {};
+  }
+
+  void report(RejoinedTopic verdict) {
+    verdict.source_mirror = their_mirror_.name;
+    verdict.source_file = their_mirror_.source;
+    verdicts_.push_back(std::move(verdict));
+  }
+
+  const MirrorSpec& spec_;
+  MirrorSite here_;
+  MirrorReply check_;
+  std::set<std::string> names_;                  ///< The source's topics that match the filters.
+  std::map<std::string, MirroredTopic> copies_;  ///< Empty for a topic that never had a role.
+  MirrorSpec their_mirror_;
+  std::vector<RejoinedTopic> verdicts_;
+};
+
+}  // namespace
+
+Result<std::vector<RejoinedTopic>> rejoin_mirror(Task& task, client::Cluster& cluster,
+                                                 const MirrorSpec& spec, Instant deadline) {
+  if (!spec.prefix.empty() || spec.from != MirrorFrom::kStart)
+    return fail(Errc::kInvalid, "--rejoin takes neither --prefix nor --from");
+  return Rejoiner(cluster, spec, deadline).run(task);
+}
+
+}  // namespace taffrail::admin

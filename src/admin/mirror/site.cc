@@ -1,0 +1,246 @@
+#include "admin/mirror/site.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "admin/inquiry.h"
+#include "base/text/strings.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/mirror_tags.h"
+#include "regex/regex.h"
+
+namespace taffrail::admin {
+namespace {
+
+Result<MirrorReply> ask_once_about_mirrors(Task& task, client::Cluster& cluster,
+                                           MirrorRequest request, Instant deadline,
+                                           std::optional<BrokerId> broker) {
+  constexpr int64_t kReportedPartitionsMax = 1'000'000;
+  Runtime& runtime = cluster.runtime();
+  const auto connection =
+      TRY(broker ? cluster.connect(task, *broker, std::min(deadline, runtime.now() + 5_s))
+                 : cluster.connect_any(task, deadline));
+  // The broker gives up first, so that its reason arrives.
+  deadline = std::min(deadline, runtime.now() + Duration::from_ms(request.timeout_ms) + 1_s);
+  const Duration left = deadline - runtime.now();
+  request.timeout_ms = static_cast<int32_t>(std::max({left - 1_s, left * 3 / 4, 1_ms}).ms());
+  protocol::DescribeClusterRequest message;
+  message.unknown_tags.add(protocol::kMirrorTag, encode_mirror_request(request));
+  const auto response = TRY(connection->call(task, message, deadline));
+  const std::string* data = protocol::find_tag_data(response.unknown_tags, protocol::kMirrorTag);
+  if (data == nullptr) {
+    TRY(client::check_code(response.error_code, "mirrors", response.error_message.value_or("")));
+    return fail(Errc::kUnsupported, "the cluster has no mirrors; they need Taffrail 0.5 or later");
+  }
+  MirrorReply reply = TRY(decode_mirror_reply(as_bytes(*data)));
+  if (reply.error != protocol::ErrorCode::kNone) {
+    Error error = client::kafka_error(reply.error, "");
+    if (!reply.message.empty()) error.message = reply.message;
+    if (reply.error == protocol::ErrorCode::kInvalidUpdateVersion) error.code = Errc::kFenced;
+    if (reply.error == protocol::ErrorCode::kBrokerNotAvailable) error.code = Errc::kUnavailable;
+    return std::unexpected(std::move(error));
+  }
+  int64_t partitions = 0;
+  for (const MirrorTopic& topic : reply.topics) partitions += std::max(topic.partitions, 0);
+  if (partitions > kReportedPartitionsMax)
+    return fail(Errc::kTooLarge, "the mirrors have more than a million partitions");
+  return reply;
+}
+
+}  // namespace
+
+Result<MirrorReply> ask_about_mirrors(Task& task, client::Cluster& cluster, MirrorRequest request,
+                                      Instant deadline, std::optional<BrokerId> broker) {
+  if (broker) return ask_once_about_mirrors(task, cluster, std::move(request), deadline, broker);
+  Runtime& runtime = cluster.runtime();
+  for (client::Backoff pause = cluster.backoff();;) {
+    Result<MirrorReply> reply = ask_once_about_mirrors(task, cluster, request, deadline, broker);
+    const auto& brokers = cluster.brokers();
+    if (reply && broker && brokers.contains(*broker)) cluster.prefer(brokers.at(*broker).at);
+    if (reply || !is_temporary(reply.error())) return reply;
+    const Instant next = runtime.now() + pause.next();
+    if (next >= deadline) return reply;
+    TRY(runtime.sleep_until(task, next));
+    // The connected broker may be cut off from the others, so each gets its turn.
+    if (!broker) (void)cluster.refresh(task, {}, std::min(deadline, runtime.now() + 2_s));
+    const auto other = brokers.upper_bound(broker.value_or(kNoBroker));
+    broker = other == brokers.end() ? std::nullopt : std::optional(other->first);
+  }
+}
+
+void MirrorSite::say(Task& task, const std::string& sentence) const {
+  if (progress_) progress_(task, sentence);
+}
+
+Result<MirrorReply> MirrorSite::ask(Task& task, MirrorRequest request) const {
+  using enum MirrorRequest::Action;
+  MirrorReply reply = TRY(ask_about_mirrors(task, cluster_, request, deadline_));
+  if (request.mirror.empty() || (request.action != kList && request.action != kDescribe))
+    return reply;
+  if (reply.mirrors.size() != 1) return client::mismatched_response("DescribeCluster");
+  return reply;
+}
+
+Result<MirrorReply> MirrorSite::list(Task& task, const std::string& mirror) const {
+  return ask(task, {.action = MirrorRequest::Action::kList, .mirror = mirror, .timeout_ms = 4000});
+}
+
+Result<MirrorReply> MirrorSite::change(Task& task, MirrorChange wanted) const {
+  return ask(task, {.action = MirrorRequest::Action::kChange, .change = std::move(wanted)});
+}
+
+Result<MirroredTopics> MirrorSite::change(Task& task, MirrorChange wanted,
+                                          const std::string& mirror,
+                                          const MirroredTopics& topics) const {
+  if (topics.empty()) return topics;
+  wanted.mirror.spec.name = mirror;
+  wanted.topics.assign(topics.begin(), topics.end());
+  return mirrored_topics(TRY(change(task, std::move(wanted))));
+}
+
+Result<> MirrorSite::follow(Task& task, const std::string& mirror,
+                            const MirroredTopics& topics) const {
+  const auto changed = change(task, {.kind = MirrorChange::Kind::kFollow}, mirror, topics);
+  if (changed) return {};
+  if (is_temporary(changed.error())) return std::unexpected(changed.error());
+  auto present = topics_by_id(mirrored_topics(TRY(list(task, mirror))));
+  for (const MirroredTopic& topic : topics)
+    if (!present[topic.id].follows()) return std::unexpected(changed.error());
+  return {};
+}
+
+Result<> MirrorSite::await(Task& task, const Probe& probe) const {
+  std::string missing;
+  std::string said;
+  Instant quiet_until = now() + 1_s;
+  for (Duration pause = 10_ms;; pause = std::min(pause * 3 / 2, 500_ms)) {
+    // A probe that the deadline cuts short would blame a cluster for not responding.
+    const bool has_time = now() + 1_s < deadline_;
+    const Result<std::string> found = probe();
+    if (!found && !is_temporary(found.error())) return std::unexpected(found.error());
+    if (found && found->empty()) return {};
+    if ((found && has_time) || missing.empty()) missing = found ? *found : found.error().message;
+    if (now() + pause >= deadline_) return fail(Errc::kTimedOut, missing);
+    if (missing != said && now() >= quiet_until) {
+      said = missing;
+      quiet_until = now() + 3_s;
+      say(task, "waiting: " + missing);
+    }
+    TRY(cluster_.runtime().sleep_until(task, now() + pause));
+  }
+}
+
+Result<MirrorReply> MirrorSite::await_roles(Task& task, const MirroredTopics& topics,
+                                            const Condition& condition) const {
+  MirrorReply reply;
+  if (topics.empty()) return reply;
+  const MirrorRequest request{.action = MirrorRequest::Action::kDescribe,
+                              .topics = ids_of_topics(topics),
+                              .timeout_ms = 5000};
+  TRY(await(task, [&]() -> Result<std::string> {
+    reply = TRY(ask(task, request));
+    if (reply.topics.size() != topics.size())
+      return fail(Errc::kNotFound, "one of the topics has been deleted");
+    std::vector<std::string> missing;
+    for (const MirroredTopic& topic : mirrored_topics(reply))
+      for (const MirrorPartition& p : topic.reports) {
+        std::string why;
+        if (p.leader == kNoBroker)
+          why = "has no leader";
+        else if (p.state.serial < topic.mirror.serial)
+          why = "has not yet taken its new role";
+        else if (condition)
+          why = TRY(condition(topic, p));
+        if (!why.empty()) missing.push_back(topic.name_of(p) + " " + why);
+      }
+    return joined_up_to(3, missing);
+  }));
+  return reply;
+}
+
+Result<MirroredTopics> MirrorSite::await_seals(Task& task, const MirroredTopics& topics) const {
+  const auto is_final = [](const MirroredTopic& topic,
+                           const MirrorPartition& p) -> Result<std::string> {
+    if (!topic.is_sealed() || p.state.role != MirrorRole::kSealed)
+      return fail(Errc::kFenced, fmt::format("topic {} is no longer sealed", topic.name));
+    if (p.open.empty()) return "";
+    return fmt::format("is sealed, but producer {} has an open transaction there", p.open[0].first);
+  };
+  return mirrored_topics(TRY(await_roles(task, topics, is_final)));
+}
+
+bool passes_filters(const MirrorSpec& spec, std::string_view name) {
+  const auto matches = [&](const std::string& text) {
+    const std::optional<Regex> pattern = Regex::compile(text);
+    return pattern && pattern->matches(name);
+  };
+  return !name.starts_with("__") && matches(spec.topics) && !matches(spec.exclude);
+}
+
+Result<MirroredTopics> select_topics(const MirrorReply& reply, const MirrorSelection& which) {
+  MirroredTopics topics = mirrored_topics(reply, which.mirror);
+  if (which.topics.empty()) return topics;
+  for (const MirroredTopic& topic : topics)
+    if (topic.name == which.topics) return MirroredTopics{topic};
+  const std::optional<Regex> pattern = Regex::compile(which.topics);
+  if (!pattern)
+    return fail(Errc::kInvalid, fmt::format("\"{}\" is not a regular expression", which.topics));
+  topics = topics_where(topics, [&](const MirroredTopic& t) { return pattern->matches(t.name); });
+  if (!topics.empty()) return topics;
+  return fail(
+      Errc::kNotFound,
+      fmt::format("no {} matches \"{}\"",
+                  which.mirror.empty() ? "sealed topic" : "topic of the mirror", which.topics));
+}
+
+MirroredTopics topics_where(MirroredTopics topics,
+                            const std::function<bool(const MirroredTopic&)>& is_kept) {
+  std::erase_if(topics, [&](const MirroredTopic& topic) { return !is_kept(topic); });
+  return topics;
+}
+
+std::map<TopicId, MirroredTopic> topics_by_id(const MirroredTopics& topics) {
+  std::map<TopicId, MirroredTopic> by_id;
+  for (const MirroredTopic& topic : topics) by_id[topic.id] = topic;
+  return by_id;
+}
+
+std::vector<std::string> names_of_topics(const MirroredTopics& topics) {
+  std::vector<std::string> names;
+  for (const MirroredTopic& topic : topics) names.push_back(topic.name);
+  return names;
+}
+
+std::vector<TopicId> ids_of_topics(const MirroredTopics& topics) {
+  std::vector<TopicId> ids;
+  for (const MirroredTopic& topic : topics) ids.push_back(topic.id);
+  return ids;
+}
+
+MirroredTopic following_from_forks(MirroredTopic sealed, const MirroredTopic& copy) {
+  sealed.mirror.source_topic = copy.name;
+  sealed.mirror.source_id = copy.id;
+  sealed.mirror.promoted_at = copy.mirror.promoted_at;
+  sealed.mirror.first_offsets.clear();
+  for (const MirrorPartition& p : copy.reports)
+    if (p.key.partition < sealed.partitions)
+      sealed.mirror.first_offsets.push_back(p.state.fork.value);
+  return sealed;
+}
+
+bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind) {
+  return std::erase_if(reply.remarks, [&](const MirrorRemark& r) { return r.kind == kind; }) > 0;
+}
+
+std::string text_of_remarks(const std::vector<MirrorRemark>& remarks, size_t most) {
+  std::string text;
+  for (size_t i = 0; i < std::min(most, remarks.size()); ++i) {
+    append_item(text, remarks[i].text, ". ");
+    if (text.ends_with('.')) text.pop_back();
+  }
+  if (remarks.size() > most) text += fmt::format(" (and {} more)", remarks.size() - most);
+  return text.empty() && !remarks.empty() ? "the broker gives no reason" : text;
+}
+
+}  // namespace taffrail::admin

@@ -1,0 +1,180 @@
+#include "controller/mirror/messages.h"
+
+#include "controller/command_table.h"
+#include "controller/mirror/layouts.h"
+
+namespace taffrail {
+namespace {
+
+constexpr uint8_t kMirrorMessageFormat = 1;
+
+constexpr auto kMirrorTopicFields = [](auto& self, auto& walk) {
+  walk("name", self.name);
+  walk("id", self.id);
+  walk("partitions", self.partitions);
+  kTopicMirrorFields(self.mirror, walk);
+  walk("configs", self.configs);
+  walk("replicas", self.replicas);
+};
+
+constexpr auto kMirrorAccessFields = [](auto& self, auto& walk) {
+  walk("is_known", self.is_known);
+  walk("has_keys", self.has_keys);
+  walk.each("rules", self.rules, kRuleFields);
+  walk.each("quotas", self.quotas,
+            [](auto& one, auto& in_one) { in_one.quota("quota", one.entity, one.values); });
+  walk.each("users", self.users, [](auto& one, auto& in_one) {
+    in_one("user", one.user);
+    in_one.number("hash", one.hash);
+    in_one("keys", one.keys);
+  });
+  walk("kept_users", self.kept_users);
+  walk("salt_key", self.salt_key);
+};
+
+constexpr auto kMirrorChangeFields = [](auto& self, auto& walk) {
+  walk.one_of("kind", self.kind, MirrorChange::Kind::kAdd, MirrorChange::Kind::kSync);
+  kMirrorRecordFields(self.mirror, walk);
+  walk.each("topics", self.topics, kMirrorTopicFields);
+  walk("is_forced", self.is_forced);
+  walk("accepts_gap", self.accepts_gap);
+  walk("first_schema_id", self.first_schema_id);
+  walk("round", self.round);
+  walk("ends_start", self.ends_start);
+  walk.each("groups", self.groups, [](auto& one, auto& in_one) {
+    in_one("group", one.group);
+    in_one("configs", one.configs);
+  });
+  kMirrorAccessFields(self.access, walk);
+};
+
+constexpr auto kMirrorPartitionFields = [](auto& self, auto& walk) {
+  walk("topic", self.key.topic);
+  walk("partition", self.key.partition);
+  walk("leader", self.leader);
+  walk("term", self.term.value);
+  kMirrorStateFields(self.state, walk);
+  walk("start", self.start.value);
+  walk("last_stable", self.last_stable.value);
+  walk("end", self.end.value);
+  walk("open", self.open);
+  walk("is_verified", self.is_verified);
+  walk("source_start", self.source_start.value);
+  walk("source_end", self.source_end.value);
+  walk("lag_ms", self.lag_ms);
+  walk("trouble", self.trouble);
+  walk("time", self.time);
+};
+
+constexpr auto kMirrorRemarkFields = [](auto& self, auto& walk) {
+  walk.one_of("kind", self.kind, MirrorRemark::Kind::kSourceFailed, MirrorRemark::Kind::kDiverged);
+  walk("subject", self.subject);
+  walk("partition", self.partition);
+  walk("text", self.text);
+};
+
+constexpr auto kMirrorStatusFields = [](auto& self, auto& walk) {
+  kMirrorRecordFields(self.record, walk);
+  walk("round_age_ms", self.round_age_ms);
+  walk.each("remarks", self.remarks, kMirrorRemarkFields);
+};
+
+constexpr auto kMirrorOffsetFields = [](auto& self, auto& walk) {
+  walk("group", self.group);
+  walk("is_queue", self.is_queue);
+  walk("topic", self.key.topic);
+  walk("partition", self.key.partition);
+  walk("since", self.since);
+  walk("offset", self.offset.value);
+  walk("metadata", self.metadata);
+};
+
+constexpr auto kMirrorRequestHead = [](auto& self, auto& walk) {
+  using Action = MirrorRequest::Action;
+  walk.one_of("action", self.action, Action::kIdentify, Action::kCommit);
+  walk("mirror", self.mirror);
+  walk("topics", self.topics);
+  walk("timeout_ms", self.timeout_ms);
+  kMirrorChangeFields(self.change, walk);
+  walk("round", self.round);
+  walk.each("partitions", self.partitions, kMirrorPartitionFields);
+  walk.each("offsets", self.offsets, kMirrorOffsetFields);
+};
+
+constexpr auto kMirrorRequestFields = [](auto& self, auto& walk) {
+  kMirrorRequestHead(self, walk);
+  walk("batches", self.batches);
+};
+
+constexpr auto kMirrorReplyFields = [](auto& self, auto& walk) {
+  walk("error", self.error);
+  walk("message", self.message);
+  kSourceIdentityFields(self.identity, walk);
+  walk.each("mirrors", self.mirrors, kMirrorStatusFields);
+  walk.each("topics", self.topics, kMirrorTopicFields);
+  walk.each("partitions", self.partitions, kMirrorPartitionFields);
+  walk("groups", self.groups);
+  walk.each("remarks", self.remarks, kMirrorRemarkFields);
+  kMirrorAccessFields(self.access, walk);
+};
+
+std::string encode_mirror_message(const auto& message, auto fields) {
+  ByteWriter out;
+  out.u8(kMirrorMessageFormat);
+  FieldWriter walk(out);
+  fields(message, walk);
+  return std::string(as_text(out.view()));
+}
+
+template <class Message>
+Result<Message> decode_mirror_message(ByteView bytes, auto fields) {
+  ByteReader in(bytes);
+  TRY(read_format(in, kMirrorMessageFormat, "message about mirrors"));
+  Message message;
+  FieldReader walk(in);
+  fields(message, walk);
+  if (!in.done()) return fail(Errc::kCorrupt, "the message about mirrors is malformed");
+  return message;
+}
+
+}  // namespace
+
+MirrorCommand make_mirror_command(const MirrorChange& change) {
+  return {encode_mirror_message(change, kMirrorChangeFields), change.access.is_known};
+}
+
+std::string encode_mirror_request(const MirrorRequest& request) {
+  return encode_mirror_message(request, kMirrorRequestFields);
+}
+
+std::string encode_mirror_reply(const MirrorReply& reply) {
+  return encode_mirror_message(reply, kMirrorReplyFields);
+}
+
+Result<MirrorChange> decode_mirror_change(const MirrorCommand& command) {
+  return decode_mirror_message<MirrorChange>(as_bytes(command.change), kMirrorChangeFields);
+}
+
+MirrorRequest::Action peek_mirror_action(ByteView bytes) {
+  using Action = MirrorRequest::Action;
+  const bool is_known = bytes.size() > 1 && bytes[1] <= static_cast<uint8_t>(Action::kCommit);
+  return is_known ? static_cast<Action>(bytes[1]) : Action::kIdentify;
+}
+
+Result<MirrorRequest> decode_mirror_request(ByteView bytes) {
+  // An append may be as large as any batch. Lists of that size would take far more memory.
+  if (peek_mirror_action(bytes) == MirrorRequest::Action::kAppend && bytes.size() > 4_KiB) {
+    ByteReader in(bytes.subspan(1, 4_KiB));
+    FieldReader walk(in);
+    MirrorRequest head;
+    kMirrorRequestHead(head, walk);
+    if (!in.ok()) return fail(Errc::kCorrupt, "the append has too much besides its batches");
+  }
+  return decode_mirror_message<MirrorRequest>(bytes, kMirrorRequestFields);
+}
+
+Result<MirrorReply> decode_mirror_reply(ByteView bytes) {
+  return decode_mirror_message<MirrorReply>(bytes, kMirrorReplyFields);
+}
+
+}  // namespace taffrail

@@ -1,0 +1,230 @@
+#include "mirror/copy/broker_source.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/text/numbers.h"
+#include "base/text/strings.h"
+#include "client/consumer/fetch_session.h"
+#include "mirror/copy/source.h"
+#include "protocol/messages/describe_configs.h"
+
+namespace taffrail::mirror {
+namespace {
+
+constexpr int16_t kFetchByIdFrom = 13;
+
+Result<> check_pinned_cluster(const SourceIdentity& pinned, const SourceIdentity& found) {
+  if (found.cluster != pinned.cluster)
+    return fail(Errc::kFenced, fmt::format("the source is the cluster {}, and not {}",
+                                           escaped(found.cluster), escaped(pinned.cluster)));
+  if (found.is_taffrail && pinned.is_taffrail && found.generation != pinned.generation)
+    return fail(Errc::kFenced, "the source has been restored from a backup");
+  return {};
+}
+
+bool fetched_has_gap(const FetchedRecords& fetched) {
+  ByteView rest = fetched.records.view();
+  for (Offset next = fetched.from; const auto batch = BatchView::of(rest);) {
+    if (batch->base_offset() > next || batch->record_count() <= batch->last_offset_delta())
+      return true;
+    next = batch->next_offset();
+    rest = rest.subspan(batch->size_bytes());
+  }
+  return false;
+}
+
+/// `with_gaps` has indexes of `all`, by topic. Each of them gets the config or an error.
+Result<> add_delete_retentions(Task& task, client::KafkaConnection& connection,
+                               const std::map<std::string, std::vector<size_t>>& with_gaps,
+                               std::vector<FetchedRecords>& all) {
+  const std::vector<std::string> keys{"delete.retention.ms"};
+  protocol::DescribeConfigsRequest request;
+  for (const auto& [topic, indexes] : with_gaps)
+    request.resources.push_back({protocol::ConfigResourceType::kTopic, topic, keys});
+  const auto response = TRY(connection.call(task, request, Instant::never()));
+  std::map<std::string, std::optional<int64_t>> values;
+  for (const auto& result : response.results)
+    for (const auto& config : result.configs)
+      if (result.error_code == protocol::ErrorCode::kNone && config.name == keys.front())
+        values[result.resource_name] = parse_java_number(trimmed(config.value.value_or("")));
+  for (const auto& [topic, indexes] : with_gaps)
+    for (const size_t index : indexes) {
+      all[index].delete_retention_ms = values[topic];
+      if (!values[topic])
+        all[index].error =
+            Error{Errc::kUnavailable, "the source did not describe the topic's configs"};
+    }
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<BrokerSource>> BrokerSource::open(Task& task, Runtime& runtime,
+                                                         const Endpoint& at,
+                                                         const client::ConnectionOptions& options,
+                                                         const SourceIdentity& pinned) {
+  const auto connection =
+      TRY(client::KafkaConnection::dial(task, runtime, at, options, runtime.now() + 5_s));
+  const Result<SourceIdentity> found = identify(task, *connection, runtime.now() + 5_s);
+  const Result<> same =
+      found ? check_pinned_cluster(pinned, *found) : fail(Errc::kUnavailable, found.error());
+  if (!same) {
+    connection->close(task);
+    return std::unexpected(same.error());
+  }
+  auto source = std::make_unique<BrokerSource>(runtime, connection);
+  source->by_id_ = connection->version_of(protocol::ApiKey::kFetch, kFetchByIdFrom).value_or(0) ==
+                   kFetchByIdFrom;
+  source->is_kafka_ = !found->is_taffrail;
+  return source;
+}
+
+Result<protocol::MetadataResponse> BrokerSource::describe(Task& task,
+                                                          const std::set<std::string>& topics) {
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace();
+  for (const std::string& name : topics) request.topics->emplace_back().name = name;
+  const Instant began = runtime_.now();
+  auto response = TRY(connection_->call(task, request, began + 10_s, /*version_max=*/12));
+  round_trip_ = std::min(round_trip_, runtime_.now() - began);
+  return response;
+}
+
+Result<std::map<std::string, TopicId>> BrokerSource::read_ids(Task& task,
+                                                              const std::set<std::string>& topics) {
+  std::map<std::string, TopicId> ids;
+  if (topics.empty()) return ids;
+  const auto response = TRY(describe(task, topics));
+  for (const auto& topic : response.topics) ids[topic.name.value_or("")] = topic.topic_id;
+  return ids;
+}
+
+Result<> BrokerSource::check_id(const std::map<std::string, TopicId>& ids, const ReadPosition& at) {
+  const auto found = ids.find(at.topic);
+  if (found != ids.end() && found->second == at.id) return {};
+  return fail(Errc::kNotFound, "the source's leader does not know the topic by its id");
+}
+
+void BrokerSource::ask_for(protocol::FetchRequest& request, const ReadPosition& at, ByteCount max) {
+  if (request.topics.empty() || request.topics.back().topic != at.topic ||
+      request.topics.back().topic_id != at.id)
+    request.topics.push_back({.topic = at.topic, .topic_id = at.id});
+  request.topics.back().partitions.push_back({.partition = at.key.partition,
+                                              .current_leader_epoch = at.leader_epoch,
+                                              .fetch_offset = at.offset,
+                                              .partition_max_bytes = static_cast<int32_t>(max)});
+}
+
+Result<protocol::FetchResponse> BrokerSource::send(Task& task,
+                                                   const protocol::FetchRequest& request) {
+  for (const auto& topic : request.topics) names_[topic.topic_id] = topic.topic;
+  if (runtime_.now() < throttled_until_) TRY(runtime_.sleep_until(task, throttled_until_));
+  const Instant began = runtime_.now();
+  auto response = TRY(connection_->call(task, request, Instant::never(),
+                                        by_id_ ? kFetchByIdFrom : kFetchByIdFrom - 1));
+  round_trip_ = std::min(round_trip_, runtime_.now() - began);
+  throttled_until_ = runtime_.now() + std::min(Duration::from_ms(response.throttle_time_ms), 30_s);
+  for (auto& topic : response.responses)
+    if (by_id_ && names_.contains(topic.topic_id)) topic.topic = names_[topic.topic_id];
+  return response;
+}
+
+bool BrokerSource::seek(const ReadPosition& at) {
+  const auto [member, is_new] = members_.try_emplace(place_of(at), at);
+  if (member->second.key != at.key) return false;
+  if (is_new || member->second.offset != at.offset) changed_.insert(member->first);
+  member->second.offset = at.offset;
+  if (const auto old = forgotten_.extract(member->first); old && old.mapped() != at.id)
+    session_epoch_ = 0;
+  return true;
+}
+
+void BrokerSource::forget(const ReadPosition& at) {
+  const auto member = members_.find(place_of(at));
+  if (member == members_.end() || member->second.key != at.key) return;
+  forgotten_[member->first] = at.id;
+  changed_.erase(member->first);
+  unread_.erase(member->first);
+  members_.erase(member);
+}
+
+protocol::FetchRequest BrokerSource::next_request() {
+  protocol::FetchRequest request;
+  request.session_id = session_id_;
+  request.session_epoch = session_epoch_;
+  if (session_epoch_ == 0) {
+    auto member = members_.upper_bound(served_);
+    for (size_t i = 0; i < members_.size(); ++i, ++member) {
+      if (member == members_.end()) member = members_.begin();
+      ask_for(request, member->second, kPartitionFetchMax);
+    }
+  } else {
+    for (const Place& place : changed_) ask_for(request, members_.at(place), kPartitionFetchMax);
+    for (const auto& [place, id] : forgotten_)
+      request.forgotten_topics_data.push_back({place.first, id, {place.second}, {}});
+  }
+  changed_.clear();
+  forgotten_.clear();
+  return request;
+}
+
+Result<std::vector<FetchedRecords>> BrokerSource::fetch(Task& task, ByteCount max, Duration wait) {
+  protocol::FetchRequest request = next_request();
+  request.max_wait_ms = static_cast<int32_t>(wait.ms());
+  request.min_bytes = 1;
+  request.max_bytes = static_cast<int32_t>(max);
+  const auto response = TRY(send(task, request));
+  if (response.error_code != protocol::ErrorCode::kNone && std::exchange(session_epoch_, 0) != 0)
+    return fetch(task, max, wait);
+  TRY(client::check_code(response.error_code, "Fetch"));
+  session_id_ = response.session_id;
+  session_epoch_ = session_id_ == 0 ? 0 : client::FetchSession::epoch_after(session_epoch_);
+
+  // A name may have passed to another topic, whose epochs begin anew.
+  std::set<std::string> by_name;
+  if (!by_id_)
+    for (const auto& topic : response.responses) by_name.insert(topic.topic);
+  const auto ids = TRY(read_ids(task, by_name));
+
+  std::vector<FetchedRecords> all;
+  std::map<std::string, std::vector<size_t>> with_gaps;
+  std::map<size_t, ReadPosition> to_check;
+  for (const auto& topic : response.responses)
+    for (const auto& part : topic.partitions) {
+      const auto member = members_.find({topic.topic, part.partition_index});
+      if (member == members_.end()) continue;
+      const ReadPosition& at = member->second;
+      if (by_id_ && topic.topic_id != at.id) continue;
+      all.push_back(
+          {at.key, at.offset, {}, part.records.flat(), part.log_start_offset, part.high_watermark});
+      Result<> valid = client::check_code(part.error_code, "Fetch");
+      if (valid && !by_id_) valid = check_id(ids, at);
+      if (!valid) all.back().error = valid.error();
+      if (BatchView::of(all.back().records)) served_ = member->first;
+      if (valid && fetched_has_gap(all.back())) to_check[all.size() - 1] = at;
+      if (!is_kafka_) continue;
+      Unread& unread = unread_[member->first];
+      if (!valid || !all.back().records.empty() || unread.end != part.high_watermark)
+        unread = {part.log_start_offset, part.high_watermark, runtime_.now()};
+    }
+  for (const auto& [index, at] : to_check) {
+    if (const Result<> sure = check_last_gap(task, at, all[index]); !sure)
+      all[index].error = sure.error();
+    with_gaps[at.topic].push_back(index);
+  }
+  if (const auto topic = fill_empty_tail(task, all)) with_gaps[*topic].push_back(all.size() - 1);
+  if (!with_gaps.empty()) TRY(add_delete_retentions(task, *connection_, with_gaps, all));
+  return all;
+}
+
+// A small response is still in the processor's cache when it is appended. But each fetch takes a
+// round trip, and the source looks at every member.
+ByteCount BrokerSource::efficient_size() const {
+  const auto at_500_mb_per_second = static_cast<ByteCount>(round_trip_.ns / 2);
+  return std::max({1_MiB, at_500_mb_per_second, members_.size() * 16_KiB});
+}
+
+}  // namespace taffrail::mirror

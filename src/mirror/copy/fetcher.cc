@@ -1,0 +1,325 @@
+#include "mirror/copy/fetcher.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "record/batch.h"
+#include "runtime/at_once.h"
+#include "runtime/limit.h"
+
+namespace taffrail::mirror {
+namespace {
+
+const NoteKind kNoteCopyVerified("mirror.verify");
+
+// A new partition waits behind a long poll, but the source looks at all partitions for each poll.
+Duration long_poll_for(size_t partitions) {
+  return std::clamp(200_us * static_cast<int64_t>(partitions), 500_ms, 2_s);
+}
+
+// Another replica of the source may still have the original of a batch that was copied compacted.
+bool holds_original(Task& task, const Partition& partition, const Mirroring::LastBatch& last) {
+  if (!partition.config().compacted && last.base >= partition.mirroring().latest().gap_end)
+    return true;
+  const auto read = partition.log().read_batches(task, last.base, last.end, 1);
+  const auto batch = read && !read->empty() ? BatchView::of(read->front()) : std::nullopt;
+  return batch && batch->crc() == last.crc && !was_compacted(batch->header());
+}
+
+/// Splits the whole batches below `end` into pieces of one turn's work. Offsets lie outside the
+/// CRC, and a wrong one would be taken for a gap, so they must be in order. Errors: kCorrupt.
+Result<std::vector<Slice>> split_fetched(Slice records, Offset end, size_t batches_max) {
+  std::vector<Slice> pieces;
+  size_t size = 0;
+  const auto cut = [&] {
+    if (size > 0) pieces.push_back(records.sub(0, size));
+    records.remove_prefix(std::exchange(size, 0));
+  };
+  Offset next;
+  for (size_t count = 1; size < records.size(); ++count) {
+    const Result<BatchView> batch = BatchView::parse(records.view().subspan(size));
+    if (!batch && batch.error().code == Errc::kCorrupt) return std::unexpected(batch.error());
+    // An old format is passed on, so that the partition stops there.
+    if (!batch && batch.error().code == Errc::kUnsupported) size = records.size();
+    if (!batch || batch->next_offset() > end) break;
+    if (batch->base_offset() < std::exchange(next, batch->next_offset()))
+      return fail(Errc::kCorrupt, "the offsets of the source's batches go backwards");
+    size += batch->size_bytes();
+    if (size >= 1_MiB || count % batches_max == 0) cut();
+  }
+  cut();
+  return pieces;
+}
+
+}  // namespace
+
+Partition* PartitionCopy::find(BrokerContext& broker) const {
+  Partition* partition = broker.find_partition(at.key);
+  if (partition == nullptr || !partition->is_leader() || partition->epoch() != term) return nullptr;
+  const TopicMirror& wanted = partition->mirroring().wanted();
+  const bool goes_on = wanted.role == MirrorRole::kFollowing && wanted.since == since &&
+                       wanted.resumed == resumed && wanted.is_paused == is_paused &&
+                       partition->mirroring().latest().stop == stop;
+  return goes_on ? partition : nullptr;
+}
+
+void PartitionCopy::set_stop(BrokerContext& broker, MirrorStop why, const std::string& text) const {
+  if (const Partition* partition = find(broker))
+    if (const auto ticket = partition->mirroring().ticket())
+      (void)partition->mirroring().stop(*ticket, why, text);
+}
+
+Fetcher::Fetcher(BrokerContext& broker, FetchMemory& memory, Owner owner)
+    : broker_(broker),
+      runtime_(broker.runtime()),
+      memory_(memory),
+      owner_(std::move(owner)),
+      heard_(runtime_.now()) {}
+
+void Fetcher::add(const CopyPtr& copy) {
+  copy->fetcher = this;
+  copies_[copy->at.key] = copy;
+  resting_.insert(copy->at.key);
+  added_.notify_all();
+}
+
+void Fetcher::remove(PartitionCopy& copy) {
+  rest(copy);
+  copy.fetcher = nullptr;
+  copy.is_verified = false;
+  const PartitionKey key = copy.at.key;
+  resting_.erase(key);
+  copies_.erase(key);
+}
+
+void Fetcher::give_back(CopyPtr copy, const std::string& why) {
+  if (copy->fetcher != this) return;
+  remove(*copy);
+  owner_.take_back(copy, why);
+}
+
+void Fetcher::give_back_all(const std::string& why) {
+  while (!copies_.empty()) give_back(copies_.begin()->second, why);
+}
+
+std::optional<Instant> Fetcher::level_at(const PartitionCopy& copy) const {
+  if (!copy.level_at || copy.at.offset < copy.source_end || resting_.contains(copy.at.key))
+    return copy.level_at;
+  return std::max(*copy.level_at, fetched_at_);
+}
+
+Partition* Fetcher::find_ready(PartitionCopy& copy) {
+  if (copy.fetcher != this) return nullptr;
+  Partition* partition = copy.find(broker_);
+  if (partition != nullptr && partition->mirroring().ticket()) return partition;
+  rest(copy);
+  return nullptr;
+}
+
+void Fetcher::rest(PartitionCopy& copy) {
+  copy.level_at = level_at(copy);
+  if (source_ != nullptr) source_->forget(copy.at);
+  resting_.insert(copy.at.key);
+}
+
+void Fetcher::go_on(PartitionCopy& copy) {
+  const Partition* partition = find_ready(copy);
+  if (partition == nullptr) return;
+  copy.at.offset = std::max(copy.at.offset, partition->view().log_end);
+  if (copy.goal != kNoOffset && copy.at.offset >= copy.goal) {
+    copy.level_at = std::max(copy.level_at.value_or(copy.goal_at), copy.goal_at);
+    copy.goal = kNoOffset;
+  }
+  if (!memory_.admits(copy.at.key) || !source_->seek(copy.at)) return rest(copy);
+  resting_.erase(copy.at.key);
+}
+
+void Fetcher::note_ends(PartitionCopy& copy, Offset start, Offset end) {
+  copy.level_at = level_at(copy);
+  copy.source_start = start;
+  copy.source_end = std::max(end, Offset(0));
+  if (copy.at.offset >= end) {
+    copy.failures = 0;
+    copy.trouble.clear();
+  }
+  if (copy.goal != kNoOffset && copy.goal < end) return;
+  copy.goal = copy.source_end;
+  copy.goal_at = heard_;
+}
+
+Result<> Fetcher::run(Task& task, RecordSource& source) {
+  source_ = &source;
+  Result<> going;
+  while (going && !copies_.empty()) going = task.cancelled() ? fail(Errc::kCancelled) : step(task);
+  source_ = nullptr;
+  return going;
+}
+
+Result<> Fetcher::step(Task& task) {
+  std::vector<Check> checks;
+  const size_t resting = resting_.size();
+  for (auto key = resting_.begin(); key != resting_.end();) {
+    const CopyPtr& copy = copies_.at(*key++);
+    if (copy->is_verified)
+      go_on(*copy);
+    else if (checks.size() < 1000 && find_ready(*copy) != nullptr)
+      checks.push_back({copy});
+  }
+  if (!checks.empty()) TRY(verify(task, std::move(checks)));
+  const bool is_stuck = resting > 0 && resting_.size() >= resting;
+  rest_time_ = is_stuck ? std::min(rest_time_ * 5 / 4, 500_ms) : 1_ms;
+  if (resting_.size() == copies_.size()) {
+    (void)added_.wait(task, runtime_.now() + rest_time_);
+    return {};
+  }
+  const Duration wait = resting_.empty() ? long_poll_for(copies_.size()) : rest_time_;
+  const Instant earliest_next = runtime_.now() + std::min(wait, 20_ms);
+  const ByteCount bytes = TRY(fetch(task, wait));
+  // A source that answers at once with nothing must not make this loop spin.
+  return bytes == 0 ? runtime_.sleep_until(task, earliest_next) : owner_.pace(task, bytes);
+}
+
+Result<> Fetcher::verify(Task& task, std::vector<Check> checks) {
+  TRY(for_each_at_once(task, runtime_, "mirror/tail", std::span(checks), 4,
+                       [this](Task& reader, Check& check) -> Result<> {
+                         read_tail(reader, check);
+                         return {};
+                       }));
+  std::erase_if(checks, [](const Check& check) { return !check.tail; });
+  if (checks.empty()) return {};
+  std::vector<CopiedTail> tails;
+  for (const Check& check : checks) tails.push_back(*check.tail);
+  const ByteCount max = TRY(memory_.reserve(task, std::min(4_MiB, memory_.fetch_max())));
+  const auto verdicts = source_->verify(task, tails, max);
+  memory_.release(max);
+  if (!verdicts) return std::unexpected(verdicts.error());
+  heard_ = runtime_.now();
+  for (size_t i = 0; i < checks.size(); ++i) checks[i].verdict = (*verdicts)[i];
+  return for_each_at_once(task, runtime_, "mirror/begin", std::span(checks), 64,
+                          [this](Task& one, const Check& check) -> Result<> {
+                            conclude(one, check, heard_ + 2_s);
+                            return {};
+                          });
+}
+
+void Fetcher::read_tail(Task& task, Check& check) {
+  Partition* partition = find_ready(*check.copy);
+  if (partition == nullptr) return;
+  const auto held = partition->hold();
+  Mirroring& mirroring = partition->mirroring();
+  const auto last = mirroring.last_batch(task, *mirroring.ticket());
+  const bool is_original = last && *last && holds_original(task, *partition, **last);
+  if (find_ready(*check.copy) == nullptr) return;
+  if (!last) return give_back(check.copy, last.error().message);
+  const MirrorState& state = mirroring.latest();
+  CopiedTail& tail = check.tail.emplace(CopiedTail{.at = check.copy->at});
+  tail.at.offset = partition->view().log_end;
+  const std::vector<int64_t>& firsts = mirroring.wanted().first_offsets;
+  if (const auto index = static_cast<size_t>(tail.at.key.partition);
+      tail.at.offset == Offset(0) && index < firsts.size())
+    tail.first_wanted = Offset(firsts[index]);
+  if (!*last && tail.at.offset <= state.gap_end) return;
+  tail.batch_end = *last ? (*last)->end : tail.at.offset;
+  tail.batch_epoch = tail.batch_end > state.epoch_start ? state.source_epoch : state.previous_epoch;
+  if (is_original) tail.batch = *last;
+}
+
+void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
+  PartitionCopy& copy = *check.copy;
+  const TailVerdict& verdict = check.verdict;
+  Partition* partition = find_ready(copy);
+  if (partition == nullptr || partition->view().log_end != check.tail->at.offset) return;
+  if (verdict.error) return give_back(check.copy, verdict.error->message);
+  if (!verdict.divergence.empty()) {
+    copy.set_stop(broker_, MirrorStop::kDiverged, verdict.divergence);
+    return give_back(check.copy, verdict.divergence);
+  }
+  runtime_.note(kNoteCopyVerified, [&](Note& note) {
+    note.says("finds that the source continues {} at offset {}: it has {}..{} in leader epoch {}",
+              copy.at.key.text(), check.tail->at.offset.value, verdict.start.value,
+              verdict.end.value, copy.at.leader_epoch)
+        .about(subject::log(copy.at.key.text()));
+  });
+  if (verdict.skip_to > partition->view().log_end) {
+    const auto held = partition->hold();
+    Mirroring& mirroring = partition->mirroring();
+    if (const auto fault = mirroring.skip_to(task, *mirroring.ticket(), verdict.skip_to, deadline))
+      return give_back(check.copy, fault->message);
+    if (find_ready(copy) == nullptr || partition->view().log_end < verdict.skip_to) return;
+  }
+  copy.is_verified = true;
+  copy.at.offset = verdict.read_from;
+  note_ends(copy, verdict.start, verdict.end);
+  go_on(copy);
+}
+
+// The size grows while responses come quickly and leave records behind, so a long poll holds little
+// memory, and a slow link does not run into the timeout.
+Result<ByteCount> Fetcher::fetch(Task& task, Duration wait) {
+  size_ = std::min(std::max(size_, owner_.size_max(true)), owner_.size_max(false));
+  const ByteCount max =
+      TRY(memory_.reserve(task, drawn_limit(runtime_, "mirror.fetch_small", size_, 1)));
+  const Instant began = runtime_.now();
+  Result<std::vector<FetchedRecords>> all = source_->fetch(task, max, wait);
+  if (!all) {
+    memory_.release(max);
+    return std::unexpected(all.error());
+  }
+  heard_ = runtime_.now();
+  ByteCount bytes = 0;
+  std::vector<CopyPtr> served;
+  for (FetchedRecords& fetched : *all) {
+    bytes += fetched.records.size();
+    const auto found = copies_.find(fetched.key);
+    if (found == copies_.end() || !found->second->is_verified) continue;
+    append(task, served.emplace_back(found->second), fetched);
+    if (served.size() % 64 == 0) give_way(task);
+  }
+  memory_.release(max);
+  bool is_behind = false;
+  for (const CopyPtr& copy : served) {
+    go_on(*copy);
+    is_behind = is_behind || copy->at.offset < copy->source_end;
+  }
+  fetched_at_ = heard_;
+  if (heard_ - began > 3_s)
+    size_ /= 2;
+  else if (!is_behind)
+    size_ = std::min(size_, 2 * bytes);
+  else if (2 * bytes <= source_->efficient_size())
+    size_ *= 2;
+  return bytes;
+}
+
+void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched) {
+  if (fetched.error) return give_back(copy, fetched.error->message);
+  note_ends(*copy, fetched.start, fetched.end);
+  const bool has_batch = BatchView::of(fetched.records).has_value();
+  const auto pieces = split_fetched(std::move(fetched.records), fetched.end,
+                                    drawn_limit<size_t>(runtime_, "mirror.piece_small", 1024, 1));
+  if (!pieces) return give_back(copy, pieces.error().message);
+  Offset end = fetched.from;
+  for (const Slice& piece : *pieces) {
+    if (&piece != &pieces->front()) give_way(task);
+    const Partition* partition = find_ready(*copy);
+    if (partition == nullptr || partition->view().log_end > end) return;
+    // I-F2: the partition judges a gap by its own config, which a round has yet to lower.
+    if (fetched.delete_retention_ms.value_or(INT64_MAX) < partition->config().delete_retention_ms)
+      return give_back(copy, "the source's lower delete.retention.ms has not been copied yet");
+    const auto fault = partition->mirroring().append(*partition->mirroring().ticket(), piece);
+    if (partition->view().log_end > end) memory_.charge(*partition, piece.size());
+    end = std::max(end, partition->view().log_end);
+    if (fault && (fault->what != PartitionFault::kOverloaded || end == fetched.from))
+      return give_back(copy, fault->message);
+    if (fault) break;
+  }
+  if (end > fetched.from) {
+    copy->failures = 0;
+    copy->trouble.clear();
+  } else if (has_batch && fetched.end > end) {
+    give_back(copy, fmt::format("the source's batches do not continue offset {}", end.value));
+  }
+}
+
+}  // namespace taffrail::mirror

@@ -1,0 +1,105 @@
+// Copies some partitions from one RecordSource: it verifies each, and then appends what it fetches.
+// A partition that fails goes back to the owner, and never holds the others up (I-F7).
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "mirror/copy/fetch_memory.h"
+#include "mirror/copy/record_source.h"
+
+namespace taffrail::mirror {
+
+class Fetcher;
+
+/// A following partition under one leadership here, until it is paused, resumed or stopped.
+struct PartitionCopy {
+  ReadPosition at = {};
+  Term term = {};
+  int64_t since = 0;
+  int64_t resumed = 0;
+  bool is_paused = false;
+  MirrorStop stop = MirrorStop::kNone;
+
+  Fetcher* fetcher = nullptr;  ///< Null while the source's leader is sought.
+  bool is_verified = false;
+  int failures = 0;  ///< Since the last progress.
+  std::string trouble = {};
+  std::optional<Instant> suspected_since = {};  ///< The source has shown a reason to stop.
+
+  Offset source_start = kNoOffset;
+  Offset source_end = kNoOffset;
+  Instant began = {};
+  std::optional<Instant> level_at = {};  ///< The log has all that the source had then.
+  Offset goal = kNoOffset;               ///< The source's end at `goal_at`.
+  Instant goal_at = {};
+
+  /// Null once that period has ended. Such a period never begins again, so whatever was read for
+  /// this copy may be appended under the partition's present ticket (I-F4).
+  Partition* find(BrokerContext& broker) const;
+  /// Stops the partition, or ends its stop. It may fail, so callers try again.
+  void set_stop(BrokerContext& broker, MirrorStop why, const std::string& text) const;
+};
+using CopyPtr = std::shared_ptr<PartitionCopy>;
+
+class Fetcher {
+ public:
+  struct Owner {
+    /// The copy has been removed for this reason.
+    std::function<void(const CopyPtr&, const std::string&)> take_back;
+    /// The most that a fetch may ask for, while it has little to read and otherwise.
+    std::function<ByteCount(bool is_idle)> size_max;
+    /// Counts fetched bytes, and waits as the mirror's rate demands. Errors: kCancelled.
+    std::function<Result<>(Task&, ByteCount)> pace;
+  };
+  Fetcher(BrokerContext& broker, FetchMemory& memory, Owner owner);
+
+  /// A copy that was removed is never added again, because a verification may still hold it.
+  void add(const CopyPtr& copy);
+  void remove(PartitionCopy& copy);
+  /// Returns once it has no partition. Errors: those of `source`; kCancelled.
+  Result<> run(Task& task, RecordSource& source);
+  void give_back_all(const std::string& why);
+
+  /// When the source last answered.
+  Instant heard() const { return heard_; }
+  /// PartitionCopy::level_at, which an idle partition does not keep up.
+  std::optional<Instant> level_at(const PartitionCopy& copy) const;
+
+ private:
+  struct Check {
+    CopyPtr copy;
+    std::optional<CopiedTail> tail = {};
+    TailVerdict verdict = {};
+  };
+  /// The partition, if the copy is still this fetcher's and has a ticket. Otherwise the copy rests.
+  Partition* find_ready(PartitionCopy& copy);
+  void give_back(CopyPtr copy, const std::string& why);
+  void rest(PartitionCopy& copy);
+  void go_on(PartitionCopy& copy);
+  void note_ends(PartitionCopy& copy, Offset start, Offset end);
+
+  Result<> step(Task& task);
+  Result<> verify(Task& task, std::vector<Check> checks);
+  void read_tail(Task& task, Check& check);
+  void conclude(Task& task, const Check& check, Instant deadline);
+  Result<ByteCount> fetch(Task& task, Duration wait);
+  void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched);
+
+  BrokerContext& broker_;
+  Runtime& runtime_;
+  FetchMemory& memory_;
+  Owner owner_;
+  RecordSource* source_ = nullptr;
+  std::map<PartitionKey, CopyPtr> copies_;
+  std::set<PartitionKey> resting_;  ///< They are not fetched: they are new, or wait for their logs.
+  Duration rest_time_ = 1_ms;
+  ByteCount size_ = 0;  ///< For the next fetch.
+  Instant heard_;
+  Instant fetched_at_;  ///< The time of the last response that has been taken in completely.
+  WaitQueue added_;
+};
+
+}  // namespace taffrail::mirror

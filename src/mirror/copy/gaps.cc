@@ -1,0 +1,96 @@
+// The evidence that a source has no records at some offsets. A false gap would lose them (I-F2).
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "mirror/copy/broker_source.h"
+#include "protocol/messages/describe_configs.h"
+#include "record/builder.h"
+
+namespace taffrail::mirror {
+namespace {
+
+/// For a moment after an election, Kafka may return nothing below its high watermark.
+constexpr Duration kEmptyTailTime = 10_s;
+
+}  // namespace
+
+Result<protocol::FetchResponse::Partition> BrokerSource::fetch_alone(Task& task,
+                                                                     const ReadPosition& at,
+                                                                     ByteCount max) {
+  protocol::FetchRequest request{.max_bytes = static_cast<int32_t>(max)};
+  ask_for(request, at, max);
+  for (int attempt = 0; attempt < 4; ++attempt) {
+    auto response = TRY(send(task, request));
+    TRY(client::check_code(response.error_code, "Fetch"));
+    if (response.responses.empty() || response.responses[0].partitions.empty()) continue;
+    auto& part = response.responses[0].partitions[0];
+    TRY(client::check_code(part.error_code, "Fetch"));
+    const bool is_throttled = response.throttle_time_ms > 0 && part.records.size_bytes() == 0;
+    if (!is_throttled && part.preferred_read_replica == kNoBroker) return std::move(part);
+  }
+  return fail(Errc::kUnavailable, "the source did not return its records");
+}
+
+// No checksum covers a base offset. One that is too high shows only in the batch after it, or in
+// the source's finding another batch at that offset.
+Result<> BrokerSource::check_last_gap(Task& task, ReadPosition at, FetchedRecords& fetched) {
+  std::optional<BatchView> last;
+  size_t size = 0;
+  while (const auto batch = BatchView::of(fetched.records.view().subspan(size))) {
+    if (batch->next_offset() > fetched.end) break;
+    if (last) at.offset = last->next_offset();
+    last = batch;
+    size += batch->size_bytes();
+  }
+  if (!last || last->base_offset() <= at.offset) return {};
+  if (size > last->size_bytes()) {
+    fetched.records = fetched.records.sub(0, size - last->size_bytes());
+    return {};
+  }
+  at.offset = last->base_offset();
+  const auto part = TRY(fetch_alone(task, at, size + sizeof(int64_t)));
+  const Slice again = part.records.flat();
+  const auto same = BatchView::of(again);
+  if (same && same->base_offset() == at.offset && same->crc() == last->crc()) {
+    ByteReader rest(again.view().subspan(same->size_bytes()));
+    if (rest.left() < sizeof(int64_t) || Offset(rest.i64()) >= last->next_offset()) return {};
+  }
+  return fail(Errc::kCorrupt,
+              fmt::format("the source does not confirm its batch at offset {}", at.offset.value));
+}
+
+// A slow read of a tiered topic may also return nothing, but Kafka tiers no compacted topic.
+bool BrokerSource::has_empty_tail(Task& task, const ReadPosition& at, Offset end) {
+  if (!is_kafka_) return false;
+  const auto part = fetch_alone(task, at, 1);
+  if (!part || part->records.size_bytes() > 0 || part->high_watermark != end) return false;
+  const std::vector<std::string> keys{"cleanup.policy"};
+  protocol::DescribeConfigsRequest request;
+  request.resources.push_back({protocol::ConfigResourceType::kTopic, at.topic, keys});
+  const auto response = connection_->call(task, request, Instant::never());
+  const auto ids = read_ids(task, {at.topic});
+  if (!response || response->results.empty() || !ids || !check_id(*ids, at)) return false;
+  return std::ranges::any_of(response->results[0].configs, [&](const auto& config) {
+    return config.name == keys.front() && config.value.value_or("").contains("compact");
+  });
+}
+
+std::optional<std::string> BrokerSource::fill_empty_tail(Task& task,
+                                                         std::vector<FetchedRecords>& all) {
+  std::erase_if(unread_,
+                [&](const auto& one) { return members_.at(one.first).offset >= one.second.end; });
+  const auto oldest =
+      std::ranges::min_element(unread_, {}, [](const auto& one) { return one.second.since; });
+  if (oldest == unread_.end() || runtime_.now() - oldest->second.since < kEmptyTailTime)
+    return std::nullopt;
+  oldest->second.since = runtime_.now();
+  const Unread unread = oldest->second;
+  const ReadPosition at = members_.at(oldest->first);
+  if (!has_empty_tail(task, at, unread.end)) return std::nullopt;
+  BatchBuilder gap({.max_timestamp_ms = 0, .base_offset = unread.end - 1, .last_offset_delta = 0});
+  all.push_back({at.key, at.offset, {}, gap.finish(), unread.start, unread.end});
+  return at.topic;
+}
+
+}  // namespace taffrail::mirror

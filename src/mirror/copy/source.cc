@@ -1,0 +1,65 @@
+#include "mirror/copy/source.h"
+
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/mirror_tags.h"
+
+namespace taffrail::mirror {
+namespace {
+
+/// Nothing if the broker does not know the request.
+Result<std::optional<MirrorReply>> send_private(Task& task, client::KafkaConnection& connection,
+                                                const MirrorRequest& request, Instant deadline) {
+  if (!connection.version_of(protocol::ApiKey::kDescribeCluster)) return std::nullopt;
+  protocol::DescribeClusterRequest carrier;
+  carrier.unknown_tags.add(protocol::kMirrorTag, encode_mirror_request(request));
+  const auto response = TRY(connection.call(task, carrier, deadline));
+  const std::string* data = protocol::find_tag_data(response.unknown_tags, protocol::kMirrorTag);
+  if (data == nullptr) {
+    TRY(client::check_code(response.error_code, "the source", response.error_message.value_or("")));
+    return std::nullopt;
+  }
+  MirrorReply reply = TRY(decode_mirror_reply(as_bytes(*data)));
+  TRY(client::check_code(reply.error, "the source", reply.message));
+  return reply;
+}
+
+}  // namespace
+
+Result<SourceIdentity> identify(Task& task, client::KafkaConnection& connection, Instant deadline) {
+  SourceIdentity identity;
+  if (const auto reply = TRY(send_private(task, connection, {}, deadline))) {
+    identity = reply->identity;
+  } else {
+    protocol::MetadataRequest request;
+    request.topics.emplace();
+    identity.cluster = TRY(connection.call(task, request, deadline)).cluster_id.value_or("");
+  }
+  if (identity.cluster.empty() || identity.cluster.size() > 255)
+    return fail(Errc::kUnavailable, connection.peer().text() + " reports no valid cluster id");
+  return identity;
+}
+
+Result<Source> open_source(Task& task, Service& service, const std::string& name,
+                           Instant deadline) {
+  client::ClusterOptions options = TRY(service.read_source(task, name));
+  auto cluster = std::make_unique<client::Cluster>(service.broker().runtime(), std::move(options));
+  const Result<SourceIdentity> identity = [&]() -> Result<SourceIdentity> {
+    TRY(cluster->refresh(task, {}, deadline));
+    const auto connection = TRY(cluster->connect_any(task, deadline));
+    return identify(task, *connection, deadline);
+  }();
+  if (identity) return Source{std::move(cluster), *identity};
+  cluster->close(task);
+  return std::unexpected(identity.error());
+}
+
+Result<MirrorReply> ask_source(Task& task, client::Cluster& source, const MirrorRequest& request,
+                               Instant deadline) {
+  const auto connection = TRY(source.connect_any(task, deadline));
+  std::optional<MirrorReply> reply = TRY(send_private(task, *connection, request, deadline));
+  if (!reply) return fail(Errc::kUnsupported, "the source is not a Taffrail cluster with mirrors");
+  return *std::move(reply);
+}
+
+}  // namespace taffrail::mirror

@@ -1,0 +1,88 @@
+#include "mirror/rounds/access.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/text/strings.h"
+#include "client/admin/access_admin.h"
+#include "client/admin/config_admin.h"
+
+namespace taffrail::mirror::rounds {
+namespace {
+
+Result<MirrorAccess> read_rules_and_quotas(Task& task, Reader& reader) {
+  client::Cluster& source = reader.cluster();
+  if (reader.mirror().source.is_taffrail) {
+    const MirrorRequest request{.action = MirrorRequest::Action::kAccess};
+    MirrorReply reply = TRY(ask_source(task, source, request, reader.deadline()));
+    if (!reply.access.is_known) return client::mismatched_response("DescribeCluster");
+    return std::move(reply.access);
+  }
+  MirrorAccess access{.is_known = true};
+  access.rules = TRY(client::AccessAdmin(source).rules(task, {}, reader.deadline()));
+  const auto entries = TRY(client::ConfigAdmin(source).quotas(task, {}, reader.deadline()));
+  for (const auto& entry : entries) {
+    if (entry.values.empty()) continue;
+    SetQuotas& quotas = access.quotas.emplace_back();
+    for (const auto& part : entry.entity) quotas.entity[part.entity_type] = part.entity_name;
+    for (const auto& limit : entry.values) quotas.values[limit.key] = limit.value;
+  }
+  return access;
+}
+
+security::Users comparable(security::Users users, const std::vector<std::string>& kept) {
+  for (const std::string& name : kept) users.erase(name);
+  for (auto& [name, hashes] : users)
+    for (auto& [hash, keys] : hashes) keys.incarnation = 0;
+  return users;
+}
+
+}  // namespace
+
+Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,
+                                 Remarks& remarks) {
+  MirrorAccess access = TRY(read_rules_and_quotas(task, reader));
+  constexpr std::string_view kUser = "User:";
+  access.kept_users.clear();
+  for (const std::string& principal : broker.config().security.super_users)
+    if (principal.starts_with(kUser)) access.kept_users.push_back(principal.substr(kUser.size()));
+  if (access.has_keys) return access;
+  const auto users = TRY(client::AccessAdmin(reader.cluster()).users(task, {}, reader.deadline()));
+  for (const auto& [name, hashes] : users)
+    if (!broker.controller().image().accounts().users.contains(name) &&
+        std::ranges::count(access.kept_users, name) == 0)
+      remarks.push_back({MirrorRemark::Kind::kMissingUser, name, -1,
+                         fmt::format("Create the user {} in this cluster, because the source does "
+                                     "not give out its keys.",
+                                     name)});
+  return access;
+}
+
+AccessDifference compare_access(const ClusterImage& image, const MirrorAccess& source) {
+  AccessDifference difference;
+  const std::set<security::Rule> rules(source.rules.begin(), source.rules.end());
+  for (const security::Rule& rule : image.rules().matching({}))
+    if (!rules.contains(rule)) difference.surplus.push_back("the rule \"" + rule.text() + '"');
+  std::map<QuotaEntity, QuotaValues> quotas;
+  for (const SetQuotas& one : source.quotas) quotas[one.entity] = one.values;
+  const auto part_text = [](const auto& part) {
+    return part.first + " " + part.second.value_or("(default)");
+  };
+  for (const auto& [entity, values] : image.settings().quotas)
+    if (!quotas.contains(entity))
+      difference.surplus.push_back("the quotas of " + joined(entity, " and ", part_text));
+  difference.exists = !difference.surplus.empty() || rules.size() != image.rules().size() ||
+                      quotas != image.settings().quotas;
+  if (!source.has_keys) return difference;
+  security::Users theirs;
+  for (const SetCredential& one : source.users)
+    if (one.keys) theirs[one.user][one.hash] = *one.keys;
+  const security::Users ours = comparable(image.accounts().users, source.kept_users);
+  for (const auto& [name, hashes] : ours)
+    if (!theirs.contains(name)) difference.surplus.push_back("the user " + name);
+  if (ours != comparable(std::move(theirs), source.kept_users)) difference.exists = true;
+  return difference;
+}
+
+}  // namespace taffrail::mirror::rounds

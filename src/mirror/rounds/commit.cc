@@ -1,0 +1,391 @@
+// How copied offsets travel from a round to their coordinators, which decide by
+// group/mirror_mark.h. The reply to kCommit names the groups that are to be sent again, and has a
+// remark for each group that was refused. An offset without a topic stores nothing, and is refused
+// if a queue of that name is in use. A request without offsets asks for older_offsets().
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "api/internal_topics.h"
+#include "api/routing/groups.h"
+#include "group/mirror_mark.h"
+#include "mirror/rounds/round.h"
+#include "mirror/rounds/rounds.h"
+#include "runtime/limit.h"
+
+namespace taffrail::mirror {
+namespace {
+
+bool has_queues_of_others(const ClusterImage& image, const group::Table& table,
+                          const std::string& name, const std::string& mirror_name) {
+  const auto found = table.shares().find(name);
+  if (found == table.shares().end()) return false;
+  const group::ShareQueues queues(found->second.queues);
+  return std::ranges::any_of(queues.topics(), [&](const auto& one) {
+    const TopicRecord* topic = image.find_topic(one.first);
+    return topic != nullptr && one.second.keeps_any() && topic->mirror.mirror != mirror_name;
+  });
+}
+
+/// The offsets and queues in the mirror's topics that predate `round`, unless they are in use here.
+/// Each of `topics` has a group's name, a topic's id, and the partitions in `first_offsets`.
+/// `partitions` are the coordinators that have answered.
+MirrorReply older_offsets(BrokerContext& shard, const std::string& mirror_name, int64_t round) {
+  const ClusterImage& image = shard.controller().image();
+  MirrorReply reply;
+  const auto add = [&](const std::string& name, PartitionKey key, group::MirrorMark mark) {
+    const TopicRecord* topic = image.find_topic(key.topic);
+    if (topic == nullptr || topic->mirror.mirror != mirror_name) return;
+    if (mark.since == topic->mirror.since && (mark.round == 0 || mark.round >= round)) return;
+    std::vector<MirrorTopic>& all = reply.topics;
+    if (all.empty() || all.back().name != name || all.back().id != key.topic)
+      all.push_back({name, key.topic});
+    all.back().mirror.first_offsets.push_back(key.partition);
+  };
+  const TopicRecord* home = image.find_topic(kOffsetsTopic);
+  for (int32_t index = 0; home != nullptr && index < std::ssize(home->partitions); ++index) {
+    const PartitionKey place{home->id, index};
+    const group::Service* groups = shard.coordinators().find<group::Service>(place);
+    if (groups == nullptr || groups->coordinator() == nullptr) continue;
+    reply.partitions.push_back({.key = place});
+    for (const auto& [name, stored] : groups->table().groups())
+      for (const auto& [at, value] : stored.offsets)
+        add(name, {value.topic_id, at.partition}, group::MirrorMark::in(value.unknown_tags));
+    for (const auto& [name, stored] : groups->table().shares()) {
+      const group::ShareQueues queues(stored.queues);
+      for (const auto& [id, of] : queues.topics())
+        for (const auto& [partition, order] : of.partitions)
+          if (of.keeps(partition)) add(name, {id, partition}, {of.mirror_since, of.mirror_round});
+    }
+  }
+  return reply;
+}
+
+MirrorReply gather_older_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
+                                 Instant deadline) {
+  const auto ask = [name = request.mirror, round = request.round](BrokerContext& there,
+                                                                  auto reply) {
+    reply(older_offsets(there, name, round));
+  };
+  MirrorReply all;
+  for (uint32_t shard = 0; shard < broker.runtime().shard_count(); ++shard) {
+    const auto asked = handlers::ask_shard<MirrorReply>(broker, ShardId(shard), ask);
+    Result<MirrorReply> some = asked->take(task, deadline);
+    if (!some) break;
+    std::ranges::move(some->topics, std::back_inserter(all.topics));
+    std::ranges::move(some->partitions, std::back_inserter(all.partitions));
+  }
+  return all;
+}
+
+/// `offsets` are those of one group in one topic.
+void store_copied_offsets(BrokerContext& shard, const std::vector<MirrorOffset>& offsets,
+                          const std::string& mirror_name, int64_t round, bool is_final,
+                          group::Callback reply) {
+  using protocol::ErrorCode;
+  constexpr int16_t kCommitVersion = 9;
+  const MirrorOffset& first = offsets.front();
+  group::Service* groups = handlers::find_groups(shard, first.group);
+  if (groups != nullptr && first.key.topic.is_zero()) {
+    if (groups->coordinator() != nullptr &&
+        has_queues_of_others(shard.controller().image(), groups->table(), first.group, mirror_name))
+      return reply(group::OffsetsReply{group::kGroupHasMoved, {}});
+    std::vector<group::QueueReset> question(1);
+    question.front().mirror_round = round;
+    return groups->reset_queues(0, first.group, question, std::move(reply));
+  }
+  const TopicRecord* topic = shard.controller().image().find_topic(first.key.topic);
+  const auto is_known = [&](const MirrorOffset& one) {
+    return handlers::has_partition(topic, one.key.partition);
+  };
+  if (groups == nullptr || !std::ranges::all_of(offsets, is_known))
+    return reply(group::OffsetsReply{ErrorCode::kNotCoordinator, {}});
+  if (first.is_queue) {
+    if (!handlers::serves_share_groups(shard))
+      return reply(group::OffsetsReply{ErrorCode::kUnsupportedVersion, {}});
+    const group::Topic of{topic->id, topic->name, static_cast<int32_t>(topic->partitions.size())};
+    std::vector<group::QueueReset> resets;
+    for (const MirrorOffset& one : offsets)
+      resets.push_back(
+          {of, one.key.partition, one.offset, group::QueueReset::Mode::kReset, round, one.since});
+    return groups->reset_queues(0, first.group, resets, std::move(reply));
+  }
+  group::CommitRequest commit;
+  commit.group = first.group;
+  commit.mirror_round = round;
+  commit.is_final_round = is_final;
+  for (const MirrorOffset& one : offsets) {
+    group::CommitRequest::Item& item = commit.items.emplace_back();
+    item.at = {topic->name, one.key.partition};
+    item.mirror_since = one.since;
+    item.value.topic_id = topic->id;
+    item.value.offset = one.offset;
+    item.value.leader_epoch = -1;  // The source's epochs mean nothing here.
+    item.value.metadata = one.metadata;
+  }
+  groups->commit(kCommitVersion, commit, std::move(reply));
+}
+
+MirrorRemark remark_on_refused_copy(const std::string& name, protocol::ErrorCode code) {
+  if (code == group::kGroupHasMoved)
+    return {MirrorRemark::Kind::kMovedGroup, name, -1,
+            fmt::format(
+                "Group {} is in use in this cluster, so it keeps its own offsets. If it has also "
+                "read at the source since, compare `taffrail group show` in both clusters.",
+                name)};
+  const std::string_view why = code == protocol::ErrorCode::kGroupIdNotFound
+                                   ? "a group of another type has its name"
+                                   : protocol::error_name(code);
+  return {MirrorRemark::Kind::kNotCopied, name, -1,
+          fmt::format("This cluster has refused the offsets of group {}: {}.", name, why)};
+}
+
+}  // namespace
+
+MirrorReply commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request) {
+  using protocol::ErrorCode;
+  const Instant deadline = handlers::deadline_in(broker.runtime(), request.timeout_ms / 10 * 9);
+  if (request.offsets.empty()) return gather_older_offsets(task, broker, request, deadline);
+  std::map<std::pair<std::string, TopicId>, std::vector<MirrorOffset>> calls;
+  for (const MirrorOffset& one : request.offsets) calls[{one.group, one.key.topic}].push_back(one);
+  std::vector<std::pair<std::string, handlers::Asked<group::Answer>>> asked;
+  for (auto& [key, some] : calls) {
+    auto ask = [offsets = std::move(some), mirror_name = request.mirror, round = request.round,
+                is_final = request.change.is_forced](BrokerContext& there, group::Callback reply) {
+      store_copied_offsets(there, offsets, mirror_name, round, is_final, std::move(reply));
+    };
+    const ShardId shard = handlers::shard_of_group(broker, key.first);
+    asked.emplace_back(key.first,
+                       handlers::ask_shard<group::Answer>(broker, shard, std::move(ask)));
+  }
+  std::set<std::pair<std::string, ErrorCode>> outcomes;
+  for (const auto& [name, awaited] : asked) {
+    const Result<group::Answer> answer = awaited->take(task, deadline);
+    outcomes.emplace(name, answer ? group::error_in(*answer) : ErrorCode::kRequestTimedOut);
+    if (!answer) continue;
+    for (const ErrorCode code : std::get<group::OffsetsReply>(*answer).items)
+      outcomes.emplace(name, code);
+  }
+  MirrorReply reply;
+  for (const auto& [name, code] : outcomes) {
+    if (code == ErrorCode::kNone) continue;
+    if (protocol::is_retriable(code))
+      reply.groups.push_back(name);
+    else
+      reply.remarks.push_back(remark_on_refused_copy(name, code));
+  }
+  return reply;
+}
+
+namespace rounds {
+
+constexpr Duration kCommitTimeout = 5_s;
+
+std::vector<MirrorOffset> Round::collect_offsets() {
+  const auto matters = [&](const std::string& topic) {
+    const auto copy = copies_.find(topic);
+    return copy != copies_.end() && concerns(copy->second.topic.id);
+  };
+  std::vector<MirrorOffset> offsets;
+  for (const auto& [name, source] : groups_) {
+    if (source.has_members && std::ranges::any_of(source.topics, matters))
+      remarks_.push_back({Kind::kActiveGroup, name, -1,
+                          fmt::format("Group {} still has members at the source.", name)});
+    for (const auto& [topic, error] : source.errors) {
+      if (!topic.empty() && !matters(topic)) continue;
+      has_all_offsets_ = false;
+      if (client::kafka_code(error) == protocol::ErrorCode::kUnstableOffsetCommit)
+        remarks_.push_back({Kind::kOpenTransaction, name, -1,
+                            fmt::format("Group {} has offsets in an open transaction.", name)});
+      else
+        remarks_.push_back(unread(name, "The offsets of group " + name, error));
+      break;
+    }
+    for (const auto& [at, committed] : source.offsets) {
+      if (!matters(at.topic) || source.errors.contains("") || source.errors.contains(at.topic))
+        continue;
+      const Copy& copy = copies_.at(at.topic);
+      const auto index = static_cast<size_t>(at.partition);
+      if (!copy.has_arrived || !copy.owns_offsets || index >= copy.ends->size()) continue;
+      // An offset beyond the end would skip records that are written here after a promotion.
+      const Offset offset = std::min(committed.offset, (*copy.ends)[index]);
+      offsets.push_back({name,
+                         source.is_queue,
+                         {copy.topic.id, at.partition},
+                         copy.topic.mirror.since,
+                         offset,
+                         committed.metadata});
+    }
+  }
+  return offsets;
+}
+
+void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
+  const Result<Mutex::Lock> alone = progress_.committing.lock(task, limit_);
+  // All starts are sent again now and then, because a queue may have been deleted here.
+  if (runtime_.now() >= progress_.queue_starts_expire) {
+    progress_.queue_starts.clear();
+    progress_.queue_starts_expire =
+        runtime_.now() + drawn_limit(runtime_, "mirror.pieces", 600_s, 5_s);
+  }
+  if (!is_final_)
+    std::erase_if(offsets, [&](const MirrorOffset& one) {
+      if (!one.is_queue) return false;
+      const auto copied = progress_.queue_starts.find({one.group, one.key, one.since});
+      return copied != progress_.queue_starts.end() && copied->second == one.offset;
+    });
+  const Instant deadline = deadline_in(kCommitTimeout);
+  client::Backoff pause(runtime_, 10_ms, 200_ms);
+  for (size_t attempt = 0; alone && !offsets.empty() && is_current(); ++attempt) {
+    if (attempt > 0 && (runtime_.now() >= deadline || !runtime_.sleep_for(task, pause.next())))
+      break;
+    ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
+    offsets = send_offsets(task, offsets, attempt);
+  }
+  Names failed;
+  for (const MirrorOffset& one : offsets) failed.insert(one.group);
+  for (const std::string& name : failed)
+    remarks_.push_back(
+        {Kind::kNotCopied, name, -1,
+         fmt::format("The coordinator of group {} has not stored its offsets.", name)});
+  if (!failed.empty() || !is_whole_) has_all_offsets_ = false;
+}
+
+// Configs belong to a name, so the source's filter would skip the jobs of a local queue.
+void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed) {
+  if (changed.empty()) return;
+  std::vector<MirrorOffset> questions;
+  questions.reserve(changed.size());
+  for (const SetGroupConfigs& one : changed) questions.push_back({one.group});
+  Remarks earlier = std::exchange(remarks_, {});
+  commit(task, std::move(questions));
+  Names spared;
+  for (MirrorRemark& remark : std::exchange(remarks_, std::move(earlier))) {
+    const std::string& name = *spared.insert(remark.subject).first;
+    remark.text = remark.kind == Kind::kMovedGroup
+                      ? fmt::format(
+                            "Queue {} is in use in this cluster or by another mirror, so it keeps "
+                            "configs that differ from the source's.",
+                            name)
+                      : fmt::format("The configs of group {} wait for its coordinator.", name);
+    sync_remarks_.push_back(std::move(remark));
+  }
+  std::erase_if(changed, [&](const SetGroupConfigs& one) { return spared.contains(one.group); });
+}
+
+std::optional<std::vector<MirrorTopic>> Round::ask_for_older_offsets(Task& task) {
+  std::set<PartitionKey> awaited;
+  std::set<BrokerId> brokers;
+  const TopicRecord* home = image().find_topic(kOffsetsTopic);
+  for (int32_t index = 0; home != nullptr && index < std::ssize(home->partitions); ++index) {
+    const PartitionKey key{home->id, index};
+    awaited.insert(key);
+    const BrokerId leader = handlers::leader_of(broker_, key).first;
+    for (const ReplicaId& replica : image().find_partition(key)->replicas)
+      brokers.insert(leader != kNoBroker ? leader : replica.node);
+  }
+  const MirrorRequest request{
+      .action = MirrorRequest::Action::kCommit,
+      .mirror = mirror_.spec.name,
+      .timeout_ms = static_cast<int32_t>((deadline_in(1_s) - runtime_.now()).ms()),
+      .round = number_};
+  std::vector<MirrorTopic> all;
+  for_each_broker(task, {brokers.begin(), brokers.end()}, [&](Task& child, BrokerId node) {
+    MirrorReply reply = service_.ask(child, node, request);
+    for (const MirrorPartition& answered : reply.partitions) awaited.erase(answered.key);
+    std::ranges::move(reply.topics, std::back_inserter(all));
+  });
+  if (!awaited.empty()) return std::nullopt;
+  return all;
+}
+
+// Such offsets are not deleted, because a source may omit a group without an error.
+void Round::name_stale_groups(Task& task) {
+  if (mirror_.spec.groups.empty() || mirror_.is_finished || !has_all_groups_) return;
+  const Instant until = deadline_in(1_s);
+  auto older = ask_for_older_offsets(task);
+  while (!older && is_final_ && runtime_.now() < until && runtime_.sleep_for(task, 50_ms))
+    older = ask_for_older_offsets(task);
+  if (!older) {
+    has_all_groups_ = false;
+    remarks_.push_back({Kind::kMovedGroup, "", -1,
+                        "A coordinator here has not responded, so groups may have offsets that the "
+                        "source has deleted."});
+    return;
+  }
+  Names named;
+  for (const MirrorTopic& held : *older) {
+    const TopicRecord* topic = image().find_topic(held.id);
+    if (topic == nullptr || !concerns(held.id)) continue;
+    const std::string& name = topic->mirror.source_topic;
+    const auto copy = copies_.find(name);
+    if (copy == copies_.end() || copy->second.topic.id != held.id || !copy->second.owns_offsets)
+      continue;
+    const auto source = groups_.find(held.name);
+    const auto is_gone = [&](int64_t index) {
+      if (source == groups_.end()) return true;
+      const SourceGroup& there = source->second;
+      return !there.errors.contains("") && !there.errors.contains(name) &&
+             !there.offsets.contains({name, static_cast<int32_t>(index)});
+    };
+    if (std::ranges::any_of(held.mirror.first_offsets, is_gone) && named.insert(held.name).second)
+      remarks_.push_back({Kind::kMovedGroup, held.name, -1,
+                          fmt::format("Group {} has offsets here, as in topic {}, that the mirror "
+                                      "does not find at the source. If they were deleted there, "
+                                      "delete them here too, or the group skips records.",
+                                      held.name, topic->name)});
+  }
+}
+
+std::vector<MirrorOffset> Round::send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
+                                              size_t attempt) {
+  std::map<BrokerId, std::vector<MirrorOffset>> by_broker;
+  for (const MirrorOffset& one : offsets) {
+    if (!one.key.topic.is_zero() && find_following(one.key.topic, one.since) == nullptr) continue;
+    const std::optional<PartitionKey> key = handlers::coordinator_of(broker_, one.group);
+    if (!key) return offsets;
+    // A node that is only a controller may not hear of leaders.
+    const BrokerId leader = handlers::leader_of(broker_, *key).first;
+    const std::vector<ReplicaId>& replicas = image().find_partition(*key)->replicas;
+    by_broker[leader != kNoBroker ? leader : replicas[attempt % replicas.size()].node].push_back(
+        one);
+  }
+  std::vector<MirrorOffset> left;
+  MirrorRequest blank{
+      .action = MirrorRequest::Action::kCommit, .mirror = mirror_.spec.name, .round = number_};
+  blank.change.is_forced =
+      is_final_ && std::ranges::count(remarks_, Kind::kActiveGroup, &MirrorRemark::kind) == 0;
+  const size_t most = drawn_limit(runtime_, "mirror.pieces", size_t{1000}, 2);
+  std::set<std::pair<std::string, Kind>> remarked;
+  for_each_broker(task, keys_of(by_broker), [&](Task& child, BrokerId coordinator) {
+    MirrorReply reply;
+    for (auto& piece : in_pieces(by_broker.at(coordinator), most)) {
+      MirrorRequest request = blank;
+      request.timeout_ms =
+          static_cast<int32_t>((deadline_in(kCommitTimeout) - runtime_.now()).ms());
+      request.offsets = std::move(piece);
+      if (reply.error == protocol::ErrorCode::kNone)
+        reply = service_.ask(child, coordinator, request);
+      const Names again(reply.groups.begin(), reply.groups.end());
+      Names refused;
+      for (const MirrorRemark& remark : reply.remarks) {
+        refused.insert(remark.subject);
+        if (remarked.emplace(remark.subject, remark.kind).second) remarks_.push_back(remark);
+      }
+      for (const MirrorOffset& one : request.offsets) {
+        const bool is_left = reply.error != protocol::ErrorCode::kNone || again.contains(one.group);
+        if (is_left) left.push_back(one);
+        // A coordinator also reports success to a round that a newer one has overtaken.
+        const bool is_newest = static_cast<uint32_t>(number_) == progress_.rounds;
+        const bool is_stored = !is_left && !refused.contains(one.group) && is_newest;
+        if (one.is_queue)
+          progress_.queue_starts[{one.group, one.key, one.since}] =
+              is_stored ? one.offset : kNoOffset;
+      }
+    }
+  });
+  return left;
+}
+
+}  // namespace rounds
+}  // namespace taffrail::mirror

@@ -1,0 +1,21 @@
+// Which configs of a topic a mirror copies. It copies their effective values, because this
+// cluster's defaults could delete records after a promotion that the source has kept (I-F2).
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "controller/image/cluster_image.h"
+
+namespace taffrail::mirror::rounds {
+
+std::vector<std::string> configs_to_read();
+/// Whether a source's answer has the configs without which no topic is copied.
+bool states_retention(const ConfigMap& source);
+
+/// The values that the copy of the source's topic `name` lacks. `copy` is null for a new topic.
+ConfigMap configs_to_set(const MirrorRecord& mirror, std::string_view name, ConfigMap source,
+                         const TopicRecord* copy);
+
+}  // namespace taffrail::mirror::rounds

@@ -1,0 +1,145 @@
+// One round of one mirror. round.cc reads the source and waits for the partitions, sync.cc copies
+// topics, configs and access, and commit.cc copies offsets.
+#pragma once
+
+#include <tuple>
+
+#include "mirror/rounds/reader.h"
+
+namespace taffrail::mirror::rounds {
+
+/// What the rounds of one mirror share during one leadership of group 0.
+struct Progress {
+  using Period = std::pair<TopicId, int64_t>;  ///< A topic, and its TopicMirror::since.
+  using QueueKey = std::tuple<std::string, PartitionKey, int64_t>;
+  struct FirstCopy {
+    std::vector<Offset> ends = {};  ///< It is over when it has reached them.
+    Instant awaited_until = {};     ///< Rounds wait this long, so that a small topic misses none.
+    bool is_over = false;
+  };
+
+  Term term = {};
+  uint32_t rounds = 0;
+  /// It is held from reading configs to storing them, so that older ones never replace newer ones.
+  Mutex syncing;
+  Mutex committing;  ///< It keeps `queue_starts` in the order of the coordinators' logs.
+  std::map<Period, FirstCopy> first_copies;
+  /// The starts that were copied. A coordinator cannot tell whether a queue's start has changed.
+  std::map<QueueKey, Offset> queue_starts;
+  Instant queue_starts_expire = {};
+
+  std::optional<Instant> completed;  ///< When the last completed round began.
+  Remarks remarks;
+  std::map<TopicId, MirrorRemark> written;  ///< They stay while the source is unreachable.
+};
+
+/// The term in which this node leads group 0, if it does.
+std::optional<Term> leading_term(BrokerContext& broker);
+Duration round_interval(const ClusterImage& image);
+
+class Round {
+ public:
+  /// The references outlive it.
+  Round(Service& service, Reader& reader, Progress& progress, MirrorRecord mirror);
+
+  /// Call one of these two, once. This one returns whether it has completed without an error of the
+  /// source, and leaves its remarks in the Progress.
+  bool run(Task& task);
+  MirrorReply run_final(Task& task, const MirrorRequest& request);
+
+ private:
+  using Kind = MirrorRemark::Kind;
+  using Survey = std::map<PartitionKey, MirrorPartition>;
+  /// A following topic.
+  struct Copy {
+    MirrorTopic topic = {};
+    std::vector<Offset> starts = {};  ///< It may be shorter than `ends`.
+    Result<std::vector<Offset>> ends = {};
+    bool is_new = false;  ///< This round has created it.
+    /// The source had it before the groups' offsets were read, so they are not a namesake's.
+    bool owns_offsets = false;
+    bool has_arrived = false;  ///< It takes part in the round, and has reached `ends`.
+  };
+  /// The order is that of precedence.
+  enum class Standing : uint8_t { kOutside, kArrived, kBehind, kUnreachable, kFailed };
+
+  const ClusterImage& image() const { return broker_.controller().image(); }
+  /// Whether the leadership and the mirror are still those with which the round began.
+  bool is_current() const;
+  /// The mirror's topics that follow it, or else those that were promoted.
+  std::vector<MirrorTopic> own_topics(bool following) const;
+  /// Null unless the topic still follows in the same period.
+  const TopicRecord* find_following(const TopicId& id, int64_t since) const;
+  /// Whether remarks about the topic concern the caller.
+  bool concerns(const TopicId& id) const { return is_whole_ || requested_.contains(id); }
+  Instant deadline_in(Duration time) const { return std::min(limit_, runtime_.now() + time); }
+  Survey survey(Task& task, const std::vector<MirrorTopic>& topics);
+  Remarks all_remarks() const;
+  void publish_remarks(bool has_completed);
+
+  bool run_steps(Task& task);
+  Result<> read(Task& task);
+  void read_groups(Task& task, const Listing& listing);
+  void watch_promoted(const Listing& listing, const TopicOffsets& ends);
+  bool await_partitions(Task& task);
+  Standing judge(const Copy& copy);
+  bool is_in_first_copy(const Copy& copy);
+  void complete(Task& task);
+  /// Returns whether waiting may remove all the remarks that it has added.
+  bool find_obstacles(const MirrorTopic& topic, Remarks& obstacles);
+
+  // In sync.cc.
+  /// Returns a listing from after the configs were read.
+  Result<Listing> sync(Task& task, const Listing& listing);
+  /// The topics that are to be created, or that follow and are not paused.
+  Names names_to_sync(const Listing& listing);
+  Result<> sync_topics(Task& task, const Listing& listing, const SourceConfigs& configs);
+  /// Takes a higher delete.retention.ms out of `changes`, until the copy has arrived.
+  void delay_raise(const TopicRecord& copy, ConfigMap& changes);
+  Result<> store_raises(Task& task);
+  Result<> choose_first_offsets(Task& task, const Listing& listing,
+                                std::vector<MirrorTopic>& topics);
+  Result<> sync_groups(Task& task, const SourceConfigs& configs);
+  /// Returns the refused things.
+  Result<std::vector<ItemReply>> submit(Task& task, MirrorChange change);
+
+  // In commit.cc.
+  std::vector<MirrorOffset> collect_offsets();
+  void commit(Task& task, std::vector<MirrorOffset> offsets);
+  /// Removes the groups that are, or may be, queues in use here.
+  void spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed);
+  /// What the coordinators here have from before this round. Nothing if one has not answered.
+  std::optional<std::vector<MirrorTopic>> ask_for_older_offsets(Task& task);
+  void name_stale_groups(Task& task);
+  /// Returns the offsets that are to be sent again.
+  std::vector<MirrorOffset> send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
+                                         size_t attempt);
+
+  Service& service_;
+  BrokerContext& broker_;
+  Runtime& runtime_;
+  Reader& reader_;
+  Progress& progress_;
+  const MirrorRecord mirror_;
+  const Instant began_;
+  int64_t number_ = 0;
+
+  bool is_final_ = false;
+  bool is_whole_ = true;  ///< It is not the final round of only some topics.
+  std::set<TopicId> requested_;
+  Instant limit_ = Instant::never();
+
+  Survey before_;  ///< From before the source was read.
+  Survey latest_;
+  SourceGroups groups_;
+  std::map<std::string, Copy> copies_;  ///< By the names at the source.
+  Names configured_topics_;             ///< Those whose configs were read and are stored.
+  ConfigMap raises_;                    ///< By topic, the values that the first sync() delayed.
+  bool has_all_offsets_ = true;
+  bool has_all_groups_ = true;  ///< No list of groups has failed, in either cluster.
+  Remarks remarks_;
+  Remarks sync_remarks_;  ///< Those of the last sync().
+  Remarks wait_remarks_;  ///< Those on the last survey.
+};
+
+}  // namespace taffrail::mirror::rounds

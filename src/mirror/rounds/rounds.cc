@@ -1,0 +1,143 @@
+#include "mirror/rounds/rounds.h"
+
+#include <fmt/core.h>
+
+#include "consensus/driver/driver.h"
+#include "controller/configs/setting_keys.h"
+#include "mirror/rounds/round.h"
+
+namespace taffrail::mirror {
+namespace rounds {
+
+std::optional<Term> leading_term(BrokerContext& broker) {
+  RaftDriver* driver = broker.driver();
+  const RaftGroup* metadata = driver == nullptr ? nullptr : driver->find(kMetadataPartition);
+  if (metadata == nullptr || metadata->role() != Role::kLeader) return std::nullopt;
+  return metadata->term();
+}
+
+Duration round_interval(const ClusterImage& image) {
+  const auto set = image.cluster_configs().find(kMirrorIntervalConfig);
+  if (set != image.cluster_configs().end()) return Duration::from_ms(config_number(set->second));
+  return Duration::from_ms(
+      config_number(find_setting(broker_config_keys(), kMirrorIntervalConfig)->default_value));
+}
+
+namespace {
+
+/// An election at the source makes a few rounds fail.
+constexpr int64_t kFailuresBeforeWarning = 8;
+
+class RoundKeeper final : public Rounds {
+ public:
+  explicit RoundKeeper(Service& service) : service_(service), broker_(service.broker()) {
+    on_applied();
+  }
+
+  void on_applied() override {
+    for (const auto& entry : image().mirrors())
+      if (!scope_.cancelled() && mirrors_.try_emplace(entry.first).second)
+        broker_.runtime().spawn(scope_, "mirror/rounds",
+                                [this, name = entry.first](Task& task) { follow(task, name); });
+    applied_.notify_all();
+  }
+
+  void describe(MirrorStatus& status) const override {
+    const auto found = mirrors_.find(status.record.spec.name);
+    if (found == mirrors_.end() || found->second == nullptr) return;
+    const Progress& progress = *found->second;
+    if (leading_term(broker_) != progress.term) return;
+    if (progress.completed && !status.record.is_finished)
+      status.round_age_ms = (broker_.runtime().now() - *progress.completed).ms();
+    if (!status.record.is_paused && !status.record.is_finished) status.remarks = progress.remarks;
+    for (const auto& [topic, remark] : progress.written) status.remarks.push_back(remark);
+  }
+
+  MirrorReply run_final(Task& task, const MirrorRequest& request) override {
+    using protocol::ErrorCode;
+    const MirrorRecord* record = image().find_mirror(request.mirror);
+    if (record == nullptr)
+      return {ErrorCode::kResourceNotFound, fmt::format("there is no mirror {}", request.mirror)};
+    const std::shared_ptr<Progress> progress = progress_of(request.mirror);
+    if (progress == nullptr) return {ErrorCode::kNotController, "the metadata has another leader"};
+    Reader reader(service_);
+    MirrorReply reply = Round(service_, reader, *progress, *record).run_final(task, request);
+    reader.close(task);
+    return reply;
+  }
+
+  void stop(Task& task) override {
+    scope_.cancel();
+    scope_.join(task);
+  }
+
+ private:
+  const ClusterImage& image() const { return broker_.controller().image(); }
+
+  /// Null unless this node leads group 0.
+  std::shared_ptr<Progress> progress_of(const std::string& name) {
+    const auto found = mirrors_.find(name);
+    const std::optional<Term> term = leading_term(broker_);
+    if (found == mirrors_.end()) return nullptr;
+    if (!term) return found->second = nullptr;
+    if (found->second == nullptr || found->second->term != *term) {
+      found->second = std::make_shared<Progress>();
+      found->second->term = *term;
+    }
+    return found->second;
+  }
+
+  void follow(Task& task, const std::string& name) {
+    Runtime& runtime = broker_.runtime();
+    Reader reader(service_);
+    client::Backoff backoff(runtime, 200_ms, 30_s);
+    std::pair<Term, int64_t> seen;  // A new leadership or a changed mirror begins a round at once.
+    Instant began;
+    int64_t failures = 0;
+    Instant retry_at = Instant::never();
+    while (const MirrorRecord* record = task.cancelled() ? nullptr : image().find_mirror(name)) {
+      const std::shared_ptr<Progress> progress = progress_of(name);
+      if (progress == nullptr || record->is_paused) {
+        reader.close(task);
+        (void)applied_.wait(task, runtime.now() + 1_s);
+        continue;
+      }
+      const Instant due = std::min(retry_at, began + round_interval(image()));
+      if (seen == std::pair(progress->term, record->serial) && runtime.now() < due) {
+        (void)applied_.wait(task, due);
+        continue;
+      }
+      seen = {progress->term, record->serial};
+      began = runtime.now();
+      retry_at = Instant::never();
+      if (Round(service_, reader, *progress, *record).run(task)) {
+        backoff.reset();
+        if (std::exchange(failures, 0) >= kFailuresBeforeWarning)
+          runtime.log().info("mirror", "mirror {} completes its rounds again", name);
+      } else {
+        if (!progress->remarks.empty() && ++failures == kFailuresBeforeWarning)
+          runtime.log().warn("mirror",
+                             "mirror {0} completes no round; see `taffrail mirror show {0}`", name);
+        reader.close(task);
+        retry_at = runtime.now() + backoff.next();
+      }
+    }
+    mirrors_.erase(name);
+    reader.close(task);
+  }
+
+  Service& service_;
+  BrokerContext& broker_;
+  std::map<std::string, std::shared_ptr<Progress>> mirrors_;  ///< Each has a fiber.
+  WaitQueue applied_;
+  Scope scope_;
+};
+
+}  // namespace
+}  // namespace rounds
+
+std::unique_ptr<Rounds> make_rounds(Service& service) {
+  return std::make_unique<rounds::RoundKeeper>(service);
+}
+
+}  // namespace taffrail::mirror

@@ -95,6 +95,9 @@ target_link_libraries(taffrail_without_simulator PRIVATE main without_simulator)
 add_test(NAME build COMMAND ${PROJECT_SOURCE_DIR}/tests/build_tools $<TARGET_FILE:taffrail> $<TARGET_FILE:taffrail_without_simulator>
   ${CMAKE_CXX_COMPILER})
 
+# The longest suites start first. These scripts mostly wait, so the release preset runs three suites on two cores.
+set_tests_properties(manual pipe_command PROPERTIES COST 200)
+
 # `./dev test` builds the target NAME_tests for each suite that it runs. A suite that is a script needs the program.
 get_directory_property(suites TESTS)
 foreach(suite ${suites})

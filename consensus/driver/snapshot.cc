@@ -58,6 +58,42 @@ Result<> pay_for_chunk(Task& task, DriverState& driver, const GroupRef& group,
   }
 }
 
+bool may_hide_members(const Log& log, LogIndex at) {
+  return std::ranges::any_of(log.holes(), [at](const auto& hole) { return hole.first <= at; });
+}
+
+Result<Chain> serve_members(const RaftGroupState& g, LogIndex at) {
+  if (at < g.raft.log().prefix().index || at > g.raft.log().last().index)
+    return fail(Errc::kUnavailable, "the replica has replaced its snapshot");
+  if (may_hide_members(g.log, at)) return fail(Errc::kCorrupt, "the replica is damaged too");
+  return Chain{encode_configuration(g.raft.log().configuration_at(at))};
+}
+
+// Returns the members at the snapshot's last entry, or nothing if its replica cannot tell. Version
+// 0.4.0 takes the request for a malformed one.
+Result<std::optional<Configuration>> call_for_members(Task& task, DriverState& driver,
+                                                      const PartitionKey& key,
+                                                      const PeerSnapshot& snapshot) {
+  ByteWriter question;
+  write_key(question, key);
+  question.i64(snapshot.last.index.value);
+  question.u8(1);
+  Result<Slice> answer = driver.peers.call(task, snapshot.from, "snapshot",
+                                           {Slice(question.view())}, driver.runtime.now() + 10_s);
+  if (!answer && answer.error().code == Errc::kCorrupt) return std::nullopt;
+  const Slice bytes = TRY(std::move(answer));
+  return std::optional(TRY(decode_configuration(bytes)));
+}
+
+// Raft must not offer the members that it had assumed, even while further holes remain.
+void correct_first_members(RaftGroupState& g, Instant now) {
+  Result<LogView> view = view_of(g.log, g.bootstrap);
+  if (!view || !g.quarantine.empty() || view->last() != g.raft.log().last()) return;
+  const LogIndex prefix = view->prefix().index;
+  if (view->configuration_at(prefix) != g.raft.log().configuration_at(prefix))
+    g.raft.on_repaired(*std::move(view), now);
+}
+
 }  // namespace
 
 Result<Slice> call_for_chunk(Task& task, DriverState& driver, const PartitionKey& key,
@@ -112,10 +148,12 @@ Result<Chain> SnapshotExchange::serve_snapshot(Task& task, Slice body) {
   const PartitionKey key = read_key(in);
   const bool for_repair = in.left() > 0;
   const LogIndex least(for_repair ? in.i64() : 0);
+  const bool wants_members = in.left() > 0 && in.u8() != 0;
   if (!in.done()) return fail(Errc::kCorrupt, "the request for a snapshot is malformed");
   RaftGroupState* g = driver_.find(key);
   if (g == nullptr || (for_repair ? !g->quarantine.empty() : g->raft.role() != Role::kLeader))
     return fail(Errc::kNotLeader);
+  if (wants_members) return serve_members(*g, least);
   if (g->log.prefix().index < least) {
     g->events.on_compaction_wanted(least);
     return fail(Errc::kUnavailable, "the replica has not yet compacted up to the requested entry");
@@ -312,9 +350,14 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
       return check_same_history(g, member, snapshot.last, vouched);
     };
     TRY(driver_.in_group(group, check_fits));
+    // I-R12: the damaged entries may have changed the members.
+    std::optional<Configuration> members;
+    if (const RaftGroupState* g = driver_.find(group.key, group.incarnation);
+        g != nullptr && may_hide_members(g->log, last))
+      members = TRY(call_for_members(task, driver_, group.key, snapshot));
     return take_snapshot(task, group, snapshot, [&](RaftGroupState& g) -> Result<Configuration> {
       TRY(check_fits(g));
-      return g.raft.log().configuration_at(last);
+      return members.value_or(g.raft.log().configuration_at(last));
     });
   };
   const Result<> installed = take();
@@ -328,6 +371,7 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
     return false;
   }
   driver_.repairs.count_repair();
+  correct_first_members(*g, driver_.runtime.now());
   driver_.owner.dropped_prefix(group.key, g->log.prefix().index);
   driver_.repairs.resume(*g);
   driver_.runtime.log().info(

@@ -55,7 +55,10 @@ Result<> Log::install_snapshot(Task& task, Snapshot snapshot, Offset start, cons
           fmt::format(
               "the snapshot of {} does not match the log: entry {} does not end at offset {}",
               key_.text(), snapshot.last.index.value, snapshot.next_offset.value));
-    if (missing) outline_.add_config(config);
+    // A hole may hide the membership that is in force at the snapshot's last entry.
+    if (std::ranges::any_of(holes(),
+                            [&](const auto& hole) { return hole.first <= snapshot.last.index; }))
+      outline_.add_config(config);
     set_committed(snapshot.last.index);
     // In a hole only the snapshot tells at which offset the next entry begins.
     std::optional<Offset> first_offset = snapshot.next_offset;

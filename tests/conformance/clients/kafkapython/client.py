@@ -86,6 +86,10 @@ def group(bootstrap, name, topic):
         session_timeout_ms=6000,
         heartbeat_interval_ms=1000,
     )
+    # If a poll times out within a rejoin for new metadata, 3.0.12 never applies the assignment and
+    # sends no more heartbeats, with any broker. So a join gets all the time that it needs.
+    join = consumer._coordinator.ensure_active_group
+    consumer._coordinator.ensure_active_group = lambda timeout_ms: join()
     owned = []
     while not over.is_set():
         found = consumer.poll(200)

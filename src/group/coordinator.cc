@@ -31,6 +31,14 @@ bool name_fits(const CommitRequest& request, const StoredGroup* stored, size_t p
          (fresh == 0 || protocol::may_be_copied(request.group, held + pending + fresh));
 }
 
+bool has_local_commit(const std::map<TopicPartition, protocol::OffsetCommitValue>& offsets,
+                      const Topics& topics) {
+  return std::ranges::any_of(offsets, [&](const auto& one) {
+    const MirrorMark mark = MirrorMark::in(one.second.unknown_tags);
+    return mark.round == 0 && mark.since == topics.following(one.second.topic_id).since;
+  });
+}
+
 template <class Response>
 Effects answer_error(const Call& call, const std::string& group, ErrorCode why) {
   Effects out = effects_of(group);
@@ -282,6 +290,12 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
   const Live* live = find(request.group);
   if (request.mirror_round > 0 && live != nullptr && live->members() > 0)
     reply.error = kGroupHasMoved;
+  // A mirror deletes offsets in requests of their own. A group that has moved here still needs the
+  // copies for its idle partitions when its namesake at the source is deleted.
+  const bool deletes = request.mirror_round > 0 && !request.items.empty() &&
+                       request.items.front().value.offset == kNoOffset;
+  if (deletes && live != nullptr && has_local_commit(offsets(request.group, *live), topics_))
+    reply.error = kGroupHasMoved;
   const size_t pending = live == nullptr ? 0 : live->offsets.size() + live->staged.size();
   if (reply.error == ErrorCode::kNone && !name_fits(request, table_.find(request.group), pending))
     reply.error = ErrorCode::kInvalidCommitOffsetSize;
@@ -298,6 +312,10 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
     if (const auto verdict =
             request.mirror_round > 0 ? judge_copy(request, item, live) : std::nullopt) {
       code = *verdict;
+      continue;
+    }
+    if (deletes) {
+      if (live != nullptr) out.records.push_back(OffsetRecord{request.group, item.at, {}});
       continue;
     }
     protocol::OffsetCommitValue value = item.value;

@@ -83,6 +83,12 @@ MirrorReply list_from_image(BrokerContext& broker, const MirrorRequest& request)
   return reply;
 }
 
+size_t count_partitions(const std::vector<const TopicRecord*>& topics) {
+  size_t count = 0;
+  for (const TopicRecord* topic : topics) count += topic->partitions.size();
+  return count;
+}
+
 Result<> check_given_patterns(const MirrorSpec& spec) {
   for (const std::string* pattern : {&spec.topics, &spec.exclude, &spec.groups})
     if (!pattern->empty() && !Regex::compile(*pattern))
@@ -270,6 +276,9 @@ Result<MirrorReply> Service::serve_here(Task& task, const MirrorRequest& request
       return report_replicas(broker_, copier_.get(), request);
     case ServedAction::kComplete:
       return complete_replicas(broker_, copier_.get(), request);
+    case ServedAction::kOlderOffsets:
+      return list_older_offsets(task, broker_, request, deadline);
+    case ServedAction::kCheckQueues:
     case ServedAction::kCommit:
       return commit_offsets(task, broker_, request);
   }
@@ -316,17 +325,17 @@ MirrorReply Service::survey(Task& task, const std::vector<TopicId>& topics, Inst
   if (topics.empty()) return {};
   Runtime& runtime = broker_.runtime();
   const MirrorRequest request{ServedAction::kReport, {}, topics};
-  std::map<PartitionKey, MirrorPartition> found;
-  std::set<PartitionKey> awaited;
+  std::vector<MirrorPartition> found;
   std::set<BrokerId> brokers;
-  for (const TopicRecord* topic : selected_topics(broker_.controller().image(), request))
+  const auto selected = selected_topics(broker_.controller().image(), request);
+  found.reserve(count_partitions(selected));
+  for (const TopicRecord* topic : selected)
     for (size_t p = 0; p < topic->partitions.size(); ++p) {
-      const PartitionKey key{topic->id, static_cast<int32_t>(p)};
-      found[key].key = key;
-      awaited.insert(key);
+      found.push_back({.key = {topic->id, static_cast<int32_t>(p)}});
       for (const ReplicaId& replica : topic->partitions[p].everywhere())
         brokers.insert(replica.node);
     }
+  std::vector<bool> is_settled(found.size());
   size_t unanswered = brokers.size();
   Event done;
   Scope asking;
@@ -334,22 +343,20 @@ MirrorReply Service::survey(Task& task, const std::vector<TopicId>& topics, Inst
     runtime.spawn(asking, "mirror/survey", [&, node](Task& t) {
       MirrorReply answer = ask(t, node, request);
       for (MirrorPartition& report : answer.partitions) {
-        const auto known = found.find(report.key);
-        if (known == found.end() || report.term < known->second.term) continue;
+        const auto known = std::ranges::lower_bound(found, report.key, {}, &MirrorPartition::key);
+        if (known == found.end() || known->key != report.key || report.term < known->term) continue;
         // A deposed leader may answer before its successor.
         const Leadership* newest = broker_.leaders().find(report.key);
-        if (newest == nullptr || report.term >= newest->epoch) awaited.erase(report.key);
-        known->second = std::move(report);
+        if (newest == nullptr || report.term >= newest->epoch)
+          is_settled[known - found.begin()] = true;
+        *known = std::move(report);
       }
-      if (--unanswered == 0 || awaited.empty()) done.set();
+      if (--unanswered == 0 || std::ranges::count(is_settled, false) == 0) done.set();
     });
   if (!brokers.empty()) (void)done.wait(task, std::min(deadline, runtime.now() + kSurveyTimeMax));
   asking.cancel();
   asking.join(task);
-  MirrorReply reply;
-  reply.partitions.reserve(found.size());
-  for (auto& [key, report] : found) reply.partitions.push_back(std::move(report));
-  return reply;
+  return {.partitions = std::move(found)};
 }
 
 }  // namespace taffrail::mirror

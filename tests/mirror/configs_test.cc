@@ -61,6 +61,9 @@ TEST(MirrorConfigs, TheValuesOfKafka3AreTranslated) {
   const ConfigMap source{{"segment.bytes", "1024"},
                          {"message.timestamp.difference.max.ms", "5"},
                          {"message.timestamp.after.max.ms", "3"}};
+  EXPECT_EQ(remark_on_segments("t", source),
+            "Topic t gets the minimum segment.bytes of 1048576, not the source's 1024.");
+  EXPECT_FALSE(remark_on_segments("t", {{"segment.bytes", "1048576"}}));
   EXPECT_EQ(configs_to_set({}, "t", source, nullptr),
             (ConfigMap{{"segment.bytes", "1048576"},
                        {"message.timestamp.before.max.ms", "5"},

@@ -31,10 +31,11 @@ class LateGap : public testing::Test, public Sites {
   }
 
   /// The copy has a key, which the source then replaces and deletes.
-  void compact_during_a_pause(const std::string& delete_retention_ms, bool raises = false) {
+  void compact_during_a_pause(const std::string& delete_retention_ms, bool raises = false,
+                              bool is_hidden = false) {
     run([&](Task& task, client::Cluster& source, client::Cluster& target) {
       client::NewTopic topic{"t", 1};
-      if (raises) topic.configs["delete.retention.ms"] = delete_retention_ms;
+      if (raises && !is_hidden) topic.configs["delete.retention.ms"] = delete_retention_ms;
       ASSERT_TRUE(client::Admin(source).create_topic(task, topic, soon(source)));
       const MirrorSpec spec{.name = "east", .source = "east", .topics = "t"};
       ASSERT_TRUE(admin::add_mirror(task, target, spec, soon(target)));
@@ -56,9 +57,10 @@ class LateGap : public testing::Test, public Sites {
     write("b", as_bytes("3"));
     world.run_for(20_s);
     if (raises)
-      run([](Task& task, client::Cluster& source, client::Cluster&) {
+      run([&](Task& task, client::Cluster& source, client::Cluster&) {
         ASSERT_TRUE(client::Admin(source).alter_topic(
-            task, "t", {{"delete.retention.ms", "9000000"}}, soon(source)));
+            task, "t", {{"delete.retention.ms", is_hidden ? "86400000" : "9000000"}},
+            soon(source)));
       });
     resume();
   }
@@ -80,6 +82,17 @@ TEST_F(LateGap, IsNotHiddenByRaisingTheConfig) {
   compact_during_a_pause("1000", /*raises=*/true);
   resume();
   EXPECT_EQ(led(west).mirroring().applied().stop, MirrorStop::kMissedTombstones);
+}
+
+TEST_F(LateGap, IsNotHiddenByLoweringAndRestoringTheConfig) {
+  compact_during_a_pause("1000", /*raises=*/true, /*is_hidden=*/true);
+  EXPECT_EQ(led(west).view().log_end, Offset(1));
+  EXPECT_EQ(led(west).mirroring().applied().stop, MirrorStop::kMissedTombstones);
+  run([](Task& task, client::Cluster&, client::Cluster& target) {
+    ASSERT_TRUE(admin::resume_mirror(task, target, {"east", "t"}, true, soon(target)));
+  });
+  world.run_for(5_s);
+  EXPECT_EQ(led(west).view().log_end, Offset(4));
 }
 
 TEST_F(LateGap, ARaisedConfigFollowsTheRecords) {

@@ -76,6 +76,13 @@ struct Desk {
     EXPECT_TRUE(
         client::GroupAdmin(at).set_offsets(task, "g", {{{"t", 0}, Offset(offset)}}, soon()));
   }
+  /// The numbers of offsets that "g", and of queues that a group, has in west.
+  size_t offsets() const {
+    return client::GroupAdmin(west).committed(task, "g", soon()).value().size();
+  }
+  size_t queues(const std::string& name) const {
+    return client::QueueAdmin(west).states(task, name, soon()).value().size();
+  }
   void open_queue(Cluster& at, const std::string& name, const std::string& topic) const {
     EXPECT_TRUE(client::QueueAdmin(at).set_offsets(task, name, {{{topic, 0}, Offset(0)}}, soon()));
   }
@@ -200,7 +207,7 @@ TEST_F(MirrorMistakes, HiddenCoordinatorsAllowNoPromotion) {
   });
 }
 
-TEST_F(MirrorMistakes, APromotionNamesOffsetsThatTheSourceHasDeleted) {
+TEST_F(MirrorMistakes, OffsetsThatTheSourceHasDeletedGoHereToo) {
   act([](Desk& d) {
     d.begin();
     d.commit(d.east, 1);
@@ -208,14 +215,87 @@ TEST_F(MirrorMistakes, APromotionNamesOffsetsThatTheSourceHasDeleted) {
     d.open_queue(d.east, "kept", "t");
     d.open_queue(d.west, "local", "t");
     d.pass_rounds();
+    EXPECT_EQ(d.offsets() + d.queues("q"), 2U);
     client::GroupAdmin groups(d.east);
     EXPECT_TRUE(groups.forget_offsets(d.task, "g", {{"t", 0}}, d.soon()));
     EXPECT_TRUE(groups.remove(d.task, "q", d.soon()));
-    const auto names_both = testing::AllOf(HasSubstr("Group g has"), HasSubstr("Group q has"),
-                                           testing::Not(testing::ContainsRegex("kept|local")));
-    EXPECT_THAT(d.promote({.which = {"east"}, .is_dry_run = true}), names_both);
     d.pass_rounds();
-    EXPECT_THAT(d.force(), names_both);
+    EXPECT_EQ(d.offsets() + d.queues("q"), 0U);
+    d.commit(d.east, 1);
+    d.open_queue(d.east, "q", "t");
+    d.pass_rounds();
+    EXPECT_EQ(d.offsets() + d.queues("q") + d.queues("kept") + d.queues("local"), 4U);
+    EXPECT_TRUE(groups.remove(d.task, "g", d.soon()));
+    EXPECT_EQ(d.promote({.which = {"east"}, .source = &d.east}), "ok");
+    EXPECT_EQ(d.offsets(), 0U);
+  });
+}
+
+TEST_F(MirrorMistakes, OffsetsStayUnlessTheSourceHasDeletedJustThem) {
+  act([](Desk& d) {
+    d.begin();
+    d.commit(d.east, 1);
+    d.pass_rounds();
+    d.spec.groups = "other";
+    EXPECT_EQ(d.add(), "ok");
+    EXPECT_EQ(d.offsets(), 1U);
+    d.spec.groups = ".*";
+    EXPECT_EQ(d.add(), "ok");
+    EXPECT_TRUE(client::Admin(d.east).delete_topic(d.task, "t", d.soon()));
+    for (int i = 0; i < 3; ++i) d.pass_rounds();
+    EXPECT_EQ(d.offsets(), 1U);
+  });
+}
+
+TEST_F(MirrorMistakes, AHiddenGroupKeepsItsOffsets) {
+  act([](Desk& d) {
+    d.begin();
+    d.commit(d.east, 1);
+    d.pass_rounds();
+    d.reserve(d.east, ResourceType::kGroup, "g");
+    d.reserve(d.east, ResourceType::kCluster, "kafka-cluster");
+    d.pass_rounds();
+    EXPECT_EQ(d.offsets(), 1U);
+  });
+}
+
+TEST_F(MirrorMistakes, AGroupThatHasMovedKeepsTheCopiesForItsIdlePartitions) {
+  act([](Desk& d) {
+    d.create(d.east, "u");
+    d.begin();
+    d.commit(d.east, 1);
+    d.pass_rounds();
+    EXPECT_TRUE(client::GroupAdmin(d.west).set_offsets(d.task, "g", {{{"u", 0}, {}}}, d.soon()));
+    EXPECT_TRUE(client::GroupAdmin(d.east).remove(d.task, "g", d.soon()));
+    EXPECT_THAT(d.promote({.which = {"east"}}), HasSubstr("Group g is in use"));
+    EXPECT_EQ(d.offsets(), 2U);
+  });
+}
+
+TEST(MirrorQueues, AGapDeletesNothingWhileAFurtherQueueIsOpening) {
+  sim::ClusterOptions site{.brokers = 1, .config = {}, .shards = {1}};
+  site.config.queues.per_partition_max = 1;
+  test::Sites(1, site).run([](Task& task, Cluster& east, Cluster& west) {
+    const Desk d{task, east, west};
+    const auto start = [&] { return client::Admin(west).offsets(task, {"t", 0}, d.soon())->begin; };
+    d.begin();
+    EXPECT_EQ(d.set(east, {Resource::kTopic, "t"}, "cleanup.policy", "compact,delete"), "ok");
+    EXPECT_EQ(d.set(west, {Resource::kTopic, "t"}, "taffrail.share.retain", "true"), "ok");
+    client::QueueAdmin queues(west);
+    EXPECT_TRUE(queues.set_offsets(task, "done", {{{"t", 0}, Offset(1)}}, d.soon()));
+    (void)queues.set_offsets(task, "opening", {{{"t", 0}, Offset(0)}}, d.soon());
+    d.pass_rounds();
+    EXPECT_TRUE(pause_mirror(task, west, {"east"}, d.soon()));
+    d.pass_rounds();
+    d.write();
+    const protocol::DeleteRecordsRequest deletion{{{"t", {{0, Offset(2)}}}}, 5000};
+    EXPECT_TRUE(east.call(task, sim::id_of_broker(0), deletion, d.soon()));
+    EXPECT_TRUE(resume_mirror(task, west, {"east"}, false, d.soon()));
+    d.pass_rounds();
+    EXPECT_EQ(start(), Offset(0));
+    EXPECT_TRUE(client::GroupAdmin(west).remove(task, "opening", d.soon()));
+    d.pass_rounds();
+    EXPECT_EQ(start(), Offset(2));
   });
 }
 

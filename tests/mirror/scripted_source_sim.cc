@@ -38,6 +38,12 @@ struct ScriptedKafka {
       batches.push_back(builder.finish());
       end += offsets;
     }
+    void put(std::string_view key, bool has_value = true) {
+      BatchBuilder builder({.base_offset = end, .leader_epoch = epoch});
+      builder.add(1000, as_bytes(key), has_value ? std::optional(as_bytes(key)) : std::nullopt);
+      batches.push_back(builder.finish());
+      end += 1;
+    }
     void drop_last() {
       end = BatchView::of(batches.back())->base_offset();
       batches.pop_back();
@@ -276,7 +282,9 @@ TEST_F(ScriptedSource, FillsAnEmptyTailOnlyIfTheSourceCompacts) {
 
 TEST_F(ScriptedSource, VerifiesACopyWhoseLastBatchWasCompactedAway) {
   kafka.policy = "compact";
-  follow_two_batches();
+  log().put("a");
+  log().put("b", /*has_value=*/false);
+  follow();
   log().batches.pop_back();
   restart_source();
   EXPECT_TRUE(after(20_s).is_verified);
@@ -350,6 +358,42 @@ TEST_F(ScriptedSource, StopsIfARestoredSourceRepeatsItsEpoch) {
   log().add(2);
   restart_source();
   expect_at(4, MirrorStop::kDiverged);
+}
+
+TEST_F(ScriptedSource, StopsIfARestoredSourceHasCompactedTheLastOffset) {
+  follow_two_batches();
+  log().drop_last();
+  log().put("new");
+  log().end += 1;
+  log().add(1);
+  restart_source();
+  expect_at(4, MirrorStop::kDiverged);
+}
+
+TEST_F(ScriptedSource, ACopyThatHasDeletedEverythingStillNoticesARestoredSource) {
+  follow_two_batches();
+  world.run_fiber(sites.west.broker(0), [&](Task&, Runtime& at) {
+    Mirroring& copy = sites.west.node(0)->find_partition({topic().id, 0})->mirroring();
+    EXPECT_FALSE(copy.complete(copy.ticket().value(), {Offset(4), Offset(4), {}, at.wall_now()}));
+  });
+  ASSERT_EQ(after(20_s).start, Offset(4));
+  restart_source();
+  EXPECT_TRUE(after(20_s).is_verified);
+  log().drop_last();
+  log().add(2, "b");
+  log().add(2);
+  restart_source();
+  expect_at(4, MirrorStop::kDiverged);
+}
+
+TEST_F(ScriptedSource, NoticesAMissedTombstoneOnAnUnbrokenConnection) {
+  log().put("deleted");
+  log().put("kept");
+  follow();
+  log().batches.erase(log().batches.begin());
+  log().end += 1;
+  log().put("later");
+  expect_at(2, MirrorStop::kMissedTombstones);
 }
 
 TEST_F(ScriptedSource, AnUnknownEpochProvesNothing) {

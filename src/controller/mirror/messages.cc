@@ -99,6 +99,7 @@ constexpr auto kMirrorRequestHead = [](auto& self, auto& walk) {
   walk("round", self.round);
   walk.each("partitions", self.partitions, kMirrorPartitionFields);
   walk.each("offsets", self.offsets, kMirrorOffsetFields);
+  walk("is_final_round", self.is_final_round);
 };
 
 constexpr auto kMirrorRequestFields = [](auto& self, auto& walk) {
@@ -114,6 +115,7 @@ constexpr auto kMirrorReplyFields = [](auto& self, auto& walk) {
   walk.each("topics", self.topics, kMirrorTopicFields);
   walk.each("partitions", self.partitions, kMirrorPartitionFields);
   walk("groups", self.groups);
+  walk.each("offsets", self.offsets, kMirrorOffsetFields);
   walk.each("remarks", self.remarks, kMirrorRemarkFields);
   kMirrorAccessFields(self.access, walk);
 };

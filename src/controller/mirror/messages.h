@@ -134,7 +134,11 @@ struct MirrorRequest {
     kReach,     ///< The identity of the source `change.mirror.spec.source`, as seen from there.
     kReport,    ///< The partitions that the broker leads.
     kComplete,  ///< A round has completed for `partitions`.
-    kCommit,    ///< Stores `offsets` at their coordinators.
+    /// The offsets and queues in the mirror's topics that predate `round`, unless they are in use
+    /// here. The reply's `partitions` are the coordinators that have answered.
+    kOlderOffsets,
+    kCheckQueues,  ///< Refuses, as kCommit would, the groups of `offsets` that are queues in use.
+    kCommit,       ///< Stores `offsets` at their coordinators. kNoOffset deletes one.
   };
   Action action = Action::kIdentify;
   std::string mirror = {};           ///< Empty: all.
@@ -145,6 +149,7 @@ struct MirrorRequest {
   std::vector<MirrorPartition> partitions = {};
   std::vector<MirrorOffset> offsets = {};
   std::string batches = {};
+  bool is_final_round = false;  ///< For kCommit.
 };
 
 struct MirrorReply {
@@ -157,6 +162,7 @@ struct MirrorReply {
   std::vector<std::string> groups = {};  ///< Those that kCheck has found.
   std::vector<MirrorRemark> remarks = {};
   MirrorAccess access = {};
+  std::vector<MirrorOffset> offsets = {};  ///< For kOlderOffsets, without their values.
 };
 
 MirrorCommand make_mirror_command(const MirrorChange& change);

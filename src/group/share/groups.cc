@@ -165,6 +165,10 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
     if (const auto verdict =
             copy.judge(context_.topics.following(topic), mirror_mark_of(find(group), topic)))
       return only_answer(call, group, OffsetsReply{*verdict, {}});
+    if (resets.front().offset == kNoOffset) {  // The source has deleted them.
+      if (mirror_mark_of(find(group), topic).since == copy.since) return drop(call, group, {topic});
+      return only_answer(call, group, OffsetsReply{});
+    }
   }
   ErrorCode error = check_change(group, true);
   if (error == ErrorCode::kNonEmptyGroup && !resets.empty() &&

@@ -1,7 +1,5 @@
 #include "mirror/copy/broker_source.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "base/text/numbers.h"
@@ -15,20 +13,10 @@ namespace {
 
 constexpr int16_t kFetchByIdFrom = 13;
 
-Result<> check_pinned_cluster(const SourceIdentity& pinned, const SourceIdentity& found) {
-  if (found.cluster != pinned.cluster)
-    return fail(Errc::kFenced, fmt::format("the source is the cluster {}, and not {}",
-                                           escaped(found.cluster), escaped(pinned.cluster)));
-  if (found.is_taffrail && pinned.is_taffrail && found.generation != pinned.generation)
-    return fail(Errc::kFenced, "the source has been restored from a backup");
-  return {};
-}
-
 bool fetched_has_gap(const FetchedRecords& fetched) {
   ByteView rest = fetched.records.view();
   for (Offset next = fetched.from; const auto batch = BatchView::of(rest);) {
-    if (batch->base_offset() > next || batch->record_count() <= batch->last_offset_delta())
-      return true;
+    if (shows_gap(*batch, next)) return true;
     next = batch->next_offset();
     rest = rest.subspan(batch->size_bytes());
   }
@@ -69,7 +57,7 @@ Result<std::unique_ptr<BrokerSource>> BrokerSource::open(Task& task, Runtime& ru
       TRY(client::KafkaConnection::dial(task, runtime, at, options, runtime.now() + 5_s));
   const Result<SourceIdentity> found = identify(task, *connection, runtime.now() + 5_s);
   const Result<> same =
-      found ? check_pinned_cluster(pinned, *found) : fail(Errc::kUnavailable, found.error());
+      found ? check_same_source(pinned, *found) : fail(Errc::kUnavailable, found.error());
   if (!same) {
     connection->close(task);
     return std::unexpected(same.error());

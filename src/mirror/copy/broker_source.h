@@ -33,6 +33,7 @@ class BrokerSource final : public RecordSource {
   bool seek(const ReadPosition& at) override;
   void forget(const ReadPosition& at) override;
   Result<std::vector<FetchedRecords>> fetch(Task& task, ByteCount max, Duration wait) override;
+  Result<LogExcerpt> read_stable(Task& task, const ReadPosition& at, ByteCount max) override;
   ByteCount efficient_size() const override;
   void close(Task& task) override { connection_->close(task); }
 
@@ -53,7 +54,7 @@ class BrokerSource final : public RecordSource {
   // In gaps.cc.
   /// A fetch of one partition, whose first batch no limit or quota has held back.
   Result<protocol::FetchResponse::Partition> fetch_alone(Task& task, const ReadPosition& at,
-                                                         ByteCount max);
+                                                         ByteCount max, bool is_stable = false);
   /// A last batch that follows a gap is left for the next fetch, or else confirmed.
   Result<> check_last_gap(Task& task, ReadPosition at, FetchedRecords& fetched);
   /// Whether Kafka's compaction has left no batch between `at` and the log's end, which is `end`.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "partition/producers/producers.h"
 #include "record/batch.h"
 #include "runtime/at_once.h"
 #include "runtime/limit.h"
@@ -12,19 +13,39 @@ namespace taffrail::mirror {
 namespace {
 
 const NoteKind kNoteCopyVerified("mirror.verify");
+const NoteKind kNoteCopyCompared("mirror.compare");
 
 // A new partition waits behind a long poll, but the source looks at all partitions for each poll.
 Duration long_poll_for(size_t partitions) {
   return std::clamp(200_us * static_cast<int64_t>(partitions), 500_ms, 2_s);
 }
 
+std::optional<BatchHeader> header_before(Task& task, const Partition& partition, Offset end) {
+  if (end <= partition.view().log_start) return std::nullopt;
+  const auto read = partition.log().read_batches(task, end - 1, end, 1);
+  const auto batch = read && !read->empty() ? BatchView::of(read->front()) : std::nullopt;
+  return batch ? std::optional(batch->header()) : std::nullopt;
+}
+
 // Another replica of the source may still have the original of a batch that was copied compacted.
 bool holds_original(Task& task, const Partition& partition, const Mirroring::LastBatch& last) {
   if (!partition.config().compacted && last.base >= partition.mirroring().latest().gap_end)
     return true;
-  const auto read = partition.log().read_batches(task, last.base, last.end, 1);
-  const auto batch = read && !read->empty() ? BatchView::of(read->front()) : std::nullopt;
-  return batch && batch->crc() == last.crc && !was_compacted(batch->header());
+  const auto batch = header_before(task, partition, last.end);
+  return batch && batch->crc == last.crc && !was_compacted(*batch);
+}
+
+Result<LogExcerpt> read_own_log(Task& task, Partition* partition, Offset from, ByteCount max) {
+  if (partition == nullptr) return fail(Errc::kNotLeader, "the partition's leader has changed");
+  const auto held = partition->hold();
+  const ReadView view = partition->view();
+  from = std::max(from, view.log_start);
+  auto batches = partition->read(task, from, view, max, /*at_least_one=*/true);
+  if (!batches) return fail(Errc::kUnavailable, "this broker could not read its copy");
+  LogExcerpt read{*std::move(batches), {}, view.log_start, view.high_watermark};
+  if (const auto last = read.batches.empty() ? std::nullopt : BatchView::of(read.batches.back()))
+    read.aborted = partition->producer_table().aborted().within(from, last->next_offset());
+  return read;
 }
 
 /// Splits the whole batches below `end` into pieces of one turn's work. Offsets lie outside the
@@ -89,6 +110,7 @@ void Fetcher::remove(PartitionCopy& copy) {
   copy.fetcher = nullptr;
   copy.is_verified = false;
   const PartitionKey key = copy.at.key;
+  comparisons_.erase(key);
   resting_.erase(key);
   copies_.erase(key);
 }
@@ -125,8 +147,9 @@ void Fetcher::rest(PartitionCopy& copy) {
 
 void Fetcher::go_on(PartitionCopy& copy) {
   const Partition* partition = find_ready(copy);
-  if (partition == nullptr) return;
+  if (partition == nullptr || comparisons_.contains(copy.at.key)) return;
   copy.at.offset = std::max(copy.at.offset, partition->view().log_end);
+  if (copy.at.offset >= copy.source_end) copy.may_cross_gaps = false;
   if (copy.goal != kNoOffset && copy.at.offset >= copy.goal) {
     copy.level_at = std::max(copy.level_at.value_or(copy.goal_at), copy.goal_at);
     copy.goal = kNoOffset;
@@ -161,13 +184,15 @@ Result<> Fetcher::step(Task& task) {
   const size_t resting = resting_.size();
   for (auto key = resting_.begin(); key != resting_.end();) {
     const CopyPtr& copy = copies_.at(*key++);
+    if (comparisons_.contains(copy->at.key)) continue;
     if (copy->is_verified)
       go_on(*copy);
     else if (checks.size() < 1000 && find_ready(*copy) != nullptr)
       checks.push_back({copy});
   }
   if (!checks.empty()) TRY(verify(task, std::move(checks)));
-  const bool is_stuck = resting > 0 && resting_.size() >= resting;
+  const bool has_compared = TRY(compare(task));
+  const bool is_stuck = !has_compared && resting > 0 && resting_.size() >= resting;
   rest_time_ = is_stuck ? std::min(rest_time_ * 5 / 4, 500_ms) : 1_ms;
   if (resting_.size() == copies_.size()) {
     (void)added_.wait(task, runtime_.now() + rest_time_);
@@ -210,6 +235,8 @@ void Fetcher::read_tail(Task& task, Check& check) {
   Mirroring& mirroring = partition->mirroring();
   const auto last = mirroring.last_batch(task, *mirroring.ticket());
   const bool is_original = last && *last && holds_original(task, *partition, **last);
+  const Offset end = partition->view().log_end;
+  if (!is_original || (*last)->end != end) check.last = header_before(task, *partition, end);
   if (find_ready(*check.copy) == nullptr) return;
   if (!last) return give_back(check.copy, last.error().message);
   const MirrorState& state = mirroring.latest();
@@ -219,10 +246,12 @@ void Fetcher::read_tail(Task& task, Check& check) {
   if (const auto index = static_cast<size_t>(tail.at.key.partition);
       tail.at.offset == Offset(0) && index < firsts.size())
     tail.first_wanted = Offset(firsts[index]);
-  if (!*last && tail.at.offset <= state.gap_end) return;
+  if (!*last && end > Offset(0) && state.tail_end == end)
+    tail.batch_crc = static_cast<uint32_t>(state.tail_crc);
+  if (!*last && !tail.batch_crc && tail.at.offset <= state.gap_end) return;
   tail.batch_end = *last ? (*last)->end : tail.at.offset;
   tail.batch_epoch = tail.batch_end > state.epoch_start ? state.source_epoch : state.previous_epoch;
-  if (is_original) tail.batch = *last;
+  if (is_original) tail.batch_crc = (*last)->crc;
 }
 
 void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
@@ -235,6 +264,13 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
     copy.set_stop(broker_, MirrorStop::kDiverged, verdict.divergence);
     return give_back(check.copy, verdict.divergence);
   }
+  // I-F1: a source that got older disks back repeats its epochs, so only a record is proof.
+  const Offset end = check.tail->at.offset;
+  const Offset start = std::max(verdict.start, partition->view().log_start);
+  const auto crc = check.last ? check.last->crc : check.tail->batch_crc;
+  if (start < end && !copy.has_common_tail && !(crc && crc == verdict.last_crc))
+    return begin_comparison(check.copy, start,
+                            check.last ? Offset(check.last->base_offset) : end - 1);
   runtime_.note(kNoteCopyVerified, [&](Note& note) {
     note.says("finds that the source continues {} at offset {}: it has {}..{} in leader epoch {}",
               copy.at.key.text(), check.tail->at.offset.value, verdict.start.value,
@@ -252,6 +288,70 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
   copy.at.offset = verdict.read_from;
   note_ends(copy, verdict.start, verdict.end);
   go_on(copy);
+}
+
+void Fetcher::begin_comparison(const CopyPtr& copy, Offset start, std::optional<Offset> tail) {
+  rest(*copy);
+  const Partition& partition = *copy->find(broker_);
+  const ReadView view = partition.view();
+  // The caller comes here again.
+  if (view.high_watermark < view.log_end || !partition.leads_with_all_applied()) return;
+  Comparison::Plan plan{start, view.log_end, tail};
+  plan.accepts_gap = partition.mirroring().latest().accepts_gap;
+  plan.keys_max = drawn_limit<size_t>(runtime_, "mirror.piece_small", memory_.fetch_max() / 64, 8);
+  for (const Partition::ProducerView& producer : partition.producers())
+    if (producer.open != kNoOffset) plan.open[producer.id] = producer.open;
+  const auto size_at = [this, tail](Offset from) {
+    return from == tail ? 1 : std::min(1_MiB, owner_.size_max(false));
+  };
+  const auto ours = [this, copy, size_at](Task& task, Offset from) {
+    return read_own_log(task, copy->find(broker_), from, size_at(from));
+  };
+  const auto theirs = [this, copy, size_at, view](Task& task, Offset from) -> Result<LogExcerpt> {
+    ReadPosition at = copy->at;
+    at.offset = from;
+    LogExcerpt read = TRY(source_->read_stable(task, at, size_at(from)));
+    heard_ = runtime_.now();
+    for (const Slice& batch : read.batches) compared_bytes_ += batch.size();
+    if (read.end >= view.last_stable) return read;
+    return fail(
+        Errc::kUnavailable,
+        fmt::format("the source's records are stable only up to offset {}", read.end.value));
+  };
+  comparisons_[copy->at.key] = std::make_shared<Comparison>(std::move(plan), ours, theirs);
+  copy->trouble = "its records are being compared with the source's";
+}
+
+Result<bool> Fetcher::compare(Task& task) {
+  std::vector<std::pair<CopyPtr, std::shared_ptr<Comparison>>> due;
+  for (const auto& [key, comparison] : comparisons_) {
+    if (comparison->is_long() && long_comparison_.expired()) long_comparison_ = comparison;
+    if (comparison->is_long() ? long_comparison_.lock() == comparison : due.size() < 8)
+      due.emplace_back(copies_.at(key), comparison);
+  }
+  for (auto& [copy, comparison] : due) {
+    const auto found = comparison->step(task);
+    if (!found) give_back(copy, found.error().message);
+    if (!found || !*found || copy->fetcher != this) continue;
+    const Comparison::Finding& finding = **found;
+    const PartitionKey key = copy->at.key;
+    runtime_.note(kNoteCopyCompared, [&](Note& note) {
+      note.says("has compared {} with its source: {}", key.text(),
+                finding.text.empty() ? "they agree" : finding.text)
+          .about(subject::log(key.text()));
+    });
+    comparisons_.erase(key);
+    if (finding.stop != MirrorStop::kNone) {
+      copy->set_stop(broker_, finding.stop, finding.text);
+      give_back(copy, finding.text);
+      continue;
+    }
+    copy->has_common_tail = true;
+    copy->may_cross_gaps = comparison->is_long();
+    copy->trouble.clear();
+  }
+  if (compared_bytes_ > 0) TRY(owner_.pace(task, std::exchange(compared_bytes_, 0)));
+  return !due.empty();
 }
 
 // The size grows while responses come quickly and leave records behind, so a long poll holds little
@@ -272,7 +372,8 @@ Result<ByteCount> Fetcher::fetch(Task& task, Duration wait) {
   for (FetchedRecords& fetched : *all) {
     bytes += fetched.records.size();
     const auto found = copies_.find(fetched.key);
-    if (found == copies_.end() || !found->second->is_verified) continue;
+    if (found == copies_.end() || !found->second->is_verified || comparisons_.contains(fetched.key))
+      continue;
     append(task, served.emplace_back(found->second), fetched);
     if (served.size() % 64 == 0) give_way(task);
   }
@@ -307,6 +408,11 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched) {
     // I-F2: the partition judges a gap by its own config, which a round has yet to lower.
     if (fetched.delete_retention_ms.value_or(INT64_MAX) < partition->config().delete_retention_ms)
       return give_back(copy, "the source's lower delete.retention.ms has not been copied yet");
+    // I-F2: the config may have been lower for a while, when nobody here could see it.
+    const Offset start = std::max(fetched.start, partition->view().log_start);
+    if (start >= partition->view().log_end) copy->may_cross_gaps = true;
+    if (fetched.delete_retention_ms && !copy->may_cross_gaps)
+      return begin_comparison(copy, start, std::nullopt);
     const auto fault = partition->mirroring().append(*partition->mirroring().ticket(), piece);
     if (partition->view().log_end > end) memory_.charge(*partition, piece.size());
     end = std::max(end, partition->view().log_end);

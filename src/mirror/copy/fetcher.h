@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 
+#include "mirror/copy/comparison.h"
 #include "mirror/copy/fetch_memory.h"
 #include "mirror/copy/record_source.h"
 
@@ -25,6 +26,9 @@ struct PartitionCopy {
 
   Fetcher* fetcher = nullptr;  ///< Null while the source's leader is sought.
   bool is_verified = false;
+  bool has_common_tail = false;  ///< A Comparison has stood in for the last batch.
+  /// It was empty or compared, and has been catching up without a break since.
+  bool may_cross_gaps = false;
   int failures = 0;  ///< Since the last progress.
   std::string trouble = {};
   std::optional<Instant> suspected_since = {};  ///< The source has shown a reason to stop.
@@ -73,6 +77,7 @@ class Fetcher {
     CopyPtr copy;
     std::optional<CopiedTail> tail = {};
     TailVerdict verdict = {};
+    std::optional<BatchHeader> last = {};  ///< The batch at the log's end, compacted or not.
   };
   /// The partition, if the copy is still this fetcher's and has a ticket. Otherwise the copy rests.
   Partition* find_ready(PartitionCopy& copy);
@@ -85,6 +90,10 @@ class Fetcher {
   Result<> verify(Task& task, std::vector<Check> checks);
   void read_tail(Task& task, Check& check);
   void conclude(Task& task, const Check& check, Instant deadline);
+  /// The copy rests until compare() has ended this.
+  void begin_comparison(const CopyPtr& copy, Offset start, std::optional<Offset> tail);
+  /// Takes a step in some comparisons. Returns whether there was any. Errors: kCancelled.
+  Result<bool> compare(Task& task);
   Result<ByteCount> fetch(Task& task, Duration wait);
   void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched);
 
@@ -95,6 +104,9 @@ class Fetcher {
   RecordSource* source_ = nullptr;
   std::map<PartitionKey, CopyPtr> copies_;
   std::set<PartitionKey> resting_;  ///< They are not fetched: they are new, or wait for their logs.
+  std::map<PartitionKey, std::shared_ptr<Comparison>> comparisons_;
+  std::weak_ptr<Comparison> long_comparison_;  ///< The other long ones wait for it.
+  ByteCount compared_bytes_ = 0;               ///< They have yet to be paced.
   Duration rest_time_ = 1_ms;
   ByteCount size_ = 0;  ///< For the next fetch.
   Instant heard_;

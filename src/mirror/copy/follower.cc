@@ -59,7 +59,7 @@ void SourceFollower::put(PartitionCopy copy) {
     copy.level_at = slot->level_at;
   }
   copy.fetcher = nullptr;
-  copy.is_verified = false;
+  copy.is_verified = copy.has_common_tail = copy.may_cross_gaps = false;
   slot = std::make_shared<PartitionCopy>(std::move(copy));
   seek_soon(*slot);
 }

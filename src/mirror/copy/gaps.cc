@@ -17,8 +17,10 @@ constexpr Duration kEmptyTailTime = 10_s;
 
 Result<protocol::FetchResponse::Partition> BrokerSource::fetch_alone(Task& task,
                                                                      const ReadPosition& at,
-                                                                     ByteCount max) {
+                                                                     ByteCount max,
+                                                                     bool is_stable) {
   protocol::FetchRequest request{.max_bytes = static_cast<int32_t>(max)};
+  if (is_stable) request.isolation_level = protocol::IsolationLevel::kReadCommitted;
   ask_for(request, at, max);
   for (int attempt = 0; attempt < 4; ++attempt) {
     auto response = TRY(send(task, request));
@@ -30,6 +32,25 @@ Result<protocol::FetchResponse::Partition> BrokerSource::fetch_alone(Task& task,
     if (!is_throttled && part.preferred_read_replica == kNoBroker) return std::move(part);
   }
   return fail(Errc::kUnavailable, "the source did not return its records");
+}
+
+Result<LogExcerpt> BrokerSource::read_stable(Task& task, const ReadPosition& at, ByteCount max) {
+  const auto part = TRY(fetch_alone(task, at, max, /*is_stable=*/true));
+  if (!by_id_) {
+    const auto ids = TRY(read_ids(task, {at.topic}));
+    TRY(check_id(ids, at));
+  }
+  LogExcerpt read{.start = part.log_start_offset, .end = part.last_stable_offset};
+  for (Slice rest = part.records.flat(); const auto batch = BatchView::of(rest);) {
+    read.batches.push_back(rest.sub(0, batch->size_bytes()));
+    rest.remove_prefix(batch->size_bytes());
+  }
+  if (read.batches.empty() && at.offset < read.end && !has_empty_tail(task, at, read.end))
+    return fail(Errc::kUnavailable, "the source did not return its records");
+  if (part.aborted_transactions)
+    for (const auto& one : *part.aborted_transactions)
+      read.aborted.push_back({one.producer_id, one.first_offset});
+  return read;
 }
 
 // No checksum covers a base offset. One that is too high shows only in the batch after it, or in

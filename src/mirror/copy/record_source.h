@@ -13,12 +13,6 @@ namespace taffrail::mirror {
 /// Two fetches of one partition fit into PartitionOptions::uncommitted_max.
 inline constexpr ByteCount kPartitionFetchMax = 15_MiB;
 
-/// Compaction leaves all other batches as they are, in Kafka too.
-inline bool was_compacted(const BatchHeader& batch) {
-  return batch.record_count <= batch.last_offset_delta ||
-         (batch.attributes & BatchAttributes::kDeleteHorizon) != 0;
-}
-
 /// Where one partition reads next.
 struct ReadPosition {
   PartitionKey key = {};   ///< The local partition. The source's has the same number.
@@ -31,10 +25,10 @@ struct ReadPosition {
 /// The end of a local log, which the source's log must continue.
 struct CopiedTail {
   ReadPosition at = {};
-  Offset first_wanted = {};      ///< Copying begins no lower.
-  Offset batch_end = kNoOffset;  ///< The end of the last copied batch, if that is known.
-  int32_t batch_epoch = -1;      ///< Its leader epoch at the source.
-  std::optional<Mirroring::LastBatch> batch = {};  ///< Unset if compaction may have changed it.
+  Offset first_wanted = {};                ///< Copying begins no lower.
+  Offset batch_end = kNoOffset;            ///< The end of the last copied batch, if that is known.
+  int32_t batch_epoch = -1;                ///< Its leader epoch at the source.
+  std::optional<uint32_t> batch_crc = {};  ///< Unset if compaction may have changed it.
 };
 
 struct TailVerdict {
@@ -44,6 +38,7 @@ struct TailVerdict {
   Offset end = kNoOffset;
   Offset read_from = {};  ///< The lowest offset to ask for. It may lie inside a batch.
   Offset skip_to = {};    ///< The log must end here or later before it takes that batch.
+  std::optional<uint32_t> last_crc = {};  ///< That of its batch that ends where the copy does.
 };
 
 struct FetchedRecords {
@@ -55,6 +50,14 @@ struct FetchedRecords {
   Offset end = kNoOffset;
   /// If the records have a gap: the source's delete.retention.ms, as it was after their fetch.
   std::optional<int64_t> delete_retention_ms = {};
+};
+
+/// Some whole batches of a log, from an offset on.
+struct LogExcerpt {
+  std::vector<Slice> batches = {};  ///< Empty only if the log has none up to `end`.
+  std::vector<AbortedTransaction> aborted = {};
+  Offset start = {};  ///< The bounds of what can be read.
+  Offset end = {};
 };
 
 /// One fiber uses it. After an error of verify() or fetch() itself, it can only be closed.
@@ -70,6 +73,8 @@ class RecordSource {
   virtual void forget(const ReadPosition& at) = 0;
   /// Returns the partitions that have news, with up to `max` bytes but at least one batch.
   virtual Result<std::vector<FetchedRecords>> fetch(Task& task, ByteCount max, Duration wait) = 0;
+  /// Reads one partition below its last stable offset. An error concerns only that partition.
+  virtual Result<LogExcerpt> read_stable(Task& task, const ReadPosition& at, ByteCount max) = 0;
   /// The size beyond which a larger fetch would hardly raise the rate.
   virtual ByteCount efficient_size() const = 0;
   virtual void close(Task& task) = 0;

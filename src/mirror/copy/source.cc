@@ -1,5 +1,8 @@
 #include "mirror/copy/source.h"
 
+#include <fmt/core.h>
+
+#include "base/text/strings.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/mirror_tags.h"
@@ -25,6 +28,19 @@ Result<std::optional<MirrorReply>> send_private(Task& task, client::KafkaConnect
 }
 
 }  // namespace
+
+bool is_same_source(const SourceIdentity& a, const SourceIdentity& b) {
+  return a.cluster == b.cluster &&
+         (!a.is_taffrail || !b.is_taffrail || a.generation == b.generation);
+}
+
+Result<> check_same_source(const SourceIdentity& pinned, const SourceIdentity& found) {
+  if (is_same_source(pinned, found)) return {};
+  if (found.cluster == pinned.cluster)
+    return fail(Errc::kFenced, "the source has been restored from a backup");
+  return fail(Errc::kFenced, fmt::format("the source is the cluster {}, and not {}",
+                                         escaped(found.cluster), escaped(pinned.cluster)));
+}
 
 Result<SourceIdentity> identify(Task& task, client::KafkaConnection& connection, Instant deadline) {
   SourceIdentity identity;

@@ -15,6 +15,10 @@ struct Source {
   SourceIdentity identity;  ///< The caller compares it with the mirror's.
 };
 
+bool is_same_source(const SourceIdentity& a, const SourceIdentity& b);
+/// Errors: kFenced, with the difference.
+Result<> check_same_source(const SourceIdentity& pinned, const SourceIdentity& found);
+
 /// Reads the file, connects, and asks who answers. Errors: as Service::read_source() and
 /// Cluster::refresh().
 Result<Source> open_source(Task& task, Service& service, const std::string& name, Instant deadline);

@@ -57,7 +57,11 @@ class BrokerSource::Verifier {
       return fail(Errc::kUnavailable, fmt::format("the source ends at offset {}, below offset {}",
                                                   check.end.value, from.value));
     const Offset first = check.batch ? std::min(from, Offset(check.batch->base_offset)) : from;
-    return TailVerdict{.start = check.start, .end = check.end, .read_from = from, .skip_to = first};
+    TailVerdict verdict{
+        .start = check.start, .end = check.end, .read_from = from, .skip_to = first};
+    if (check.overlaps() && check.batch_end() == tail.at.offset)
+      verdict.last_crc = check.batch->crc;
+    return verdict;
   }
 
  private:
@@ -72,6 +76,7 @@ class BrokerSource::Verifier {
     std::optional<BatchHeader> batch = {};  ///< The first that a fetch of probe() returns.
 
     Offset floor() const { return std::max(start, tail->first_wanted); }
+    Offset batch_end() const { return Offset(batch->base_offset) + batch->last_offset_delta + 1; }
     bool rereads() const { return tail->batch_end > floor(); }
     Offset probe() const {
       return rereads() ? tail->batch_end - 1 : std::max(floor(), tail->at.offset);
@@ -95,11 +100,8 @@ class BrokerSource::Verifier {
 
   // A source that was restored from disks repeats its epochs.
   static bool has_other_batch(const Check& check) {
-    if (!check.tail->batch || !check.overlaps()) return false;
-    const Mirroring::LastBatch& ours = *check.tail->batch;
-    const BatchHeader& theirs = *check.batch;
-    if (was_compacted(theirs)) return false;
-    return theirs.base_offset != ours.base.value || theirs.crc != ours.crc;
+    if (!check.tail->batch_crc || !check.overlaps() || was_compacted(*check.batch)) return false;
+    return check.batch_end() != check.tail->batch_end || check.batch->crc != check.tail->batch_crc;
   }
 
   /// Null if the partition was not asked for, or has an error.

@@ -162,6 +162,8 @@ class MirrorCheck {
   }
 
   void check_copy(const std::string& local, const std::string& name, const ConfigMap& configs) {
+    if (const auto text = remark_on_segments(local, configs))
+      add(Kind::kOutsideRounds, local, *text);
     const Result<> valid =
         check_topic_configs(configs_to_set(reader_.mirror(), name, configs, nullptr));
     if (const auto why = valid ? bad_topic_name(local) : valid.error().message)

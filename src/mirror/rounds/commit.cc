@@ -1,7 +1,6 @@
 // How copied offsets travel from a round to their coordinators, which decide by
 // group/mirror_mark.h. The reply to kCommit names the groups that are to be sent again, and has a
-// remark for each group that was refused. An offset without a topic stores nothing, and is refused
-// if a queue of that name is in use. A request without offsets asks for older_offsets().
+// remark for each group that was refused.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -27,73 +26,26 @@ bool has_queues_of_others(const ClusterImage& image, const group::Table& table,
   });
 }
 
-/// The offsets and queues in the mirror's topics that predate `round`, unless they are in use here.
-/// Each of `topics` has a group's name, a topic's id, and the partitions in `first_offsets`.
-/// `partitions` are the coordinators that have answered.
-MirrorReply older_offsets(BrokerContext& shard, const std::string& mirror_name, int64_t round) {
-  const ClusterImage& image = shard.controller().image();
-  MirrorReply reply;
-  const auto add = [&](const std::string& name, PartitionKey key, group::MirrorMark mark) {
-    const TopicRecord* topic = image.find_topic(key.topic);
-    if (topic == nullptr || topic->mirror.mirror != mirror_name) return;
-    if (mark.since == topic->mirror.since && (mark.round == 0 || mark.round >= round)) return;
-    std::vector<MirrorTopic>& all = reply.topics;
-    if (all.empty() || all.back().name != name || all.back().id != key.topic)
-      all.push_back({name, key.topic});
-    all.back().mirror.first_offsets.push_back(key.partition);
-  };
-  const TopicRecord* home = image.find_topic(kOffsetsTopic);
-  for (int32_t index = 0; home != nullptr && index < std::ssize(home->partitions); ++index) {
-    const PartitionKey place{home->id, index};
-    const group::Service* groups = shard.coordinators().find<group::Service>(place);
-    if (groups == nullptr || groups->coordinator() == nullptr) continue;
-    reply.partitions.push_back({.key = place});
-    for (const auto& [name, stored] : groups->table().groups())
-      for (const auto& [at, value] : stored.offsets)
-        add(name, {value.topic_id, at.partition}, group::MirrorMark::in(value.unknown_tags));
-    for (const auto& [name, stored] : groups->table().shares()) {
-      const group::ShareQueues queues(stored.queues);
-      for (const auto& [id, of] : queues.topics())
-        for (const auto& [partition, order] : of.partitions)
-          if (of.keeps(partition)) add(name, {id, partition}, {of.mirror_since, of.mirror_round});
-    }
-  }
-  return reply;
-}
-
-MirrorReply gather_older_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request,
-                                 Instant deadline) {
-  const auto ask = [name = request.mirror, round = request.round](BrokerContext& there,
-                                                                  auto reply) {
-    reply(older_offsets(there, name, round));
-  };
-  MirrorReply all;
-  for (uint32_t shard = 0; shard < broker.runtime().shard_count(); ++shard) {
-    const auto asked = handlers::ask_shard<MirrorReply>(broker, ShardId(shard), ask);
-    Result<MirrorReply> some = asked->take(task, deadline);
-    if (!some) break;
-    std::ranges::move(some->topics, std::back_inserter(all.topics));
-    std::ranges::move(some->partitions, std::back_inserter(all.partitions));
-  }
-  return all;
+void check_queue_is_copy(BrokerContext& shard, const std::string& name,
+                         const std::string& mirror_name, int64_t round, group::Callback reply) {
+  group::Service* groups = handlers::find_groups(shard, name);
+  if (groups == nullptr)
+    return reply(group::OffsetsReply{protocol::ErrorCode::kNotCoordinator, {}});
+  if (groups->coordinator() != nullptr &&
+      has_queues_of_others(shard.controller().image(), groups->table(), name, mirror_name))
+    return reply(group::OffsetsReply{group::kGroupHasMoved, {}});
+  std::vector<group::QueueReset> question(1);
+  question.front().mirror_round = round;
+  groups->reset_queues(0, name, question, std::move(reply));
 }
 
 /// `offsets` are those of one group in one topic.
 void store_copied_offsets(BrokerContext& shard, const std::vector<MirrorOffset>& offsets,
-                          const std::string& mirror_name, int64_t round, bool is_final,
-                          group::Callback reply) {
+                          int64_t round, bool is_final, group::Callback reply) {
   using protocol::ErrorCode;
   constexpr int16_t kCommitVersion = 9;
   const MirrorOffset& first = offsets.front();
   group::Service* groups = handlers::find_groups(shard, first.group);
-  if (groups != nullptr && first.key.topic.is_zero()) {
-    if (groups->coordinator() != nullptr &&
-        has_queues_of_others(shard.controller().image(), groups->table(), first.group, mirror_name))
-      return reply(group::OffsetsReply{group::kGroupHasMoved, {}});
-    std::vector<group::QueueReset> question(1);
-    question.front().mirror_round = round;
-    return groups->reset_queues(0, first.group, question, std::move(reply));
-  }
   const TopicRecord* topic = shard.controller().image().find_topic(first.key.topic);
   const auto is_known = [&](const MirrorOffset& one) {
     return handlers::has_partition(topic, one.key.partition);
@@ -145,14 +97,17 @@ MirrorRemark remark_on_refused_copy(const std::string& name, protocol::ErrorCode
 MirrorReply commit_offsets(Task& task, BrokerContext& broker, const MirrorRequest& request) {
   using protocol::ErrorCode;
   const Instant deadline = handlers::deadline_in(broker.runtime(), request.timeout_ms / 10 * 9);
-  if (request.offsets.empty()) return gather_older_offsets(task, broker, request, deadline);
   std::map<std::pair<std::string, TopicId>, std::vector<MirrorOffset>> calls;
   for (const MirrorOffset& one : request.offsets) calls[{one.group, one.key.topic}].push_back(one);
   std::vector<std::pair<std::string, handlers::Asked<group::Answer>>> asked;
   for (auto& [key, some] : calls) {
     auto ask = [offsets = std::move(some), mirror_name = request.mirror, round = request.round,
-                is_final = request.change.is_forced](BrokerContext& there, group::Callback reply) {
-      store_copied_offsets(there, offsets, mirror_name, round, is_final, std::move(reply));
+                action = request.action,
+                is_final = request.is_final_round](BrokerContext& there, group::Callback reply) {
+      if (action == MirrorRequest::Action::kCheckQueues)
+        return check_queue_is_copy(there, offsets.front().group, mirror_name, round,
+                                   std::move(reply));
+      store_copied_offsets(there, offsets, round, is_final, std::move(reply));
     };
     const ShardId shard = handlers::shard_of_group(broker, key.first);
     asked.emplace_back(key.first,
@@ -220,7 +175,7 @@ std::vector<MirrorOffset> Round::collect_offsets() {
   return offsets;
 }
 
-void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
+void Round::commit(Task& task, std::vector<MirrorOffset> offsets, MirrorRequest::Action action) {
   const Result<Mutex::Lock> alone = progress_.committing.lock(task, limit_);
   // All starts are sent again now and then, because a queue may have been deleted here.
   if (runtime_.now() >= progress_.queue_starts_expire) {
@@ -230,7 +185,10 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
   }
   if (!is_final_)
     std::erase_if(offsets, [&](const MirrorOffset& one) {
-      if (!one.is_queue) return false;
+      // A deleted offset leaves no mark that would refuse an older round.
+      const auto final_round = progress_.final_rounds.find(one.key.topic);
+      if (final_round != progress_.final_rounds.end() && final_round->second > number_) return true;
+      if (!one.is_queue || one.offset == kNoOffset) return false;
       const auto copied = progress_.queue_starts.find({one.group, one.key, one.since});
       return copied != progress_.queue_starts.end() && copied->second == one.offset;
     });
@@ -240,7 +198,7 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
     if (attempt > 0 && (runtime_.now() >= deadline || !runtime_.sleep_for(task, pause.next())))
       break;
     ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
-    offsets = send_offsets(task, offsets, attempt);
+    offsets = send_offsets(task, offsets, action, attempt);
   }
   Names failed;
   for (const MirrorOffset& one : offsets) failed.insert(one.group);
@@ -248,6 +206,10 @@ void Round::commit(Task& task, std::vector<MirrorOffset> offsets) {
     remarks_.push_back(
         {Kind::kNotCopied, name, -1,
          fmt::format("The coordinator of group {} has not stored its offsets.", name)});
+  if (is_final_ && failed.empty() && has_all_groups_)
+    for (const auto& [name, copy] : copies_)
+      if (copy.has_arrived && concerns(copy.topic.id))
+        progress_.final_rounds[copy.topic.id] = number_;
   if (!failed.empty() || !is_whole_) has_all_offsets_ = false;
 }
 
@@ -258,7 +220,7 @@ void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed
   questions.reserve(changed.size());
   for (const SetGroupConfigs& one : changed) questions.push_back({one.group});
   Remarks earlier = std::exchange(remarks_, {});
-  commit(task, std::move(questions));
+  commit(task, std::move(questions), MirrorRequest::Action::kCheckQueues);
   Names spared;
   for (MirrorRemark& remark : std::exchange(remarks_, std::move(earlier))) {
     const std::string& name = *spared.insert(remark.subject).first;
@@ -273,72 +235,8 @@ void Round::spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed
   std::erase_if(changed, [&](const SetGroupConfigs& one) { return spared.contains(one.group); });
 }
 
-std::optional<std::vector<MirrorTopic>> Round::ask_for_older_offsets(Task& task) {
-  std::set<PartitionKey> awaited;
-  std::set<BrokerId> brokers;
-  const TopicRecord* home = image().find_topic(kOffsetsTopic);
-  for (int32_t index = 0; home != nullptr && index < std::ssize(home->partitions); ++index) {
-    const PartitionKey key{home->id, index};
-    awaited.insert(key);
-    const BrokerId leader = handlers::leader_of(broker_, key).first;
-    for (const ReplicaId& replica : image().find_partition(key)->replicas)
-      brokers.insert(leader != kNoBroker ? leader : replica.node);
-  }
-  const MirrorRequest request{
-      .action = MirrorRequest::Action::kCommit,
-      .mirror = mirror_.spec.name,
-      .timeout_ms = static_cast<int32_t>((deadline_in(1_s) - runtime_.now()).ms()),
-      .round = number_};
-  std::vector<MirrorTopic> all;
-  for_each_broker(task, {brokers.begin(), brokers.end()}, [&](Task& child, BrokerId node) {
-    MirrorReply reply = service_.ask(child, node, request);
-    for (const MirrorPartition& answered : reply.partitions) awaited.erase(answered.key);
-    std::ranges::move(reply.topics, std::back_inserter(all));
-  });
-  if (!awaited.empty()) return std::nullopt;
-  return all;
-}
-
-// Such offsets are not deleted, because a source may omit a group without an error.
-void Round::name_stale_groups(Task& task) {
-  if (mirror_.spec.groups.empty() || mirror_.is_finished || !has_all_groups_) return;
-  const Instant until = deadline_in(1_s);
-  auto older = ask_for_older_offsets(task);
-  while (!older && is_final_ && runtime_.now() < until && runtime_.sleep_for(task, 50_ms))
-    older = ask_for_older_offsets(task);
-  if (!older) {
-    has_all_groups_ = false;
-    remarks_.push_back({Kind::kMovedGroup, "", -1,
-                        "A coordinator here has not responded, so groups may have offsets that the "
-                        "source has deleted."});
-    return;
-  }
-  Names named;
-  for (const MirrorTopic& held : *older) {
-    const TopicRecord* topic = image().find_topic(held.id);
-    if (topic == nullptr || !concerns(held.id)) continue;
-    const std::string& name = topic->mirror.source_topic;
-    const auto copy = copies_.find(name);
-    if (copy == copies_.end() || copy->second.topic.id != held.id || !copy->second.owns_offsets)
-      continue;
-    const auto source = groups_.find(held.name);
-    const auto is_gone = [&](int64_t index) {
-      if (source == groups_.end()) return true;
-      const SourceGroup& there = source->second;
-      return !there.errors.contains("") && !there.errors.contains(name) &&
-             !there.offsets.contains({name, static_cast<int32_t>(index)});
-    };
-    if (std::ranges::any_of(held.mirror.first_offsets, is_gone) && named.insert(held.name).second)
-      remarks_.push_back({Kind::kMovedGroup, held.name, -1,
-                          fmt::format("Group {} has offsets here, as in topic {}, that the mirror "
-                                      "does not find at the source. If they were deleted there, "
-                                      "delete them here too, or the group skips records.",
-                                      held.name, topic->name)});
-  }
-}
-
 std::vector<MirrorOffset> Round::send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
-                                              size_t attempt) {
+                                              MirrorRequest::Action action, size_t attempt) {
   std::map<BrokerId, std::vector<MirrorOffset>> by_broker;
   for (const MirrorOffset& one : offsets) {
     if (!one.key.topic.is_zero() && find_following(one.key.topic, one.since) == nullptr) continue;
@@ -351,9 +249,8 @@ std::vector<MirrorOffset> Round::send_offsets(Task& task, const std::vector<Mirr
         one);
   }
   std::vector<MirrorOffset> left;
-  MirrorRequest blank{
-      .action = MirrorRequest::Action::kCommit, .mirror = mirror_.spec.name, .round = number_};
-  blank.change.is_forced =
+  MirrorRequest blank{.action = action, .mirror = mirror_.spec.name, .round = number_};
+  blank.is_final_round =
       is_final_ && std::ranges::count(remarks_, Kind::kActiveGroup, &MirrorRemark::kind) == 0;
   const size_t most = drawn_limit(runtime_, "mirror.pieces", size_t{1000}, 2);
   std::set<std::pair<std::string, Kind>> remarked;

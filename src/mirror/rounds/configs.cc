@@ -1,5 +1,7 @@
 #include "mirror/rounds/configs.h"
 
+#include <fmt/core.h>
+
 #include "base/conditional_append.h"
 #include "security/identity.h"
 
@@ -31,16 +33,20 @@ constexpr std::string_view kCopiedConfigs[] = {"cleanup.policy",
                                                "taffrail.share.retain"};
 constexpr std::string_view kTimestampDifference = "message.timestamp.difference.max.ms";
 
+bool has_small_segments(const ConfigMap& source) {
+  const auto size = source.find("segment.bytes");
+  return size != source.end() &&
+         config_number(size->second) < TopicConfigLimits().segment_bytes_min;
+}
+
 // Kafka 3 allows smaller segments, and has one limit for timestamps unless a newer one is set.
 void translate_kafka_3(ConfigMap& source) {
-  const TopicConfigLimits limits;
   if (const auto both = source.find(kTimestampDifference); both != source.end())
     for (const char* name : {"message.timestamp.after.max.ms", "message.timestamp.before.max.ms"})
       if (!source.contains(name) || config_number(source[name]) == INT64_MAX)
         source[name] = both->second;
-  const auto size = source.find("segment.bytes");
-  if (size != source.end() && config_number(size->second) < limits.segment_bytes_min)
-    size->second = std::to_string(limits.segment_bytes_min);
+  if (has_small_segments(source))
+    source["segment.bytes"] = std::to_string(TopicConfigLimits().segment_bytes_min);
 }
 
 }  // namespace
@@ -54,6 +60,13 @@ std::vector<std::string> configs_to_read() {
 bool states_retention(const ConfigMap& source) {
   return source.contains("cleanup.policy") && source.contains("retention.ms") &&
          source.contains("retention.bytes");
+}
+
+std::optional<std::string> remark_on_segments(std::string_view name, const ConfigMap& source) {
+  if (!has_small_segments(source)) return std::nullopt;
+  return fmt::format("Topic {} gets the minimum segment.bytes of {}, not the source's {}.", name,
+                     TopicConfigLimits().segment_bytes_min,
+                     config_number(source.at("segment.bytes")));
 }
 
 ConfigMap configs_to_set(const MirrorRecord& mirror, std::string_view name, ConfigMap source,

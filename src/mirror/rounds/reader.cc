@@ -105,11 +105,6 @@ const SourceTopic* Listing::find(std::string_view name, const TopicId& id) const
   return found != topics.end() && found->second.id == id ? &found->second : nullptr;
 }
 
-bool is_same_source(const SourceIdentity& a, const SourceIdentity& b) {
-  return a.cluster == b.cluster &&
-         (!a.is_taffrail || !b.is_taffrail || a.generation == b.generation);
-}
-
 void for_each_broker(Task& task, const std::vector<BrokerId>& brokers,
                      const std::function<void(Task&, BrokerId)>& body) {
   size_t running = brokers.size();
@@ -144,11 +139,7 @@ Result<> Reader::begin(Task& task, const MirrorRecord& mirror, Instant limit) {
   source_ = TRY(open_source(task, service_, mirror_.spec.source, deadline()));
   const auto connection = TRY(cluster().connect_any(task, deadline()));
   source_.identity = TRY(identify(task, *connection, deadline()));
-  if (!is_same_source(source_.identity, mirror_.source))
-    return fail(Errc::kFenced, source_.identity.cluster == mirror_.source.cluster
-                                   ? "it was restored from a backup"
-                                   : fmt::format("it is the cluster {}, not {}",
-                                                 source_.identity.cluster, mirror_.source.cluster));
+  TRY(check_same_source(mirror_.source, source_.identity));
   chosen_ = connection;
   cluster().prefer(chosen_->peer());
   return {};
@@ -170,8 +161,7 @@ Result<> Reader::catch_up(Task& task) {
   if (!reply && (client::lacks_right(reply.error()) || reply.error().code == Errc::kUnsupported))
     return {};
   const MirrorReply listed = TRY(std::move(reply));
-  if (!is_same_source(listed.identity, mirror_.source))
-    return fail(Errc::kFenced, "it was replaced, or restored from a backup");
+  TRY(check_same_source(mirror_.source, listed.identity));
   roles_.clear();
   for (const MirrorTopic& topic : listed.topics) roles_[topic.id] = topic.mirror;
   return {};
@@ -381,7 +371,7 @@ Result<> Reader::read_queues(Task& task, BrokerId broker, const std::vector<std:
   for (size_t i = 0; i < names.size(); ++i) {
     SourceGroup& group = groups.at(names[i]);
     if (!all[i]) {
-      group.errors.emplace("", all[i].error());
+      if (all[i].error().cause != Cause::kUnknownGroup) group.errors.emplace("", all[i].error());
       continue;
     }
     for (const auto& [at, state] : *all[i]) {
@@ -421,6 +411,43 @@ void Reader::read_commits(Task& task, SourceGroups& groups, bool require_stable)
     if (!missing.empty()) return client::mismatched_response("OffsetFetch");
     return {};
   });
+}
+
+// Asked by name, a coordinator reports that it is loading, or that the login lacks a right to the
+// group. But it may be deposed, and it omits the topics that are deleted or hidden from the login.
+Result<> Reader::read_by_name(Task& task, SourceGroups& groups,
+                              const std::map<std::string, TopicId>& topics) {
+  NameFilter selected(mirror_.spec.groups);
+  std::erase_if(groups, [&](const auto& group) { return !selected.matches(task, group.first); });
+  if (groups.empty()) return {};
+  const std::string home(kOffsetsTopic);
+  const Listing listing = TRY(list_topics(task));
+  if (!listing.topics.contains(home) || listing.topics.at(home).error)
+    return fail(Errc::kUnavailable, "the source does not describe topic " + home);
+  const std::vector<client::LeaderView>& leaders = listing.topics.at(home).leaders;
+  const auto count = static_cast<int32_t>(leaders.size());
+  for (auto& [name, group] : groups)
+    group.coordinator = leaders[handlers::group_partition(name, count)].broker;
+  read_commits(task, groups, /*require_stable=*/false);
+  protocol::MetadataRequest request{.allow_auto_topic_creation = false};
+  request.topics.emplace();
+  for (const auto& [name, id] : topics) request.topics->emplace_back().name = name;
+  ask_coordinators(task, groups, [&](Task& child, BrokerId broker, const auto&) -> Result<> {
+    const auto response = TRY(cluster().call(child, broker, request, deadline()));
+    std::map<std::string, TopicId> seen;
+    for (const auto& topic : response.topics)
+      if (topic.error_code == ErrorCode::kNone) seen[topic.name.value_or("")] = topic.topic_id;
+    if (seen == topics) return {};
+    return fail(Errc::kUnavailable, "its coordinator does not describe all its topics");
+  });
+  // A new coordinator may have applied the deletion of a topic's offsets before that of the topic.
+  TRY(catch_up(task));
+  const Listing last = TRY(list_topics(task));
+  for (const auto& [name, id] : topics)
+    if (last.find(name, id) == nullptr) return fail(Errc::kNotFound, "topic " + name + " is gone");
+  const auto ends = read_offsets(task, listing, {home}, Bound::kEnd).at(home);
+  if (!ends) return std::unexpected(ends.error());
+  return {};
 }
 
 }  // namespace taffrail::mirror::rounds

@@ -43,6 +43,11 @@ struct SourceGroup {
   Names topics = {};         ///< Those in which it has offsets, queues or assignments.
   client::GroupOffsetMap offsets = {};
   std::map<std::string, Error> errors = {};  ///< By topic; the empty name stands for all.
+
+  bool has_offsets_in(const std::string& topic) const {
+    const auto first = offsets.lower_bound({topic, 0});
+    return first != offsets.end() && first->first.topic == topic;
+  }
 };
 using SourceGroups = std::map<std::string, SourceGroup>;
 
@@ -85,6 +90,10 @@ class Reader {
   Result<> list_groups(Task& task, const Listing& listing, SourceGroups& groups);
   void describe_groups(Task& task, SourceGroups& groups);
   void read_commits(Task& task, SourceGroups& groups, bool require_stable);
+  /// Reads the offsets of `groups`, of which only `is_queue` is set, and removes those that are not
+  /// selected. If a group then lacks an offset in `topics` and has no error, the source has none.
+  Result<> read_by_name(Task& task, SourceGroups& groups,
+                        const std::map<std::string, TopicId>& topics);
 
  private:
   using AskGroups = std::function<Result<>(Task&, BrokerId, const std::vector<std::string>&)>;
@@ -103,8 +112,6 @@ class Reader {
   std::map<BrokerId, Error> silent_;
   int32_t first_schema_id_ = 0;
 };
-
-bool is_same_source(const SourceIdentity& a, const SourceIdentity& b);
 
 /// Runs `body` for all brokers concurrently, and waits for all.
 void for_each_broker(Task& task, const std::vector<BrokerId>& brokers,

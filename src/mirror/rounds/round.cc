@@ -112,7 +112,7 @@ void Round::publish_remarks(bool has_completed) {
     lasting.erase(remark.kind);
     if (remark.kind == Kind::kMovedGroup) groups.insert(remark.subject);
   }
-  const bool has_judged_groups = has_completed && has_all_offsets_ && has_all_groups_;
+  const bool has_judged_groups = has_completed && has_all_offsets_;
   for (MirrorRemark& remark : progress_.remarks) {
     const bool keeps_group = remark.kind == Kind::kMovedGroup && !has_judged_groups &&
                              groups.size() <= kRemarksOfKindMax &&
@@ -158,7 +158,12 @@ bool Round::run_steps(Task& task) {
     return false;
   }
   complete(task);
-  name_stale_groups(task);
+  if (const Result<> deleted = delete_offsets(task); !deleted) {
+    has_all_offsets_ = false;
+    remarks_.push_back({Kind::kSourceFailed, "", -1,
+                        fmt::format("Groups may have offsets here that the source has deleted: {}.",
+                                    deleted.error().message)});
+  }
   if (has_all_offsets_)
     progress_.completed = std::max(progress_.completed.value_or(began_), began_);
   return true;
@@ -201,6 +206,8 @@ Result<> Round::read(Task& task) {
       copy.ends = fail(Errc::kNotFound, "the topic is deleted, or the login may not describe it");
     copy.topic = std::move(topic);
   }
+  std::erase_if(progress_.final_rounds,
+                [&](const auto& one) { return !image().find_topic(one.first); });
   std::erase_if(progress_.first_copies, [&](const auto& one) {
     return find_following(one.first.first, one.first.second) == nullptr;
   });
@@ -272,11 +279,25 @@ void Round::watch_promoted(const Listing& listing, const TopicOffsets& ends) {
   }
 }
 
+bool Round::was_level() const {
+  for (const auto& [name, copy] : copies_) {
+    if (!copy.ends || copy.starts.size() != copy.ends->size()) return false;
+    for (int32_t index = 0; index < std::ssize(copy.starts); ++index) {
+      const auto found = before_.find({copy.topic.id, index});
+      if (found == before_.end() || found->second.source_start != copy.starts[index] ||
+          found->second.end != (*copy.ends)[index])
+        return false;
+    }
+  }
+  return true;
+}
+
 bool Round::await_partitions(Task& task) {
   Instant next_sync = runtime_.now() + round_interval(image());
   const Instant shown_from = std::min(next_sync, runtime_.now() + 1_s);
+  bool is_idle = !is_final_ && runtime_.now() - began_ < 1_s && was_level();
   for (Duration pause = 10_ms;; pause = std::min(pause * 2, is_final_ ? 100_ms : 1_s)) {
-    latest_ = survey(task, own_topics(true));
+    latest_ = std::exchange(is_idle, false) ? before_ : survey(task, own_topics(true));
     wait_remarks_.clear();
     Standing worst = Standing::kArrived;
     for (auto& [name, copy] : copies_) {
@@ -384,6 +405,7 @@ void Round::complete(Task& task) {
       partition.state.gap_end = before_[partition.key].state.gap_end;
       partition.time.ms -= (runtime_.now() - began_).ms();
       MirrorRequest& request = requests[partition.leader];
+      if (request.partitions.empty()) request.partitions.reserve(latest_.size() / requests.size());
       request.partitions.push_back(std::move(partition));
     }
   }

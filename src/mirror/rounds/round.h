@@ -1,5 +1,5 @@
 // One round of one mirror. round.cc reads the source and waits for the partitions, sync.cc copies
-// topics, configs and access, and commit.cc copies offsets.
+// topics, configs and access, commit.cc copies offsets, and deleted_offsets.cc their deletion.
 #pragma once
 
 #include <tuple>
@@ -27,6 +27,7 @@ struct Progress {
   /// The starts that were copied. A coordinator cannot tell whether a queue's start has changed.
   std::map<QueueKey, Offset> queue_starts;
   Instant queue_starts_expire = {};
+  std::map<TopicId, int64_t> final_rounds;  ///< The last that has stored the topic's offsets.
 
   std::optional<Instant> completed;  ///< When the last completed round began.
   Remarks remarks;
@@ -81,6 +82,8 @@ class Round {
   Result<> read(Task& task);
   void read_groups(Task& task, const Listing& listing);
   void watch_promoted(const Listing& listing, const TopicOffsets& ends);
+  /// Whether every partition had all that the round has read, before that was read.
+  bool was_level() const;
   bool await_partitions(Task& task);
   Standing judge(const Copy& copy);
   bool is_in_first_copy(const Copy& copy);
@@ -105,15 +108,20 @@ class Round {
 
   // In commit.cc.
   std::vector<MirrorOffset> collect_offsets();
-  void commit(Task& task, std::vector<MirrorOffset> offsets);
+  void commit(Task& task, std::vector<MirrorOffset> offsets,
+              MirrorRequest::Action action = MirrorRequest::Action::kCommit);
   /// Removes the groups that are, or may be, queues in use here.
   void spare_local_queues(Task& task, std::vector<SetGroupConfigs>& changed);
-  /// What the coordinators here have from before this round. Nothing if one has not answered.
-  std::optional<std::vector<MirrorTopic>> ask_for_older_offsets(Task& task);
-  void name_stale_groups(Task& task);
   /// Returns the offsets that are to be sent again.
   std::vector<MirrorOffset> send_offsets(Task& task, const std::vector<MirrorOffset>& offsets,
-                                         size_t attempt);
+                                         MirrorRequest::Action action, size_t attempt);
+
+  // In deleted_offsets.cc.
+  /// What the coordinators here have from before this round. Nothing if one has not answered.
+  std::optional<std::vector<MirrorOffset>> ask_for_older_offsets(Task& task);
+  /// The topic of `held`, if that is in this round, and `groups` lack the offset without an error.
+  const Copy* find_if_lacking(const SourceGroups& groups, const MirrorOffset& held) const;
+  Result<> delete_offsets(Task& task);
 
   Service& service_;
   BrokerContext& broker_;
@@ -136,7 +144,7 @@ class Round {
   Names configured_topics_;             ///< Those whose configs were read and are stored.
   ConfigMap raises_;                    ///< By topic, the values that the first sync() delayed.
   bool has_all_offsets_ = true;
-  bool has_all_groups_ = true;  ///< No list of groups has failed, in either cluster.
+  bool has_all_groups_ = true;  ///< The source's list of groups has not failed.
   Remarks remarks_;
   Remarks sync_remarks_;  ///< Those of the last sync().
   Remarks wait_remarks_;  ///< Those on the last survey.

@@ -167,6 +167,8 @@ Result<> Round::sync_topics(Task& task, const Listing& listing, const SourceConf
     const TopicRecord* copy = image().find_topic(std::string_view(topic.name));
     if (copy != nullptr && copy->mirror.source_id != source.id) continue;
     topic.configs = configs_to_set(mirror_, name, *values, copy);
+    if (const auto text = remark_on_segments(topic.name, *values); text && copy && !is_final_)
+      remark({Kind::kNotCopied, topic.name, -1, *text});
     if (copy != nullptr) delay_raise(*copy, topic.configs);
     if (mirror_.spec.has_own_retention &&
         (mirror_.spec.from == MirrorFrom::kFork || awaits_rescue(broker_, source.mirror)))

@@ -38,6 +38,7 @@ class LeaderReturn {
   bool could_lead(const Partition& partition) const;
   bool is_in_sync_and_linked(const Partition& partition) const;
   bool is_newly_preferred(const Partition& partition);
+  bool may_have_newly_preferred() const;
   void take_all_back(Task& task, bool only_new);
   bool may_take_back(const Partition* partition) const;
   bool take_back(Task& task, const PartitionKey& key);
@@ -63,7 +64,7 @@ void LeaderReturn::run(Task& task) {
   while (follow_drains(task, std::min(due, runtime_.now() + kDiskPoll)) && serving_()) {
     const bool sound = has_sound_disk();
     const bool is_due = runtime_.now() >= due;
-    if (sound) take_all_back(task, /*only_new=*/!is_due);
+    if (sound && (is_due || may_have_newly_preferred())) take_all_back(task, /*only_new=*/!is_due);
     if (!sound || is_due) due = runtime_.now() + interval;
   }
 }
@@ -79,6 +80,21 @@ bool LeaderReturn::is_newly_preferred(const Partition& partition) {
   if (partition.is_leader() || (record->founders.empty() && has_led_(partition.key())))
     tries = kPromptTriesMax;
   return tries < kPromptTriesMax;
+}
+
+// This runs every second, and visiting thousands of idle replicas would miss the cache for each.
+bool LeaderReturn::may_have_newly_preferred() const {
+  auto known = preferred_.begin();
+  for (const auto& [id, topic] : shard_.controller().image().topics())
+    for (PartitionKey key{id, 0}; key.partition < std::ssize(topic.partitions); ++key.partition) {
+      const PartitionRecord& record = topic.partitions[key.partition];
+      if (known == preferred_.end() || known->first != key) known = preferred_.find(key);
+      if (known != preferred_.end() &&
+          (known++)->second == std::pair(record.revision, kPromptTriesMax))
+        continue;
+      if (record.replicas.front().node == shard_.id() && shard_.find_partition(key)) return true;
+    }
+  return false;
 }
 
 // A leader with a slow or full disk hands over by itself, so the leadership would go to and fro.

@@ -120,6 +120,8 @@ Result<> LogStart::try_move(Task& task) {
 
 Faulty<Offset> LogStart::delete_records(Task& task, Offset before, Instant deadline) {
   const PartitionState::Use use(p_);
+  if (p_.mirroring.follows_with_own_retention())
+    p_.mirroring.remember_tail(task, before == kNoOffset ? p_.log.next_offset() : before);
   // The client may name an offset that was acknowledged from memory, or mean it by -1.
   const bool may_be_cached = before == kNoOffset || before > p_.owner.view().high_watermark;
   if (auto fault = may_be_cached ? p_.owner.wait_for_cached(task, deadline) : std::nullopt) {

@@ -149,6 +149,7 @@ void Retention::check(Task& task) {
   };
   if (!has_new_cut()) return;
   const Term term = p_.term;
+  p_.mirroring.remember_tail(task, scan->cut()->start);
   const auto needs_census = [&] {
     const auto by_size = scan_log(task, runtime.wall_now(), /*has_all_queues=*/false);
     return !by_size || !by_size->cut() || by_size->cut()->start < scan->cut()->start;

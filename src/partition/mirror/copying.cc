@@ -30,11 +30,6 @@ Fault awaiting_replicas() {
   return {PartitionFault::kOverloaded, "earlier entries are waiting to be replicated", {}};
 }
 
-// Compaction leaves gaps within batches too.
-bool shows_gap(const BatchView& batch, Offset expected) {
-  return batch.base_offset() > expected || batch.record_count() <= batch.last_offset_delta();
-}
-
 const char* flaw_of_source_batch(const BatchView& batch, Offset log_end) {
   if (!batch.check_crc()) return "has a wrong checksum";
   if (!batch.codec() || (batch.is_control() && batch.codec() != Codec::kNone))
@@ -114,6 +109,11 @@ bool keeps_jobs(const PartitionState& replica) {
          (most < 0 || replica.log.size_bytes() <= static_cast<ByteCount>(most));
 }
 
+// Records cannot stay if their marker or tombstone may lie in the gap.
+bool may_stay_before_gap(const PartitionState& replica) {
+  return !replica.config.compacted && !replica.producers.oldest_open();
+}
+
 // Every gap changes `gap_end`, so that a round that began earlier cannot vouch for it.
 MirrorState with_gap(MirrorState state, Offset end) {
   state.gap_end = std::max(state.gap_end + 1, end);
@@ -122,6 +122,15 @@ MirrorState with_gap(MirrorState state, Offset end) {
 }
 
 }  // namespace
+
+bool shows_gap(const BatchView& batch, Offset expected) {
+  return batch.base_offset() > expected || batch.record_count() <= batch.last_offset_delta();
+}
+
+bool was_compacted(const BatchHeader& batch) {
+  return batch.record_count <= batch.last_offset_delta ||
+         (batch.attributes & BatchAttributes::kDeleteHorizon) != 0;
+}
 
 std::optional<Fault> Mirroring::refuse_ticket(MirrorTicket given) const {
   if (ticket() == given) return std::nullopt;
@@ -243,14 +252,16 @@ std::optional<Fault> Mirroring::skip_to(Task& task, MirrorTicket given, Offset t
                                         Instant deadline) {
   const PartitionState::Use use(p_);
   if (auto refused = refuse_copy(given)) return refused;
+  bool has_census = false;
   if (to > p_.log.next_offset() && has_records() && !wanted_.has_own_retention) {
+    has_census = keeps_jobs(p_) && !may_stay_before_gap(p_) && p_.queues.take_census(task);
     if (const Result<Clearance> cleared = p_.options.clearances->obtain_to_delete(task); !cleared)
       return Fault{PartitionFault::kTimedOut,
                    fmt::format("cannot move the log start yet: {}", cleared.error().text()),
                    {}};
     if (auto refused = refuse_copy(given)) return refused;
   }
-  if (auto refused = begin_skipping(to)) return refused;
+  if (auto refused = begin_skipping(to, has_census)) return refused;
   // Wait in short steps, because stopping the partition waits for this call.
   while (ticket() == given && is_changing()) {
     if (task.cancelled() || p_.runtime.now() >= deadline)
@@ -260,7 +271,7 @@ std::optional<Fault> Mirroring::skip_to(Task& task, MirrorTicket given, Offset t
   return refuse_ticket(given);
 }
 
-std::optional<Fault> Mirroring::begin_skipping(Offset to) {
+std::optional<Fault> Mirroring::begin_skipping(Offset to, bool has_census) {
   const Offset end = p_.log.next_offset();
   if (to <= end) return std::nullopt;
   if (to - end > kMirrorAdvanceMax)
@@ -273,17 +284,19 @@ std::optional<Fault> Mirroring::begin_skipping(Offset to) {
     if (auto refused = refuse_unless_accepted(MirrorStop::kMissedRecords, loss)) return refused;
   if (p_.config.keeps_unfinished && !(p_.owner.log_start_is_current() && has_applied_batches()))
     return awaiting_replicas();
-  // Only the census of follow_source_start() shows that no other queue is opening.
   const bool may_have_jobs = has_records() && keeps_jobs(p_);
   const bool has_jobs = may_have_jobs && p_.queues.oldest_needed() < end;
-  // Records cannot stay if their marker or tombstone may lie in the gap.
-  const bool may_stay = !p_.config.compacted && !p_.producers.oldest_open();
+  const bool may_stay = may_stay_before_gap(p_);
   if (has_jobs && !may_stay && !latest().accepts_gap)
     return halt(MirrorStop::kMissedRecords,
                 loss + "; accepting the gap deletes records that a queue here has not finished");
   MirrorState state = with_gap(latest(), to);
   state.missed_end = to;
   state.is_skipping = wanted_.has_own_retention ? !has_records() : !(may_have_jobs && may_stay);
+  if (state.is_skipping && may_have_jobs && !has_census && !state.accepts_gap)
+    return Fault{PartitionFault::kTimedOut,
+                 loss + "; a queue that needs the earlier records may still be opening",
+                 {}};
   if (!write(state, "uncopied records") || !(state.is_skipping ? finish_skipping() : fill(to, 0))) {
     wake();
     return p_.not_leader();
@@ -319,10 +332,24 @@ Result<> Mirroring::propose_start(Offset start, LogIndex first) {
   return {};
 }
 
+void Mirroring::remember_tail(Task& task, Offset start) {
+  const std::optional<MirrorTicket> given = ticket();
+  const Offset end = p_.log.next_offset();
+  if (!given || start < end || !has_records() || latest().tail_end == end) return;
+  const auto read = p_.log.read_batches(task, end - 1, end, 1);
+  const auto batch = read && !read->empty() ? BatchView::of(read->front()) : std::nullopt;
+  if (ticket() != given || !batch || was_compacted(batch->header())) return;
+  MirrorState state = latest();
+  state.tail_end = batch->next_offset();
+  state.tail_crc = static_cast<int32_t>(batch->crc());
+  (void)write(state, "its last batch");
+}
+
 // The next round repeats a move that fails.
 void Mirroring::follow_source_start(Task& task) {
   if (!source_start_) return;
   auto [given, start] = *std::exchange(source_start_, std::nullopt);
+  remember_tail(task, start);
   const bool takes_census = keeps_jobs(p_);
   if (takes_census && p_.queues.oldest_needed() <= p_.log_start.visible()) return;
   if (takes_census && !p_.queues.take_census(task)) {

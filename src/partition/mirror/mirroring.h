@@ -8,6 +8,7 @@
 
 #include "partition/mirror/history.h"
 #include "partition/partition.h"
+#include "record/batch.h"
 
 namespace taffrail {
 
@@ -21,6 +22,11 @@ struct MirrorTicket {
   int64_t serial = 0;
   bool operator==(const MirrorTicket&) const = default;
 };
+
+/// Whether records are missing before `batch`, which should begin at `expected`, or within it.
+bool shows_gap(const BatchView& batch, Offset expected);
+/// Compaction leaves all other batches as they are, in Kafka too.
+bool was_compacted(const BatchHeader& batch);
 
 class Mirroring {
  public:
@@ -111,6 +117,9 @@ class Mirroring {
   void restate_soon();
   /// Proposes the log start that a completed round has reported, if there is one.
   void follow_source_start(Task& task);
+  /// Call it before proposing `start`. If that empties a copy, this stores the CRC of its last
+  /// batch for the divergence check (I-F1). Only then does it wait.
+  void remember_tail(Task& task, Offset start);
 
  private:
   const MirrorHistory::Period& newest() const { return unapplied_ ? *unapplied_ : applied_; }
@@ -139,7 +148,7 @@ class Mirroring {
   bool has_records() const;
   Result<> put(const Slice& bytes, const BatchView& batch);
   Result<> fill(Offset to, int64_t timestamp_ms);
-  std::optional<Fault> begin_skipping(Offset to);
+  std::optional<Fault> begin_skipping(Offset to, bool has_census);
   Result<> finish_skipping();
   Result<> propose_start(Offset start, LogIndex first);
 

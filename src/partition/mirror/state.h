@@ -37,6 +37,8 @@ struct MirrorState {
   Offset fork_stable = kNoOffset;  ///< The start of the oldest transaction open there, or `fork`.
   MirrorStop stop = MirrorStop::kNone;
   std::string stop_text = {};  ///< The evidence, for people.
+  Offset tail_end = {};  ///< The end of the last batch that the log had before it became empty.
+  int32_t tail_crc = 0;
   bool operator==(const MirrorState&) const = default;
 };
 
@@ -60,6 +62,8 @@ inline constexpr auto kMirrorStateFields = [](auto& self, auto& walk) {
   walk("fork_stable", self.fork_stable.value);
   walk.one_of("stop", self.stop, MirrorStop::kNone, MirrorStop::kMissedRecords);
   walk("stop_text", self.stop_text);
+  walk("tail_end", self.tail_end.value);
+  walk("tail_crc", self.tail_crc);
 };
 
 }  // namespace taffrail

@@ -80,14 +80,13 @@ const TopicRecord* Round::find_following(const TopicId& id, int64_t since) const
 Round::Survey Round::survey(Task& task, const std::vector<MirrorTopic>& topics) {
   std::vector<TopicId> ids;
   for (const MirrorTopic& topic : topics) ids.push_back(topic.id);
-  Survey found;
-  if (ids.empty()) return found;
-  MirrorReply reply = service_.survey(task, ids, deadline_in(kRoundCallTimeout));
-  for (MirrorPartition& partition : reply.partitions) {
-    const PartitionKey key = partition.key;
-    found.emplace_hint(found.end(), key, std::move(partition));
-  }
-  return found;
+  return {service_.survey(task, ids, deadline_in(kRoundCallTimeout)).partitions};
+}
+
+const MirrorPartition& Round::Survey::operator[](const PartitionKey& key) const {
+  static const MirrorPartition kUnknown;
+  const auto found = std::ranges::lower_bound(all, key, {}, &MirrorPartition::key);
+  return found != all.end() && found->key == key ? *found : kUnknown;
 }
 
 Remarks Round::all_remarks() const {
@@ -283,10 +282,8 @@ bool Round::was_level() const {
   for (const auto& [name, copy] : copies_) {
     if (!copy.ends || copy.starts.size() != copy.ends->size()) return false;
     for (int32_t index = 0; index < std::ssize(copy.starts); ++index) {
-      const auto found = before_.find({copy.topic.id, index});
-      if (found == before_.end() || found->second.source_start != copy.starts[index] ||
-          found->second.end != (*copy.ends)[index])
-        return false;
+      const MirrorPartition& then = before_[{copy.topic.id, index}];
+      if (then.source_start != copy.starts[index] || then.end != (*copy.ends)[index]) return false;
     }
   }
   return true;
@@ -405,7 +402,8 @@ void Round::complete(Task& task) {
       partition.state.gap_end = before_[partition.key].state.gap_end;
       partition.time.ms -= (runtime_.now() - began_).ms();
       MirrorRequest& request = requests[partition.leader];
-      if (request.partitions.empty()) request.partitions.reserve(latest_.size() / requests.size());
+      if (request.partitions.empty())
+        request.partitions.reserve(latest_.all.size() / requests.size());
       request.partitions.push_back(std::move(partition));
     }
   }

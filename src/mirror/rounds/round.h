@@ -50,7 +50,12 @@ class Round {
 
  private:
   using Kind = MirrorRemark::Kind;
-  using Survey = std::map<PartitionKey, MirrorPartition>;
+  struct Survey {
+    std::vector<MirrorPartition> all = {};  ///< In the order of their keys.
+    /// One without a key or a leader if the partition was not asked for.
+    const MirrorPartition& operator[](const PartitionKey& key) const;
+    bool contains(const PartitionKey& key) const { return (*this)[key].key == key; }
+  };
   /// A following topic.
   struct Copy {
     MirrorTopic topic = {};

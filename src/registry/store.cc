@@ -279,6 +279,11 @@ Result<> Store::send(Task& task, client::Cluster& cluster, Write& write) {
                                                   kCheckOffsetsConfig));
       return {};
     }
+    if (!created && client::kafka_code(created.error()) == protocol::ErrorCode::kPolicyViolation) {
+      write.result =
+          refuse(rest::kNotPermitted, "The registry is read-only: " + created.error().message);
+      return {};
+    }
     TRY(created);
     return read(task, catch_ups_begun_, Duration(), write.deadline);
   }

@@ -166,6 +166,20 @@ TEST_F(MirrorDecisions, ARoundReplacesAllConfigsOfAGroup) {
   }
 }
 
+TEST_F(MirrorDecisions, OnlyTheMirrorCreatesTheSchemasThatItCopies) {
+  const CreateTopicsCommand trial{.topics = {{.name = "_schemas"}}, .validate_only = true};
+  EXPECT_EQ(cluster.run(trial).items.at(0).error, kForbidden);
+  east.spec.exclude = "_schemas";
+  EXPECT_EQ(run({kAdd, east}), kDone);
+  EXPECT_EQ(cluster.run(trial).items.at(0).error, kDone);
+  east.spec.exclude = "";
+  EXPECT_EQ(run({kAdd, east}), kDone);
+  EXPECT_EQ(force("a"), kDone);
+  EXPECT_EQ(cluster.run(trial).items.at(0).error, kForbidden);
+  EXPECT_EQ(force("b"), kDone);
+  EXPECT_EQ(cluster.run(trial).items.at(0).error, kDone);
+}
+
 TEST_F(MirrorDecisions, SchemasBecomeWritableTogetherWithTheirFloor) {
   EXPECT_EQ(run(change(kSync, {{"_schemas", {}, 1, {}, {{"taffrail.check.offsets", "true"}}}})),
             kDone);

@@ -11,6 +11,7 @@
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
+#include "controller/mirror/filters.h"
 #include "protocol/messages/describe_configs.h"
 #include "registry/adopt.h"
 #include "registry/follower.h"
@@ -350,15 +351,9 @@ class Promoter {
     return commit(task, std::move(change));
   }
 
-  /// Whether the source's first schemas would have been copied, had they arrived in time.
-  bool awaits_schemas() const {
-    const MirrorSpec& spec = status().record.spec;
-    return spec.prefix.empty() && passes_filters(spec, security::kSchemasTopic);
-  }
-
   Result<int32_t> first_unused_schema_id(Task& task) const {
     const bool has_schemas = has_schemas_topic(following_);
-    if (!has_schemas && !awaits_schemas()) return 0;
+    if (!has_schemas && !copies_schemas(status().record.spec)) return 0;
     client::Cluster& cluster = here_.cluster();
     const std::string topic(security::kSchemasTopic);
     registry::Follower follower(cluster.runtime(), topic);

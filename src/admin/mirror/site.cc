@@ -170,14 +170,6 @@ Result<MirroredTopics> MirrorSite::await_seals(Task& task, const MirroredTopics&
   return mirrored_topics(TRY(await_roles(task, topics, is_final)));
 }
 
-bool passes_filters(const MirrorSpec& spec, std::string_view name) {
-  const auto matches = [&](const std::string& text) {
-    const std::optional<Regex> pattern = Regex::compile(text);
-    return pattern && pattern->matches(name);
-  };
-  return !name.starts_with("__") && matches(spec.topics) && !matches(spec.exclude);
-}
-
 Result<MirroredTopics> select_topics(const MirrorReply& reply, const MirrorSelection& which) {
   MirroredTopics topics = mirrored_topics(reply, which.mirror);
   if (which.topics.empty()) return topics;

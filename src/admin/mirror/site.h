@@ -50,8 +50,6 @@ class MirrorSite {
   Progress progress_;
 };
 
-/// Whether the mirror's filters include the source's topic of that name.
-bool passes_filters(const MirrorSpec& spec, std::string_view name);
 /// A pattern that is a topic's name selects only that topic, even if it has a dot.
 /// Errors: kInvalid for a bad pattern; kNotFound if a pattern matches nothing.
 Result<MirroredTopics> select_topics(const MirrorReply& reply, const MirrorSelection& which);

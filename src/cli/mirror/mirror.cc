@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/with_cluster.h"
+#include "controller/mirror/filters.h"
 #include "security/identity.h"
 
 namespace taffrail::cli {
@@ -116,8 +117,7 @@ Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster, const Mirror
     if (!topic.follows) TRY(out.note(task, rescue_commands(topic, other)));
   std::string alone;
   for (const client::TopicView& topic : own)
-    if (roles[topic.id].mirror.role == MirrorRole::kWritable &&
-        admin::passes_filters(spec, topic.name) &&
+    if (roles[topic.id].mirror.role == MirrorRole::kWritable && passes_filters(spec, topic.name) &&
         std::ranges::count(other.topics, topic.name, &MirrorTopic::name) == 0)
       append_item(alone, printable(topic.name));
   if (alone.empty()) return {};

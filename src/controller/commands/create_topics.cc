@@ -168,7 +168,8 @@ OrRefusal<TopicRecord> create_one(const ClusterImage& image, NewTopic topic, Nam
   if (const auto other = names.colliding(topic.name))
     return refuse(ErrorCode::kInvalidTopicException,
                   fmt::format("Topic '{}' collides with existing topic: {}", topic.name, *other));
-  if (const auto why = shape_schemas_topic(topic)) return refuse(ErrorCode::kPolicyViolation, *why);
+  if (const auto why = shape_schemas_topic(image, topic))
+    return refuse(ErrorCode::kPolicyViolation, *why);
 
   TopicRecord record;
   record.name = topic.name;

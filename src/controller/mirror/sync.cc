@@ -214,6 +214,9 @@ MirrorDecision::Verdict MirrorDecision::sync() {
     return Refusal{ErrorCode::kInvalidUpdateVersion, "The mirror has changed during the round."};
   if (mirror_.is_paused) return Refusal{ErrorCode::kPolicyViolation, "The mirror is paused."};
   ClusterImage scratch = image_;
+  // Mirrors reserve the name _schemas against clients. These records are not stored.
+  for (const auto& [name, mirror] : image_.mirrors())
+    (void)scratch.apply(RemoveMirror{name}, context_.next_index);
   create_copies(scratch);
   update_copies(scratch);
   if (change_.ends_start) mirror_.has_begun = true;

@@ -386,6 +386,21 @@ TEST_F(ScriptedSource, ACopyThatHasDeletedEverythingStillNoticesARestoredSource)
   expect_at(4, MirrorStop::kDiverged);
 }
 
+TEST_F(ScriptedSource, AnEmptyCopyStopsIfItsLastBatchProvesNothing) {
+  follow_two_batches();
+  world.run_fiber(sites.west.broker(0), [&](Task&, Runtime& at) {
+    Mirroring& copy = sites.west.node(0)->find_partition({topic().id, 0})->mirroring();
+    EXPECT_FALSE(copy.complete(copy.ticket().value(), {Offset(4), Offset(4), {}, at.wall_now()}));
+  });
+  ASSERT_EQ(after(20_s).start, Offset(4));
+  log().drop_last();
+  log().put("new");
+  log().end += 1;
+  log().add(1);
+  restart_source();
+  expect_at(4, MirrorStop::kMissedRecords);
+}
+
 TEST_F(ScriptedSource, NoticesAMissedTombstoneOnAnUnbrokenConnection) {
   log().put("deleted");
   log().put("kept");

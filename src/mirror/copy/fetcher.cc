@@ -246,7 +246,7 @@ void Fetcher::read_tail(Task& task, Check& check) {
   if (const auto index = static_cast<size_t>(tail.at.key.partition);
       tail.at.offset == Offset(0) && index < firsts.size())
     tail.first_wanted = Offset(firsts[index]);
-  if (!*last && end > Offset(0) && state.tail_end == end)
+  if (!*last && state.tail_end == end && state.tail_crc != 0)
     tail.batch_crc = static_cast<uint32_t>(state.tail_crc);
   if (!*last && !tail.batch_crc && tail.at.offset <= state.gap_end) return;
   tail.batch_end = *last ? (*last)->end : tail.at.offset;
@@ -268,9 +268,18 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
   const Offset end = check.tail->at.offset;
   const Offset start = std::max(verdict.start, partition->view().log_start);
   const auto crc = check.last ? check.last->crc : check.tail->batch_crc;
-  if (start < end && !copy.has_common_tail && !(crc && crc == verdict.last_crc))
+  const bool is_proven = copy.has_common_tail || (crc && crc == verdict.last_crc);
+  if (start < end && !is_proven)
     return begin_comparison(check.copy, start,
                             check.last ? Offset(check.last->base_offset) : end - 1);
+  if (const MirrorState& state = partition->mirroring().latest();
+      verdict.start < end && !is_proven && state.tail_end == end && !state.accepts_gap) {
+    const std::string doubt = fmt::format(
+        "the source has records below offset {} that cannot be compared with the empty copy",
+        end.value);
+    copy.set_stop(broker_, MirrorStop::kMissedRecords, doubt);
+    return give_back(check.copy, doubt);
+  }
   runtime_.note(kNoteCopyVerified, [&](Note& note) {
     note.says("finds that the source continues {} at offset {}: it has {}..{} in leader epoch {}",
               copy.at.key.text(), check.tail->at.offset.value, verdict.start.value,

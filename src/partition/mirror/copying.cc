@@ -338,10 +338,10 @@ void Mirroring::remember_tail(Task& task, Offset start) {
   if (!given || start < end || !has_records() || latest().tail_end == end) return;
   const auto read = p_.log.read_batches(task, end - 1, end, 1);
   const auto batch = read && !read->empty() ? BatchView::of(read->front()) : std::nullopt;
-  if (ticket() != given || !batch || was_compacted(batch->header())) return;
+  if (ticket() != given || !batch) return;
   MirrorState state = latest();
   state.tail_end = batch->next_offset();
-  state.tail_crc = static_cast<int32_t>(batch->crc());
+  state.tail_crc = was_compacted(batch->header()) ? 0 : static_cast<int32_t>(batch->crc());
   (void)write(state, "its last batch");
 }
 

@@ -126,6 +126,8 @@ void Judge::see_copied(const PartitionKey& key, Items items, Offset end) {
   if (log.end == log.copied_from) check_prefix(key);
   std::vector<Offset> ended;
   for (auto& [offset, item] : items) ended = log.add(offset, std::move(item));
+  // Trial::undelete() compares such a copy with the deleted topic.
+  if (period_of(key).mirror.empty()) return;
   when_applied(source_of(key), end,
                [this, key, from = log.end, end, ended] { check_copied(key, from, end, ended); });
 }
@@ -161,8 +163,8 @@ void Judge::check_copied(const PartitionKey& key, Offset from, Offset end,
 }
 
 // A copy may go on with a restored source only if it holds nothing that the source has lost. If the
-// source repeats its epochs, only the last batch can show that, and compaction may change any
-// batch.
+// source repeats its epochs, a copy that has skipped records has nothing to compare. In a compacted
+// topic only the last value of each key counts, which check_lost_keys() judges.
 void Judge::see_rewritten(const PartitionKey& key, Offset offset, const Item& item) {
   const LogHistory& source = logs_[source_of(key)];
   const auto is_rewritten = [&](Offset at, const Item& copy) {
@@ -177,7 +179,7 @@ void Judge::see_rewritten(const PartitionKey& key, Offset offset, const Item& it
   if (!source.rewritten.contains(at) || is_rewritten(at, last) || !source.items.contains(at))
     return;
   const bool repeats_epoch = source.rewritten.at(at).term <= source.items.at(at).term;
-  if (repeats_epoch && (topics_[key.topic].was_compacted || at < source.start)) return;
+  if (repeats_epoch && (topics_[key.topic].was_compacted || at + 1 < offset)) return;
   blame(violated(kSameRecords, "the copy goes on after {} at offset {}, which the source has lost",
                  text_of(&last), at.value),
         &key, at);
@@ -204,6 +206,10 @@ void Judge::see_start(const PartitionKey& key, Offset start) {
     blame(violated(kNothingMissing, "the log now starts at {}, but nobody has deleted offset {}",
                    start.value, first->first.value),
           &key, first->first);
+  if (log.unfinished != kNoOffset && start > log.unfinished)
+    blame(violated(kNothingMissing, "the log now starts at {}, but a queue needs offset {}",
+                   start.value, log.unfinished.value),
+          &key, log.unfinished);
   log.start = std::max(log.start, start);
 }
 
@@ -259,6 +265,18 @@ void Judge::check_keys(const PartitionKey& key) {
   }
 }
 
+// Call when the copy has reached the end of a restored source.
+void Judge::check_lost_keys(const PartitionKey& key) {
+  const LogHistory& log = logs_[key];
+  if (!topics_[key.topic].was_compacted || topics_[key.topic].took_gap) return;
+  for (const auto& [at, item] : logs_[source_of(key)].rewritten)
+    if (const Item* held = log.find(at); held != nullptr && held->record.value &&
+                                         !held->is_same(item) && log.newest(held->record.key) == at)
+      blame(violated(kSameRecords, "the copy goes on with {} for a key, which the source has lost",
+                     text_of(held)),
+            &key, at);
+}
+
 void Judge::check_stop(const PartitionKey& key) {
   using enum MirrorStop;
   TopicHistory& topic = topics_[key.topic];
@@ -270,8 +288,10 @@ void Judge::check_stop(const PartitionKey& key) {
       (stop == kOtherCluster && deeds.has_misdirected) || (stop == kDiverged && deeds.rewound) ||
       ((stop == kTopicDeleted || stop == kTopicRecreated) &&
        topics_[source_of(key).topic].is_deleted) ||
-      (stop == kMissedTombstones && topic.was_compacted && deeds.tombstones_expire) ||
-      (stop == kMissedRecords && period_of(key).has_own_retention &&
+      (stop == kMissedTombstones && topic.was_compacted &&
+       (deeds.tombstones_expire || deeds.rewound)) ||
+      (stop == kMissedRecords &&
+       (period_of(key).has_own_retention || (topic.keeps_jobs && topic.was_compacted)) &&
        logs_[source_of(key)].start > log.end);
   if (!is_true)
     blame(violated("I-F7 catches up", "it stops for a false reason: {}", log.state.stop_text),

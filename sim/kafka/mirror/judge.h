@@ -26,7 +26,11 @@ inline constexpr const char* kOrders = "orders";
 inline constexpr const char* kTable = "table";
 inline constexpr const char* kSchemas = "_schemas";
 inline constexpr const char* kRescued = "lost.";   ///< The prefix of rescued topics.
+inline constexpr const char* kTrial = "trial-";    ///< The prefix of the names in trials.h.
 inline constexpr const char* kGroup = "pipeline";  ///< It reads partition 0 of kOrders.
+
+/// Whether the main mirror copies a topic of this name.
+bool is_of_programs(std::string_view topic);
 
 struct TopicHistory {
   Site site = 0;
@@ -39,6 +43,7 @@ struct TopicHistory {
   std::map<int64_t, bool> planned;
   bool is_deleted = false;
   bool was_compacted = false;
+  bool keeps_jobs = false;   ///< It has taffrail.share.retain.
   bool keeps_all = false;    ///< The end of its compaction was acknowledged.
   bool was_outside = false;  ///< It was paused or stopped at some time.
   bool took_gap = false;     ///< The operator has accepted a gap at some time.
@@ -95,6 +100,7 @@ class Judge {
   void check_writes();
   /// What the copies at `site` still lack; empty if nothing. With `may_stop`, a stop counts too.
   std::string what_lags(Site site, bool may_stop);
+  std::string what_lags(const TopicHistory& copy, bool may_stop);
 
   /// Null if the site has no such topic now.
   TopicHistory* find(Site site, std::string_view name);
@@ -135,6 +141,7 @@ class Judge {
   void check_prefix(const PartitionKey& key);
   void check_fork(const PartitionKey& key);
   void check_keys(const PartitionKey& key);
+  void check_lost_keys(const PartitionKey& key);
   void check_stop(const PartitionKey& key);
 
   // judge_rounds.cc
@@ -144,7 +151,6 @@ class Judge {
   void check_copied_commit(const TopicHistory& topic, const Commit& commit);
   std::optional<size_t> last_commit(const TopicHistory& topic) const;
   bool has_commit(const TopicHistory& copy, std::optional<size_t> commit);
-  std::string what_lags(const TopicHistory& copy, bool may_stop);
 
   World& world_;
   std::array<LogIndex, 2> metadata_seen_{};

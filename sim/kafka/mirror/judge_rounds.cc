@@ -8,6 +8,10 @@
 
 namespace taffrail::sim::mirrors {
 
+bool is_of_programs(std::string_view topic) {
+  return !is_internal_topic(topic) && !topic.starts_with(kRescued) && !topic.starts_with(kTrial);
+}
+
 TopicHistory* Judge::find(Site site, std::string_view name) {
   for (auto& [id, topic] : topics_)
     if (topic.site == site && topic.name == name && !topic.is_deleted) return &topic;
@@ -28,9 +32,10 @@ void Judge::see_metadata(Site site, LogIndex index, const ClusterImage& image) {
     if (record.mirror != topic.mirror) see_role(topic, record.mirror);
     // A copy's own config is not trusted.
     const auto policy = record.configs.find("cleanup.policy");
-    topic.was_compacted |= record.mirror.since > 0
-                               ? topics_[record.mirror.source_id].was_compacted
-                               : policy != record.configs.end() && policy->second == "compact";
+    topic.was_compacted |= record.mirror.since > 0 ? topics_[record.mirror.source_id].was_compacted
+                                                   : policy != record.configs.end() &&
+                                                         policy->second.contains("compact");
+    topic.keeps_jobs = record.configs.contains("taffrail.share.retain");
   }
   see_rules(site, image);
 }
@@ -94,6 +99,7 @@ void Judge::see_offsets(Site site, const Entry& entry) {
     const auto* record = std::get_if<group::OffsetRecord>(&**decoded);
     if (record == nullptr || !record->value || !topics_.contains(record->value->topic_id)) continue;
     TopicHistory& topic = topics_[record->value->topic_id];
+    if (topic.name.starts_with(kTrial)) continue;
     const uint64_t index = parse_number<uint64_t>(record->value->metadata).value_or(UINT64_MAX);
     if (index >= commits.size() || record->value->offset > commits[index].offset)
       return blame(violated("I-F5 offsets", "{} stores the offset {}, which nobody has committed",
@@ -182,10 +188,11 @@ std::string Judge::what_lags(const TopicHistory& copy, bool may_stop) {
     if (log.end < end)
       return fmt::format("has reached offset {} of {} in partition {}", log.end.value, end.value,
                          p);
+    if (deeds.rewound && log.end > original.end) check_lost_keys({copy.id, p});
     // A stopped topic is outside rounds.
     if (is_stopped || deeds.rewound) continue;
     if (log.state.is_incomplete || log.state.round_end == kNoOffset) return "completes no round";
-    if (!copy.mirror.has_own_retention && log.start < original.start)
+    if (!copy.mirror.has_own_retention && !copy.keeps_jobs && log.start < original.start)
       return "keeps records that the source has deleted";
     check_keys({copy.id, p});
   }
@@ -195,9 +202,7 @@ std::string Judge::what_lags(const TopicHistory& copy, bool may_stop) {
 
 std::string Judge::what_lags(Site site, bool may_stop) {
   for (const auto& [id, topic] : topics_) {
-    if (topic.partitions == 0 || topic.is_deleted || is_internal_topic(topic.name) ||
-        topic.name.starts_with(kRescued))
-      continue;
+    if (topic.partitions == 0 || topic.is_deleted || !is_of_programs(topic.name)) continue;
     std::string why;
     if (topic.site == site && topic.follows()) why = what_lags(topic, may_stop);
     if (const TopicHistory* copy = find(site, topic.name);

@@ -37,9 +37,10 @@ struct LogHistory {
   Offset start;
   Offset end;
   Offset forget_below;
-  MirrorState state;      ///< By its last kMirror.
-  Offset copied_from;     ///< Its end when it last began to follow.
-  Offset owed;            ///< The source's end when a planned promotion began.
+  MirrorState state;              ///< By its last kMirror.
+  Offset copied_from;             ///< Its end when it last began to follow.
+  Offset owed;                    ///< The source's end when a planned promotion began.
+  Offset unfinished = kNoOffset;  ///< The first job that a queue of this copy still needs.
   bool is_given = false;  ///< Its copy was promoted under a seal, and it does not follow yet.
   Items rewritten;        ///< What it has applied since its cluster was restored from old disks.
 

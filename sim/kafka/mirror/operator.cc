@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/mirrors.h"
 #include "base/internal_topics.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/cluster_admin.h"
@@ -9,8 +10,10 @@
 #include "client/admin/queue_admin.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/controller.h"
+#include "node/shard/shard.h"
 #include "protocol/messages/delete_topics.h"
 #include "sim/faults/fault_notes.h"
+#include "sim/kafka/mirror/trials.h"
 
 namespace taffrail::sim::mirrors {
 namespace {
@@ -116,14 +119,25 @@ Result<> Operator::take(Client& c, const Fault& step) {
       return rejoin(c);
     case kRewind:
       return rewind(c, step);
+    case kUnclean:
+      return elect_unclean(c);
+    case kDemote:
+      return demote(c, step.duration);
+    case kMove:
+      return move_replicas(c, step.amount == 0 ? 0 : 1);
+    case kStray:
+      if (programs_.transact_at_copy(c, standby())) ++judge_.reached["transactions at a copy"];
+      return {};
     default:
+      if (what >= kTombstone) return Trial(*this, sites_, programs_, c).run(what, step.amount);
       return change_topics(c, what, step.amount);
   }
 }
 
-Result<> Operator::create(Client& c, const std::string& name) {
+Result<> Operator::create(Client& c, const std::string& name,
+                          const std::map<std::string, std::string>& configs) {
   client::NewTopic topic{name, name == kOrders ? sites_.scenario.partitions : 1,
-                         sites_.replicas(primary_)};
+                         sites_.replicas(primary_), configs};
   if (primary_ == 1) topic.configs["retention.ms"] = "-1";
   if (name == kTable && sites_.scenario.compaction)
     topic.configs.insert({{"cleanup.policy", "compact"},
@@ -213,11 +227,72 @@ Result<> Operator::set_queue(Client& c) {
   });
 }
 
+// The login may describe topics and nothing else. What it cannot see must stay at the standby.
+Result<> Operator::demote(Client& c, Duration time) {
+  if (!has_logins(sites_.scenario)) return {};
+  const security::Rule rule{.name = "*",
+                            .principal = fmt::format("User:{}", kFileUser),
+                            .operation = security::Operation::kDescribe};
+  TRY(insist(c, "grant a right", [&] {
+    return client::AccessAdmin(c.at(primary_)).add_rules(c.task, {rule}, c.in(2_s));
+  }));
+  const auto edit_file = [this](bool is_demoted) {
+    sites_.is_demoted = is_demoted;
+    sites_.world.after({}, [this] { sites_.restart(standby()); });
+  };
+  edit_file(true);
+  TRY(change_topics(c, MirrorStep::kCreate, 0));
+  TRY(c.sleep(time));
+  edit_file(false);
+  return {};
+}
+
+Result<> Operator::move_replicas(Client& c, Site site) {
+  const uint32_t count = sites_.cluster(site).broker_count();
+  client::Admin admin(c.at(site));
+  for (const char* topic : {kOrders, kTable}) {
+    std::vector<BrokerId> to;
+    for (auto i = c.draws.draw(count, "broker"); std::ssize(to) < sites_.replicas(site); ++i)
+      to.push_back(id_of_broker(static_cast<uint32_t>(i % count)));
+    if (admin.move_partition(c.task, {topic, 0}, to, c.in(1_s)))
+      ++judge_.reached["moves beside a mirror"];
+  }
+  return {};
+}
+
+// One replica misses records that are copied, and is elected after the other two lose their disks.
+// The metadata keeps its majority only with five brokers.
+Result<> Operator::elect_unclean(Client& c) {
+  const Controller* newest = sites_.cluster(primary_).newest_controller();
+  const PartitionKey key{judge_.find(primary_, kOrders)->id, 0};
+  const auto* partition = newest == nullptr ? nullptr : newest->image().find_partition(key);
+  if (partition == nullptr || sites_.cluster(primary_).broker_count() < 5) return {};
+  const std::vector<ReplicaId> replicas = partition->replicas;
+  TRY(programs_.drain(c));
+  sites_.world.after({}, [=, this] { sites_.kill(primary_, replicas[2].node, 1'500_ms); });
+  TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {kOrders, 0}, 2); }));
+  TRY(c.sleep(200_ms));
+  sites_.world.after({}, [=, this] {
+    for (const size_t i : {0u, 1u}) sites_.wipe(primary_, replicas[i].node);
+    sites_.rewind(primary_);
+  });
+  TRY(c.sleep(1'500_ms));
+  for (const auto& [id, topic] : judge_.topics())
+    for (int32_t p = 0; p < topic.partitions && topic.site == primary_ && !topic.is_deleted; ++p)
+      TRY(insist(c, "elect a leader", [&]() -> Result<> {
+        if (sites_.cluster(primary_).leader_of({id, p})) return {};
+        TRY(client::Admin(c.at(primary_)).elect_unclean(c.task, {topic.name, p}, c.in(2_s)));
+        ++judge_.reached["unclean elections at a source"];
+        return {};
+      }));
+  return apart(c, [this](Client& fresh) { (void)overwrite(fresh); }, [] {});
+}
+
 // The disks are put back without `taffrail restore`, so the source keeps its generation. A start
 // after the backup takes the same epochs as the start after the restore.
 Result<> Operator::rewind(Client& c, const Fault& step) {
   sites_.world.after({}, [this, step] {
-    if (step.amount == 1) sites_.restart(primary_);
+    if (step.amount >= 1) sites_.restart(primary_);
     sites_.back_up(primary_);
   });
   TRY(c.sleep(step.duration + 1_ms));
@@ -225,7 +300,19 @@ Result<> Operator::rewind(Client& c, const Fault& step) {
     if (judge_.find(primary_, topic) != nullptr)
       TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {topic, 0}); }));
   TRY(programs_.drain(c));
-  if (step.amount == 1) TRY(catch_up(c, /*may_stop=*/true));
+  if (step.amount >= 1) TRY(catch_up(c, /*may_stop=*/true));
+  if (step.amount == 3) {
+    const Offset end = judge_.log({judge_.find(primary_, kOrders)->id, 0}).end;
+    judge_.deeds.trims[{primary_, {kOrders, 0}}] = end;
+    (void)client::ClusterAdmin(c.at(primary_)).trim(c.task, {kOrders, 0}, end, c.in(2_s));
+    TRY(catch_up(c, /*may_stop=*/true));
+  }
+  // Otherwise the mirror finds the source's log too short before it has grown again.
+  if (step.amount >= 2) {
+    has_paused_ = true;
+    TRY(insist(c, "pause",
+               [&] { return admin::pause_mirror(c.task, c.at(standby()), whole(), c.in(2_s)); }));
+  }
   sites_.world.after({}, [this] { sites_.rewind(primary_); });
   TRY(c.sleep(1_ms));
   ++judge_.reached["sources rewound"];
@@ -252,6 +339,11 @@ Result<> Operator::overwrite(Client& c) {
          ++p)
       for (const LogHistory& log = judge_.log({id, p}); !log.rewritten.contains(log.end);)
         TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {topic.name, p}); }));
+  }
+  // Compaction may remove the batch by which a paused copy would see the divergence.
+  for (int turn = 0; turn < 3 && has_paused_ && sites_.scenario.compaction; ++turn) {
+    (void)programs_.write(c, primary_, {kTable, 0}, 2);
+    TRY(c.sleep(300_ms));
   }
   return {};
 }
@@ -296,6 +388,23 @@ Result<std::string> Operator::copied_state(Client& c, Site site) {
   return fmt::format("{} users={} quotas={}", state, users.size(), quotas.size());
 }
 
+// The metrics of a mirror that has caught up count each partition once, and show no lag.
+Result<> Operator::check_figures() {
+  int64_t uncounted = 0;
+  for (const auto& [id, topic] : judge_.topics())
+    if (topic.follows() && topic.mirror.mirror == whole().mirror) uncounted += topic.partitions;
+  const SimCluster& cluster = sites_.cluster(standby());
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    if (!cluster.serving(i)) continue;
+    for (BrokerContext* shard : cluster.node(i)->shards()) {
+      const MirrorFigures figures = shard->mirrors().figures()[whole().mirror];
+      if (figures.stopped == 0 && figures.lag_records == 0) uncounted -= figures.partitions;
+    }
+  }
+  if (uncounted == 0) return {};
+  return fail(Errc::kTimedOut, fmt::format("the metrics are wrong for {} partitions", uncounted));
+}
+
 Result<> Operator::finish(Client& c) {
   TRY(programs_.drain(c));
   if (link_ == Link::kFollows) TRY(catch_up(c, /*may_stop=*/true));
@@ -305,7 +414,7 @@ Result<> Operator::finish(Client& c) {
       TRY(catch_up(c, /*may_stop=*/false));
       const std::string wanted = TRY(copied_state(c, primary_));
       const std::string copied = TRY(copied_state(c, standby()));
-      if (copied == wanted) return {};
+      if (copied == wanted) return check_figures();
       return fail(Errc::kTimedOut, fmt::format("the source has{}, the copy{}", wanted, copied));
     }));
   }

@@ -22,11 +22,8 @@ class Operator {
   Result<> run(Client& c);
   void order(const Fault& step) { steps_.push_back(step); }
 
- private:
-  enum class Link : uint8_t { kNone, kFollows, kForked, kEnded };
-
-  Site standby() const { return other(primary_); }
-  admin::MirrorSelection whole() const { return {name_of(primary_)}; }
+  // Trials use these too.
+  Site primary() const { return primary_; }
   /// The time for one attempt. It is short at first, so that more steps meet faults.
   Duration timeout() const {
     return sites_.nemesis().healed() ? sites_.world.now() - Instant{} : 1_s;
@@ -39,33 +36,44 @@ class Operator {
       return {};
     });
   }
+  Result<> create(Client& c, const std::string& name,
+                  const std::map<std::string, std::string>& configs = {});
+  Result<> remove(Client& c, const TopicHistory& topic);
+  /// Resumes what is paused. With `ends_stops` it also does what the manual says about a stop.
+  Result<> mend(Client& c, Site site, const std::string& mirror, bool ends_stops);
+  Result<> promote(Client& c, Site site, const admin::PromotionOptions& options, Duration first);
+
+ private:
+  enum class Link : uint8_t { kNone, kFollows, kForked, kEnded };
+
+  Site standby() const { return other(primary_); }
+  admin::MirrorSelection whole() const { return {name_of(primary_)}; }
 
   // operator.cc
   Result<> repeat(Client& c, std::string_view what, const std::function<Result<>()>& attempt);
   Result<> set_up(Client& c);
   Result<> take(Client& c, const Fault& step);
-  Result<> create(Client& c, const std::string& name);
-  Result<> remove(Client& c, const TopicHistory& topic);
   Result<> change_topics(Client& c, MirrorStep what, int64_t amount);
   Result<> change_access(Client& c);
   Result<> set_queue(Client& c);
+  Result<> demote(Client& c, Duration time);
+  Result<> move_replicas(Client& c, Site site);
+  Result<> elect_unclean(Client& c);
   Result<> rewind(Client& c, const Fault& step);
   /// A second operator with new connections does `other_work`. Returns when both have ended.
   Result<> apart(Client& c, const std::function<void(Client&)>& other_work,
                  const std::function<void()>& own_work);
   /// Writes to a restored primary until it has passed its earlier ends.
   Result<> overwrite(Client& c);
+  Result<> check_figures();
   Result<> finish(Client& c);
   Result<> catch_up(Client& c, bool may_stop);
   Result<std::string> copied_state(Client& c, Site site);
 
   // promotions.cc
   MirrorSpec spec() const;
-  /// Resumes what is paused. With `ends_stops` it also does what the manual says about a stop.
-  Result<> mend(Client& c, Site site, const std::string& mirror, bool ends_stops);
   /// The programs begin to use `site`.
   Result<> move_to(Client& c, Site site, Link link);
-  Result<> promote(Client& c, Site site, const admin::PromotionOptions& options, Duration first);
   admin::PromotionOptions sealing(Client& c) const;
   Result<> switch_over(Client& c, Duration first);
   Result<> cancel(Client& c, const Fault& step);

@@ -139,6 +139,31 @@ Result<> Programs::write(Client& c, Site site, const client::TopicPartition& to,
   return {};
 }
 
+Result<Offset> Programs::write_key(Client& c, Site site, const std::string& topic,
+                                   const std::string& key, bool is_deleted) {
+  const client::Record record = draw_record(c, site, topic);
+  BatchBuilder batch;
+  batch.add(*record.timestamp_ms, as_bytes(key),
+            is_deleted ? std::nullopt : std::optional(as_bytes(*record.value)));
+  const Offset offset = TRY(produce(c, site, {topic, 0}, batch.finish()));
+  if (!is_deleted) judge_.see_ack(*record.value, {topic, 0}, offset);
+  return offset;
+}
+
+// By the older protocol, a partition joins the transaction before it can refuse the batch.
+Result<> Programs::transact_at_copy(Client& c, Site site) {
+  client::TransactionalProducer producer(c.at(site), {"stray", 1_s, 1, draw_producer(c)});
+  const auto attempt = [&]() -> Result<> {
+    TRY(producer.init(c.task, c.in(2_s)));
+    TRY(producer.begin());
+    TRY(producer.send(c.task, kOrders, 0, draw_record(c, site, kOrders), 0, c.in(1_s)));
+    return producer.abort(c.task, c.in(2_s));
+  };
+  const Result<> done = attempt();
+  producer.close(c.task);
+  return done;
+}
+
 Result<> Programs::write_as_twin(Client& c, Site site, const client::Record& record) {
   BatchBuilder batch({.producer_id = ProducerId(1'000'000),
                       .producer_epoch = ProducerEpoch(0),

@@ -27,6 +27,11 @@ class Programs final : private client::ClientObserver {
   /// Writes the first batch of a producer whose id both clusters have given out, as two clusters of
   /// Kafka do. Each attempt at one site repeats `record`.
   Result<> write_as_twin(Client& c, Site site, const client::Record& record);
+  /// Writes a value or a tombstone to partition 0.
+  Result<Offset> write_key(Client& c, Site site, const std::string& topic, const std::string& key,
+                           bool is_deleted);
+  /// Begins a transaction in a copy and aborts it, so that the coordinator orders a marker there.
+  Result<> transact_at_copy(Client& c, Site site);
   Result<> commit(Client& c, Site site, std::vector<std::string> outputs);
   Result<> register_schema(Client& c, Site site);
   /// Reads a partition from its start to its end.

@@ -1,7 +1,6 @@
 // The steps in which the operator changes the primary, and brings the old one back.
 #include <algorithm>
 
-#include "base/internal_topics.h"
 #include "sim/kafka/mirror/operator.h"
 
 namespace taffrail::sim::mirrors {
@@ -18,7 +17,7 @@ MirrorSpec Operator::spec() const {
   return {.name = name_of(primary_),
           .source = name_of(primary_),
           .topics = ".*",
-          .exclude = std::string(kRescued) + ".*",
+          .exclude = fmt::format("({}|{}).*", kRescued, kTrial),
           .groups = ".*",
           .from = set.on("mirror.from_end") && is_first ? MirrorFrom::kEnd : MirrorFrom::kStart,
           .has_own_retention = set.on("mirror.own_retention"),
@@ -87,7 +86,7 @@ Result<> Operator::switch_over(Client& c, Duration first) {
   ++judge_.reached["sealed promotions"];
   for (const auto& [id, topic] : judge_.topics()) {
     if (topic.site != primary_ || topic.is_deleted || topic.partitions == 0) continue;
-    if (is_internal_topic(topic.name) || topic.name.starts_with(kRescued)) continue;
+    if (!is_of_programs(topic.name)) continue;
     if (const TopicHistory* copy = judge_.find(standby(), topic.name); !copy || copy->follows())
       judge_.blame(violated("I-F3 planned promotion", "the promotion has left out {}", topic.name)
                        .about(subject::topic(topic.name)));
@@ -167,7 +166,7 @@ Result<> Operator::force(Client& c, const Fault& step) {
     if (!done) return std::unexpected(done.error());
     // The command warns of a topic whose copy began meanwhile, and asks to be repeated.
     for (const auto& [id, topic] : judge_.topics())
-      if (topic.site == standby() && topic.follows() && !done->warnings.empty())
+      if (topic.mirror.mirror == whole().mirror && topic.follows() && !done->warnings.empty())
         return fail(Errc::kBusy, done->warnings.front());
     return {};
   }));

@@ -10,6 +10,33 @@
 #include "sim/kafka/run/draw.h"
 
 namespace taffrail::sim::mirrors {
+namespace {
+
+// It edits the answer to ApiVersions, so the mirror finds no private request, fetches by name, and
+// reads the offsets of one group at a time.
+class KafkaDisguise final : public client::WireObserver {
+ public:
+  void on_request(const std::vector<Slice>&) override {}
+  int16_t choose_version(protocol::ApiKey, int16_t highest) const override { return highest; }
+  void on_response(const Slice& frame) override {
+    constexpr size_t kCountAt = 6;
+    constexpr size_t kRowBytes = 7;  // The key, two versions, and no tags.
+    if (std::exchange(has_edited_, true)) return;
+    const MutableBytes bytes = frame.mutable_view();
+    for (size_t i = 0; i + 1 < bytes[kCountAt]; ++i) {
+      const MutableBytes row = bytes.subspan(kCountAt + 1 + i * kRowBytes, kRowBytes);
+      const protocol::ApiKey key{ByteReader(row).i16()};
+      if (key == protocol::ApiKey::kDescribeCluster) row[0] = 1;
+      if (key == protocol::ApiKey::kFetch) row[5] = 12;
+      if (key == protocol::ApiKey::kOffsetFetch) row[5] = 7;
+    }
+  }
+
+ private:
+  bool has_edited_ = false;
+};
+
+}  // namespace
 
 Sites::Sites(World& in, const Scenario& written, const RunSettings& set)
     : world(in), scenario(written), settings(set), judge(in) {
@@ -24,10 +51,8 @@ Sites::Sites(World& in, const Scenario& written, const RunSettings& set)
   for (const Site site : {0u, 1u}) {
     SimCluster& added = clusters_[site].emplace(world, options_of(site));
     std::ranges::copy(added.machines(), std::back_inserter(machines));
-    added.mirror_sources = [this, site](uint32_t,
-                                        const std::string& name) -> Result<client::ClusterOptions> {
-      if (name != name_of(other(site))) return fail(Errc::kNotFound, "there is no such source");
-      return cluster(is_misdirected ? site : other(site)).bootstrap();
+    added.mirror_sources = [this, site](uint32_t, const std::string& name) {
+      return read_source(site, name);
     };
     added.on_metadata = [this, site](uint32_t broker, const Entry*) {
       const Controller& controller = *cluster(site).node(broker)->controller();
@@ -40,6 +65,30 @@ Sites::Sites(World& in, const Scenario& written, const RunSettings& set)
 
 int16_t Sites::replicas(Site site) const {
   return static_cast<int16_t>(std::min(sizes_[site], 3u));
+}
+
+client::ClusterOptions Sites::login(Site site, std::string_view user) {
+  client::ClusterOptions options = cluster(site).bootstrap();
+  for (Endpoint& at : options.bootstrap) at.port = keyring_->sasl_port();
+  options.connection.security = std::make_shared<client::ClientSecurity>(
+      client::ClientSecurity{keyring_->client_tls(), security::Mechanism::kPlain, std::string(user),
+                             Keyring::password_of(user)});
+  return options;
+}
+
+Result<client::ClusterOptions> Sites::read_source(Site reader, std::string_view name) {
+  const bool names_other = name.starts_with(name_of(other(reader)));
+  if (!names_other && name != name_of(reader))
+    return fail(Errc::kNotFound, "there is no such source");
+  const Site site = names_other && !is_misdirected ? other(reader) : reader;
+  client::ClusterOptions options = is_demoted               ? login(site, kFileUser)
+                                   : name.ends_with(kAsApp) ? login(site, kAppUser)
+                                                            : cluster(site).bootstrap();
+  if (name.contains(kAsKafka))
+    options.connection.observe = [](const Endpoint&, const std::string&) {
+      return std::make_unique<KafkaDisguise>();
+    };
+  return options;
 }
 
 ClusterOptions Sites::options_of(Site site) {
@@ -57,6 +106,11 @@ ClusterOptions Sites::options_of(Site site) {
   NodeConfig& config = shape.config;
   config.groups.offsets_partitions = config.transactions.partitions = 1;
   config.groups.offsets_replicas = config.transactions.replicas = replicas(site);
+  config.groups.initial_rebalance_delay = config.groups.share.assignment_interval = {};
+  config.groups.session_timeout_min = config.groups.share.session_timeout = 1'500_ms;
+  config.groups.share.heartbeat_interval = 200_ms;
+  config.groups.share.queue.lock_duration = 1_s;
+  config.groups.share.queue.delivery_limit = 25;
   if (settings.on("mirror.memory_bytes"))
     config.mirror.memory = settings.get<uint64_t>("mirror.memory_bytes");
   // East's topics inherit this, and west would delete their old records by its own default.
@@ -116,8 +170,17 @@ void Sites::strike(const Fault& fault) {
 }
 
 void Sites::restart(Site site) {
-  for (uint32_t i = 0; i < sizes_[site]; ++i)
-    nemesis_->begin({0, FaultKind::kKill, world.now(), 1_ms, {first_broker(site) + i}});
+  for (uint32_t i = 0; i < sizes_[site]; ++i) kill(site, id_of_broker(i), 1_ms);
+}
+
+void Sites::kill(Site site, BrokerId broker, Duration time) {
+  const uint32_t node = first_broker(site) + static_cast<uint32_t>(broker.value) - 1;
+  nemesis_->begin({0, FaultKind::kKill, world.now(), time, {node}});
+}
+
+void Sites::wipe(Site site, BrokerId broker) {
+  kill(site, broker, 1_ms);
+  world.wipe(cluster(site).broker(static_cast<uint32_t>(broker.value) - 1));
 }
 
 void Sites::back_up(Site site) {
@@ -130,7 +193,7 @@ void Sites::back_up(Site site) {
 void Sites::rewind(Site site) {
   restart(site);
   auto image = backup_.begin();
-  for (uint32_t i = 0; i < sizes_[site]; ++i)
+  for (uint32_t i = 0; image != backup_.end(); ++i)
     for (uint32_t d = 0; d < scenario.directories; ++d)
       std::swap(world.disk(cluster(site).broker(i), d).image(), *image++);
   judge.deeds.rewound = site;

@@ -15,6 +15,11 @@
 
 namespace taffrail::sim::mirrors {
 
+// A source's file has the name of a site, and may have these endings.
+inline constexpr const char* kAsKafka =
+    ".kafka";                                  ///< The site offers the requests of an old Kafka.
+inline constexpr const char* kAsApp = ".app";  ///< The login is kAppUser.
+
 /// A fiber with a client of each cluster.
 struct Client {
   Task& task;
@@ -36,16 +41,20 @@ class Sites {
   WhiteBox& inside(Site site) { return *insides_[site]; }
   Nemesis& nemesis() { return *nemesis_; }
   int16_t replicas(Site site) const;
+  client::ClusterOptions login(Site site, std::string_view user);
   void spawn(std::string name, std::function<void(Client&)> body);
   bool has_clients() const { return running_ > 0; }
 
-  // Call these five outside fibers.
+  // Call these outside fibers.
   /// Carries out `cut_sites`, `lose_site` and `stop`.
   void strike(const Fault& fault);
   /// Kills all brokers and starts them again. Unlike a power cut, that closes their connections.
   void restart(Site site);
+  void kill(Site site, BrokerId broker, Duration time);
+  /// The broker starts again with empty disks.
+  void wipe(Site site, BrokerId broker);
   void back_up(Site site);
-  /// All brokers start from the disks that back_up() has copied.
+  /// All brokers start from the disks that back_up() has copied, or else from their own.
   void rewind(Site site);
   /// Replaces the damaged disks from which brokers refuse to start.
   void replace_disks();
@@ -59,10 +68,12 @@ class Sites {
   const RunSettings& settings;
   Judge judge;
   bool is_misdirected = false;  ///< Each source's file names the cluster that reads it.
+  bool is_demoted = false;      ///< Each file has the login kFileUser, which lacks rights.
 
  private:
   uint32_t first_broker(Site site) const { return site == 0 ? 0 : sizes_[0]; }
   ClusterOptions options_of(Site site);
+  Result<client::ClusterOptions> read_source(Site reader, std::string_view name);
   void watch(Site site);
 
   std::array<uint32_t, 2> sizes_{};

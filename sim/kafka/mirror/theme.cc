@@ -19,11 +19,21 @@ void add_mirror_step(themes::Script& play, MirrorStep step, Duration time = {},
   play.wait(play.ms(50, 400));
 }
 
+void let_tombstones_expire(themes::Script& play) {
+  play.s.stated["mirror.tombstone_ms"] = play.ms(100, 1'000).ms();
+  play.s.stated["clock.offset"] = (1_ms).ns;
+  play.s.stated["clock.drift_ppm"] = 100;
+}
+
 // Each broker costs as much as in a run with one cluster, so most runs have a site of one broker.
 void draw_sites(themes::Script& play) {
   Scenario& s = play.s;
-  const auto [east, west] = play.one_of<std::pair<uint32_t, uint32_t>>(
-      {{1, 1}, {1, 1}, {1, 1}, {1, 3}, {1, 3}, {1, 3}, {3, 1}, {3, 1}, {3, 3}});
+  auto [east, west] = play.one_of<std::pair<uint32_t, uint32_t>>(
+      {{1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 3}, {1, 3}, {1, 3}, {3, 1}, {3, 1}, {3, 3}});
+  // A move needs a fourth broker, and an unclean election a fifth.
+  if (play.one_in(16))
+    std::tie(east, west) =
+        play.one_of<std::pair<uint32_t, uint32_t>>({{1, 4}, {1, 4}, {4, 1}, {5, 1}});
   s.brokers = east + west;
   s.partitions = play.one_of({1, 1, 2});
   s.operations = play.one_of({15u, 25u, 40u});
@@ -36,11 +46,7 @@ void draw_sites(themes::Script& play) {
   if (play.one_in(5)) s.stated[play.one_in(3) ? "mirror.from_end" : "mirror.schemas"] = 1;
   if (play.one_in(8)) s.stated["mirror.rate_bytes"] = play.one_of({20'000, 100'000});
   if (play.one_in(4)) s.stated["mirror.memory_bytes"] = 1 << 16;
-  if (s.compaction && play.one_in(2)) {
-    s.stated["mirror.tombstone_ms"] = play.ms(100, 1'000).ms();
-    s.stated["clock.offset"] = (1_ms).ns;
-    s.stated["clock.drift_ppm"] = 100;
-  }
+  if (s.compaction && play.one_in(2)) let_tombstones_expire(play);
   if (play.one_in(6)) {
     s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
     if (play.one_in(5)) s.stated["security.tls"] = s.stated["security.secret"] = 1;
@@ -55,12 +61,33 @@ void add_mirror_chores(themes::Script& play, int64_t most) {
   if (has_logins(play.s)) add_mirror_step(play, kAccess);
   for (int64_t left = play.draws.draw_between(0, most, "chores"); left > 0; --left) {
     if (play.one_in(3)) play.add(KafkaFault::kCutSites, play.ms(200, 1'500));
-    const MirrorStep step = play.one_of({kPause, kPause, kTrim, kTrim, kTrim, kGrow, kCreate,
-                                         kRecreate, kUncompact, kQueue, kMoveGroup, kMisdirect});
+    const MirrorStep step =
+        play.one_of({kPause, kPause, kTrim, kTrim, kTrim, kGrow, kCreate, kRecreate, kUncompact,
+                     kQueue, kMoveGroup, kMisdirect, kStray});
     const Duration time = step == kPause || step == kMisdirect ? play.ms(100, 1'500) : Duration{};
     add_mirror_step(play, step, time, play.one_in(3) ? 1 : 0);
     play.wait(time);
   }
+}
+
+void add_mirror_trial(themes::Script& play) {
+  using enum MirrorStep;
+  const MirrorStep step =
+      has_logins(play.s) ? play.one_of({kRights, kDemote})
+                         : play.one_of({kTombstone, kTombstone, kJobs, kJobs, kConsumers,
+                                        kConsumers, kConsumers, kMistakes, kMistakes, kUndelete});
+  if (step == kTombstone) let_tombstones_expire(play);
+  if (step == kUndelete) play.s.stated["trash.retention_ms"] = 86'400'000;
+  // The second queue stays opening meanwhile.
+  if (step == kJobs && play.one_in(2)) {
+    auto& when = play.add(FaultKind::kHold, play.ms(500, 1'500)).when.emplace();
+    when.note = "queue.send_order";
+    when.count = 2;
+  }
+  int64_t amount = play.one_of({0, 1});
+  amount += play.one_of({0, 0, 2, 4});
+  add_mirror_step(play, step, step == kDemote ? play.ms(800, 2'000) : Duration{}, amount);
+  play.wait(1'500_ms);
 }
 
 // Returns whether one site still follows the other.
@@ -151,12 +178,20 @@ Scenario mirror_scenario(uint64_t seed) {
   if (play.one_in(6)) add_mirror_step(play, MirrorStep::kTrim);
   add_mirror_step(play, MirrorStep::kAdd);
   play.wait(300_ms);
-  const bool rewinds = play.one_in(12);
-  add_mirror_chores(play, rewinds ? 0 : 3);
-  if (rewinds) {
+  const int64_t west = s.stated.at("mirror.brokers");
+  const int64_t east = s.brokers - west;
+  if (east == 4 || west == 4) add_mirror_step(play, MirrorStep::kMove, {}, west == 4 ? 1 : 0);
+  const bool rewinds = east == 5 || play.one_in(10);
+  const bool has_trial = !rewinds && play.one_in(s.brokers == 2 ? 2 : 5);
+  if (has_trial) add_mirror_trial(play);
+  add_mirror_chores(play, rewinds || has_trial ? 0 : 3);
+  if (east == 5) {
+    add_mirror_step(play, MirrorStep::kUnclean);
+    play.wait(1_s);  // The heal would start the missing replica.
+  } else if (rewinds) {
     const Duration lost = play.ms(100, 800);
-    add_mirror_step(play, MirrorStep::kRewind, lost, play.one_in(2) ? 1 : 0);
-  } else if (!play.one_in(6) && add_mirror_turn(play, true) && play.one_in(3)) {
+    add_mirror_step(play, MirrorStep::kRewind, lost, play.one_of({0, 1, 2, 2, 3}));
+  } else if (!play.one_in(has_trial ? 2 : 6) && add_mirror_turn(play, true) && play.one_in(3)) {
     add_mirror_chores(play, 1);
     add_mirror_turn(play, false);
   }

@@ -30,7 +30,21 @@ enum class MirrorStep : uint8_t {
   kPromote,    ///< Promotes without a seal. With amount 1 a producer stays behind.
   kForce,      ///< Before it, the primary is cut off (amount 1) or down (2) for `duration`.
   kRejoin,     ///< The old primary follows, and its own records are rescued.
-  kRewind,     ///< The primary loses `duration` to a restore. With amount 1 its epochs repeat.
+  /// The primary loses `duration` to a restore. From amount 1 on it restarts before the backup,
+  /// from 2 on the mirror is paused until it has grown again, and with 3 the copy is empty by then.
+  kRewind,
+  kUnclean,  ///< A primary of five brokers loses copied records to an unclean election.
+  kDemote,   ///< The source's login lacks rights for `duration`.
+  kMove,     ///< Moves replicas at east, or with amount 1 at west.
+  kStray,    ///< A transaction begins at the standby.
+  // The rest are trials (trials.h). Their amount is a sum: 1 chooses the variant, 2 gives the
+  // mirror a prefix, and 4 disguises a source of one broker as Kafka.
+  kTombstone,  ///< One expires in a pause. Variant: its time is lowered only for that pause.
+  kJobs,       ///< A queue of the copy opens before a gap. Variant: the topic is compacted.
+  kConsumers,  ///< They move with a single topic. Variant: the source deletes their groups.
+  kMistakes,   ///< Invalid options and orders. Variant: names that both sites use.
+  kRights,     ///< The source's login gets its rights one by one.
+  kUndelete,
 };
 
 inline constexpr uint32_t kSeedsPerMirror = 10;

@@ -1,0 +1,297 @@
+#include "sim/kafka/mirror/trials.h"
+
+#include <algorithm>
+
+#include "admin/undelete.h"
+#include "client/admin/cluster_admin.h"
+#include "client/admin/queue_admin.h"
+#include "client/consumer/group_member.h"
+#include "client/share/consumer.h"
+
+namespace taffrail::sim::mirrors {
+namespace {
+
+client::GroupMemberOptions brisk_member(const std::string& group, const std::string& topic) {
+  return {group, {topic}, {}, 1'500_ms, 1'500_ms, 300_ms, 2_s};
+}
+
+}  // namespace
+
+Trial::Trial(Operator& person, Sites& sites, Programs& programs, Client& c)
+    : person_(person),
+      sites_(sites),
+      judge_(sites.judge),
+      programs_(programs),
+      c_(c),
+      from_(person.primary()),
+      to_(other(from_)),
+      name_(fmt::format("{}{}", kTrial, judge_.topics().size())),
+      spec_{name_, name_of(from_), name_ + "(-.*)?", "", name_ + "-.*"} {}
+
+Result<> Trial::run(MirrorStep what, int64_t amount) {
+  using enum MirrorStep;
+  if (what == kUndelete) return undelete();
+  if ((amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
+  // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
+  if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
+  const bool is_variant = (amount & 1) != 0;
+  if (what == kTombstone) return miss_tombstone(is_variant);
+  if (what == kJobs) return keep_jobs(is_variant);
+  TRY(create());
+  if (what == kConsumers) return is_variant ? delete_groups() : move_consumers();
+  if (what == kRights) return grant_rights();
+  if (is_variant) return take_names();
+  TRY(give_bad_options());
+  return give_bad_orders();
+}
+
+Result<> Trial::create(const Configs& configs) {
+  TRY(person_.create(c_, name_, configs));
+  return write("abc");
+}
+
+Result<> Trial::write(std::string_view keys, bool are_deleted) {
+  Offset last;
+  for (const char key : keys)
+    TRY(insist("write", [&]() -> Result<> {
+      last = TRY(programs_.write_key(c_, from_, name_, {key}, are_deleted));
+      return {};
+    }));
+  return insist("see a write applied", [&] { return require(log(from_).end > last); });
+}
+
+Result<> Trial::trim(Offset start) {
+  judge_.deeds.trims[{from_, at(from_)}] = start;
+  return insist("delete records", [&] {
+    return client::ClusterAdmin(c_.at(from_)).trim(c_.task, at(from_), start, soon());
+  });
+}
+
+Result<> Trial::add() {
+  TRY(insist("add", [&] {
+    return admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout()));
+  }));
+  return catch_up();
+}
+
+Result<> Trial::pause() {
+  return insist("pause", [&] { return admin::pause_mirror(c_.task, c_.at(to_), {name_}, soon()); });
+}
+
+Result<> Trial::catch_up(bool may_stop) {
+  return insist("see a second mirror catch up", [&]() -> Result<> {
+    const TopicHistory* copy = judge_.find(to_, at(to_).topic);
+    const std::string why = copy ? judge_.what_lags(*copy, may_stop) : "does not exist";
+    if (copy && copy->was_outside) TRY(person_.mend(c_, to_, name_, !may_stop));
+    return why.empty() ? Result<>() : fail(Errc::kTimedOut, name_ + " " + why);
+  });
+}
+
+Result<> Trial::promote(const std::string& topics) {
+  return person_.promote(c_, to_, {.which = {name_, topics}, .standstill = {}}, person_.timeout());
+}
+
+Result<> Trial::end() {
+  TRY(promote());
+  (void)admin::remove_mirror(c_.task, c_.at(to_), name_, soon());
+  return {};
+}
+
+// Judge::check_keys() fails a copy that goes on with the deleted key.
+Result<> Trial::miss_tombstone(bool lowers) {
+  const auto keep_for = [this](const char* ms) {
+    return insist("alter a topic", [&] {
+      return client::Admin(c_.at(from_))
+          .alter_topic(c_.task, name_, {{"delete.retention.ms", ms}}, soon());
+    });
+  };
+  judge_.deeds.tombstones_expire = true;
+  TRY(create({{"cleanup.policy", "compact"},
+              {"max.compaction.lag.ms", "1"},
+              {"delete.retention.ms", lowers ? "86400000" : "100"}}));
+  TRY(add());
+  TRY(pause());
+  if (lowers) TRY(keep_for("100"));
+  TRY(write("a", /*are_deleted=*/true));
+  const Offset after = log(from_).end;
+  // The tombstone goes in the compaction after the one that allows it.
+  for (int turn = 0, since = 0; turn < 20 && since < 2; ++turn) {
+    if (log(from_).forget_below >= after) ++since;
+    TRY(write("b"));
+    TRY(c_.sleep(300_ms));
+  }
+  TRY(keep_for("86400000"));
+  TRY(catch_up(/*may_stop=*/true));
+  if (log(to_).state.stop != MirrorStop::kNone) ++judge_.reached["stops for missed tombstones"];
+  return end();
+}
+
+// The group is new, so it exists once its queue is stored. That queue may still be opening.
+Result<> Trial::open_queue(Site site, const std::string& group, Offset start) {
+  client::QueueAdmin queues(c_.at(site));
+  Duration timeout = 100_ms;
+  return insist("open a queue", [&]() -> Result<> {
+    timeout = std::min(timeout * 2, 2_s);
+    if (queues.set_offsets(c_.task, group, {{at(site), start}}, c_.in(timeout))) return {};
+    TRY(queues.describe(c_.task, group, soon()));
+    return {};
+  });
+}
+
+std::set<Offset> Trial::offsets_at(Site site) {
+  std::set<Offset> offsets;
+  for (const auto& [offset, item] : log(site).items) offsets.insert(offset);
+  return offsets;
+}
+
+Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left) {
+  client::ShareConsumer worker(
+      c_.at(site), {.group = group, .topics = {at(site).topic}, .request_timeout = 2_s});
+  const PartitionKey key{judge_.find(site, at(site).topic)->id, 0};
+  const Result<> done = insist("get every unfinished job", [&]() -> Result<> {
+    const auto polled = TRY(worker.poll(c_.task, left == 0 ? 10 : 1, c_.in(500_ms)));
+    for (const client::SharedRecords& some : polled) {
+      for (const client::ConsumedRecord& record : some.records) jobs.erase(record.offset);
+      (void)worker.acknowledge(some, client::AcknowledgeType::kAccept);
+    }
+    std::erase_if(jobs, [&](Offset job) {
+      return judge_.topics().at(key.topic).was_compacted && log(site).is_obsolete(job, false);
+    });
+    log(site).unfinished = jobs.empty() || site == from_ ? kNoOffset : *jobs.begin();
+    return require(jobs.size() <= left);
+  });
+  (void)worker.leave(c_.task, soon());
+  worker.close(c_.task);
+  return done;
+}
+
+// One queue of the copy has finished all records, and a second one opens just before a gap.
+Result<> Trial::keep_jobs(bool is_compacted) {
+  TRY(create({{"cleanup.policy", is_compacted ? "compact,delete" : "delete"},
+              {"taffrail.share.retain", "true"}}));
+  TRY(add());
+  TRY(open_queue(to_, name_ + "-done", log(to_).end));
+  TRY(pause());
+  TRY(write("de"));
+  TRY(trim(log(from_).end - 1));
+  TRY(open_queue(to_, name_ + "-late", Offset(0)));
+  // A leader that heard late of the pause may have followed the source before the queue existed.
+  if (log(to_).start > Offset(0) || log(to_).end == log(from_).end) return end();
+  log(to_).unfinished = Offset(0);
+  std::set<Offset> jobs = offsets_at(to_);
+  TRY(catch_up(/*may_stop=*/true));
+  TRY(work(to_, name_ + "-late", jobs, 0));
+  ++judge_.reached["jobs kept across a gap"];
+  return end();
+}
+
+Result<> Trial::read_at_source(const std::string& group, Offset until) {
+  client::GroupMember member(c_.at(from_), brisk_member(group, name_));
+  const Result<> done = insist("see that a member holds a promotion up", [&]() -> Result<> {
+    TRY(member.stay_joined(c_.task));
+    TRY(member.commit(c_.task, {{at(from_), until}}, soon()));
+    const MirrorReply round = TRY(
+        admin::ask_about_mirrors(c_.task, c_.at(to_), {MirrorRequest::Action::kFinalRound, name_},
+                                 c_.in(person_.timeout())));
+    return require(std::ranges::count(round.remarks, MirrorRemark::Kind::kActiveGroup,
+                                      &MirrorRemark::kind) > 0);
+  });
+  (void)member.leave(c_.task, soon());
+  member.close(c_.task);
+  return done;
+}
+
+Result<> Trial::read_at_copy(const std::string& group, Offset from) {
+  client::GroupMember member(c_.at(to_), brisk_member(group, at(to_).topic));
+  const Result<> done = insist("read as a member", [&]() -> Result<> {
+    const auto polled = TRY(member.poll(c_.task, c_.in(500_ms)));
+    TRY(require(!polled.empty() && !polled[0].records.empty()));
+    if (const Offset first = polled[0].records[0].offset; first != from)
+      judge_.blame(violated("I-F5 offsets",
+                            "a member goes on at offset {} of a copy, and not at {}", first.value,
+                            from.value)
+                       .about(subject::group(group)));
+    return {};
+  });
+  member.close(c_.task);
+  return done;
+}
+
+// A member and a worker move with their topic, while another topic of the mirror goes on following.
+Result<> Trial::move_consumers() {
+  const std::string rest = name_ + "-rest";
+  const std::string queue = name_ + "-workers";
+  std::set<Offset> jobs = offsets_at(from_);
+  TRY(person_.create(c_, rest));
+  TRY(open_queue(from_, queue, Offset(0)));
+  TRY(add());
+  TRY(work(from_, queue, jobs, 2));
+  TRY(read_at_source(name_ + "-members", Offset(2)));
+  TRY(promote(at(to_).topic));
+  TRY(insist("write", [&] { return programs_.write(c_, from_, {rest, 0}); }));
+  if (const TopicHistory* copy = judge_.find(to_, spec_.prefix + rest); copy && !copy->follows())
+    judge_.blame(violated("I-F3 planned promotion", "{} is promoted, but was not selected", rest));
+  TRY(read_at_copy(name_ + "-members", Offset(2)));
+  TRY(work(to_, queue, jobs, 0));
+  ++judge_.reached["consumers moved with their topic"];
+  return end();
+}
+
+// The source deletes a group and a queue to read the topic again. A third group must stay.
+Result<> Trial::delete_groups() {
+  const std::string kept = name_ + "-kept";
+  const std::string gone = name_ + "-gone";
+  const std::string queue = name_ + "-queue";
+  client::GroupAdmin groups(c_.at(from_));
+  const auto count_at = [&](Site site) -> Result<size_t> {
+    const auto offsets = TRY(client::GroupAdmin(c_.at(site)).committed(c_.task, gone, soon()));
+    const auto queues = TRY(client::QueueAdmin(c_.at(site)).states(c_.task, queue, soon()));
+    return offsets.size() + queues.size();
+  };
+  for (const std::string& group : {kept, gone})
+    TRY(insist("set an offset", [&] {
+      return groups.set_offsets(c_.task, group, {{at(from_), Offset(2)}}, soon());
+    }));
+  TRY(open_queue(from_, queue, Offset(2)));
+  TRY(add());
+  TRY(insist("see the groups copied", [&] { return require(count_at(to_) == 2U); }));
+  TRY(insist("delete the groups", [&] {
+    for (const std::string& group : {gone, queue}) (void)groups.remove(c_.task, group, soon());
+    return require(count_at(from_) == 0U);
+  }));
+  TRY(end());
+  // A delayed request may have created one again at the source.
+  TRY(insist("see the groups deleted", [&]() -> Result<> {
+    const size_t copied = TRY(count_at(to_));
+    return require(copied <= TRY(count_at(from_)));
+  }));
+  ++judge_.reached["deletions of groups mirrored"];
+  return read_at_copy(kept, Offset(2));
+}
+
+// Faults may destroy the trash, so only an undelete that reports a whole copy is judged.
+Result<> Trial::undelete() {
+  TRY(create());
+  TRY(trim(Offset(1)));
+  TRY(insist("write", [&] { return programs_.write(c_, from_, at(from_), 40); }));
+  const TopicHistory& old = *judge_.find(from_, name_);
+  TRY(person_.remove(c_, old));
+  for (int attempt = 0; attempt < 4; ++attempt) {
+    const std::string as = fmt::format("{}-back{}", name_, attempt);
+    judge_.deeds.trims[{from_, {as, 0}}] = Offset(1);
+    TRY(c_.sleep(400_ms));
+    if (!admin::undelete(c_.task, c_.at(from_), {.name = name_, .as = as, .timeout = 1_s}))
+      continue;
+    const PartitionKey key{judge_.find(from_, as)->id, 0};
+    const LogHistory& back = judge_.log(key);
+    TRY(insist("see an undelete end", [&] { return require(back.state.fork != kNoOffset); }));
+    for (const auto& [offset, item] : judge_.log({old.id, 0}).items)
+      if (offset >= Offset(1) && (!back.find(offset) || !back.find(offset)->is_same(item)))
+        judge_.blame(violated("I-M21 undelete", "offset {} has not come back", offset.value), &key);
+    ++judge_.reached["undeletes beside a mirror"];
+    break;
+  }
+  return {};
+}
+
+}  // namespace taffrail::sim::mirrors

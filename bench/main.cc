@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "probes.h"
+#include "stores.h"
 #include "wire.h"
 #include "workloads.h"
 
@@ -133,6 +134,8 @@ std::vector<Workload> choose(const Options& options) {
       if (!has_mirror_maker(options.kafka_libs) &&
           std::erase_if(chosen, [](const auto& w) { return w.name.ends_with("-mm2"); }) > 0)
         fmt::print(stderr, "MirrorMaker is left out: --kafka-libs lacks connect-mirror\n");
+      if (!has_weed() && std::erase_if(chosen, [](const auto& w) { return w.needs_weed; }) > 0)
+        fmt::print(stderr, "the workloads of SeaweedFS are left out: `weed` is not on the PATH\n");
       continue;
     }
     const auto at =
@@ -145,6 +148,7 @@ std::vector<Workload> choose(const Options& options) {
       die(name + " kills a broker: name a program for that with --beside-control");
     if (at->needs_kafka_tools && options.kafka_libs.empty())
       die(name + " runs Kafka's tools: name the directory of their jars with --kafka-libs");
+    if (at->needs_weed && !has_weed()) die(name + " starts SeaweedFS: put `weed` on the PATH");
     chosen.push_back(*at);
   }
   if (!options.baseline.empty())

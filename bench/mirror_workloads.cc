@@ -3,10 +3,10 @@
 
 #include <algorithm>
 #include <fstream>
-#include <sstream>
 
 #include "generator.h"
 #include "protocol/messages/list_offsets.h"
+#include "tool.h"
 #include "workloads.h"
 
 namespace taffrail::bench {
@@ -27,36 +27,6 @@ Cluster start_site(const Setup& setup, const std::string& name) {
   create_topic(site.ports(), "first", 1, 1);
   return site;
 }
-
-/// A program whose failure ends the benchmark.
-class Tool {
- public:
-  Tool(const Setup& setup, std::vector<std::string> words)
-      : log_(setup.scratch + "/mirror.txt"), child_(std::move(words), log_, /*pinned=*/false) {}
-
-  bool runs() {
-    if (child_.running() && child_.poll().value_or(0) != 0) give_up("a command has failed");
-    return child_.running();
-  }
-  void await(const std::function<bool()>& is_done, double pause = 0.005) {
-    for (const double until = now() + 600; runs(), !is_done(); sleep_until(now() + pause))
-      if (now() > until) give_up("the mirror did not finish within ten minutes");
-  }
-  void finish() {
-    await([this] { return !runs(); });
-  }
-  double cpu() const { return cpu_of(child_.pid()); }
-  double rss_peak() const { return rss_peak_of(child_.pid()); }
-
- private:
-  [[noreturn]] void give_up(const std::string& why) const {
-    std::ostringstream output;
-    output << std::ifstream(log_).rdbuf();
-    die(why + ":\n" + output.str());
-  }
-  std::string log_;
-  Child child_;
-};
 
 Tool add_mirror(const Setup& setup, const Cluster& west) {
   return {setup,

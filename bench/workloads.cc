@@ -341,6 +341,7 @@ std::vector<Workload> all_workloads() {
   for (Workload& w : group_workloads()) all.push_back(std::move(w));
   for (Workload& w : queue_workloads()) all.push_back(std::move(w));
   for (Workload& w : mirror_workloads()) all.push_back(std::move(w));
+  for (Workload& w : tier_workloads()) all.push_back(std::move(w));
   for (Workload& w : gateway_workloads()) all.push_back(std::move(w));
   return all;
 }

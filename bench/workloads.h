@@ -41,6 +41,7 @@ struct Workload {
   bool needs_kafka_tools = false;  ///< It runs only with --kafka-libs.
   bool kills_brokers = false;      ///< With --beside it needs --beside-control.
   std::optional<SecondCeiling> second = {};
+  bool needs_weed = false;  ///< It starts SeaweedFS.
 };
 
 /// Three brokers and a generator on a small machine starve each other now and then. An election
@@ -64,6 +65,7 @@ std::vector<Workload> mirror_workloads();
 std::vector<Workload> queue_workloads();
 std::vector<Workload> security_workloads();
 std::vector<Workload> tail_workloads();
+std::vector<Workload> tier_workloads();
 Workload join_workload();
 Workload txn_workload();
 

@@ -14,7 +14,7 @@ list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|numbe
   "src/gateway/records/(filter|scan_forward|topic_reader)")
 set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
   src/protocol/messages_cluster)
-set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/controller/mirror/ src/monitoring/ src/settings/
+set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/controller/mirror/ src/controller/tier/ src/monitoring/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
   "src/schema/json_schema/(compare|documents|load)"
   src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/outside/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
@@ -59,7 +59,7 @@ set(TAFFRAIL_BATCH_KB 300 CACHE STRING "The most source text that a batch should
 # Each of these instantiates a template for every request, and costs as much as a batch.
 set(taffrail_lone_sources src/api/table.cc)
 # Each folder that matches is a batch of its own.
-set(taffrail_lone_folders "/mirror(/|$)")
+set(taffrail_lone_folders "/(mirror|tier)(/|$)")
 
 # Writes a source that includes the paths in `ARGN`, and appends it to `batches`. The paths are relative, so that ccache
 # knows them in another clone.
@@ -102,7 +102,7 @@ function(taffrail_batches result target)
       set(its_class warm)
     endif()
     get_filename_component(folder ${path} DIRECTORY)
-    if(path IN_LIST taffrail_lone_sources OR folder STREQUAL "tests/mirror")
+    if(path IN_LIST taffrail_lone_sources OR folder MATCHES "^tests/(mirror|tier)$")
       list(APPEND lone_${its_class} ${path})
     elseif(folder MATCHES "${taffrail_lone_folders}")
       string(MAKE_C_IDENTIFIER ${folder} folder)

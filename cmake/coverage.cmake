@@ -2,7 +2,7 @@
 # All others are compiled as in the release, so ccache serves them.
 
 if(TAFFRAIL_COVERAGE)
-  foreach(library consensus storage partition coordinator group txn queue controller mirror node)
+  foreach(library consensus storage partition coordinator group txn queue controller mirror tier node)
     get_target_property(batches ${library} SOURCES)
     list(FILTER batches INCLUDE REGEX "\\.cc$")
     # Early inlining would count the branches of the standard library as ours.

@@ -77,6 +77,7 @@ endif()
 taffrail_find(json nlohmann/json.hpp)
 taffrail_find(toml toml++/toml.h)
 taffrail_find(yaml yaml.h yaml)
+taffrail_find(expat expat.h expat)
 taffrail_find(cli11 CLI/CLI.hpp)
 
 # Suites link these by name. The program can be built without them.

@@ -9,7 +9,7 @@ add_custom_command(TARGET taffrail POST_BUILD VERBATIM
 
 # The C++ library stays shared, because Debian's fmt and spdlog need it and have no archives.
 set(archives)
-foreach(name protobuf re2 sqlite3 yaml ssl crypto zstd lz4 snappy z boost_context)
+foreach(name protobuf re2 sqlite3 yaml expat ssl crypto zstd lz4 snappy z boost_context)
   find_library(ARCHIVE_${name} lib${name}.a)
   if(ARCHIVE_${name})
     list(APPEND archives ${ARCHIVE_${name}})

@@ -130,6 +130,44 @@ groups:
           summary: "The records or offsets of the mirror {{ $labels.mirror }} are behind its source."
           description: "`taffrail mirror show {{ $labels.mirror }}` names what holds it up."
 
+  - name: taffrail-bucket
+    rules:
+      - alert: TaffrailBucketUnreachable
+        expr: taffrail_tier_bucket_unreachable == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The node {{ $labels.instance }} cannot use the bucket."
+          description: "Its disk fills, and cold reads fail. `taffrail tier check` gives the cause."
+      - alert: TaffrailBucketShared
+        expr: taffrail_tier_bucket_shared == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another cluster may write to this archive, so no object is removed."
+          description: "`taffrail tier status` says what to do."
+      - alert: TaffrailUploadBehind
+        expr: sum by (job) (taffrail_tier_partitions_behind) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $value }} partitions are overdue."
+          description: "`taffrail tier status` gives the cause."
+      - alert: TaffrailObjectDamaged
+        expr: taffrail_tier_damaged_objects > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The broker {{ $labels.instance }} has found damaged or missing objects."
+          description: "`taffrail tier status` names them."
+      - alert: TaffrailBackupOld
+        expr: max by (job) (taffrail_backup_age_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest whole backup is older than an hour."
+          description: "`taffrail tier status` gives the cause. Raise this limit if taffrail.backup.interval.ms is longer."
+
   - name: taffrail-security
     rules:
       - alert: TaffrailCertificateExpires

@@ -5,6 +5,7 @@ import hmac
 import json
 import secrets
 import time
+from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import quote, urlencode
 from xml.etree import ElementTree
@@ -24,14 +25,15 @@ class Bucket:
         self.name, self.port = name, port
         self.access_key, self.secret_key = "example", secrets.token_hex(16)
 
-    def send(self, method: str, path: str, query: str = "") -> str:
-        """Sends a request without a body, signed with AWS Signature Version 4."""
+    def send(self, method: str, path: str, query: str = "", body: str = "") -> str:
+        """Sends a request that is signed with AWS Signature Version 4."""
         path = quote(f"/{self.name}{path}")
-        now, empty = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()), hashlib.sha256().hexdigest()
+        now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        digest = hashlib.sha256(body.encode()).hexdigest()
         host = f"127.0.0.1:{self.port}"
-        headers = {"host": host, "x-amz-content-sha256": empty, "x-amz-date": now}
+        headers = {"host": host, "x-amz-content-sha256": digest, "x-amz-date": now}
         names, lines = ";".join(headers), [f"{name}:{value}" for name, value in headers.items()]
-        canonical = "\n".join([method, path, query, *lines, "", names, empty])
+        canonical = "\n".join([method, path, query, *lines, "", names, digest])
         scope = f"{now[:8]}/{REGION}/s3/aws4_request"
         text = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"
         signature = f"AWS4{self.secret_key}".encode()
@@ -41,7 +43,7 @@ class Bucket:
             f"AWS4-HMAC-SHA256 Credential={self.access_key}/{scope},"
             f"SignedHeaders={names},Signature={signature.hex()}"
         )
-        return request(self.port, method, f"{path}?{query}", headers=headers)
+        return request(self.port, method, f"{path}?{query}", body, headers)
 
     def keys(self) -> list[str]:
         keys: list[str] = []
@@ -56,6 +58,28 @@ class Bucket:
         return self.send("GET", f"/{key}")
 
 
+def prepare(
+    home: Path, bucket: Bucket, free_port: Callable[[], int]
+) -> tuple[list[str], list[Path]]:
+    """Creates `home`. Returns the server's command, and the sockets to remove after it."""
+    home.mkdir(mode=0o700)
+    keys = {"accessKey": bucket.access_key, "secretKey": bucket.secret_key}
+    user = {"name": "example", "credentials": [keys], "actions": ["Admin"]}
+    (home / "s3.json").write_text(json.dumps({"identities": [user]}))
+    grpc = {part: free_port() for part in ("master", "volume", "filer", "s3")}
+    command = [
+        *(str(program()), "-logtostderr", "server", f"-dir={home}", "-ip=127.0.0.1"),
+        *("-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none"),
+        *("-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.preStopSeconds=0"),
+        *("-s3", f"-s3.config={home}/s3.json", f"-s3.port={bucket.port}", "-s3.port.iceberg=0"),
+        *(f"-{part}.port={free_port()}" for part in ("master", "volume", "filer")),
+        *(f"-{part}.port.grpc={port}" for part, port in grpc.items()),
+        *(f"-{part}.localSocket={home}/{part}.sock" for part in ("filer", "s3")),
+    ]
+    # SeaweedFS has no option for the place of these sockets, and leaves some of them behind.
+    return command, [Path(f"/tmp/seaweedfs-{part}-grpc-{port}.sock") for part, port in grpc.items()]
+
+
 def start(pipeline: Pipeline, name: str) -> Bucket:
     """Creates the bucket, and sets the variables S3_PORT, S3_ACCESS_KEY and S3_SECRET_KEY."""
     bucket = Bucket(name, pipeline.free_port())
@@ -66,26 +90,10 @@ def start(pipeline: Pipeline, name: str) -> Bucket:
         AWS_REGION=REGION,
         AWS_EC2_METADATA_DISABLED="true",
     )
-    home = pipeline.directory / "seaweedfs"
-    home.mkdir(mode=0o700)
-    keys = {"accessKey": bucket.access_key, "secretKey": bucket.secret_key}
-    user = {"name": "example", "credentials": [keys], "actions": ["Admin"]}
-    (home / "s3.json").write_text(json.dumps({"identities": [user]}))
-    ports = [f"-{part}.port={pipeline.free_port()}" for part in ("master", "volume", "filer")]
-    for part in ("master", "volume", "filer", "s3"):
-        port = pipeline.free_port()
-        ports.append(f"-{part}.port.grpc={port}")
-        # SeaweedFS has no option for the place of these sockets, and leaves some of them behind.
-        pipeline.cleanup.callback(Path(f"/tmp/seaweedfs-{part}-grpc-{port}.sock").unlink, True)
+    command, sockets = prepare(pipeline.directory / "seaweedfs", bucket, pipeline.free_port)
+    for socket in sockets:
+        pipeline.cleanup.callback(socket.unlink, True)
     print(f"Starting SeaweedFS at http://127.0.0.1:{bucket.port}.")
-    pipeline.start(
-        "seaweedfs",
-        *(program(), "-logtostderr", "server", f"-dir={home}", "-ip=127.0.0.1"),
-        *("-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=64"),
-        *("-volume.max=32", "-volume.preStopSeconds=0"),
-        *("-s3", f"-s3.config={home}/s3.json", f"-s3.port={bucket.port}", "-s3.port.iceberg=0"),
-        *ports,
-        *(f"-{part}.localSocket={home}/{part}.sock" for part in ("filer", "s3")),
-    )
+    pipeline.start("seaweedfs", *command)
     pipeline.wait_until("SeaweedFS", lambda: bucket.send("PUT", "") is not None)
     return bucket

@@ -13,6 +13,7 @@ namespace taffrail::http {
 namespace {
 
 constexpr size_t kResponseHeadMax = 64_KiB;
+constexpr size_t kBodyTurnBytes = 512_KiB;
 constexpr size_t kInterimResponsesMax = 8;
 // Less than servers usually wait, so that a request seldom meets a connection that is closing.
 constexpr Duration kKeptConnectionTime = 30_s;
@@ -22,7 +23,7 @@ bool is_visible_ascii(std::string_view text) {
 }
 
 Result<std::string> text_of(const Url& base, const ClientOptions& options, const Request& request,
-                            bool has_more) {
+                            bool has_more, size_t later_bytes) {
   std::string target = base.target;
   if (target.ends_with('/') && !request.path.empty()) target.pop_back();
   target += request.path;
@@ -49,8 +50,9 @@ Result<std::string> text_of(const Url& base, const ClientOptions& options, const
     if (!request.body.empty()) append_chunk(text, request.body);
     return text;
   }
-  if (!request.body.empty() || request.method == "POST" || request.method == "PUT")
-    text += fmt::format("Content-Length: {}\r\n", request.body.size());
+  const size_t length = request.body.size() + later_bytes;
+  if (length > 0 || request.method == "POST" || request.method == "PUT")
+    text += fmt::format("Content-Length: {}\r\n", length);
   return std::move(text.append("\r\n").append(request.body));
 }
 
@@ -153,8 +155,8 @@ struct Client::State {
   }
 
   Result<> begin(Task& task, const Request& request, Instant deadline, bool has_more,
-                 bool is_repeatable) {
-    const std::string text = TRY(text_of(base, options, request, has_more));
+                 bool is_repeatable, const Slice& body = {}) {
+    const std::string text = TRY(text_of(base, options, request, has_more, body.size()));
     if (base.https && options.tls == nullptr)
       return fail(Errc::kInvalid, "an https address needs trusted certificates");
     is_reused = can_reuse(task, is_repeatable);
@@ -173,6 +175,10 @@ struct Client::State {
     is_head = request.method == "HEAD";
     is_writing = true;
     TRY(socket->write(task, Slice(text), deadline));
+    for (size_t at = 0; at < body.size(); at += kBodyTurnBytes) {
+      if (at > 0) give_way(task);
+      TRY(socket->write(task, body.sub(at, std::min(kBodyTurnBytes, body.size() - at)), deadline));
+    }
     is_writing = has_more;
     return {};
   }
@@ -223,11 +229,12 @@ Client::Client(Runtime& runtime, Url base, ClientOptions options)
     : state_(new State{runtime, std::move(base), std::move(options)}) {}
 Client::~Client() = default;
 
-Result<Response> Client::send(Task& task, const Request& request, Instant deadline) {
+Result<Response> Client::ask(Task& task, const Request& request, const Slice& body,
+                             Instant deadline) {
   State& state = *state_;
   const bool is_repeatable = request.method == "GET" || request.method == "HEAD";
   const auto attempt = [&]() -> Result<Response> {
-    Result<> sent = state.begin(task, request, deadline, false, is_repeatable);
+    Result<> sent = state.begin(task, request, deadline, false, is_repeatable, body);
     // A server may refuse a request and close the connection before it has read the body.
     if (!sent && (sent.error().code != Errc::kClosed || state.socket == nullptr))
       return std::unexpected(std::move(sent).error());
@@ -237,6 +244,12 @@ Result<Response> Client::send(Task& task, const Request& request, Instant deadli
   if (!response && is_repeatable && state.is_reused && !state.has_heard &&
       (response.error().code == Errc::kClosed || response.error().code == Errc::kCorrupt))
     response = attempt();
+  return response;
+}
+
+Result<Response> Client::send(Task& task, const Request& request, Instant deadline) {
+  State& state = *state_;
+  Result<Response> response = ask(task, request, {}, deadline);
   while (response && !state.parser->body_has_ended())
     TRY(state.read_more(task, response->body, state.options.body_size_max, deadline));
   return response;

@@ -55,6 +55,9 @@ class Client {
   /// Sends the method, path, query, authorization, headers and body of `request`. Only GET and HEAD
   /// are ever sent a second time, if a kept connection ends before any byte of the response.
   Result<Response> send(Task& task, const Request& request, Instant deadline);
+  /// The same with `body`, which is not copied, after the request's. Returns the status and the
+  /// headers, and leaves the response's body to read().
+  Result<Response> ask(Task& task, const Request& request, const Slice& body, Instant deadline);
 
   // The same in steps, for streams.
   /// With `has_more`, the body is sent in chunks: `request.body`, and then those of write().

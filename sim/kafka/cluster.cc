@@ -76,6 +76,7 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
             if (!mirror_sources) return fail(Errc::kNotFound, "mirror.sources_dir is not set");
             return mirror_sources(i, name);
           });
+      if (options_.prepare) options_.prepare(i, p->node);
       if (on_start) on_start(i);
       p->node.on_metadata = [this, i](const Entry* entry) {
         if (on_metadata) on_metadata(i, entry);

@@ -36,6 +36,8 @@ struct ClusterOptions {
   /// The TLS and the login of clients that start from SimCluster::bootstrap().
   std::shared_ptr<const client::ClientSecurity> client_security = nullptr;
   uint32_t controllers = 0;  ///< So many of the first `brokers` are controllers only.
+  /// Called before each start of broker `i`.
+  std::function<void(uint32_t i, Node&)> prepare = nullptr;
 };
 
 /// The id of the broker that the simulator numbers `i`, from 0.

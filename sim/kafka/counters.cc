@@ -9,6 +9,7 @@
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
+#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -24,6 +25,7 @@ enum class Among : uint8_t {
   kOperator,  ///< The rate holds with --operator. Some default seeds have an operator.
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kMirrors,   ///< The rate holds with --mirrors.
+  kTiers,     ///< The rate holds with --tiers.
   kFragile,   ///< Only campaigns without flags draw fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
@@ -208,6 +210,29 @@ constexpr LeastRate kLeastRates[] = {
     {"cut_sites", 7, Among::kMirrors},
     {"lose_site", 9, Among::kMirrors},
 
+    {"objects uploaded", 2, Among::kTiers},
+    {"objects removed", 5, Among::kTiers},
+    {"local drops", 2, Among::kTiers},
+    {"cold reads", 2, Among::kTiers},
+    {"cold jobs", 20, Among::kTiers},
+    {"new generations", 6, Among::kTiers},
+    {"whole backups", 2, Among::kTiers},
+    {"partial backups", 15, Among::kTiers},
+    {"backups expired", 3, Among::kTiers},
+    {"backups restored", 2, Among::kTiers},
+    {"tables borrowed", 4, Among::kTiers},
+    {"restores cancelled", 60, Among::kTiers},
+    {"damaged objects found", 40, Among::kTiers},
+    {"wrong buckets", 30, Among::kTiers},
+    {"mistakes with a bucket", 40, Among::kTiers},
+    {"rewinds beside a bucket", 25, Among::kTiers},
+    {"unclean elections beside a bucket", 60, Among::kTiers},
+    {"moves beside a bucket", 100, Among::kTiers},
+    {"buckets claimed", 30, Among::kTiers},
+    {"lines purged", 100, Among::kTiers},
+    {"tier", 2, Among::kTiers},
+    {"bucket", 3, Among::kTiers},
+
     {"heal", 4},
     {"hold", 6},
     {"kill", 6},
@@ -263,6 +288,8 @@ constexpr LeastRate kLeastRates[] = {
 // The number of seeds for each run among which a rate holds; 0: no seed draws such a run.
 uint32_t dilution(Among among, const Choices& choices) {
   if (choices.contains("--mirrors")) return among == Among::kMirrors ? 1 : 0;
+  if (choices.contains("--tiers")) return among == Among::kTiers ? 1 : 0;
+  if (among == Among::kTiers) return choices.empty() ? kSeedsPerTier : 0;
   if (among == Among::kMirrors) return choices.empty() ? kSeedsPerMirror : 0;
   if (among == Among::kOperator)
     return choices.contains("--operator") ? 1 : choices.empty() ? kSeedsPerOperator : 0;

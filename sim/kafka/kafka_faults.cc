@@ -34,6 +34,14 @@ constexpr std::string_view kMirrorStepNames[] = {
 constexpr FaultWord kMirrorWords[] = {{"what", kMirrorStepNames}};
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};
+constexpr std::string_view kTierStepNames[] = {
+    "backup",    "remove",     "restore", "trim",    "grow",     "recreate", "disable",
+    "freeze",    "exclude",    "move",    "crowd",   "inspect",  "mistakes", "damage",
+    "misdirect", "copy_disks", "rewind",  "unclean", "lose_log", "cancel"};
+constexpr FaultWord kTierWords[] = {{"what", kTierStepNames}};
+constexpr std::string_view kBucketNames[] = {"away",         "slow", "throttle", "errors",
+                                             "lost_replies", "late", "garble"};
+constexpr FaultWord kBucketWords[] = {{"how", kBucketNames}};
 constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
 constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};
 constexpr FaultWord kAimWords[] = {
@@ -93,6 +101,8 @@ constexpr FaultSyntax kKafkaFaults[] = {
     {KafkaFault::kMirror, "mirror", 0, kMirrorWords},
     {KafkaFault::kCutSites, "cut_sites", 0},
     {KafkaFault::kLoseSite, "lose_site", 0},
+    {KafkaFault::kTier, "tier", 0, kTierWords},
+    {KafkaFault::kBucket, "bucket", 0, kBucketWords},
 };
 const FaultTable kKafkaFaultTable(kKafkaFaults);
 

@@ -143,6 +143,12 @@ struct KafkaFault {
   static constexpr FaultKind kCutSites = model_fault(72);
   /// All brokers of cluster `amount` are down for `duration`.
   static constexpr FaultKind kLoseSite = model_fault(73);
+
+  // These need an object store (sim/kafka/tier).
+  /// The operator of the bucket does what the fault's first word names.
+  static constexpr FaultKind kTier = model_fault(74);
+  /// For `duration`, the store fails in the way that the first word names.
+  static constexpr FaultKind kBucket = model_fault(75);
 };
 
 /// Whether the fault waits for a state of the cluster, so that its time does not say when it acts.

@@ -11,6 +11,7 @@
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
+#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -85,6 +86,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--operator", "Add an operator to every scenario that follows no script"},
       {"--mirrors", "Draw only scenarios with two clusters, of which one mirrors the other", 0,
        true},
+      {"--tiers", "Draw only scenarios with an object store, backups and restores", 0, true},
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
@@ -93,6 +95,7 @@ std::vector<ModelFlag> KafkaModel::flags() const {
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {
   Scenario drawn = choices.contains("--groups")    ? Scenario::with_group(seed)
                    : choices.contains("--mirrors") ? mirror_scenario(seed)
+                   : choices.contains("--tiers")   ? tier_scenario(seed)
                    : choices.contains("--large")   ? large_scenario(seed)
                    : !choices.empty()              ? ordinary_scenario(seed)
                                                    : Scenario::from_seed(seed);

@@ -25,6 +25,7 @@
 #include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
+#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -44,11 +45,13 @@ constexpr char kCachingMark = 'w';
 constexpr char kQueuesMark = 'q';
 constexpr char kOperatorMark = 'a';
 constexpr char kMirrorsMark = 'm';
+constexpr char kTiersMark = 'b';
 constexpr char kStretchMark = 'x';
 
 // The marks of the flags that make `s` of its seed's ordinary scenario, and its stretch.
 std::pair<std::string, int64_t> marks_of(const Scenario& s) {
   if (has_mirrors(s)) return {{kMirrorsMark}, s.length.ns / mirror_scenario(s.seed).length.ns};
+  if (has_tiers(s)) return {{kTiersMark}, s.length.ns / tier_scenario(s.seed).length.ns};
   const bool small = is_small(s.seed) && is_small(s);
   Scenario drawn = is_fragile(s) ? fragile_scenario(s.seed)
                    : small       ? small_scenario(s.seed)
@@ -102,6 +105,7 @@ void draw_groups_and_transactions(Scenario& s, Tape& tape) {
 Scenario Scenario::from_seed(uint64_t seed) {
   if (is_fragile(seed)) return fragile_scenario(seed);
   if (is_mirrored(seed)) return mirror_scenario(seed);
+  if (is_tiered(seed)) return tier_scenario(seed);
   Scenario s = ordinary_scenario(seed);
   // The registry's clients would replace the audited ones, or run beside expensive others.
   const bool is_plain = is_small(s) && s.stated.contains("states") &&
@@ -255,9 +259,10 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
       mark == std::string_view::npos ? 1 : parse_number<uint64_t>(digits.substr(mark + 1));
   digits = digits.substr(0, mark);
   const bool has_marks = !parse_number<uint64_t>(digits);
-  const bool mirrors =
-      digits.ends_with(kMirrorsMark) && parse_number<uint64_t>(digits.substr(0, digits.size() - 1));
-  if (mirrors) digits.remove_suffix(1);
+  const bool has_one_mark = parse_number<uint64_t>(digits.substr(0, digits.size() - 1)).has_value();
+  const bool mirrors = has_one_mark && digits.ends_with(kMirrorsMark);
+  const bool tiers = has_one_mark && digits.ends_with(kTiersMark);
+  if (mirrors || tiers) digits.remove_suffix(1);
   const bool operates = digits.ends_with(kOperatorMark);
   if (operates) digits.remove_suffix(1);
   const bool queues = digits.ends_with(kQueuesMark);
@@ -283,6 +288,7 @@ Result<Scenario> Scenario::from_token(std::string_view token) {
                             kToken, kToken));
   Scenario s = grouped     ? with_group(*seed)
                : mirrors   ? mirror_scenario(*seed)
+               : tiers     ? tier_scenario(*seed)
                : large     ? large_scenario(*seed)
                : has_marks ? ordinary_scenario(*seed)
                            : from_seed(*seed);
@@ -495,6 +501,7 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
                          is_gateway ? "gateway" : "client", fault_kind_name(fault.kind), s.brokers);
   }
   if (std::string why = why_sites_ignore(fault, s); !why.empty()) return why;
+  if (std::string why = why_tiers_ignore(fault, s); !why.empty()) return why;
   const bool configures = fault.kind == KafkaFault::kRetain || fault.kind == KafkaFault::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
   if ((fault.kind == KafkaFault::kRecreate || fault.kind == KafkaFault::kWiden) && !s.recreation)

@@ -25,6 +25,7 @@ enum class Knob : uint32_t {
   kTransactions = 20,
   kDataFiles = 21,
   kMirrors = 70,
+  kTiers = 71,
 };
 
 // Streams of StreamKind::kWorkload. A "first" one is followed by one for each client of its kind.
@@ -73,5 +74,7 @@ inline constexpr uint32_t kFirstStuckStream = 74'000;
 inline constexpr uint32_t kFirstQueueStream = 59'000;
 inline constexpr uint32_t kFirstStreamsGroupStream = 60'000;
 inline constexpr uint32_t kFirstMirrorStream = 80'000;
+inline constexpr uint32_t kObjectStoreStream = 89'999;
+inline constexpr uint32_t kFirstTierStream = 90'000;
 
 }  // namespace taffrail::sim

@@ -7,6 +7,7 @@
 
 #include "client/consumer/fetched.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/tier_tags.h"
 
 namespace taffrail::admin {
 namespace {
@@ -59,7 +60,7 @@ void advance_probe(RecordProbe& probe, const protocol::FetchResponse::Partition&
     probe.next = read->records.empty() ? read->next : read->records.front().offset;
     if (!read->records.empty() && probe.next < probe.log.end)
       probe.found = {FirstRecord::kFound, probe.next, read->records.front().timestamp_ms};
-  } else if (gets_any_size) {
+  } else if (gets_any_size && !part.unknown_tags.contains(protocol::kLoadingTag)) {
     probe.next = std::max(probe.next,
                           probe.reads_committed() ? part.last_stable_offset : part.high_watermark);
   }

@@ -21,7 +21,8 @@ using protocol::ConfigSource;
 // The changes that concern retention, by the names of topic configs. Empty if one is invalid.
 RetentionChanges changes_of_retention(const RetentionChanges& all, const std::string& prefix) {
   RetentionChanges changes;
-  for (const char* name : {"cleanup.policy", "retention.bytes", "retention.ms"}) {
+  for (const char* name : {"cleanup.policy", "retention.bytes", "retention.ms",
+                           "remote.storage.enable", "taffrail.retention.paused"}) {
     const auto change = all.find(prefix + name);
     if (change == all.end()) continue;
     if (change->second && !check_topic_config(name, *change->second)) return {};
@@ -84,7 +85,9 @@ class RetentionPreview {
     }
     TopicConfig present = TopicConfig::from(before);
     if (resumes_ && !topic.internal) present.deleted = present.compacted = false;
-    count(task, topic, present, TopicConfig::from(after));
+    const TopicConfig wanted = TopicConfig::from(after);
+    if (present.is_retention_paused && !wanted.is_retention_paused) present.deleted = false;
+    count(task, topic, present, wanted);
     return {};
   }
 
@@ -98,6 +101,9 @@ class RetentionPreview {
     if (!compacted_.empty())
       parts.push_back(
           fmt::format("keeps only the newest record of each key among {}", compacted_.text()));
+    if (!bucket_topics_.empty())
+      parts.push_back(fmt::format("may delete all records of {} that are only in the bucket",
+                                  joined_up_to(5, bucket_topics_)));
     if (uncounted_ > 0)
       parts.push_back(fmt::format("may delete records in {} partition(s) that could not be counted",
                                   uncounted_));
@@ -115,6 +121,10 @@ class RetentionPreview {
     const bool by_age = tightens(&TopicConfig::retention_ms) && after.retention_ms < now_ms;
     const bool by_size = tightens(&TopicConfig::retention_bytes);
     const bool compacts = after.compacted && !before.compacted;
+    const bool drops_cold = before.is_tiered && !after.is_tiered;
+    // Sizes count only local records, and the local start may move until the change.
+    if (drops_cold || (by_size && before.is_tiered))
+      bucket_topics_.push_back(printable(topic.name));
     if (!by_age && !by_size && !compacts) return;
     std::vector<SurveyedPartition> partitions;
     append_partitions(topic, partitions);
@@ -160,6 +170,7 @@ class RetentionPreview {
   bool resumes_;
   RecordTally deleted_;
   RecordTally compacted_;
+  std::vector<std::string> bucket_topics_;
   size_t uncounted_ = 0;
   bool is_estimate_ = false;
 };

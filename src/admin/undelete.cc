@@ -234,6 +234,12 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   for (const ClosedLog* log : made.logs)
     if (log->last.term == best.last.term) at = std::max(at, log->start);
   made.start = at;
+  if (at > Offset(0) && found_.topic && TopicConfig::from(found_.topic->configs).is_tiered)
+    TRY(note_incomplete(
+        partition,
+        fmt::format("the topic was tiered, and the trash begins at offset {} (`taffrail backup "
+                    "restore --topics {} --at TIME` restores the earlier records)",
+                    at.value, options_.name)));
   while (at < best.end) {
     const Offset from = at;
     Offset readable = best.end;

@@ -87,7 +87,8 @@ constexpr auto kRefusedProperties = std::to_array<RefusedProperty>({
     {"cordoned.log.dirs", "", "every data directory takes new partitions"},
     {"create.topic.policy.class.name", "", kNoPolicies},
     {"group.consumer.assignors", "uniform,range", "the assignors are always uniform and range"},
-    {"remote.log.storage.system.enable", "false", "there is no tiered storage"},
+    {"remote.log.storage.system.enable", "false",
+     "Java plugins are not loaded; name the bucket in the setting tier.url"},
     {"transaction.two.phase.commit.enable", "false", "two-phase commit is not supported"},
     // Kafka 3 has it. Its successors log.message.timestamp.{before,after}.max.ms act.
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
@@ -227,7 +228,8 @@ const RefusedProperty* find_refused_property(std::string_view name) {
 
 PropertyClass classify_broker_property(std::string_view name) {
   using enum PropertyClass;
-  if (name.empty() || name == kRetireConfig || name.starts_with("taffrail.balance"))
+  if (name.empty() || name == kRetireConfig || name.starts_with("taffrail.balance") ||
+      name.starts_with("taffrail.backup"))
     return kUnknown;
   // As in Kafka, these act only as dynamic configs.
   if (name == "leader.replication.throttled.rate" || name == "follower.replication.throttled.rate")

@@ -43,6 +43,7 @@ class RaftDriver;
 class RequestMeter;
 class ShareSessions;
 class Store;
+class Tiers;
 class TopicChecks;
 class Trash;
 
@@ -113,6 +114,8 @@ class BrokerContext {
   virtual Store* store() = 0;
   virtual Trash& trash() = 0;
   virtual Mirrors& mirrors() = 0;
+  virtual Tiers& tiers() = 0;
+  virtual Clearances& shard_clearances() = 0;
   virtual RaftDriver* driver() = 0;
   /// The error with which this shard's data directory failed; empty if it has not failed.
   virtual const std::string& directory_failure() const = 0;

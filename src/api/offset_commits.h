@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/routing/groups.h"
+#include "api/tier/restoring.h"
 #include "api/topic_checks.h"
 #include "controller/configs/features.h"
 
@@ -53,6 +54,17 @@ Outcome<Response> ask_to_commit(const Request& request, const group::CommitReque
   });
 }
 
+inline protocol::ErrorCode check_commit_to(const TopicRecord* topic, int32_t partition,
+                                           int32_t generation, bool by_id) {
+  using protocol::ErrorCode;
+  if (topic == nullptr) return unknown_topic(by_id);
+  if (!has_partition(topic, partition)) return ErrorCode::kUnknownTopicOrPartition;
+  if (!is_being_restored(topic)) return ErrorCode::kNone;
+  // Nobody has read this topic, so the position is that of an earlier one and may lie beyond the
+  // backup's end. This error makes a member give it up and ask for the group's offset.
+  return generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kCoordinatorLoadInProgress;
+}
+
 /// Adds the offsets of `message` to `commit`, and asks the group's coordinator on this shard.
 /// `by_id`: the message names its topics by id.
 template <class Message>
@@ -80,11 +92,8 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
     for (auto& partition : topic.partitions) {
       auto& out = topic_out.partitions.emplace_back();
       out.partition_index = partition.partition_index;
-      if (!has_partition(record, partition.partition_index)) {
-        out.error_code =
-            record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
-        continue;
-      }
+      out.error_code = check_commit_to(record, partition.partition_index, commit.generation, by_id);
+      if (out.error_code != ErrorCode::kNone) continue;
       std::string metadata = std::move(partition.committed_metadata).value_or("");
       // The last offset of a repeated partition counts, so it takes the place of the earlier one.
       // One that may be refused for its metadata stands alone.

@@ -76,11 +76,11 @@ void add_version(Subcommand root) {
 
 /// In the order of the help.
 constexpr void (*kSubcommands[])(Subcommand) = {
-    add_up,      add_local,  add_serve,  add_gateway,    add_produce, add_consume,
-    add_sql,     add_pipe,   add_topic,  add_trash,      add_schema,  add_group,
-    add_queue,   add_txn,    add_user,   add_acl,        add_apply,   add_export,
-    add_cluster, add_mirror, add_secure, add_backup,     add_restore, add_probe,
-    add_inspect, add_bench,  add_sim,    add_completion, add_manual,  add_version};
+    add_up,         add_local,   add_serve,  add_gateway, add_produce, add_consume, add_sql,
+    add_pipe,       add_topic,   add_trash,  add_schema,  add_group,   add_queue,   add_txn,
+    add_user,       add_acl,     add_apply,  add_export,  add_cluster, add_mirror,  add_secure,
+    add_backup,     add_restore, add_tier,   add_probe,   add_inspect, add_bench,   add_sim,
+    add_completion, add_manual,  add_version};
 
 std::unique_ptr<Parser> make_parser() {
   auto parser = std::make_unique<Parser>(

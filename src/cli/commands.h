@@ -27,6 +27,7 @@ void add_cluster(Subcommand root);
 void add_secure(Subcommand root);
 void add_backup(Subcommand root);
 void add_mirror(Subcommand root);
+void add_tier(Subcommand root);
 void add_restore(Subcommand root);
 void add_probe(Subcommand root);
 void add_inspect(Subcommand root);

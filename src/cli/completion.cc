@@ -151,6 +151,8 @@ std::string zsh(const CommandWords& root) {
     if (at.commands.empty())
       cases +=
           fmt::format("\n      [[ $PREFIX != -* ]] && {{ {}; return }}", zsh_values(at.values));
+    else if (!at.values.empty())
+      cases += "; " + zsh_values(at.values);
     cases += " ;;\n";
     if (!path.empty())
       known += fmt::format("      {}) at={} ;;\n", pattern_of(path, at), shell_quoted(path));
@@ -218,7 +220,7 @@ std::string fish(const CommandWords& root) {
     for (const CommandWords& sub : at.commands)
       out += fmt::format("complete -c taffrail -f -n {} -a {} -d {}\n", when, sub.name,
                          shell_quoted(one_line(sub.help)));
-    if (at.commands.empty() && !at.values.empty())
+    if (!at.values.empty())
       out += fmt::format("complete -c taffrail -n {}{}\n", when, fish_values(at.values));
     for (const auto& flag : at.flags) {
       const bool is_long = flag.word.starts_with("--");

@@ -57,6 +57,7 @@ std::string mistyped_word(const CommandWords& root, const std::vector<std::strin
     const CommandWords& at = *path.back();
     if (at.commands.empty()) continue;
     const CommandWords* next = at.find(word);
+    if (next == nullptr && !at.values.empty()) continue;
     if (next == nullptr) {
       std::vector<std::string> known;
       for (const CommandWords& sub : at.commands) {
@@ -71,7 +72,7 @@ std::string mistyped_word(const CommandWords& root, const std::vector<std::strin
     typed += " " + word;
   }
   const CommandWords& last = *path.back();
-  if (last.commands.empty()) return "";
+  if (last.commands.empty() || !last.values.empty()) return "";
   const std::string names = joined(last.commands, ", ", &CommandWords::name);
   return fmt::format("`{}` needs one of these subcommands: {}", typed, names);
 }

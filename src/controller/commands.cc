@@ -42,6 +42,7 @@ const CommandTable& command_table() {
     COMMAND(log_out);
     COMMAND(balance);
     COMMAND(mirrors);
+    COMMAND(archive);
     return all;
   }();
 #undef COMMAND

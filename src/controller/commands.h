@@ -199,13 +199,23 @@ struct MirrorCommand {
   std::string change;       ///< An encoded MirrorChange.
   bool has_access = false;  ///< It may change rules or users.
 };
+/// Changes all of these items of controller/tier/archive.h, or none. It needs format level 5.
+struct ArchiveCommand {
+  struct Change {
+    std::string key;
+    std::string before;  ///< It must be the present value. Empty stands for no item.
+    std::string after;
+  };
+  int64_t term = 0;  ///< Unless it is 0, only the leader of this term of group 0 accepts it.
+  std::vector<Change> changes = {};
+};
 using ControllerCommand = std::variant<
     CreateTopicsCommand, DeleteTopicsCommand, CreatePartitionsCommand, AlterConfigsCommand,
     RegisterBrokerCommand, AllocateProducerIdsCommand, MovePartitionsCommand, FinishMoveCommand,
     DescribeQuorumCommand, UnregisterBrokerCommand, UpdateFeaturesCommand, ChangeVoterCommand,
     AlterQuotasCommand, CreateRulesCommand, DeleteRulesCommand, AlterCredentialsCommand,
     CreateTokenCommand, ChangeTokenCommand, RemoveExpiredTokensCommand, BalanceCommand,
-    RewindCommand, LogOutCommand, MirrorCommand>;
+    RewindCommand, LogOutCommand, MirrorCommand, ArchiveCommand>;
 /// Whether the command changes rules, users or tokens.
 bool changes_access(const ControllerCommand& command);
 

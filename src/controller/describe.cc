@@ -112,6 +112,9 @@ class RecordText {
     return fmt::format("give out producer ids from {} and schema ids from {}", r.producer_id,
                        r.schema_id);
   }
+  std::string operator()(const SetArchiveItem& r) const {
+    return (r.value.empty() ? "remove the item " : "set the item ") + escaped(r.key);
+  }
   std::string operator()(const SetLogout& r) const {
     return (r.time ? "log out " : "forget the logout of ") + escaped(r.principal);
   }
@@ -164,7 +167,8 @@ std::string_view command_name(const ControllerCommand& command) {
                                                 "Balance",
                                                 "Rewind",
                                                 "LogOut",
-                                                "Mirror"};
+                                                "Mirror",
+                                                "Archive"};
   static_assert(std::size(kNames) == std::variant_size_v<ControllerCommand>);
   return kNames[command.index()];
 }

@@ -54,6 +54,7 @@ class FieldWriter {
   void put(int16_t number) { out_.i16(number); }
   void put(int32_t number) { out_.i32(number); }
   void put(int64_t number) { out_.i64(number); }
+  void put(uint64_t number) { out_.u64(number); }
   void put(double number) { out_.u64(std::bit_cast<uint64_t>(number)); }
   void put(const std::string& text) { out_.sized(text); }
   void put(protocol::ErrorCode code) { out_.i16(static_cast<int16_t>(code)); }
@@ -141,6 +142,7 @@ class FieldReader {
   void take(int16_t& number) { number = in_.i16(); }
   void take(int32_t& number) { number = in_.i32(); }
   void take(int64_t& number) { number = in_.i64(); }
+  void take(uint64_t& number) { number = in_.u64(); }
   void take(double& number) { number = std::bit_cast<double>(in_.u64()); }
   void take(std::string& text) { text = in_.sized_text(); }
   void take(protocol::ErrorCode& code) { code = static_cast<protocol::ErrorCode>(in_.i16()); }

@@ -286,9 +286,11 @@ Effects Coordinator::commit(const Call& call, const CommitRequest& request) {
   out.transaction = request.transaction;
   reply.error = request.transaction ? check_transactional_committer(call, request)
                                     : check_committer(call.now, call.version, request);
+  const bool restores = is_round_of_restore(request.mirror_round);
+  if (restores) reply.error = ErrorCode::kNone;
   if (shares_.find(request.group)) reply.error = ErrorCode::kGroupIdNotFound;
   const Live* live = find(request.group);
-  if (request.mirror_round > 0 && live != nullptr && live->members() > 0)
+  if (request.mirror_round > 0 && !restores && live != nullptr && live->members() > 0)
     reply.error = kGroupHasMoved;
   // A mirror deletes offsets in requests of their own. A group that has moved here still needs the
   // copies for its idle partitions when its namesake at the source is deleted.

@@ -16,6 +16,12 @@ namespace taffrail::group {
 /// The answer to a copy for a group that has members or commits in this cluster.
 inline constexpr protocol::ErrorCode kGroupHasMoved = protocol::ErrorCode::kNonEmptyGroup;
 
+/// A mirror counts the rounds of a term from 1, and a restore has round 0. Members do not keep a
+/// restore out, because they cannot have read its topics.
+constexpr bool is_round_of_restore(int64_t round) {
+  return round > 0 && static_cast<uint32_t>(round) == 0;
+}
+
 struct MirrorMark {
   static constexpr uint32_t kTag = 10'040;
 

@@ -85,7 +85,7 @@ MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequ
   Partition* partition = shard.find_partition(given.key);
   if (partition == nullptr) return reply_of_fault(not_ready);
   if (const TopicMirror& role = partition->mirroring().wanted();
-      role.role != MirrorRole::kFollowing || !role.mirror.empty())
+      role.role != MirrorRole::kFollowing || !role.mirror.empty() || !role.source_cluster.empty())
     return {kPolicyViolation, "The topic is not being undeleted."};
   const std::optional<MirrorTicket> ticket = partition->mirroring().ticket();
   if (!ticket) return reply_of_fault(not_ready);

@@ -7,7 +7,10 @@
 
 #include "api/context.h"
 #include "api/mirrors.h"
-#include "client/metadata.h"
+
+namespace taffrail::client {
+struct ClusterOptions;
+}
 
 namespace taffrail::mirror {
 

@@ -105,6 +105,7 @@ ShardFacts collect_shard_facts(Task& task, BrokerContext& shard, const Program& 
   out.lanes = shard.channel().lanes();
   out.share_sessions = shard.share_sessions().size();
   out.mirrors = shard.mirrors().figures();
+  out.tiers = shard.tiers().figures();
   out.directory = shard.runtime().directory();
   out.disk_failed = !shard.directory_failure().empty();
   out.disk_full = shard.store() != nullptr && shard.store()->wal().disk_full();

@@ -9,6 +9,7 @@
 #include "api/access/audit.h"
 #include "api/mirrors.h"
 #include "api/request_meter.h"
+#include "api/tiers.h"
 #include "monitoring/operations.h"
 #include "net/admission.h"
 #include "net/peer_channel.h"
@@ -45,6 +46,7 @@ struct ShardFacts {
   std::vector<LedQueueFacts> queues;
   uint64_t share_sessions = 0;
   std::map<std::string, MirrorFigures> mirrors;
+  std::optional<TierFigures> tiers;
   uint32_t directory = 0;
   bool disk_full = false;
   bool disk_failed = false;

@@ -106,6 +106,36 @@ constexpr Metric kMirrorRound{
     "metadata reports it once it has completed a round."};
 constexpr Metric kMirrorBytes{"taffrail_mirror_copied_bytes_total", "counter", "mirror",
                               "Bytes of records that this broker has fetched for a mirror."};
+constexpr Metric kTierUploaded{"taffrail_tier_uploaded_bytes_total", "counter", "",
+                               "Bytes that this broker has uploaded to the bucket."};
+constexpr Metric kTierRead{"taffrail_tier_read_bytes_total", "counter", "",
+                           "Bytes of records that this broker has read from buckets, for clients, "
+                           "verification and the copying of restored history."};
+constexpr Metric kTierFailed{"taffrail_tier_failed_requests_total", "counter", "",
+                             "Number of requests to the bucket that have failed."};
+constexpr Metric kTierRemoved{"taffrail_tier_removed_objects_total", "counter", "",
+                              "Number of objects that this node has removed from the bucket."};
+constexpr Metric kTierMemory{
+    "taffrail_tier_memory_bytes", "gauge", "",
+    "Memory in use for uploads and cold reads. The limit is tier.memory_bytes for each shard."};
+constexpr Metric kTierWaiting{
+    "taffrail_tier_waiting_bytes", "gauge", "",
+    "Bytes of the partitions led by this broker that are not uploaded yet."};
+constexpr Metric kTierBehind{"taffrail_tier_partitions_behind", "gauge", "",
+                             "Number of partitions led by this broker whose uploads are overdue."};
+constexpr Metric kTierDamaged{
+    "taffrail_tier_damaged_objects", "gauge", "",
+    "Number of needed objects that this broker has found damaged or missing."};
+constexpr Metric kTierUnreachable{"taffrail_tier_bucket_unreachable", "gauge", "",
+                                  "1 while this node cannot use the bucket."};
+constexpr Metric kTierShared{"taffrail_tier_bucket_shared", "gauge", "",
+                             "1 while the archive holds backups that this cluster did not write. "
+                             "The leader of the metadata reports it."};
+constexpr Metric kBackupAge{
+    "taffrail_backup_age_seconds", "gauge", "",
+    "Age of the newest whole backup. The leader of the metadata reports it."};
+constexpr Metric kBackupHold{"taffrail_backup_hold_seconds", "gauge", "",
+                             "Time for which the last backup delayed the commits of transactions."};
 constexpr Metric kFree{"taffrail_disk_free_bytes", "gauge", "directory",
                        "Free space on the disk of a data directory."};
 constexpr Metric kSize{"taffrail_disk_size_bytes", "gauge", "directory",
@@ -188,6 +218,18 @@ constexpr std::array kMetrics{kBuild,
                               kMirrorLag,
                               kMirrorRound,
                               kMirrorBytes,
+                              kTierUploaded,
+                              kTierRead,
+                              kTierFailed,
+                              kTierRemoved,
+                              kTierMemory,
+                              kTierWaiting,
+                              kTierBehind,
+                              kTierDamaged,
+                              kTierUnreachable,
+                              kTierShared,
+                              kBackupAge,
+                              kBackupHold,
                               kFree,
                               kSize,
                               kFull,
@@ -361,6 +403,36 @@ void print_mirrors(const std::vector<ShardFacts>& shards, Exposition& out) {
   count(kMirrorBytes, &MirrorFigures::copied_bytes);
 }
 
+// A node without a bucket has no samples.
+void print_tiers(const std::vector<ShardFacts>& shards, Exposition& out) {
+  const auto count = [&](const Metric& metric, auto field, uint64_t most = UINT64_MAX) {
+    out.begin(metric);
+    std::optional<uint64_t> sum;
+    for (const ShardFacts& shard : shards)
+      if (shard.tiers) sum = sum.value_or(0) + static_cast<uint64_t>(*shard.tiers.*field);
+    if (sum) out.add({}, std::min(*sum, most));
+  };
+  const auto longest = [&](const Metric& metric, int64_t TierFigures::* field) {
+    out.begin(metric);
+    int64_t ms = -1;
+    for (const ShardFacts& shard : shards)
+      if (shard.tiers) ms = std::max(ms, *shard.tiers.*field);
+    if (ms >= 0) out.add({}, Duration::from_ms(ms));
+  };
+  count(kTierUploaded, &TierFigures::uploaded_bytes);
+  count(kTierRead, &TierFigures::cold_read_bytes);
+  count(kTierFailed, &TierFigures::failed_requests);
+  count(kTierRemoved, &TierFigures::removed_objects);
+  count(kTierMemory, &TierFigures::memory_bytes);
+  count(kTierWaiting, &TierFigures::waiting_bytes);
+  count(kTierBehind, &TierFigures::partitions_behind);
+  count(kTierDamaged, &TierFigures::damaged_objects);
+  count(kTierUnreachable, &TierFigures::is_unreachable, 1);
+  count(kTierShared, &TierFigures::is_shared, 1);
+  longest(kBackupAge, &TierFigures::backup_age_ms);
+  longest(kBackupHold, &TierFigures::hold_ms);
+}
+
 struct DirectoryFacts {
   std::optional<DiskSpace> space;
   bool full = false;
@@ -473,6 +545,7 @@ void print_broker(Task& task, const BrokerFacts& facts, Exposition& out) {
   print_replicas(task, facts.shards, out);
   print_queues(task, facts.shards, out);
   print_mirrors(facts.shards, out);
+  print_tiers(facts.shards, out);
   print_disks(facts, out);
   print_lanes(facts, out);
   print_security(facts, out);

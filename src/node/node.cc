@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "client/metadata.h"
 #include "controller/balance/metadata_members.h"
 #include "mirror/service.h"
 #include "node/balance/balancer.h"

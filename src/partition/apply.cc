@@ -126,6 +126,7 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
         const BatchView batch = TRY(BatchView::parse(entry.payload));
         if (batch.is_control()) note_applied_marker(p_, batch, entry.meta.index);
         p_.producers.apply(batch, entry.meta.id());
+        p_.tiering.count_growth(entry.payload.size());
         if (p_.machine != nullptr) p_.machine->apply(batch, entry.meta.id());
       }
       p_.snapshots.count_applied(entry);
@@ -185,6 +186,9 @@ bool Applier::apply_command(const Entry& entry) {
     case PartitionCommand::Kind::kMirror:
       p_.mirroring.apply(*command, entry.meta.index);
       break;
+    case PartitionCommand::Kind::kTier:
+      p_.tiering.apply(command->tier, entry.meta.index);
+      break;
     case PartitionCommand::Kind::kBeginTransaction:
       p_.producers.apply_begin(command->producer, {command->transaction, entry.meta.index});
       break;
@@ -200,8 +204,10 @@ void PartitionState::run_opener(Task& task, Term opened) {
     return role == Role::kLeader && term == opened && !stopping && group != nullptr;
   };
   // Applied state first: what is committed by now. The rest of the log, to its end, is speculation.
+  // That rest may hold the table of the cold records, without which they would seem deleted.
   while (current() && (snapshots.is_state_missing() || snapshots.is_installing() ||
-                       applier.last().index < group->commit()))
+                       applier.last().index < group->commit() ||
+                       (log_start.has_gap() && !owner.log_start_is_current())))
     if (!applier.wait(task, runtime.now() + 100_ms) && task.cancelled()) return;
   const uint64_t installs_before = snapshots.installs();
   LogIndex next = applier.last().index + 1;

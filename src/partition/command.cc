@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "partition/mirror/history.h"
+#include "partition/tier/state.h"
 
 namespace taffrail {
 namespace {
@@ -29,6 +30,9 @@ Slice PartitionCommand::encode() const {
   } else if (kind == Kind::kMirror) {
     write_mirror_state(out, *mirror);
     out.u8(forgets_producers ? 1 : 0);
+    out.u32(crc32c(out.view()));
+  } else if (kind == Kind::kTier) {
+    write_tier_state(out, *tier);
     out.u32(crc32c(out.view()));
   } else if (kind == Kind::kExpireProducers) {
     out.u32(static_cast<uint32_t>(producers.size()));
@@ -62,6 +66,10 @@ Result<PartitionCommand> PartitionCommand::decode(ByteView bytes) {
   } else if (command.kind == Kind::kMirror) {
     command.mirror = std::make_shared<const MirrorState>(read_mirror_state(in));
     command.forgets_producers = in.u8() != 0;
+    const uint32_t crc = crc32c(bytes.first(bytes.size() - in.left()));
+    if (in.u32() != crc) return fail(Errc::kCorrupt, "the command has a wrong checksum");
+  } else if (command.kind == Kind::kTier) {
+    command.tier = std::make_shared<const TierState>(read_tier_state(in));
     const uint32_t crc = crc32c(bytes.first(bytes.size() - in.left()));
     if (in.u32() != crc) return fail(Errc::kCorrupt, "the command has a wrong checksum");
   } else if (command.kind == Kind::kExpireProducers) {

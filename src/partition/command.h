@@ -1,5 +1,5 @@
 // The entries of a partition's log that take no offset: they delete something on every replica,
-// change a queue, identify a transaction, or state the role in a mirror.
+// change a queue, identify a transaction, or state the role in a mirror or the uploaded objects.
 #pragma once
 
 #include <memory>
@@ -14,6 +14,8 @@
 
 namespace taffrail {
 
+struct TierState;
+
 /// The payload of a kCommand entry in a partition's log.
 struct PartitionCommand {
   /// kGiveUp stands in the place of an entry that no replica could read (give_up.cc).
@@ -24,7 +26,8 @@ struct PartitionCommand {
     kQueue = 4,
     kGiveUp = 5,
     kBeginTransaction = 6,
-    kMirror = 7
+    kMirror = 7,
+    kTier = 8
   };
   Kind kind = Kind::kSetLogStart;
   /// kForget: tombstones and markers below `start` may go.
@@ -39,6 +42,7 @@ struct PartitionCommand {
   int64_t transaction = 0;
   std::shared_ptr<const MirrorState> mirror = {};  ///< kMirror.
   bool forgets_producers = false;                  ///< kMirror.
+  std::shared_ptr<const TierState> tier = {};      ///< kTier.
 
   Slice encode() const;
   static Result<PartitionCommand> decode(ByteView bytes);

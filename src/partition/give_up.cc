@@ -67,6 +67,8 @@ Result<> GivingUp::run() {
     TRY(p_.snapshots.restart_from(task_, {}));
     report(fmt::format("the state of producers, groups and queues before offset {} is lost",
                        p_.log.prefix_offset().value));
+    if (p_.config.is_tiered)
+      report("records that were only in the bucket may now be only in backups");
   }
   // The applier may meet further damage, which the same election covers.
   const Instant end = p_.runtime.now() + 5_s;

@@ -171,6 +171,7 @@ void Partition::mark(const TransactionMark& mark, std::function<void(Marked)> do
 }
 Queues& Partition::queues() const { return state_->queues; }
 Mirroring& Partition::mirroring() const { return state_->mirroring; }
+Tiering& Partition::tiering() const { return state_->tiering; }
 Partition::CompactionView Partition::compaction() const { return state_->compaction.view(); }
 const PartitionKey& Partition::key() const { return state_->key; }
 const std::string& Partition::topic_name() const { return state_->topic_name; }

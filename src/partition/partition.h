@@ -116,6 +116,7 @@ class Mirroring;
 class Queues;
 class ScanBudget;
 class SchemaIdCache;
+class Tiering;
 
 struct PartitionOptions {
   Duration replica_lag_max = 30_s;          ///< replica.lag.time.max.ms.
@@ -232,6 +233,8 @@ class Partition {
   Queues& queues() const;
   /// Its role, and the appends of a mirror (partition/mirror/mirroring.h).
   Mirroring& mirroring() const;
+  /// Its objects in the bucket (partition/tier/tiering.h).
+  Tiering& tiering() const;
 
   /// Moves the log's start to `before`, or to the high watermark if that is -1: an entry like
   /// retention's, committed and carried out here when this returns. Gives the start, which stays

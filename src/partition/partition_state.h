@@ -22,6 +22,7 @@
 #include "partition/producers/transaction_participant.h"
 #include "partition/queues/queues.h"
 #include "partition/snapshot.h"
+#include "partition/tier/tiering.h"
 #include "record/records.h"
 
 namespace taffrail {
@@ -138,6 +139,7 @@ struct PartitionState : GroupEvents {
   Queues queues{*this};
   LockDrain lock_drain{*this};
   Mirroring mirroring{*this};
+  Tiering tiering{*this};
   Appender appender{*this};
   Acknowledger acknowledger{*this};
 

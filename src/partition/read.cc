@@ -5,14 +5,62 @@
 
 #include "base/check.h"
 #include "partition/partition_state.h"
+#include "partition/tier/cold.h"
 #include "storage/compaction/compacted_file.h"
 
 namespace taffrail {
 namespace {
 
+constexpr Duration kColdReadWait = 5_s;
+
 Fault storage_fault(const Error& error) {
   if (error.code == Errc::kOutOfRange) return {PartitionFault::kOutOfRange, error.message, {}};
   return {PartitionFault::kStorage, "this broker could not read the stored records", {}};
+}
+
+// The aborted transactions come from the object, because the producer table has forgotten them.
+Faulty<std::vector<Slice>> read_cold(Task& task, PartitionState& s, Offset from, Offset end,
+                                     ByteCount max, bool at_least_one,
+                                     std::vector<AbortedTransaction>* aborted) {
+  if (from >= end || (max == 0 && !at_least_one)) return std::vector<Slice>{};
+  if (s.tiering.cold == nullptr) return std::unexpected(bucket_fault());
+  const PartitionState::Use use(s);
+  auto read = s.tiering.cold->read(task, s.owner, from, max, s.runtime.now() + kColdReadWait);
+  if (!read)
+    return std::unexpected(read.error().what == PartitionFault::kOutOfRange ? read.error()
+                                                                            : bucket_fault());
+  // After an unclean election the table may reach past the local start, with another history.
+  end = std::min(end, s.tiering.local_start());
+  std::erase_if(read->batches, [&](const Slice& batch) {
+    return BatchView::of(batch)->next_offset() > end || (!at_least_one && batch.size() > max);
+  });
+  if (aborted != nullptr && !read->batches.empty()) *aborted = std::move(read->aborted);
+  return std::move(read->batches);
+}
+
+/// The first batch of [`from`, `end`) whose maximum timestamp is at least `least`, and its term.
+Faulty<std::optional<std::pair<Slice, Term>>> batch_by_time(Task& task, const PartitionState& s,
+                                                            int64_t least, Offset from,
+                                                            Offset end) {
+  // Both starts may move during each wait.
+  for (;;) {
+    if (const Offset start = std::max(from, s.log_start.visible()); is_cold(s.owner, start)) {
+      if (start >= end) return std::nullopt;
+      if (s.tiering.cold == nullptr) return std::unexpected(bucket_fault());
+      const Offset local = std::min(end, s.tiering.local_start());
+      const Faulty<Slice> cold = s.tiering.cold->find_by_time(task, s.owner, least, start, local);
+      if (!cold && s.log_start.visible() <= start) return std::unexpected(bucket_fault());
+      if (cold && !cold->empty())
+        return std::pair(*cold, Term(BatchView::of(*cold)->leader_epoch()));
+      if (cold) from = local;
+      continue;
+    }
+    const auto found = s.log.find_batch_by_time(task, least, end, from);
+    if (is_cold(s.owner, std::max(from, s.log_start.visible()))) continue;
+    if (!found) return std::unexpected(storage_fault(found.error()));
+    if (!found->has_value()) return std::nullopt;
+    return std::pair((*found)->batch, (*found)->meta.term);
+  }
 }
 
 /// What a search by time found in one batch.
@@ -27,11 +75,9 @@ template <typename Find>
 Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionState& s,
                                                  std::string_view principal, int64_t least,
                                                  Offset from, Offset end, Find find) {
-  const auto found = s.log.find_batch_by_time(task, least, end, from);
-  if (!found) return std::unexpected(storage_fault(found.error()));
-  if (!found->has_value()) return std::nullopt;
-  const EntryMeta& meta = (*found)->meta;
-  const Result<BatchView> batch = BatchView::parse((*found)->batch);
+  const auto found = TRY(batch_by_time(task, s, least, from, end));
+  if (!found) return std::nullopt;
+  const Result<BatchView> batch = BatchView::parse(found->first);
   if (!batch) return std::unexpected(storage_fault(batch.error()));
   const LowPriority low_priority(task);
   const auto record = s.unpack(task, principal, *batch, [&](CodecLimits limits) {
@@ -39,8 +85,8 @@ Faulty<std::optional<TimedBatch>> search_by_time(Task& task, const PartitionStat
     return find(*batch, limits);
   });
   if (!record) return std::unexpected(storage_fault(record.error()));
-  TimedBatch seen{.next = meta.next_offset(), .record = {}};
-  if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, meta.term};
+  TimedBatch seen{.next = batch->next_offset(), .record = {}};
+  if (record->has_value()) seen.record = {(*record)->offset, (*record)->timestamp, found->second};
   return seen;
 }
 
@@ -57,7 +103,13 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
                                  {}});
   const State::Use use(s);
   if (from >= view.high_watermark || (max == 0 && !at_least_one)) return std::vector<Slice>{};
-  if (in_files != nullptr) {
+  if (is_cold(*this, from))
+    return read_cold(task, s, from, view.high_watermark, max, at_least_one, nullptr);
+  // I-O4: a restored log has fillers in the place of borrowed records. An entry before them says
+  // so, but they may be committed before this replica has applied it.
+  const bool may_hide =
+      s.tiering.cold != nullptr && from >= s.applier.next_offset() && !s.tiering.applied();
+  if (in_files != nullptr && !may_hide) {
     *in_files = s.log.locate_batches(task, from, view.high_watermark, max);
     if (!in_files->ranges.empty()) {
       CHECK(in_files->next_offset <= view.high_watermark, "I-D3 no early read");
@@ -65,11 +117,16 @@ Faulty<std::vector<Slice>> Partition::read(Task& task, Offset from, const ReadVi
     }
   }
   Result<std::vector<Slice>> batches = s.log.read_batches(task, from, view.high_watermark, max);
+  if (is_cold(*this, from))
+    return read_cold(task, s, from, view.high_watermark, max, at_least_one, nullptr);
   if (!batches) {
     s.runtime.log().error("partition", "{}: could not read at offset {}: {}", s.name(), from.value,
                           batches.error().text());
     return std::unexpected(storage_fault(batches.error()));
   }
+  if (may_hide && !batches->empty())
+    if (const auto first = BatchView::of(batches->front()); first && first->record_count() == 0)
+      return std::vector<Slice>{};
   // Leadership may have been lost and the log truncated during the read, but data below the view's
   // watermark is committed and stays valid.
   if (!at_least_one && batches->size() == 1 && batches->front().size() > max)
@@ -82,10 +139,13 @@ ByteCount Partition::readable_bytes(Offset from, bool committed_only) const {
   const ReadView now = view();
   const Offset end = committed_only ? now.last_stable : now.high_watermark;
   if (from >= end || from < now.log_start) return 0;
+  const Offset local = s.tiering.local_start();
+  // No wait for min_bytes would add to a loaded block.
+  if (from < local) return ask_to_load(s.owner, from) == ColdReads::Load::kReady ? INT32_MAX : 0;
   // Everything committed that is not measured exactly counts by its share of offsets: enough to
   // decide whether a long poll has waited for its min_bytes.
   const ByteCount committed = s.log.committed_size_bytes();
-  const int64_t all = std::max<int64_t>(now.high_watermark - now.log_start, 1);
+  const int64_t all = std::max<int64_t>(now.high_watermark - local, 1);
   const int64_t wanted = end - from;
   return std::max<ByteCount>(
       1, static_cast<ByteCount>(static_cast<unsigned __int128>(committed) *
@@ -112,9 +172,14 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
   // Compaction drops aborted records and their ranges together: both are taken at one clean point.
   Faulty<std::vector<Slice>> batches;
   Offset clean_point = kNoOffset;
-  while (batches && std::max(from, log().prefix_offset()) != clean_point) {
+  while (batches && !is_cold(*this, from) && std::max(from, log().prefix_offset()) != clean_point) {
     clean_point = std::max(from, log().prefix_offset());
     batches = read(task, from, stable, max, at_least_one, in_files);
+  }
+  // The same holds for a local start that has moved during the read.
+  if (batches && is_cold(*this, from)) {
+    if (in_files != nullptr) *in_files = {};
+    return read_cold(task, *state_, from, view.last_stable, max, at_least_one, &aborted);
   }
   const bool located = in_files != nullptr && !in_files->ranges.empty();
   if (!batches || (batches->empty() && !located)) return batches;
@@ -133,6 +198,8 @@ Faulty<std::vector<Slice>> Partition::read_committed(Task& task, Offset from, co
 
 Term Partition::epoch_at(Offset offset) const {
   Term found;
+  if (const auto tiers = state_->tiering.applied(); tiers && offset < tiers->borrowed_end)
+    return found;
   for (const Log::TermRun& run : state_->log.epochs()) {
     if (run.start > offset) break;
     found = run.term;
@@ -151,6 +218,9 @@ Partition::EpochEnd Partition::epoch_end(int32_t epoch) const {
     answer = {static_cast<int32_t>(end->first.value), std::max(end->second, s.log.start_offset())};
   else if (const auto runs = s.log.epochs(); !runs.empty())
     answer.end = std::max(runs.front().start, s.log.start_offset());
+  // Borrowed records have epoch 0, although their fillers may still be in the log.
+  if (const auto tiers = s.tiering.applied())
+    answer.end = std::max(answer.end, std::min(tiers->borrowed_end, s.log.next_offset()));
   // Only a partition with several replicas has repairs, and histories that diverge.
   if (epoch < s.term.value && s.group != nullptr && s.group->members().size() > 1 &&
       (!s.log.holes().empty() || (s.log.compacted() && s.log.compacted()->damaged())))
@@ -190,10 +260,19 @@ Faulty<Partition::TimedOffset> Partition::find_max_timestamp(Task& task,
     if (piece.base_offset >= now.log_start) newest = std::max(newest, piece.max_timestamp);
     return true;
   });
+  // The first row may owe its timestamp to a deleted record.
+  int64_t possible = 0;
+  if (const auto tiers = s.tiering.applied(); tiers && is_cold(*this, now.log_start))
+    for (const TierRow& row : tiers->rows) {
+      if (row.base >= now.log_start) newest = std::max(newest, row.newest_ms);
+      if (row.end > now.log_start) possible = std::max(possible, row.newest_ms);
+    }
+  std::vector<int64_t> guesses{newest, 0};
+  if (possible > newest) guesses.insert(guesses.begin(), possible);
   // Nearly always there is a record as new as the newest header says, and the second search finds
   // no batch to look into.
   TimedOffset best;
-  for (int64_t least : {newest, int64_t{0}}) {
+  for (int64_t least : guesses) {
     least = std::max(least, best.timestamp + 1);
     for (Offset from = now.log_start;;) {
       const auto seen = search_by_time(task, s, principal, least, from, now.high_watermark,

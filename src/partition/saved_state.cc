@@ -20,8 +20,11 @@ constexpr uint16_t kSnapshotFormatOfQueues = 5;
 constexpr uint16_t kSnapshotFormatOfOpenings = 6;
 /// The same with the roles of a partition that has been sealed or mirrored.
 constexpr uint16_t kSnapshotFormatOfMirrors = 7;
+/// The same with the table of a partition that has uploaded objects.
+constexpr uint16_t kSnapshotFormatOfTiers = 8;
 
 uint16_t snapshot_format_of(const PartitionState& replica) {
+  if (replica.tiering.applied()) return kSnapshotFormatOfTiers;
   if (!replica.mirroring.history().empty()) return kSnapshotFormatOfMirrors;
   if (!replica.queues.openings().empty() && replica.driver.peers_read_level_5)
     return kSnapshotFormatOfOpenings;
@@ -33,6 +36,8 @@ uint16_t snapshot_format_of(const PartitionState& replica) {
 
 // Every change of a record follows that record in the log, so a replay restores the later offsets.
 void cut_queues(SavedState& state, const LogFront& front) {
+  const bool has_cold_records =
+      !state.tiers.empty() && state.requested_start.start < state.tiers.back().second->local_start;
   state.queues.rewind(front.next_offset);
   for (const auto& [group, opening] : std::exchange(state.openings, {})) {
     if (opening.entry <= front.prefix.index) {
@@ -40,9 +45,9 @@ void cut_queues(SavedState& state, const LogFront& front) {
       state.queues.apply(
           {.kind = queue::Change::Kind::kUpdate, .group = group, .next = opening.start});
       state.openings.emplace(group, opening);
-    } else if (front.start < front.next_offset) {
+    } else if (front.start < front.next_offset || has_cold_records) {
       // Should the opening never arrive, the updates of the earlier queue would skip compacted
-      // jobs.
+      // or cold jobs.
       state.queues.lose(group);
     }
   }
@@ -80,6 +85,7 @@ Slice encode_state(const PartitionState& replica, Offset begins) {
     }
   }
   if (format >= kSnapshotFormatOfMirrors) replica.mirroring.history().encode(out);
+  if (format >= kSnapshotFormatOfTiers) replica.tiering.encode(out);
   return Slice::make(out.size() + table.size(), [&](MutableBytes into) {
     auto at = into.begin();
     for (const ByteView part :
@@ -91,12 +97,12 @@ Slice encode_state(const PartitionState& replica, Offset begins) {
 Result<SavedState> SavedState::decode(const Slice& bytes) {
   ByteReader in(bytes);
   const uint16_t format = in.u16();
-  if (in.ok() && (format < 1 || format > kSnapshotFormatOfMirrors))
+  if (in.ok() && (format < 1 || format > kSnapshotFormatOfTiers))
     return fail(
         Errc::kUnsupported,
         fmt::format(
             "the partition's snapshot has format {}, but this version reads only formats up to {}",
-            format, kSnapshotFormatOfMirrors));
+            format, kSnapshotFormatOfTiers));
   SavedState state;
   state.last.index = LogIndex(in.i64());
   state.last.term = Term(in.i64());
@@ -126,6 +132,10 @@ Result<SavedState> SavedState::decode(const Slice& bytes) {
     if (state.queues.find(group) == nullptr || opening.start > queue::kOffsetLimit) in.fail();
   }
   if (format >= kSnapshotFormatOfMirrors) state.mirror = MirrorHistory::decode(in);
+  if (format >= kSnapshotFormatOfTiers) {
+    const LogIndex entry(in.i64());
+    state.tiers.emplace_back(entry, std::make_shared<const TierState>(read_tier_state(in)));
+  }
   if (!in.done() || state.begins < Offset(0))
     return fail(Errc::kCorrupt, "a partition's snapshot is truncated or too long");
   TRY(state.producers.decode(table));
@@ -143,6 +153,7 @@ void cut(SavedState& state, const LogFront& front) {
   state.requested_start.first = std::min(state.requested_start.first, front.prefix.index + 1);
   state.forget_below = std::min(state.forget_below, front.next_offset);
   state.aborted_from = std::min(state.aborted_from, front.next_offset);
+  Tiering::cut(state.tiers, front.prefix.index, front.start);
   cut_queues(state, front);
   state.mirror.cut(front.prefix.index);
 }

@@ -30,6 +30,8 @@ struct SavedState {
   queue::Table queues;
   QueueOpenings openings;
   MirrorHistory mirror;
+  /// The newest kTier state with its entry, if there is one.
+  std::vector<std::pair<LogIndex, std::shared_ptr<const TierState>>> tiers;
   /// Batches that the state machine applies after it has loaded `machine`. They are not stored.
   std::vector<Entry> machine_batches;
 

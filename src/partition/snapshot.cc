@@ -123,6 +123,7 @@ void Snapshots::adopt_tables(SavedState state) {
   p_.producers = std::move(state.producers);
   p_.queues.restore(std::move(state.queues), std::move(state.openings));
   p_.compaction.restore(state.forget_below, state.aborted_from);
+  p_.tiering.restore(state.tiers);
   p_.log_start.restore(state.requested_start);
   p_.mirroring.restore(std::move(state.mirror));
   p_.applier.restore(state.last);
@@ -302,6 +303,10 @@ Result<> Snapshots::install(Task& task, EntryId last, const Configuration& membe
   const auto needs_state = [&] { return state_missing_ || p_.applier.last().index < last.index; };
   if (installing_) return fail(Errc::kBusy, "this replica is rebuilding its state");
   if (!needs_state()) {
+    // I-O1: the log is about to lose records by a drop that may not be applied here yet.
+    Tiering::cut(theirs.tiers, last.index, start);
+    if (!theirs.tiers.empty() && theirs.tiers.back().second->local_start > p_.tiering.local_start())
+      p_.tiering.restore(theirs.tiers);
     // A repair needs the records only, and a leader has decided on top of its own table.
     state = encode_state(p_, begins);
   } else if (p_.owner.is_leader()) {

@@ -82,9 +82,9 @@ constexpr std::array kKeys = {
         "leader.replication.throttled.replicas", kList, "", "", true,
         "Replicas whose replication is throttled on the leader: PARTITION:BROKER, or * for all."},
     TopicConfigKey{
-        "local.retention.bytes", kLong, "-2", "log.local.retention.bytes", false,
+        "local.retention.bytes", kLong, "-2", "log.local.retention.bytes", true,
         "With tiered storage, the bytes that are kept locally; -2 means retention.bytes.", -2},
-    TopicConfigKey{"local.retention.ms", kLong, "-2", "log.local.retention.ms", false,
+    TopicConfigKey{"local.retention.ms", kLong, "-2", "log.local.retention.ms", true,
                    "With tiered storage, how long records are kept locally; -2 means retention.ms.",
                    -2},
     TopicConfigKey{"max.compaction.lag.ms", kLong, kLongMaxText,
@@ -119,12 +119,14 @@ constexpr std::array kKeys = {
     TopicConfigKey{"remote.copy.lag.ms", kLong, "0", "log.remote.copy.lag.ms", false,
                    "With tiered storage, how long a closed segment may wait before it is copied.",
                    -1},
-    TopicConfigKey{"remote.log.copy.disable", kBoolean, "false", "", false,
-                   "With tiered storage, whether copying is stopped."},
-    TopicConfigKey{"remote.log.delete.on.disable", kBoolean, "false", "", false,
-                   "Whether the remote copies are deleted when tiered storage is switched off."},
-    TopicConfigKey{"remote.storage.enable", kBoolean, "false", "", false,
-                   "Whether closed segments are copied to tiered storage."},
+    TopicConfigKey{"remote.log.copy.disable", kBoolean, "false", "", true,
+                   "With tiered storage, whether uploads and local retention are stopped."},
+    TopicConfigKey{"remote.log.delete.on.disable", kBoolean, "false", "", true,
+                   "Whether tiered storage may be switched off, which deletes the records that are "
+                   "only in the bucket."},
+    TopicConfigKey{"remote.storage.enable", kBoolean, "false", "", true,
+                   "Whether records are uploaded to the bucket, and leave the brokers' disks after "
+                   "the local retention."},
     TopicConfigKey{"retention.bytes", kLong, "-1", "log.retention.bytes", true,
                    "Size of a partition above which its oldest segments are deleted. Only whole "
                    "segments are deleted. A negative value means no limit."},
@@ -143,10 +145,16 @@ constexpr std::array kKeys = {
     TopicConfigKey{
         "segment.ms", kLong, "604800000", "log.roll.ms", true,
         "Time after its first record at which a segment is closed, even if it is not full.", 1},
+    TopicConfigKey{"taffrail.backup", kBoolean, "false", "taffrail.backup", true,
+                   "Whether records are uploaded to the bucket for backups. Those of a tiered "
+                   "topic always are."},
     TopicConfigKey{kCheckOffsetsConfig, kBoolean, "false", "", true,
                    "Whether a batch is appended only if its base offset is the offset at which the "
                    "log ends. The schema registry sets it on its topic. Ordinary producers and "
                    "transactions cannot write to such a topic."},
+    TopicConfigKey{"taffrail.retention.paused", kBoolean, "false", "", true,
+                   "If true, retention.ms and retention.bytes delete no records of this topic. "
+                   "`backup restore` sets it."},
     TopicConfigKey{
         kShareHeadersConfig, kBoolean, "false", "", true,
         "Whether share groups obey the headers taffrail-deliver-at and taffrail-group "
@@ -415,6 +423,8 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   number("max.compaction.lag.ms", out.max_compaction_lag_ms);
   number("delete.retention.ms", out.delete_retention_ms);
   number("flush.ms", out.flush_ms);
+  number("local.retention.ms", out.local_retention_ms);
+  number("local.retention.bytes", out.local_retention_bytes);
   if (const auto ratio = double_of(set, "min.cleanable.dirty.ratio");
       ratio && *ratio >= 0 && *ratio <= 1)
     out.dirty_permille = static_cast<uint32_t>(*ratio * 1000);
@@ -422,6 +432,11 @@ TopicConfig TopicConfig::from(const ConfigMap& set) {
   out.write_caching = is_config_true(set, kWriteCachingConfig);
   out.keeps_unfinished = is_config_true(set, kShareRetainConfig);
   out.obeys_share_headers = is_config_true(set, kShareHeadersConfig);
+  out.is_backed_up = is_config_true(set, "taffrail.backup");
+  out.is_tiered = is_config_true(set, "remote.storage.enable");
+  out.is_copy_disabled = is_config_true(set, "remote.log.copy.disable");
+  out.deletes_on_disable = is_config_true(set, "remote.log.delete.on.disable");
+  out.is_retention_paused = is_config_true(set, "taffrail.retention.paused");
   out.validates_keys = is_config_true(set, kValidateKeys);
   out.validates_values = is_config_true(set, kValidateValues);
   out.retention_ms = std::max<int64_t>(out.retention_ms, -1);

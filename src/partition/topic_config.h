@@ -112,8 +112,15 @@ struct TopicConfig {
   bool validates_values = false;  ///< confluent.value.schema.validation.
   bool write_caching = false;
   int64_t flush_ms = INT64_MAX;
-  bool keeps_unfinished = false;     ///< taffrail.share.retain.
-  bool obeys_share_headers = false;  ///< taffrail.share.headers.
+  bool keeps_unfinished = false;       ///< taffrail.share.retain.
+  bool obeys_share_headers = false;    ///< taffrail.share.headers.
+  bool is_backed_up = false;           ///< taffrail.backup.
+  bool is_tiered = false;              ///< remote.storage.enable.
+  bool is_copy_disabled = false;       ///< remote.log.copy.disable.
+  bool deletes_on_disable = false;     ///< remote.log.delete.on.disable.
+  bool is_retention_paused = false;    ///< The topic's own taffrail.retention.paused.
+  int64_t local_retention_ms = -2;     ///< -2: as `retention_ms`.
+  int64_t local_retention_bytes = -2;  ///< -2: as `retention_bytes`.
 
   // The broker's own, by allow_compaction().
   bool compaction_allowed = false;

@@ -81,6 +81,27 @@ struct MirrorConfig {
   bool operator==(const MirrorConfig&) const = default;
 };
 
+/// The table [tier] of a node, or of a source from which it restores.
+struct TierConfig {
+  std::string url = {};  ///< "s3://BUCKET/PREFIX". Empty: there is no bucket.
+  std::string endpoint = {};
+  std::string region = {};
+  bool path_style = false;
+  std::string credentials = "file";   ///< Or "web-identity", "container" or "instance".
+  std::string credentials_file = {};  ///< The keys, or the token that the source needs.
+  std::string credentials_url = {};
+  std::string role = {};  ///< The role that a web identity assumes.
+  std::string trusted_file = {};
+  ByteCount memory = 128_MiB;  ///< For each shard, on demand.
+
+  // These are not settings. Simulations lower them.
+  ByteCount object_bytes = 16_MiB;
+  ByteCount block_bytes = 1_MiB;
+  uint32_t fold_rows = 32;
+  Duration removal_interval = 3600_s;
+  bool operator==(const TierConfig&) const = default;
+};
+
 /// The node's gateway (gateway/gateway.h), which is a child process of `taffrail serve`.
 struct GatewayConfig {
   Endpoint bind;  ///< Disabled without a host.
@@ -181,6 +202,7 @@ struct NodeConfig {
   group::Options groups;
   QueuesConfig queues;
   MirrorConfig mirror;
+  TierConfig tier;
   txn::Options transactions;
 
   bool operator==(const NodeConfig&) const = default;

@@ -1,4 +1,4 @@
-// The settings of TLS, logins, access rules and the gateway. None of them holds a secret.
+// The settings of TLS, logins, access rules, the gateway and the bucket. None holds a secret.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -378,6 +378,41 @@ std::vector<NodeSetting> sso_settings() {
   };
 }
 
+std::vector<NodeSetting> tier_settings() {
+  return {
+      one_text({"tier.url"}, FIELD_OF(tier.url),
+               "The bucket for backups and tiered topics, as s3://BUCKET or s3://BUCKET/PREFIX. "
+               "Every node needs the same url and endpoint, including nodes that are controllers "
+               "only."),
+      one_text({"tier.endpoint"}, FIELD_OF(tier.endpoint),
+               "The https or http address of the S3 service, without the bucket's name. It is "
+               "required with tier.url."),
+      one_text({"tier.region"}, FIELD_OF(tier.region),
+               "The region for which requests are signed. It is required with tier.url."),
+      flag({"tier.path_style"}, FIELD(tier.path_style),
+           "Whether requests name the bucket in their path instead of their host name."),
+      one_text({"tier.credentials"}, FIELD_OF(tier.credentials),
+               "The source of the keys for the bucket. No other source is tried. Temporary keys "
+               "are renewed at half their life.",
+               {"file", "web-identity", "container", "instance"}),
+      one_text({"tier.credentials_file"}, FIELD_OF(tier.credentials_file),
+               "A file that sets aws_access_key_id, aws_secret_access_key and optionally "
+               "aws_session_token; a change takes effect within a minute. For web-identity, and "
+               "optionally for container, the file holds the token."),
+      one_text({"tier.credentials_url"}, FIELD_OF(tier.credentials_url),
+               "The address of the token service (web-identity), of the container's credentials "
+               "(container), or of the metadata service (instance). These sources require it."),
+      one_text({"tier.role"}, FIELD_OF(tier.role),
+               "The ARN of the role that a web identity assumes."),
+      one_text({"tier.trusted_file"}, FIELD_OF(tier.trusted_file),
+               "A PEM file with the certificate authorities for tier.endpoint and "
+               "tier.credentials_url. By default the system's authorities are used."),
+      size_bytes({"tier.memory_bytes"}, 4 << 20, int64_t{1} << 46, FIELD(tier.memory),
+                 "Memory that each shard may use for the bucket, half for uploads and half for "
+                 "reads. It is allocated on demand. A cgroup's limit may lower the default."),
+  };
+}
+
 }  // namespace
 
 std::vector<NodeSetting> security_settings() {
@@ -393,6 +428,7 @@ std::vector<NodeSetting> security_settings() {
   }
   for (NodeSetting& row : gateway_settings()) rows.push_back(std::move(row));
   for (NodeSetting& row : sso_settings()) rows.push_back(std::move(row));
+  for (NodeSetting& row : tier_settings()) rows.push_back(std::move(row));
   return rows;
 }
 

@@ -89,7 +89,7 @@ NodeSetting flag(SettingName name, Field field, const char* help) {
                });
 }
 
-/// The rows of TLS, logins, access rules and the gateway.
+/// The rows of TLS, logins, access rules, the gateway and the bucket.
 std::vector<NodeSetting> security_settings();
 
 }  // namespace taffrail::setting_rows

@@ -14,6 +14,10 @@ constexpr ByteCount kLimitPerShard = 64_MiB;
 /// page fault, so a larger cache would slow a new broker for longer.
 constexpr ByteCount kRecentPerShardMax = 128_MiB;
 
+uint32_t shards_with_bucket(const NodeConfig& config) {
+  return config.tier.url.empty() ? 0 : config.shards;
+}
+
 // The other half is for what no budget counts: the program, partitions, groups and the page cache.
 void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& given,
                             ByteCount limit) {
@@ -24,6 +28,7 @@ void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& giv
   };
   const std::array budgets{
       Budget{"storage.memory_bytes", config.storage.memory, config.shards},
+      Budget{"tier.memory_bytes", config.tier.memory, shards_with_bucket(config)},
       Budget{"limits.memory_bytes", config.server.memory, 1},
       Budget{"storage.compaction_memory_bytes", config.storage.compaction_memory, 1}};
   ByteCount left = limit / 2;
@@ -36,7 +41,7 @@ void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& giv
   }
   // The first has the highest minimum, so the others share what it leaves.
   for (const auto& [key, bytes, times] : budgets) {
-    if (given.contains(key) || wanted <= left) continue;
+    if (given.contains(key) || times == 0 || wanted <= left) continue;
     const ByteCount share = std::max(bytes * left / wanted, 1_MiB);
     wanted -= bytes * times;
     left -= std::min(left, share * times);
@@ -70,18 +75,21 @@ void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, cons
 
 ByteCount budgeted_memory(const NodeConfig& config) {
   return config.storage.memory * config.shards + config.server.memory +
-         config.storage.compaction_memory;
+         config.storage.compaction_memory + config.tier.memory * shards_with_bucket(config);
 }
 
 std::optional<std::string> find_memory_excess(const NodeConfig& config, const Machine& machine) {
   const ByteCount budgeted = budgeted_memory(config);
   if (!machine.memory_limit || budgeted <= *machine.memory_limit / 4 * 3) return std::nullopt;
+  const std::string of_bucket =
+      config.tier.url.empty() ? ""
+                              : fmt::format("tier.memory_bytes ({} each), ", config.tier.memory);
   return fmt::format(
-      "storage.memory_bytes ({} for each of {} shards), limits.memory_bytes ({}) and "
+      "storage.memory_bytes ({} for each of {} shards), {}limits.memory_bytes ({}) and "
       "storage.compaction_memory_bytes ({}) come to {} MiB, and the cgroup allows {} MiB in all. "
       "The node may be killed under load; lower them to half of the limit, or raise the limit",
-      config.storage.memory, config.shards, config.server.memory, config.storage.compaction_memory,
-      budgeted / 1_MiB, *machine.memory_limit / 1_MiB);
+      config.storage.memory, config.shards, of_bucket, config.server.memory,
+      config.storage.compaction_memory, budgeted / 1_MiB, *machine.memory_limit / 1_MiB);
 }
 
 }  // namespace taffrail

@@ -1,6 +1,8 @@
 // The coordinator's requests: how each is decided, kept waiting, and answered.
 #include "txn/service.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "txn/notes.h"
 
@@ -14,6 +16,7 @@ const NoteKind kNoteFence("txn.fence");
 const NoteKind kNoteRefuse("txn.refuse");
 const NoteKind kNoteReply("txn.reply");
 const NoteKind kNotePermit("txn.permit");
+const NoteKind kNoteHold("txn.hold");
 
 constexpr Duration kCommitTimeout = 5_s;
 /// The longest time that a request waits for markers or for a producer id.
@@ -90,6 +93,36 @@ void Service::join(const TransactionRef& transaction, Partitions partitions,
        /*from_partition=*/true});
 }
 
+void Service::begin_hold(int64_t cut, Instant until) {
+  if (cut <= leading_.held_for) return;
+  end_hold(leading_.held_for);
+  if (!leads()) return;
+  leading_.held_for = cut;
+  leading_.held_until = until;
+  wake_clock();
+}
+
+bool Service::has_marked_commits() const {
+  const auto is_unmarked = [&](const auto& entry) {
+    const Transaction* known = newest(entry.first);
+    return known != nullptr && known->status == Status::kPrepareCommit;
+  };
+  return leads() && std::ranges::none_of(leading_.pending, is_unmarked) &&
+         std::ranges::none_of(leading_.marking, is_unmarked);
+}
+
+bool Service::end_hold(int64_t cut) {
+  if (cut == 0 || leading_.held_for != cut) return false;
+  leading_.held_for = 0;
+  std::vector<Token> delayed;
+  for (const auto& [id, token] : leading_.parked_by_id)
+    if (const Transaction* known = newest(id); known && known->status == Status::kOngoing)
+      delayed.push_back(token);
+  for (const Token token : delayed) decide(token);
+  wake_clock();
+  return true;
+}
+
 ErrorCode Service::refusal() const {
   if (leads()) return ErrorCode::kNone;
   return is_opening() && understands_log() ? ErrorCode::kCoordinatorLoadInProgress
@@ -133,6 +166,15 @@ void Service::decide(Token token) {
                                      : fmt::format("in state {} ({})", status_name(known->status),
                                                    text_of(known->current())));
         });
+  if (leading_.held_for != 0 && decision.next && decision.next->status == Status::kPrepareCommit) {
+    // The backup gives way before the client would get an error.
+    leading_.held_until = std::min(leading_.held_until, request.until);
+    runtime().note(kNoteHold, [&](Note& note) {
+      about_transaction(note, id, request.producer)
+          .says("delays the commit of {} for cut {}", id, leading_.held_for);
+    });
+    return set_waiting(token, request, Decision::Wait::kForMarkers);
+  }
   const bool writes = decision.next.has_value();
   if (writes) {
     const ErrorCode refused = write(id, std::move(decision.next));

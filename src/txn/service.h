@@ -63,6 +63,13 @@ class Service final : public coordinator::Replica {
   void join(const TransactionRef& transaction, Partitions partitions,
             coordinator::Callback<Joined> reply);
 
+  /// Delays new decisions to commit until end_hold() or `until`, for the cut of a backup (I-O3).
+  void begin_hold(int64_t cut, Instant until);
+  /// Whether every decision to commit, even one that is only appended, has all its markers.
+  bool has_marked_commits() const;
+  /// False unless this leadership has held without a break since begin_hold(cut).
+  bool end_hold(int64_t cut);
+
   /// kNone if this replica coordinates; otherwise the error for clients.
   protocol::ErrorCode refusal() const;
   /// The committed state.
@@ -100,6 +107,8 @@ class Service final : public coordinator::Replica {
     std::map<std::string, std::map<PartitionKey, uint64_t>> marking;
     std::map<std::string, Instant> timer_of;
     std::set<std::pair<Instant, std::string>> timers;
+    int64_t held_for = 0;  ///< The cut; 0: none.
+    Instant held_until = {};
   };
 
   Result<> apply_records(const BatchView& batch, EntryId) override { return table_.apply(batch); }

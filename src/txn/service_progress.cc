@@ -179,12 +179,14 @@ void Service::set_timer(const std::string& id, Instant at) {
 }
 
 Instant Service::next_deadline() const {
-  const Instant timer = leading_.timers.empty() ? Instant::never() : leading_.timers.begin()->first;
+  Instant timer = leading_.timers.empty() ? Instant::never() : leading_.timers.begin()->first;
+  if (leading_.held_for != 0) timer = std::min(timer, leading_.held_until);
   if (leading_.parked.empty()) return timer;
   return std::min(timer, leading_.requests.at(*leading_.parked.begin()).until);
 }
 
 void Service::on_time(Instant now) {
+  if (leading_.held_until <= now) end_hold(leading_.held_for);
   while (!leading_.parked.empty()) {
     const Token token = *leading_.parked.begin();
     const Request& request = leading_.requests.at(token);

@@ -214,6 +214,10 @@ constexpr Excuse kUndrawnNodeSettings[] = {
      "Batches of runs are smaller. A fault point has them read in pieces."},
     {"mirror.sources_dir mirror.memory_bytes",
      "Runs with two clusters stand in for the files, and draw the memory themselves."},
+    {"tier.url tier.endpoint tier.region tier.path_style tier.credentials_file tier.memory_bytes",
+     "Runs with an object store set these themselves."},
+    {"tier.credentials tier.credentials_url tier.role tier.trusted_file",
+     "tests/conformance/buckets covers the sources of credentials and TLS."},
     {"node.poll_us", "Only a real event loop polls."},
     {"node.rack http.bind http.group_offsets", "Written tests cover racks and the HTTP endpoint."},
     {"gateway.bind gateway.hosts gateway.tls gateway.trusted gateway.console "

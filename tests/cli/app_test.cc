@@ -53,6 +53,15 @@ TEST(CommandLine, MistakesAreUsageErrorsThatSayWhatToDo) {
       {"topic", "rm", "t"},                       // Without --yes.
       {"topic", "trim", "t", "--before", "end"},  // Likewise.
       {"topic", "grow", "t"},
+      {"backup"},
+      {"backup", "ls", "file"},
+      {"backup", "create", "--config", "node.toml"},
+      {"backup", "rm", "id"},
+      {"backup", "restore"},
+      {"backup", "restore", "--prefix", "old.", "--yes"},
+      {"backup", "restore", "--topics", "", "--yes"},
+      {"tier", "claim"},
+      {"tier", "purge", "1"},
       {"cluster", "safe-to-restart"},
       {"produce", "t", "--no-such-flag"},
       {"produce", "t", "-o", "xml", "-v", "x"},

@@ -44,8 +44,12 @@ constexpr std::string_view kConfigsWithoutLoss =
     "streams.num.standby.replicas streams.session.timeout.ms "
     // Offsets that are copied later only repeat more records after a failover.
     "taffrail.mirror.interval.ms "
-    // A file cannot name this one.
-    "taffrail.retention.paused";
+    // These decide when records reach the bucket, and from where they are read.
+    "local.retention.bytes local.retention.ms remote.log.copy.disable taffrail.backup.interval.ms "
+    "follower.fetch.last.tiered.offset.enable remote.log.manager.copy.max.bytes.per.second "
+    "remote.log.manager.fetch.max.bytes.per.second "
+    // It only permits a change of remote.storage.enable.
+    "remote.log.delete.on.disable";
 
 TEST(Losses, EveryConfigHasARuleOrAnExcuse) {
   const auto listed = split_at(kConfigsWithoutLoss, " ");

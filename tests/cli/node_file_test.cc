@@ -225,5 +225,26 @@ TEST(NodeFile, GivenBudgetsStayAndAreReportedIfTheyCannotFit) {
   EXPECT_EQ(find_memory_excess(large, {4}), std::nullopt);
 }
 
+TEST(TierTable, IsCompleteAndEachOfItsSettingsActs) {
+  const std::string table =
+      "[tier]\nurl = 's3://logs/a'\nendpoint = 'http://127.0.0.1:1'\nregion = 'r'\n"
+      "path_style = true\ncredentials_file = 'keys'\n";
+  const std::string node(example_node_file());
+  const NodeConfig config = parse_node_file(node + table, "n").value();
+  EXPECT_TRUE(parse_tier_file(table, "s").value() == config.tier);
+  EXPECT_TRUE(parse_node_file(write_node_file(config), "n").value().tier == config.tier);
+  EXPECT_FALSE(parse_tier_file(node + table, "s"));
+  EXPECT_FALSE(parse_tier_file("", "s"));
+  EXPECT_FALSE(parse_node_file(node + "[tier]\nregion = 'r'", "n"));
+  for (const std::string wrong :
+       {"url=logs", "url=s3://logs//a", "endpoint=http://127.0.0.1:1/logs", "region=a/b",
+        "path_style=false", "credentials=container", "credentials=instance", "role=a",
+        "credentials_url=http://127.0.0.1:1", "trusted_file=a"}) {
+    const auto refused = parse_node_file(node + table, "n", std::vector{"tier." + wrong});
+    ASSERT_FALSE(refused) << wrong;
+    EXPECT_THAT(refused.error().message, HasSubstr("tier." + wrong.substr(0, wrong.find('='))));
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::cli

@@ -156,7 +156,7 @@ TEST_F(Configs, KafkasOwnOfBrokersAreTakenWhateverFollowsFromThem) {
 }
 
 // A topic that has it from before can be changed all the same.
-TEST_F(Configs, EnablingTieredStorageIsRefused) {
+TEST_F(Configs, TieredStorageIsRefusedWithoutABucket) {
   const Change tiered{"remote.storage.enable", Op::kSet, "true"};
   EXPECT_EQ(alter({tiered}).error, ErrorCode::kInvalidConfig);
   const TopicId id = cluster.image.find_topic("t")->id;

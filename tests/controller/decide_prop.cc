@@ -36,6 +36,7 @@ size_t items_of(const ControllerCommand& command) {
     size_t operator()(const RemoveExpiredTokensCommand&) const { return 1; }
     size_t operator()(const BalanceCommand& c) const { return c.moves.size(); }
     size_t operator()(const LogOutCommand&) const { return 1; }
+    size_t operator()(const ArchiveCommand&) const { return 1; }
     size_t operator()(const MirrorCommand&) const { return 1; }
     size_t operator()(const RewindCommand&) const { return 1; }
   };

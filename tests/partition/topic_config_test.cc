@@ -77,8 +77,8 @@ TEST(TopicConfigTable, HoldsEveryKeyOfKafka) {
                            "follower.replication.throttled.replicas",
                            "errors.deadletterqueue.group.enable"})
     EXPECT_NE(find_topic_config_key(name), nullptr) << name;
-  // The others are Confluent's four keys of validation, three of taffrail.* and write.caching.
-  EXPECT_EQ(topic_config_keys().size(), 36u + 8u);
+  // The others are Confluent's four keys of validation, five of taffrail.* and write.caching.
+  EXPECT_EQ(topic_config_keys().size(), 36u + 10u);
 }
 
 TEST(TopicConfigTable, RetiredKeysAreKnownAndNotInTheTable) {

@@ -24,8 +24,9 @@ TEST(DefaultSeeds, FollowWhatUsersRunWithinABoundOnEvents) {
   EXPECT_LE(events / kSeeds, kMeanEventsMax);
   EXPECT_GE(runs["groups"], kSeeds / 5);
   EXPECT_GE(runs["transactions committed"], kSeeds / 5);
-  for (const char* name : {"schemas registered", "records piped", "records read over HTTP",
-                           "orders carried out", "sealed promotions", "forced promotions"})
+  for (const char* name :
+       {"schemas registered", "records piped", "records read over HTTP", "orders carried out",
+        "sealed promotions", "forced promotions", "backups restored"})
     EXPECT_GT(runs[name], 0U) << name;
 }
 

@@ -80,6 +80,7 @@ TEST(Scenario, EveryDrawHasATokenThatGivesItAgain) {
   const std::vector<Choices> flags = {{},
                                       {{"--large", 1}},
                                       {{"--operator", 1}},
+                                      {{"--tiers", 1}},
                                       {{"--mirrors", 1}},
                                       {{"--mirrors", 1}, {"--stretch", 3}},
                                       {{"--registry", 1}},

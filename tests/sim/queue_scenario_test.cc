@@ -13,7 +13,7 @@ namespace {
 TEST(QueueScenario, AboutOneSeedInTenHasQueues) {
   int with = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) with += has_queues(Scenario::from_seed(seed)) ? 1 : 0;
-  EXPECT_NEAR(with, 36, 15);  // The seeds with mirrors have none.
+  EXPECT_NEAR(with, 32, 15);  // The seeds with mirrors or tiers have none.
 }
 
 TEST(QueueScenario, AFileWithoutTheSettingsHasNoQueues) {

@@ -37,7 +37,9 @@ const Edges& allowed() {
       {"settings", {"group", "txn", "security"}},
       {"api", {"settings", "controller", "group", "partition", "protocol"}},
       {"mirror", {"api", "client"}},
-      {"node", {"mirror", "net_http"}},
+      {"tier", {"mirror", "net_s3"}},
+      {"node", {"tier"}},
+      {"net_s3", {"net_http", "json"}},
       {"net_http", {"net"}},
       {"monitoring", {"api", "net_http"}},
       {"client", {"net", "protocol", "security"}},
@@ -155,8 +157,9 @@ TEST(Includes, TheSimulatorsLibraryKnowsNothingOfKafka) {
 }
 
 TEST(Includes, ThirdPartiesStayBehindSourceFiles) {
-  const char* heavy[] = {"boost/", "spdlog/",  "zstd", "lz4",     "snappy",    "re2/",    "xxhash",
-                         "zlib",   "roaring/", "CLI/", "toml++/", "nlohmann/", "google/", "yaml.h"};
+  const char* heavy[] = {"boost/",  "spdlog/",   "zstd",    "lz4",      "snappy",
+                         "re2/",    "xxhash",    "zlib",    "roaring/", "CLI/",
+                         "toml++/", "nlohmann/", "google/", "yaml.h",   "expat"};
   const std::string adapter = "schema/protobuf/library.h";  // It counts as part of its library.
   for (const auto& [path, file] : Tree::get().sources()) {
     if (!file.is_header() || path.starts_with("tests/") || path == "src/" + adapter) continue;

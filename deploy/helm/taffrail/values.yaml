@@ -75,6 +75,19 @@ gateway:
     limits:
       memory: 1Gi
 
+# The S3 bucket for backups and tiered topics. url, endpoint and region are required together.
+tier:
+  url: ""
+  endpoint: ""
+  region: ""
+  pathStyle: false
+  # A Secret whose key `credentials` sets aws_access_key_id and aws_secret_access_key. For another
+  # source of credentials, put tier.credentials and its settings into settings.
+  secretName: ""
+
+# The existing ServiceAccount of the brokers' pods, for example one that is bound to a cloud's role.
+serviceAccountName: ""
+
 # A load balancer for each broker, for clients outside Kubernetes. It needs security.
 external:
   enabled: false

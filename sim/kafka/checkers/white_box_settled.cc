@@ -10,6 +10,7 @@
 #include "node/startup/identity.h"
 #include "partition/command.h"
 #include "partition/producers/producers.h"
+#include "partition/tier/tiering.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/white_box.h"
@@ -405,7 +406,7 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
           const bool comparable =
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
               (walked.empty() ? LogIndex{} : walked.back().index) == log.committed();
-          replayed.apply_start(partition->view().log_start);
+          replayed.apply_start(partition->tiering().local_start());
           ProducerTable live = partition->producer_table();
           // A start outlives the lost entry that set it. Aborted ranges below it hide no record.
           if (ledger_.ends_lost(partition->key()) > 0)
@@ -415,8 +416,9 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
             report(other_producers(i, live, replayed));
           const LogIndex at = partition->applied().index;
           // Each replica drops aborted ranges when it has compacted their records.
-          const Offset from =
-              was_compacted(cluster_, *partition) ? Offset(INT64_MAX) : partition->view().log_start;
+          const Offset from = was_compacted(cluster_, *partition)
+                                  ? Offset(INT64_MAX)
+                                  : partition->tiering().local_start();
           const AppliedLog& history = (*applied_)[partition->key()];
           if (may_be_replaying(*partition, history)) continue;
           if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) {

@@ -17,6 +17,7 @@
 #include "sim/kafka/drills/upgrade.h"
 #include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/themes/registry.h"
+#include "sim/kafka/tier/theme.h"
 #include "sim/kafka/watches/absence_watch.h"
 #include "sim/kafka/watches/dispute_watch.h"
 #include "sim/kafka/watches/lane_watch.h"
@@ -107,6 +108,8 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   if (settings.on("clients.habits")) world->tape().form_habits();
   if (has_mirrors(scenario)) {
     run_mirrors(*world, scenario, settings, options, report);
+  } else if (has_tiers(scenario)) {
+    run_tiers(*world, scenario, settings, options, report);
   } else {
     Run run(*world, scenario, settings, report);
     run.trouble();

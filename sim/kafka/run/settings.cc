@@ -18,6 +18,7 @@
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
+#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -150,6 +151,7 @@ constexpr std::string_view kDiffersWords[] = {"retention", "policy", "bytes"};
 // In the order of CachingUse.
 constexpr std::string_view kCachingWords[] = {"off", "on", "switched"};
 constexpr std::string_view kRackWords[] = {"none", "round", "pairs"};
+constexpr std::string_view kKeySourceWords[] = {"file", "web-identity", "container", "instance"};
 // In the order of ClerkWork.
 constexpr std::string_view kClerkWords[] = {"none", "table", "queue"};
 // In the order of SchemasOrigin.
@@ -342,6 +344,24 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("mirror.rate_bytes", 0, 0, 1 << 30, has_mirrors),
     number_setting("mirror.memory_bytes", 0, 0, 1 << 30, has_mirrors),
     number_setting("mirror.tombstone_ms", 0, 0, 60'000, has_mirrors),
+
+    // So many of the last brokers restore the backups of the others (sim/kafka/tier).
+    number_setting("tier.brokers", 0, 0, kSmallClusterMax, has_tiers),
+    time_setting("tier.interval", 400_ms, 100_ms, 5_s, has_tiers),
+    number_setting("tier.object_bytes", 1'000, 1, 1 << 24, has_tiers),
+    number_setting("tier.block_bytes", 500, 1, 1 << 20, has_tiers),
+    number_setting("tier.page_keys", 1'000, 1, 1'000, has_tiers),
+    word_setting("tier.credentials", kKeySourceWords, has_tiers),
+    switch_setting("tier.md5", has_tiers),
+    switch_setting("tier.queue", has_tiers),
+    switch_setting("tier.schemas", has_tiers),
+    switch_setting("tier.bare_west", has_tiers),
+    // 0 leaves these limits unset.
+    number_setting("tier.local_bytes", 0, 0, 1 << 30, has_tiers),
+    number_setting("tier.retention_bytes", 0, 0, 1 << 30, has_tiers),
+    number_setting("tier.retention_ms", 0, 0, 60'000, has_tiers),
+    number_setting("tier.rate_bytes", 0, 0, 1 << 30, has_tiers),
+    number_setting("tier.memory_bytes", 0, 0, 1 << 30, has_tiers),
 
     // The balancer runs (sim/kafka/drills/balancing.h).
     number_setting("controllers", 0, 0, 5, may_have_controllers),

@@ -48,7 +48,8 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
     return std::ranges::any_of(words,
                                [note](std::string_view word) { return note.contains(word); });
   };
-  if (has_any({"world.", "client.", "test.", "pipe.", "mirror."}) || is_step_of_registry(note))
+  if (has_any({"world.", "client.", "test.", "pipe.", "mirror.", "tier."}) ||
+      is_step_of_registry(note))
     return false;
   if (is_step_of_queues(note) || part == StepsOf::kQueues)
     return is_step_of_queues(note) && part == StepsOf::kQueues;

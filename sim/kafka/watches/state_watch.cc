@@ -13,7 +13,8 @@ namespace {
 // stops compiling when the state gets a new field, which then has to be compared or excused here.
 std::string state_difference(SavedState one, SavedState other) {
   auto& [last, begins, producers, requested_start, forget_below, aborted_from, machine, queues,
-         openings, mirror, machine_batches] = one;
+         openings, mirror, tiers, machine_batches] = one;
+  // Runs with `tiers` have no such watch. Their judge checks the table of each new leader.
   // `begins` and `machine_batches` are no state of a replica. Each replica drops aborted ranges
   // and raises `aborted_from` when it compacts, and WhiteBox compares those that readers need.
   producers.apply_start(Offset(INT64_MAX));

@@ -7,6 +7,7 @@
 
 #include "admin/health/checks.h"
 #include "admin/queues.h"
+#include "admin/tier/tiers.h"
 #include "admin/words.h"
 #include "base/internal_topics.h"
 #include "base/printable.h"
@@ -45,6 +46,15 @@ Result<> check_transactions(Task& task, client::Cluster& cluster, Instant deadli
                     "coordinator will end its transaction: run `taffrail txn abort --producer {0}`",
                     t.producer.value, t.first.value));
   return {};
+}
+
+void check_tiers(Task& task, client::Cluster& cluster, Instant deadline, Findings& findings) {
+  const Result<TierReply> status = ask_tiers(task, cluster, {TierRequest::Action::kStatus},
+                                             std::min(deadline, cluster.runtime().now() + 4_s));
+  if (!status) return findings.note("not checked", "backups", printable(status.error().text()));
+  for (const TierFinding& one : status->findings)
+    findings.all.push_back(
+        {printable(one.name), printable(one.subject), printable(one.text), one.is_problem});
 }
 
 }  // namespace
@@ -120,6 +130,7 @@ Result<Health> check_health(Task& task, client::Cluster& cluster, Instant deadli
       findings.note("not checked", "queues", printable(seen.error().text()));
   if (presence.has_mirrors)
     check_mirrors(task, cluster, std::min(deadline, cluster.runtime().now() + 4_s), findings);
+  if (presence.has_tiers) check_tiers(task, cluster, deadline, findings);
   if (task.cancelled()) return fail(Errc::kCancelled);
   return Health{std::move(findings), brokers.size(), partitions};
 }

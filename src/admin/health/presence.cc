@@ -6,6 +6,7 @@
 #include <map>
 
 #include "admin/words.h"
+#include "controller/tier/messages.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/mirror_tags.h"
 
@@ -116,6 +117,7 @@ Presence presence_in(const BrokerAnswers& answers) {
   presence.witness = witness;
   presence.voters = seen.voters;
   presence.has_mirrors = seen.unknown_tags.contains(protocol::kMirrorTag);
+  presence.has_tiers = seen.unknown_tags.contains(kTierTag);
   for (const auto& [id, answer] : answers) presence.versions[id] = answer.program_version;
   const BrokerId leader = seen.broker_id == kNoBroker ? seen.controller_id : seen.metadata_leader;
   if (presence.alive.contains(leader)) presence.controller = leader;

@@ -34,6 +34,7 @@ struct Presence {
   /// An entry for each broker that has answered. Versions before 0.3.0 and Kafka give no text.
   std::map<BrokerId, std::string> versions;
   bool has_mirrors = false;  ///< There is a mirror, or a topic that is sealed or following.
+  bool has_tiers = false;    ///< The cluster uses a bucket, or has restored topics.
 
   /// `alive` without the controllers.
   std::set<BrokerId> alive_brokers() const;

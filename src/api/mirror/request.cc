@@ -7,6 +7,7 @@
 #include "api/access/access.h"
 #include "api/access/rule_changes.h"
 #include "api/mirrors.h"
+#include "api/tier/restoring.h"
 #include "controller/mirror/messages.h"
 #include "net/memory_budget.h"
 #include "protocol/limits.h"
@@ -97,6 +98,9 @@ MirrorReply answer_about_mirrors(Task& task, const Request& request, ByteView by
   const Result<MirrorRequest> asked = decode_mirror_request(bytes);
   if (!asked) return {protocol::ErrorCode::kInvalidRequest, asked.error().message};
   if (auto refusal = refuse_mirror_change(access, *asked)) return *refusal;
+  for (const MirrorTopic& topic : asked->change.topics)
+    if (is_being_restored(broker.controller().image().find_topic(topic.id)))
+      return {protocol::ErrorCode::kPolicyViolation, "A topic is being restored from a backup."};
   if (action == MirrorAction::kAccess && !has_authorizer(broker))
     return {protocol::ErrorCode::kSecurityDisabled, std::string(kNoAuthorizer)};
   if (action == MirrorAction::kChange)

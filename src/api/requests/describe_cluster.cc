@@ -7,6 +7,7 @@
 #include "api/controller_reports.h"
 #include "api/mirror/request.h"
 #include "api/routing/partition_view.h"
+#include "api/tier/request.h"
 #include "consensus/driver/driver.h"
 #include "protocol/messages/mirror_tags.h"
 #include "runtime/remote.h"
@@ -36,6 +37,7 @@ protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
         return each.second.mirror.role != MirrorRole::kWritable;
       }))
     response.unknown_tags.add(protocol::kMirrorTag, "");
+  announce_tiers(first_shard, response.unknown_tags);
   return response;
 }
 
@@ -61,6 +63,12 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
           const ByteView asked = as_bytes(*protocol::find_tag_data(tags, protocol::kMirrorTag));
           response.unknown_tags.add(protocol::kMirrorTag,
                                     serve_mirror_request(task, request, asked));
+          return std::move(response);
+        });
+  if (asks_about_tiers(message.unknown_tags))
+    return Outcome<protocol::DescribeClusterResponse>::later(
+        [request, response, tags = std::move(message.unknown_tags)](Task& task) mutable {
+          serve_tier_request(task, request, tags, response.unknown_tags);
           return std::move(response);
         });
   const Access access(broker, request.connection, "DescribeCluster");

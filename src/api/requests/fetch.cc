@@ -18,9 +18,12 @@
 #include "api/routing/on_partitions.h"
 #include "api/routing/pace.h"
 #include "api/serve.h"
+#include "api/tier/restoring.h"
 #include "base/check.h"
 #include "net/memory_budget.h"
 #include "partition/mirror/mirroring.h"
+#include "partition/tier/cold.h"
+#include "protocol/messages/tier_tags.h"
 
 namespace taffrail::handlers {
 
@@ -33,6 +36,9 @@ namespace {
 const NoteKind kNoteFetch("api.fetch");
 
 constexpr ByteCount kBatchUsually = 1_MiB;  // max.message.bytes, unless somebody changed it.
+/// A fetch that has only records from the bucket to give waits so long for them, even if it asks
+/// for less. Otherwise its client would ask again at once, or conclude that there are none.
+constexpr Duration kLoadWait = 1_s;
 constexpr std::string_view kSelectorConfig = "replica.selector.class";
 
 /// One fetch and where it has got to.
@@ -64,6 +70,12 @@ class Fetch {
   /// True if waiting cannot make the answer better: enough bytes, an error, nobody to wait for. It
   /// also estimates the size of the response, so call it between the last wait and the answer.
   bool is_enough(Pace& pace);
+  /// The end of the wait, by the last is_enough(). A failed load is not reported at once, because
+  /// clients repeat their fetch without a pause.
+  Instant waits_until(Instant began, Instant asked) const {
+    if (has_failed_load_) return std::min(asked, began + kLoadWait);
+    return only_loads_ ? std::max(asked, began + kLoadWait) : asked;
+  }
   /// Builds the response under a memory reservation that lasts as long as the response. Queues for
   /// memory unless some is free or the fetch is small. If none is granted by `deadline`, the
   /// response has no records and asks the client to retry later.
@@ -115,6 +127,8 @@ class Fetch {
   FetchWatch watch_;
   std::set<PartitionKey> watched_;  ///< A request may name a partition many times.
   Readable readable_;
+  bool only_loads_ = false;
+  bool has_failed_load_ = false;
   bool at_least_one_ = true;
   bool has_records_ = false;  ///< Until set, a batch is returned even beyond all limits (KIP-74).
   MemoryBudget::Reservation space_;
@@ -138,6 +152,11 @@ Fetch::Found Fetch::find(const FetchRequest::Topic& topic, const FetchRequest::P
   }
   if (!has_partition(record, partition.partition)) {
     found.error = record == nullptr ? unknown_topic(by_id) : ErrorCode::kUnknownTopicOrPartition;
+    return found;
+  }
+  // All clients retry after this error. It names no leader, so that they pause first.
+  if (is_being_restored(record)) {
+    found.error = ErrorCode::kNotLeaderOrFollower;
     return found;
   }
   found.key = {record->id, partition.partition};
@@ -215,6 +234,7 @@ void Fetch::unwatch(Pace& pace) {
 
 bool Fetch::is_enough(Pace& pace) {
   bool has_news = false;
+  bool loads = false;
   ByteCount bytes = 0;
   Readable sum;
   for (const auto& topic : message_.topics)
@@ -231,6 +251,10 @@ bool Fetch::is_enough(Pace& pace) {
             std::min(there, static_cast<ByteCount>(std::max(partition.partition_max_bytes, 1)));
         sum.about += there;
         sum.most += static_cast<ByteCount>(std::max(partition.partition_max_bytes, 0));
+      } else {
+        const ColdReads::Load load = ask_to_load(*found.replica, from);
+        loads = loads || load == ColdReads::Load::kPending;
+        has_failed_load_ = has_failed_load_ || load == ColdReads::Load::kFailed;
       }
       if (has_news || std::cmp_greater_equal(bytes, message_.min_bytes)) continue;
       const ReadView view = found.replica->view();
@@ -241,7 +265,8 @@ bool Fetch::is_enough(Pace& pace) {
       std::max(kBatchUsually, std::min({sum.most, kFetchAnswerMax,
                                         static_cast<ByteCount>(std::max(message_.max_bytes, 0))}));
   readable_ = sum;
-  return has_news || std::cmp_greater_equal(bytes, message_.min_bytes) ||
+  only_loads_ = loads && bytes == 0;
+  return has_news || (std::cmp_greater_equal(bytes, message_.min_bytes) && !only_loads_) ||
          (nudge_ != nullptr && nudge_->given);
 }
 
@@ -267,7 +292,14 @@ Faulty<std::vector<Slice>> read_for_fetch(Task& task, Partition& replica, Offset
                                           const ReadView& view, ByteCount max, bool at_least_one,
                                           std::vector<AbortedTransaction>* aborted,
                                           LocatedBatches* in_files) {
-  if (Mirroring& mirroring = replica.mirroring(); mirroring.may_have_fillers(from))
+  const bool is_remote = is_cold(replica, from);
+  // The other partitions of the fetch must not wait for the bucket.
+  if (is_remote) {
+    const ColdReads::Load load = ask_to_load(replica, from);
+    if (load == ColdReads::Load::kPending) return std::vector<Slice>{};
+    if (load == ColdReads::Load::kFailed) return std::unexpected(bucket_fault());
+  }
+  if (Mirroring& mirroring = replica.mirroring(); is_remote || mirroring.may_have_fillers(from))
     return mirroring.read_past_fillers(task, from, view, max, at_least_one, aborted);
   if (aborted == nullptr) return replica.read(task, from, view, max, at_least_one, in_files);
   return replica.read_committed(task, from, view, max, at_least_one, *aborted, in_files);
@@ -357,6 +389,9 @@ void Fetch::answer_partition(Task& task, const FetchRequest::Topic& topic,
   if (!batches->empty() || !in_files.ranges.empty())
     note_records(found, partition.fetch_offset, out, batches->empty() ? nullptr : &batches->back(),
                  in_files.next_offset);
+  else if (message_.min_bytes == 0 && version_ >= 12 &&
+           is_cold(*found.replica, partition.fetch_offset))
+    out.unknown_tags.add(protocol::kLoadingTag, "");
   // A response with one batch keeps only one block alive.
   if (has_records_ || batches->size() > 1) copy_scattered(*batches);
   for (Slice& batch : *batches) out.records.add(std::move(batch));
@@ -421,10 +456,12 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
       [&broker, deadline, fetch = std::move(fetch)](Task& task) mutable {
         Pace pace(task);
         bool may_wait = true;
-        while (!fetch->is_enough(pace) && may_wait && broker.runtime().now() < deadline) {
+        const Instant began = broker.runtime().now();
+        const auto until = [&] { return fetch->waits_until(began, deadline); };
+        while (!fetch->is_enough(pace) && may_wait && broker.runtime().now() < until()) {
           // Registered anew each time: replicas come and go while this waits. The second check
           // follows the registration, so what arrives between two turns is seen or ends the wait.
-          may_wait = fetch->watch(pace) && !fetch->is_enough(pace) && fetch->wait(task, deadline);
+          may_wait = fetch->watch(pace) && !fetch->is_enough(pace) && fetch->wait(task, until());
           fetch->unwatch(pace);
         }
         return fetch->answer_in_turn(task, pace, broker.runtime().now() + MemoryBudget::kWaitMax);

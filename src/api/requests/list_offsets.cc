@@ -4,7 +4,9 @@
 #include "api/cached_records.h"
 #include "api/common.h"
 #include "api/routing/pace.h"
+#include "api/tier/restoring.h"
 #include "net/memory_budget.h"
+#include "partition/tier/tiering.h"
 #include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::handlers {
@@ -68,6 +70,8 @@ std::expected<Partition*, ErrorCode> find_leader_with_cached(
     const protocol::ListOffsetsRequest::Partition& asked, const CachedRecords& cached,
     Instant deadline) {
   const auto leader = find_leader(broker, name, asked.partition_index, asked.current_leader_epoch);
+  if (leader && is_being_restored(broker.controller().image().find_topic((*leader)->key().topic)))
+    return std::unexpected(offset_not_available(version));
   if (!leader || (asked.timestamp != ListOffsetsTimestamp::kLatest && !searches(asked.timestamp)))
     return leader;
   if (cached.are_applied(**leader)) return leader;
@@ -89,6 +93,17 @@ void note_listed_offset(Runtime& runtime, const PartitionKey& key, const ReadVie
             view.last_stable.value, view.high_watermark.value)
         .about(subject::offsets(key.text(), offset.value, offset.value));
   });
+}
+
+// Gives kNoOffset if the bucket has none of the partition's records, as Kafka does.
+Offset offset_of_tier(const Partition& replica, int64_t timestamp) {
+  const Offset local = replica.tiering().local_start();
+  if (timestamp == ListOffsetsTimestamp::kEarliestLocal) return local;
+  const Offset start = replica.view().log_start;
+  const auto state = replica.tiering().applied();
+  if (!state || state->uploaded_end() <= start || (!replica.config().is_tiered && local <= start))
+    return kNoOffset;
+  return state->uploaded_end() - (timestamp == ListOffsetsTimestamp::kLatestTiered ? 1 : 0);
 }
 
 void answer(Task& task, BrokerContext& broker, std::string_view principal, bool takes_answers,
@@ -122,7 +137,7 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
   // Until the new leader has committed an entry of its own, its watermark may lie below what
   // clients saw, and deleted records may still be visible.
   const bool earliest = asked.timestamp == ListOffsetsTimestamp::kEarliest ||
-                        asked.timestamp == ListOffsetsTimestamp::kEarliestLocal;
+                        asked.timestamp <= ListOffsetsTimestamp::kEarliestLocal;
   const Offset end = committed_only ? view.last_stable : view.high_watermark;
   if (earliest || committed_only ? !replica->log_start_is_current()
                                  : !replica->high_watermark_is_current()) {
@@ -142,11 +157,12 @@ void answer(Task& task, BrokerContext& broker, std::string_view principal, bool 
       if (out.error_code == ErrorCode::kNone) report(end, view.epoch);
       return;
     case ListOffsetsTimestamp::kEarliest:
-    case ListOffsetsTimestamp::kEarliestLocal:
       return report(view.log_start, replica->epoch_at(view.log_start));
-    // Nothing is tiered: there is no such offset.
+    case ListOffsetsTimestamp::kEarliestLocal:
     case ListOffsetsTimestamp::kLatestTiered:
     case ListOffsetsTimestamp::kEarliestPendingUpload:
+      if (const Offset at = offset_of_tier(*replica, asked.timestamp); at != kNoOffset)
+        report(at, replica->epoch_at(at));
       return;
     case ListOffsetsTimestamp::kMaxTimestamp:
       found = replica->find_max_timestamp(task, principal);

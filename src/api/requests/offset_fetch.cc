@@ -6,6 +6,7 @@
 
 #include "api/routing/groups.h"
 #include "api/routing/repeated_topics.h"
+#include "api/tier/restoring.h"
 #include "api/topic_checks.h"
 #include "protocol/messages/commit_age.h"
 
@@ -22,7 +23,8 @@ struct FetchCall {
   OffsetFetchRequest::Group asked;
   Asked<group::Answer> answer;                          ///< Null: no coordinator here.
   std::shared_ptr<TopicChecks::Round> round = nullptr;  ///< Null: no topic is being checked.
-  std::set<TopicId> presumed = {};  ///< The checked topics whose offsets have no id.
+  std::set<TopicId> presumed = {};  ///< If one of these is deleted, the client has to ask again.
+  bool awaits_restore = false;
 };
 
 // Before v2 an answer has no place for an error of the group. What is not named in it was never
@@ -67,6 +69,7 @@ void drop_offsets_of_deleted_topics(Task& task, BrokerContext& broker, Clearance
 
 // The name may belong to a newer topic than this shard knows, and a consumer that is given the
 // former topic's offset skips records. An offset without an id is taken for the known topic's.
+// With backups, the newer topic may be about to get the same offset from a restore.
 void begin_topic_check(BrokerContext& broker, FetchCall& call) {
   const auto& reply = std::get<group::FetchReply>(call.answer->answer);
   if (reply.error != ErrorCode::kNone) return;
@@ -77,7 +80,8 @@ void begin_topic_check(BrokerContext& broker, FetchCall& call) {
                                    ? image.find_topic(std::string_view(item.at.topic))
                                    : image.find_topic(item.value->topic_id);
     if (topic != nullptr) call.round = broker.topic_checks().check(topic->id);
-    if (topic != nullptr && item.value->topic_id.is_zero()) call.presumed.insert(topic->id);
+    if (topic != nullptr && (item.value->topic_id.is_zero() || !image.archive_items().empty()))
+      call.presumed.insert(topic->id);
   }
 }
 
@@ -101,6 +105,8 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
   group::FetchReply reply;
   reply.error = ErrorCode::kNotCoordinator;
   if (call.answer != nullptr) reply = std::move(std::get<group::FetchReply>(call.answer->answer));
+  if (call.awaits_restore && reply.error == ErrorCode::kNone)
+    reply.error = ErrorCode::kCoordinatorLoadInProgress;
   out.error_code = reply.error;
   if (reply.error != ErrorCode::kNone) return out;
   const bool by_id = version >= 10;
@@ -153,23 +159,26 @@ OffsetFetchResponse::Group fetched(BrokerContext& broker, int16_t version, Fetch
 }
 
 FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest::Group asked,
-                      bool require_stable) {
+                      bool require_stable, bool doubts_unknown = false) {
   group::FetchRequest fetch;
   fetch.require_stable = require_stable;
   fetch.group = asked.group_id;
   fetch.member = asked.member_id;
   fetch.epoch = asked.member_epoch;
   auto& wanted = fetch.wanted;
+  bool awaits_restore = false;
   if (asked.topics) {
     wanted.emplace();
     for (const auto& topic : *asked.topics) {
-      const TopicRecord* record =
-          version >= 10 ? broker.controller().image().find_topic(topic.topic_id) : nullptr;
+      const TopicRecord* record = resolve_topic(broker, topic.name, topic.topic_id, version >= 10);
+      awaits_restore |= record == nullptr ? doubts_unknown : is_being_restored(record);
       for (const int32_t index : topic.partition_indexes)
         wanted->push_back({record == nullptr ? bounded_topic(topic.name) : record->name, index});
     }
   }
   FetchCall call{std::move(asked), nullptr};
+  // This precedes the read, because a restore stores its offsets just before it ends.
+  call.awaits_restore = awaits_restore;
   if (group::Service* groups = find_groups(broker, call.asked.group_id))
     call.answer = ask_coordinator(*groups, &group::Service::fetch, version, fetch);
   return call;
@@ -270,7 +279,8 @@ void add_part(OffsetFetchResponse::Group& whole, OffsetFetchResponse::Group part
 std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext& broker,
                                                       int16_t version,
                                                       OffsetFetchRequest::Group asked,
-                                                      bool require_stable, Instant deadline) {
+                                                      bool require_stable, bool doubts_unknown,
+                                                      Instant deadline) {
   OffsetFetchResponse::Group whole;
   whole.group_id = asked.group_id;
   auto topics = std::exchange(asked.topics, std::nullopt);
@@ -278,7 +288,7 @@ std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext&
     if (!whole.topics.empty()) give_way(task);
     OffsetFetchRequest::Group part = asked;
     part.topics = std::move(some);
-    FetchCall call = begin_fetch(broker, version, std::move(part), require_stable);
+    FetchCall call = begin_fetch(broker, version, std::move(part), require_stable, doubts_unknown);
     std::vector<OffsetFetchResponse::Group> answer;
     if (!finish_fetches(task, broker, version, {&call, 1}, deadline, answer)) return std::nullopt;
     whole.error_code = answer[0].error_code;
@@ -292,6 +302,28 @@ std::optional<OffsetFetchResponse::Group> fetch_group(Task& task, BrokerContext&
   return whole;
 }
 
+// A restore brings offsets with its topics, so only current metadata shows that an unknown topic
+// has none.
+bool may_name_restored_topic(Task& task, BrokerContext& broker, int16_t version,
+                             const OffsetFetchRequest& message) {
+  // A cluster that can reach no backup answers without its controller.
+  if (broker.config().tier.url.empty() && broker.config().mirror.sources_dir.empty() &&
+      broker.controller().image().archive_items().empty())
+    return false;
+  Pace pace(task);
+  for (const auto& asked : message.groups) {
+    pace.step(1);
+    if (!asked.topics || find_groups(broker, asked.group_id) == nullptr) continue;
+    for (const auto& topic : *asked.topics) {
+      pace.step(1);
+      if (resolve_topic(broker, topic.name, topic.topic_id, version >= 10) == nullptr)
+        return !broker.shard_clearances().obtain(task) ||
+               awaits_restored_topics(broker.controller().image());
+    }
+  }
+  return false;
+}
+
 /// From v8 on; older requests are turned into one of these and back.
 Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRequest message) {
   return Outcome<OffsetFetchResponse>::later(
@@ -300,6 +332,7 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
         constexpr size_t kGroupsAtOnce = 500;
         Pace pace(task);
         OffsetFetchResponse response;
+        const bool doubts_unknown = may_name_restored_topic(task, broker, version, message);
         const Instant deadline = broker.runtime().now() + 5_s;
         std::vector<FetchCall> begun;  // Consecutive groups that ask for all their offsets.
         for (size_t i = 0; i < message.groups.size(); ++i) {
@@ -307,7 +340,7 @@ Outcome<OffsetFetchResponse> fetch_offsets(const Request& request, OffsetFetchRe
           size_t steps = kStepsPerFetchedGroup;
           if (asked.topics) {
             auto group = fetch_group(task, broker, version, std::move(asked),
-                                     message.require_stable, deadline);
+                                     message.require_stable, doubts_unknown, deadline);
             if (!group) return std::nullopt;
             for (const auto& topic : group->topics) steps += 1 + topic.partitions.size();
             response.groups.push_back(*std::move(group));

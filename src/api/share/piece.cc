@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/routing/pace.h"
+#include "api/tier/restoring.h"
 #include "controller/configs/group_configs.h"
 #include "protocol/messages/unseen_release.h"
 
@@ -52,6 +53,8 @@ void refuse_acknowledgements(ShareItem& item, QueueError error) {
 template <class Call>
 std::invoke_result_t<Call, Queues&> in_queues(BrokerContext& broker, const ShareItem& item,
                                               const Call& call) {
+  if (is_being_restored(broker.controller().image().find_topic(item.key.topic)))
+    return std::unexpected(QueueError{QueueFault::kTimedOut, "the topic is being restored"});
   if (Partition* replica = broker.find_partition(item.key)) return call(replica->queues());
   return std::unexpected(QueueError{QueueFault::kNotLeader, {}});
 }
@@ -183,6 +186,9 @@ void SharePiece::acquire_in(Task& task, ShareItem& item, queue::FetchLimits& lef
     return queues.acquire(task, member_.group, member_.owner, here);
   });
   item.was_watched = item.asks_again = false;
+  // The partition is loading its records from the bucket, which is no error for the client.
+  if (!delivery && delivery.error().what == QueueFault::kTimedOut && !task.cancelled())
+    return void(item.asks_again = true);
   if (!delivery) return refuse_share_fetch(item, std::move(delivery.error()));
   if (delivery->acquired.empty()) return;
   item.acquired = delivery->ticket;

@@ -24,7 +24,8 @@ struct ActingConfigs {
 
   bool is_worsened_by(const Loss& loss, const ChangedConfig& change) const {
     const auto old = values.find(loss.config);
-    return old == values.end() || loss.follows(old->second, change.second);
+    if (old == values.end()) return loss.safest == nullptr || change.second != loss.safest;
+    return loss.follows(old->second, change.second);
   }
 };
 

@@ -17,6 +17,10 @@ constexpr Loss kLosses[] = {
     // A record with an old timestamp of its producer expires at once.
     {"message.timestamp.type", Loss::kExpiredRecords, "LogAppendTime", "CreateTime"},
     {"taffrail.share.retain", Loss::kExpiredRecords, "true", "false"},
+    {"taffrail.retention.paused", Loss::kExpiredRecords, "true", "false"},
+    {"remote.storage.enable", Loss::kRecords, "true", "false"},
+    {"taffrail.backup", Loss::kRecords, "true", "false"},
+    {"taffrail.backup.retention.ms", Loss::kRecords},
     {"delete.retention.ms", Loss::kCompactedRecords},
     {"min.compaction.lag.ms", Loss::kCompactedRecords},
     {"log.cleaner.threads", Loss::kCompactedRecords},

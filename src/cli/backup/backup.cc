@@ -12,6 +12,7 @@
 #include "cli/node/node_draft.h"
 #include "cli/node/serve.h"
 #include "cli/security/sources.h"
+#include "cli/tier/backups.h"
 #include "posix/output_path.h"
 #include "posix/owners.h"
 #include "storage/recovery/reshard.h"
@@ -152,7 +153,10 @@ Result<bool> report_damage(Task& task, Session& session, const std::string& path
 }
 
 Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
+  // A mistyped subcommand is taken for FILE.
+  session.out.suggest("for a running cluster, use `taffrail backup create|ls|keep|rm|restore`");
   const NodePlan plan = TRY(serve_config(task, session, options.serve));
+  session.out.suggest("");
   std::vector<std::unique_ptr<DirectoryLock>> locks;
   ClusterId generation;
   for (const std::string& path : plan.config.data_dirs) {
@@ -205,12 +209,21 @@ Result<ExitCode> back_up(Task& task, Session& session, const Backup& options) {
 
 void add_backup(Subcommand root) {
   const Subcommand c =
-      root.add("backup", "Write the data, settings and secrets of a stopped node to a file");
+      root.add("backup", "Back up a running cluster to its bucket, or a stopped node to a file");
   Backup& o = c.runs(&back_up);
-  c.option("FILE", o.file, "The archive to write, which must not exist")
-      .required()
+  c.option("FILE", o.file, "A new archive for the data, settings and secrets of a stopped node")
       .completes(kFileNames);
   add_node_flags(c, o.serve);
+  const auto is_live = std::make_shared<bool>(false);
+  add_live_backups(c, [&o, is_live](Parsed&) -> Result<> {
+    *is_live = true;
+    if (o.file.empty() && o.serve.config_file.empty() && o.serve.set.empty()) return {};
+    return fail(Errc::kInvalid, "a subcommand of `backup` takes no FILE, --config or --set");
+  });
+  c.after_parsing([&o, is_live](Parsed&) -> Result<> {
+    if (*is_live || !o.file.empty()) return {};
+    return fail(Errc::kInvalid, "FILE is required, or one of create, ls, keep, rm and restore");
+  });
 }
 
 }  // namespace taffrail::cli

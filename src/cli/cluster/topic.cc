@@ -16,6 +16,7 @@
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/place.h"
+#include "cli/tier/backups.h"
 #include "cli/with_cluster.h"
 #include "client/admin/cluster_admin.h"
 #include "controller/balance/required_moves.h"
@@ -172,6 +173,21 @@ Result<ExitCode> topic_ls(Task& task, Session& session, const TopicListing& opti
       });
 }
 
+bool are_offsets_withheld(const Result<client::OffsetRange>& range) {
+  return !range && client::kafka_code(range.error()) == protocol::ErrorCode::kOffsetNotAvailable;
+}
+
+// A new leader withholds its offsets for a moment, but a restore may do so for hours.
+Result<client::OffsetRange> offsets_to_show(Task& task, client::Cluster& cluster,
+                                            const client::TopicPartition& at, Instant deadline) {
+  client::Admin admin(cluster);
+  for (const Duration time : {2_s, 4_s}) {
+    auto range = admin.offsets(task, at, std::min(deadline, cluster.runtime().now() + time));
+    if (range || are_offsets_withheld(range)) return range;
+  }
+  return admin.offsets(task, at, deadline);
+}
+
 Result<ExitCode> topic_show(Task& task, Session& session, const std::string& name) {
   return with_cluster(
       task, session, needs_on_topics(security::Operation::kDescribe, {name}),
@@ -191,10 +207,12 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
         // JSON repeats in each row what the table prints once.
         if (session.out.json())
           for (const char* column : {"TOPIC", "ID", "CONFIGS"}) table.columns.emplace_back(column);
+        bool is_withheld = false;
         for (const auto& p : topic.partitions) {
           client::OffsetRange range;
-          if (p.leader != kNoBroker) {
-            auto asked = admin.offsets(task, {name, p.index}, deadline);
+          if (p.leader != kNoBroker && !is_withheld) {
+            auto asked = offsets_to_show(task, cluster, {name, p.index}, deadline);
+            is_withheld = are_offsets_withheld(asked);
             if (asked)
               range = *asked;
             else if (asked.error().code == Errc::kCancelled)
@@ -210,6 +228,10 @@ Result<ExitCode> topic_show(Task& task, Session& session, const std::string& nam
           TRY(add_compaction_columns(task, session, cluster, topic, deadline, table));
         TRY(session.out.say(task, fmt::format("topic {}  id {}", printable(name), id)));
         TRY(session.out.table(task, table));
+        if (is_withheld)
+          TRY(session.out.note(task,
+                               "note: offsets are not available yet; `taffrail tier status` shows "
+                               "whether the topic is being restored"));
         if (!configs)
           TRY(session.out.note(task,
                                "note: cannot read the topic's configs: " + configs.error().text()));
@@ -251,6 +273,7 @@ Result<ExitCode> topic_rm(Task& task, Session& session, const TopicRemoval& opti
             TRY(session.out.note(task,
                                  fmt::format("warning: with the removal of {}, {}", name, loss)));
         }
+        TRY(note_backups_keep_records(task, session.out, cluster));
         return ExitCode::kOk;
       });
 }
@@ -360,6 +383,7 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
         }
         if (!table.rows.empty()) TRY(session.out.table(task, table));
         TRY(going);
+        TRY(note_backups_keep_records(task, session.out, cluster));
         return ExitCode::kOk;
       });
 }

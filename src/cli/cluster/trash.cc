@@ -123,6 +123,8 @@ Result<ExitCode> topic_undelete(Task& task, Session& session, const TopicUndelet
         if (!copied && copied.error().code == Errc::kExists)
           session.out.suggest("--as NAME copies the records into a topic of another name");
         if (!copied && copied.error().code == Errc::kNotFound) session.out.suggest(kListTrashHint);
+        if (!copied && copied.error().code == Errc::kCorrupt)
+          session.out.suggest("`taffrail backup ls` lists backups, which may have the records");
         if (!copied) return std::unexpected(copied.error());
         TRY(print_undeleted(task, session.out, *copied));
         return ExitCode::kOk;

@@ -9,6 +9,7 @@
 #include "cli/kafka/image_variables.h"
 #include "cli/node/node_file.h"
 #include "cli/security/gateway_plan.h"
+#include "cli/tier/files.h"
 
 namespace taffrail::cli {
 namespace {
@@ -68,6 +69,7 @@ Result<DraftPtr> merge_node_sources(Task& task, Host& host, const Serve& options
     if (!path.starts_with('/')) path.insert(0, draft->directory);
   if (std::string& path = draft->config.mirror.sources_dir; !path.empty() && !path.starts_with('/'))
     path.insert(0, draft->directory);
+  resolve_tier_paths(draft->config.tier, draft->directory);
   draft->has_default_data =
       !sets_node_data(options) &&
       (kafka.is_whole ? !kafka.names_directories

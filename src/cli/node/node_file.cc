@@ -15,6 +15,7 @@
 #include "cli/security/node_security.h"
 #include "cli/words.h"
 #include "settings/node_settings.h"
+#include "tier/bucket/options.h"
 
 namespace taffrail::cli {
 namespace {
@@ -101,6 +102,18 @@ Result<> collect(const toml::table& table, const std::string& prefix, std::strin
   return {};
 }
 
+Result<std::vector<GivenSetting>> given_in_file(std::string_view text, std::string_view name) {
+  const toml::parse_result parsed = toml::parse(text);
+  if (!parsed) {
+    const auto& error = parsed.error();
+    return fail(Errc::kInvalid, fmt::format("{}:{}:{}: {}", name, error.source().begin.line,
+                                            error.source().begin.column, error.description()));
+  }
+  std::vector<GivenSetting> given;
+  TRY(collect(parsed.table(), "", name, given));
+  return given;
+}
+
 std::optional<BaseUnit> unit_of(const NodeSetting& setting) {
   if (setting.kind == "ms") return BaseUnit::kMilliseconds;
   if (setting.kind == "seconds") return BaseUnit::kSeconds;
@@ -142,6 +155,12 @@ Result<> apply(NodeConfig& config, const GivenSetting& given, const std::vector<
                                           key_meant(given.key, all)));
 }
 
+Result<> check_tier_table(const TierConfig& table, std::string_view file) {
+  const Result<s3::Location> found = s3::locate(tier::s3_options(table));
+  if (found) return {};
+  return fail(Errc::kInvalid, fmt::format("{}: tier.{}", file, found.error().message));
+}
+
 Result<> check_complete(const NodeConfig& c, std::string_view file) {
   std::string missing;
   if (c.id == kNoBroker)
@@ -174,6 +193,8 @@ Result<> check_complete(const NodeConfig& c, std::string_view file) {
                 fmt::format("{}: raft.heartbeat_ms is more than half of raft.election_min_ms: "
                             "one lost message would start an election",
                             file));
+  // A node without a bucket uses the memory for restores.
+  if (c.tier != TierConfig{.memory = c.tier.memory}) TRY(check_tier_table(c.tier, file));
   return {};
 }
 
@@ -232,14 +253,7 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
                                    std::span<const std::string> overrides,
                                    std::set<std::string>* given_keys,
                                    std::span<const GivenSetting> from_kafka) {
-  const toml::parse_result parsed = toml::parse(text);
-  if (!parsed) {
-    const auto& error = parsed.error();
-    return fail(Errc::kInvalid, fmt::format("{}:{}:{}: {}", name, error.source().begin.line,
-                                            error.source().begin.column, error.description()));
-  }
-  std::vector<GivenSetting> given;
-  TRY(collect(parsed.table(), "", name, given));
+  std::vector<GivenSetting> given = TRY(given_in_file(text, name));
   given.insert(given.end(), from_kafka.begin(), from_kafka.end());
   const std::vector<NodeSetting> all = node_settings();
   NodeConfig config;
@@ -265,6 +279,19 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
   TRY(check_complete(config, name));
   config.shards = std::max(config.shards, static_cast<uint32_t>(config.data_dirs.size()));
   return config;
+}
+
+Result<TierConfig> parse_tier_file(std::string_view text, std::string_view name) {
+  const std::vector<GivenSetting> given = TRY(given_in_file(text, name));
+  const std::vector<NodeSetting> all = node_settings();
+  NodeConfig config;
+  for (const GivenSetting& g : given) {
+    if (!g.key.starts_with("tier.") || g.key == "tier.memory_bytes")
+      return refuse_setting(g, "removed, because this file only names a bucket, under [tier]");
+    TRY(apply(config, g, all));
+  }
+  TRY(check_tier_table(config.tier, name));
+  return config.tier;
 }
 
 std::string write_node_file(const NodeConfig& config) {

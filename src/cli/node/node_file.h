@@ -25,6 +25,8 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
                                    std::span<const std::string> overrides = {},
                                    std::set<std::string>* given_keys = nullptr,
                                    std::span<const GivenSetting> from_kafka = {});
+/// The same for the file of a backup's source, which has only the table [tier].
+Result<TierConfig> parse_tier_file(std::string_view text, std::string_view name);
 /// A file that parse_node_file() reads back as the same config. With 0 shards, the file leaves
 /// their number to the machine.
 std::string write_node_file(const NodeConfig& config);

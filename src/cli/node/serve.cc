@@ -23,6 +23,7 @@
 #include "cli/security/loader.h"
 #include "cli/security/missing_secret.h"
 #include "cli/security/own_certificate.h"
+#include "cli/tier/files.h"
 #include "cli/version.h"
 #include "controller/configs/config_layers.h"
 #include "controller/roles.h"
@@ -96,9 +97,10 @@ void start_site(Task& task, Runtime& runtime, http::HttpServer& site, const Endp
                         started.error().text());
 }
 
-/// A node is a client of the schema registry, and of the sources of its mirrors.
+/// A node is a client of the schema registry, of buckets, and of the sources of its mirrors.
 void set_up_clients(Session& session, const NodeConfig& config, Node& node) {
   node.set_mirror_sources(mirror_source_reader(session, config.mirror.sources_dir));
+  set_tier_files(node.context(), session.host);
   node.set_schema_source([&] {
     return registry::open_known_ids(session.runtime,
                                     [&] { return gateway_access(node.context()); });

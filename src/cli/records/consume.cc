@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
@@ -195,6 +196,75 @@ class Silence {
   bool reported_ = false;
 };
 
+/// A consumer retries in silence, so this asks the leader why a partition does not advance.
+class Obstacles {
+ public:
+  Obstacles(Session& session, client::Cluster& cluster) : session_(session), cluster_(cluster) {}
+
+  /// `reads` says whether the consumer is to read a partition of `topics`.
+  Result<> report(Task& task, const client::Consumer& consumer,
+                  const std::vector<std::string>& topics, const auto& reads) {
+    if (session_.runtime.now() < due_) return {};
+    due_ = session_.runtime.now() + 3_s;
+    const auto before = std::exchange(behind_, {});
+    for (const std::string& name : topics)
+      if (const client::TopicView* topic = cluster_.find_topic(name))
+        for (const auto& p : topic->partitions) {
+          const client::TopicPartition at{name, p.index};
+          const Offset end = consumer.high_watermark(at);
+          if (p.leader != kNoBroker && reads(at) &&
+              (end == kNoOffset || consumer.position(at) < end))
+            behind_.emplace(at, consumer.position(at));
+        }
+    std::erase_if(explained_, [&](const auto& place) { return !behind_.contains(place); });
+    const Instant deadline = session_.runtime.now() + 1500_ms;
+    for (const auto& place : behind_) {
+      if (session_.runtime.now() >= deadline) break;
+      if (!before.contains(place) || explained_.contains(place)) continue;
+      const Result<std::string> why = ask(task, place.first, place.second, deadline);
+      if (why) explained_.insert(place);
+      if (why && !why->empty()) TRY(session_.out.note(task, *why));
+    }
+    return {};
+  }
+
+ private:
+  Result<std::string> ask(Task& task, const client::TopicPartition& at, Offset from,
+                          Instant deadline) {
+    const client::LeaderView leader = TRY(cluster_.leader(task, at, deadline));
+    protocol::FetchRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.topic = at.topic;
+    topic.topic_id = leader.topic_id;
+    auto& part = topic.partitions.emplace_back();
+    part.partition = at.partition;
+    part.fetch_offset = from;
+    part.partition_max_bytes = 1;
+    const auto answer = TRY(cluster_.call(task, leader.broker, request, deadline));
+    for (const auto& of_topic : answer.responses)
+      for (const auto& p : of_topic.partitions) {
+        if (p.error_code == protocol::ErrorCode::kKafkaStorageError)
+          return fmt::format(
+              "waiting for {}: its leader cannot read offset {} from its disk or the bucket; run "
+              "`taffrail cluster health`",
+              at.text(), from.value);
+        if (p.error_code == protocol::ErrorCode::kNotLeaderOrFollower)
+          return fmt::format("waiting for {}: its leader is changing, or it is being restored",
+                             at.text());
+        // An open transaction is no obstacle.
+        if (p.error_code == protocol::ErrorCode::kNone && p.last_stable_offset <= from)
+          return std::string();
+      }
+    return fail(Errc::kBusy);
+  }
+
+  Session& session_;
+  client::Cluster& cluster_;
+  Instant due_ = session_.runtime.now();
+  std::set<std::pair<client::TopicPartition, Offset>> behind_;
+  std::set<std::pair<client::TopicPartition, Offset>> explained_;
+};
+
 /// Ends --until-end once no unfinished partition has advanced for --timeout. Only the time in polls
 /// counts, because a slow reader of the output may hold the command up for any time.
 class ReadStall {
@@ -285,7 +355,12 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
     std::erase_if(ends,
                   [&](const auto& end) { return consumer.position(end.first) >= end.second; });
   };
+  const auto reads = [&](const client::TopicPartition& at) {
+    return assigned.ends ? ends.contains(at)
+                         : options.partition.value_or(at.partition) == at.partition;
+  };
   Silence silence;
+  Obstacles obstacles(session, cluster);
   ReadStall stall(session);
   RecordPrinter printer(session, cluster, options, shown);
   client::TopicWatch watch(cluster);
@@ -311,6 +386,7 @@ Result<ExitCode> read_on(Task& task, Session& session, client::Cluster& cluster,
     drop_finished();
     if (polled.empty()) TRY(silence.report_once(task, session, cluster, options, left < wanted));
     TRY(printer.flush(task));
+    TRY(obstacles.report(task, consumer, options.topics, reads));
     if (options.until_end) TRY(stall.check(consumer, ends, waited));
   }
   return ExitCode::kOk;
@@ -392,6 +468,8 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
   RecordPrinter printer(session, cluster, options, shown);
   Result<> done;
   Result<> decoded;
+  Obstacles obstacles(session, cluster);
+  const auto owns = [&](const client::TopicPartition& at) { return member.owned().contains(at); };
   ReadStall stall(session);
   DeletedTopics deleted(session, cluster, options, options.until_end);
   while (done && decoded && !is_over()) {
@@ -412,6 +490,7 @@ Result<> read_as_member(Task& task, Session& session, client::Cluster& cluster,
     done = printer.flush(task);
     if (!done) break;
     progress.commit(task, session.runtime.now() + 5_s);
+    done = obstacles.report(task, member.consumer(), options.topics, owns);
     for (const client::TopicWatch::Change& change : watch.poll(task)) {
       if (!done || !change.is_another_topic()) continue;
       progress.forget();

@@ -236,6 +236,7 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
   std::map<TopicPartition, Offset> committed;
   std::set<TopicPartition> wanted(partitions.begin(), partitions.end());
   for (const TopicPartition& at : beginnings_.remembered()) wanted.insert(at);
+  const Instant until = runtime_.now() + options_.session_timeout / 2;
   while (!wanted.empty()) {
     const protocol::OffsetFetchRequest request = committed_question(options_.group, wanted);
     const int64_t asked = observer_.mark();
@@ -244,6 +245,8 @@ Result<> GroupMember::begin_reading(Task& task, const std::vector<TopicPartition
     if (!answer) trouble_ = answer.error();
     if (answer) TRY(take_committed(*answer, link_, asked, observer_, committed));
     if (committed.size() == wanted.size()) break;
+    // It sends no heartbeats yet, so it joins again before its session ends.
+    if (runtime_.now() >= until) return fail(Errc::kTimedOut, "the group's offsets are not ready");
     TRY(runtime_.sleep_for(task, pause.next()));
   }
   TRY(learn_partitions(task, cluster_, partitions));

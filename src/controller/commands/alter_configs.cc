@@ -21,6 +21,8 @@
 #include "controller/configs/topic_limits.h"
 #include "controller/coordinator_partitions.h"
 #include "controller/image/rewinds.h"
+#include "controller/tier/archive.h"
+#include "controller/tier/configs.h"
 
 namespace taffrail {
 
@@ -116,7 +118,8 @@ std::optional<Refusal> apply_change(ConfigMap& configs, const Change& change, co
   if (kind.of == Kind::kOneBroker &&
       (change.name == kBalanceConfig || change.name == kBalanceDiskConfig ||
        change.name == kRetentionPausedConfig || is_cluster_restriction(change.name) ||
-       change.name == kMirrorIntervalConfig || bounds_group_configs(change.name)))
+       change.name == kMirrorIntervalConfig || change.name.starts_with(kBackupConfig) ||
+       bounds_group_configs(change.name)))
     return Refusal{ErrorCode::kInvalidRequest,
                    fmt::format("{} can only be set for all brokers.", change.name)};
   const TopicConfigKey* key = kind.key(change.name);
@@ -169,7 +172,7 @@ Result<> check_changed_limits(const ClusterImage& image, const std::vector<Chang
   for (const auto& [name, op, value] : changes)
     if (op == Op::kSet && feature_level(image, kFormatVersion) < kOperationsFormatLevel &&
         (is_cluster_restriction(name) || name == kMirrorIntervalConfig ||
-         name.starts_with(ConnectionLimits().per_user.config)))
+         name.starts_with(kBackupConfig) || name.starts_with(ConnectionLimits().per_user.config)))
       return fail(Errc::kInvalid,
                   fmt::format("{} can be set once every broker runs version 0.5 or later.", name));
   // An upgraded cluster accepts what its release did, and `cluster health` reports the flaw.
@@ -287,6 +290,7 @@ Altered alter_one(const ClusterImage& image, const AlterConfigsCommand::Resource
                                              : check(configs, kind, context.limits);
   if (checked && of_brokers)
     checked = check_changed_limits(image, resource.changes, configs, kind, context.static_configs);
+  if (checked && kind.of == Kind::kAllBrokers) checked = check_tier_defaults(image, configs);
   if (!checked)
     return refused(of_brokers ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig,
                    checked.error().message);

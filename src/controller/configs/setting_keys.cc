@@ -12,6 +12,8 @@
 #include "controller/configs/strictness.h"
 #include "controller/configs/topic_limits.h"
 #include "controller/roles.h"
+#include "controller/tier/archive.h"
+#include "controller/tier/configs.h"
 #include "security/identity.h"
 
 namespace taffrail {
@@ -36,8 +38,9 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {kDeadLetterPrefixConfig, kString, "dlq.", "", true,
      "The prefix that the name of a dead-letter topic must have when it is set for a group. If it "
      "is empty, any name is allowed."},
-    {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", false,
-     "Whether an empty follower starts after the last offset in tiered storage."},
+    {"follower.fetch.last.tiered.offset.enable", kBoolean, "false", "", true,
+     "Whether a tiered partition drops its uploaded records from the disks when a move begins, so "
+     "that the new replica copies only the rest."},
     {"follower.replication.throttled.rate", kLong, "9223372036854775807", "", true,
      "Maximum bytes per second that this broker receives for throttled replicas and for the "
      "balancer's moves. If it is not set, the balancer's moves get 100 MB a second.",
@@ -129,12 +132,14 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
      "Size of the local cache for the indexes of tiered storage.", 1},
     {"remote.log.manager.copier.thread.pool.size", kInt, "10", "", false,
      "Threads that copy to tiered storage.", 1},
-    {"remote.log.manager.copy.max.bytes.per.second", kLong, "9223372036854775807", "", false,
-     "Maximum bytes per second that are copied to tiered storage.", 1},
+    {"remote.log.manager.copy.max.bytes.per.second", kLong, "9223372036854775807", "", true,
+     "Maximum bytes per second that a broker uploads. Each shard gets an equal part.", 1},
     {"remote.log.manager.expiration.thread.pool.size", kInt, "10", "", false,
      "Threads that delete expired segments from tiered storage.", 1},
-    {"remote.log.manager.fetch.max.bytes.per.second", kLong, "9223372036854775807", "", false,
-     "Maximum bytes per second that are read from tiered storage.", 1},
+    {"remote.log.manager.fetch.max.bytes.per.second", kLong, "9223372036854775807", "", true,
+     "Maximum bytes per second that a broker reads from tiered storage. Each shard gets an equal "
+     "part.",
+     1},
     {"remote.log.manager.follower.thread.pool.size", kInt, "2", "", false,
      "Threads with which followers track tiered storage.", 1},
     {"remote.log.reader.threads", kInt, "10", "", false, "Threads that read tiered storage.", 1},
@@ -158,6 +163,10 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"ssl.keymanager.algorithm", kString, "SunX509", "", false, kTunesJava},
     {"ssl.secure.random.implementation", kString, "", "", false, kTunesJava},
     {"ssl.trustmanager.algorithm", kString, "PKIX", "", false, kTunesJava},
+    {kBackupIntervalConfig, kLong, "300000", "", true,
+     "Interval between two backups in the bucket. It is set for all brokers.", 10, 31'536'000'000},
+    {kBackupRetentionConfig, kLong, "86400000", "", true,
+     "How long a backup is kept; at least four intervals. It is set for all brokers.", 40},
     {"taffrail.balance", kBoolean, "true", "", true,
      "Whether the cluster spreads replicas and leaders over its brokers by itself. It is set for "
      "all brokers, by `cluster balance --stop` and `--start`."},
@@ -327,10 +336,7 @@ Result<> check_broker_configs(const ConfigMap& set) {
 
 std::optional<std::string> unserved_topic_config(const ClusterImage& image, std::string_view topic,
                                                  const ConfigMap& before, const ConfigMap& after) {
-  constexpr std::string_view kTiered = "remote.storage.enable";
-  if (is_config_true(after, kTiered) && !is_config_true(before, kTiered))
-    return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
-           "with remote log storage.";
+  if (auto why = unserved_tier_config(image, topic, before, after)) return why;
   // A leader of an earlier release would ignore these configs. As the leader of group 0 it would
   // refuse every later change of the topic, whatever their values.
   if (const int16_t level = feature_level(image, kFormatVersion); level < 3)

@@ -203,6 +203,7 @@ std::vector<MetadataRecord> ClusterImage::later_records() const {
     records.emplace_back(SetLogout{principal, time});
   for (const auto& [name, mirror] : mirrors_) records.emplace_back(mirror);
   if (mirror_floors_ != MirrorFloors{}) records.emplace_back(mirror_floors_);
+  for (const auto& [key, value] : archive_items_) records.emplace_back(SetArchiveItem{key, value});
   for (const auto& [id, topic] : topics_)
     if (topic.mirror.serial > 0) records.emplace_back(SetTopicMirror{id, topic.mirror});
   for (const auto& [id, topic] : topics_)

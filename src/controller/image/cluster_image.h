@@ -320,13 +320,19 @@ struct SetLogout {
   std::optional<WallTime> time;
   bool operator==(const SetLogout&) const = default;
 };
+/// Sets an item of controller/tier/archive.h, or removes it if `value` is empty.
+struct SetArchiveItem {
+  std::string key;
+  std::string value;
+  bool operator==(const SetArchiveItem&) const = default;
+};
 using MetadataRecord =
     std::variant<RegisterBroker, CreateTopic, DeleteTopic, AddPartitions, SetConfigs,
                  AllocateProducerIds, MovePartition, FinishMove, UnregisterBroker, SetMetadataVote,
                  SetFeature, SetBrokerConfigs, SetGroupConfigs, SetQuotas, AddRule, RemoveRule,
                  SetCredential, SetSaltKey, SetToken, RemoveToken, SetPlacement, Rewound,
                  SetReplicationFactor, DeletedTopic, Departure, SetFirstTerm, SetLogout,
-                 MirrorRecord, RemoveMirror, SetTopicMirror, MirrorFloors>;
+                 MirrorRecord, RemoveMirror, SetTopicMirror, MirrorFloors, SetArchiveItem>;
 
 /// One entry's payload: a list of records that take effect together.
 Slice encode_records(const std::vector<MetadataRecord>& records);
@@ -360,6 +366,7 @@ class ClusterImage {
   const std::map<std::string, MirrorRecord, std::less<>>& mirrors() const { return mirrors_; }
   const MirrorRecord* find_mirror(std::string_view name) const;
   const MirrorFloors& mirror_floors() const { return mirror_floors_; }
+  const ConfigMap& archive_items() const { return archive_items_; }
   /// Whether a log of some partition is, may be or shall be on a broker, whatever its disk.
   bool has_replicas_on(BrokerId id) const;
   int64_t next_producer_id() const { return next_producer_id_; }
@@ -405,6 +412,7 @@ class ClusterImage {
   bool apply_one(const RemoveMirror& record, LogIndex index);
   bool apply_one(const SetTopicMirror& record, LogIndex index);
   bool apply_one(const MirrorFloors& record, LogIndex index);
+  bool apply_one(const SetArchiveItem& record, LogIndex index);
   Slice encode_core() const;
   static Result<ClusterImage> decode_core(ByteView bytes);
   std::vector<MetadataRecord> later_records() const;
@@ -427,6 +435,7 @@ class ClusterImage {
   Rewound rewound_;
   std::map<std::string, MirrorRecord, std::less<>> mirrors_;
   MirrorFloors mirror_floors_;
+  ConfigMap archive_items_;
   int64_t next_producer_id_ = 0;
 };
 

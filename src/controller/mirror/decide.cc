@@ -69,6 +69,23 @@ std::optional<Refusal> order_seal(const TopicRecord& topic, const TopicMirror& g
   return std::nullopt;
 }
 
+// kCreate has no mirror, so a restore uses that record to name its source, and puts the source's
+// next producer id in `serial`.
+std::optional<int64_t> producer_floor_of_restore(const MirrorChange& change) {
+  if (change.kind != MirrorChange::Kind::kCreate || change.mirror.source.cluster.empty())
+    return std::nullopt;
+  return change.mirror.serial;
+}
+
+// A producer of the source may outlive the switch, and both clusters count ids from the time.
+void skip_producer_ids(const ClusterImage& image, const DecisionContext& context,
+                       MirrorFloors& floors, int64_t used = 0) {
+  constexpr int64_t kJumpMin = int64_t{1} << 40;
+  const int64_t from = std::max({image.next_producer_id(), wide_floor(context.now), used});
+  const int64_t jump = kJumpMin + static_cast<int64_t>(context.random->below(255 * kJumpMin));
+  if (from < (int64_t{1} << 53) - jump) floors.producer_id = from + jump;
+}
+
 }  // namespace
 
 MirrorDecision::MirrorDecision(const ClusterImage& image, const MirrorChange& change,
@@ -101,7 +118,7 @@ TopicMirror MirrorDecision::following(const TopicMirror& given, int64_t serial) 
           .serial = serial,
           .since = serial,
           .mirror = mirror_.spec.name,
-          .source_cluster = mirror_.source.cluster,
+          .source_cluster = stored_ == nullptr ? given.source_cluster : mirror_.source.cluster,
           .source_topic = given.source_topic,
           .source_id = given.source_id,
           .first_offsets = given.first_offsets,
@@ -143,12 +160,7 @@ MirrorDecision::Verdict MirrorDecision::add() {
                                "rules are to replace this cluster's again.",
                                spec.name)};
   mirror_ = {spec, change_.mirror.source, mirror_.serial};
-  if (!is_new_source) return std::nullopt;
-  // A producer of the source may outlive the switch, and both clusters count ids from the time.
-  constexpr int64_t kJumpMin = int64_t{1} << 40;
-  const int64_t from = std::max(image_.next_producer_id(), wide_floor(context_.now));
-  const int64_t jump = kJumpMin + static_cast<int64_t>(context_.random->below(255 * kJumpMin));
-  if (from < (int64_t{1} << 53) - jump) floors_.producer_id = from + jump;
+  if (is_new_source) skip_producer_ids(image_, context_, floors_);
   return std::nullopt;
 }
 
@@ -268,6 +280,8 @@ MirrorDecision::Verdict MirrorDecision::decide_kind() {
     if (std::ranges::any_of(topic.mirror.first_offsets, [](int64_t at) { return at < 0; }))
       return invalid_mirror_change("An offset cannot be negative.");
   if (kind == kAdd) return add();
+  if (const auto used = producer_floor_of_restore(change_))
+    skip_producer_ids(image_, context_, floors_, *used);
   if (kind == kCreate) return create();
   if (kind == kSeal || kind == kUnseal || (kind == kPromote && name.empty())) return change_roles();
   if (stored_ == nullptr)

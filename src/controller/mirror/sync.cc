@@ -142,7 +142,8 @@ void MirrorDecision::create_copies(ClusterImage& scratch) {
     // The same request has created it, and the answer was lost.
     if (const TopicRecord* made = image_.find_topic(topic.name);
         !is_round && made != nullptr && follows(*made) && !topic.mirror.source_id.is_zero() &&
-        made->mirror.source_id == topic.mirror.source_id)
+        made->mirror.source_id == topic.mirror.source_id &&
+        made->mirror.source_cluster == topic.mirror.source_cluster)
       continue;
     if (mirror_.is_finished) {
       leave_out(topic.name, {ErrorCode::kPolicyViolation, "The mirror has been promoted."});

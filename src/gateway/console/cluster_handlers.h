@@ -22,6 +22,9 @@ Outcome<http::Response> get_broker(Task& task, Call& call);
 Outcome<http::Response> get_broker_configs(Task& task, Call& call);
 Outcome<http::Response> get_broker_partitions(Task& task, Call& call);
 Outcome<http::Response> change_drain(Task& task, Call& call);
+// cluster_backups.cc
+Outcome<http::Response> get_backups(Task& task, Call& call);
+Outcome<http::Response> get_uploads(Task& task, Call& call);
 // cluster_balance.cc
 Outcome<http::Response> get_balance(Task& task, Call& call);
 // cluster_mirrors.cc

@@ -153,17 +153,18 @@ ErrorCode ShareGroups::check_change(const std::string& group, bool creates) cons
 
 Effects ShareGroups::reset(const Call& call, const std::string& group,
                            const std::vector<QueueReset>& resets) {
+  const bool restores = !resets.empty() && is_round_of_restore(resets.front().mirror_round);
   // A mirror copies the queues of one topic in each call.
   if (!resets.empty() && resets.front().mirror_round > 0) {
     const TopicId& topic = resets.front().topic.id;
     // Without a topic, it asks whether it may replace the group's configs.
     if (topic.is_zero()) {
-      const bool may = is_only_a_copy(find(group), context_.topics);
+      const bool may = restores || is_only_a_copy(find(group), context_.topics);
       return only_answer(call, group, OffsetsReply{may ? ErrorCode::kNone : kGroupHasMoved, {}});
     }
     const MirrorMark copy{resets.front().mirror_since, resets.front().mirror_round};
-    if (const auto verdict =
-            copy.judge(context_.topics.following(topic), mirror_mark_of(find(group), topic)))
+    const MirrorMark stored = restores ? MirrorMark{} : mirror_mark_of(find(group), topic);
+    if (const auto verdict = copy.judge(context_.topics.following(topic), stored))
       return only_answer(call, group, OffsetsReply{*verdict, {}});
     if (resets.front().offset == kNoOffset) {  // The source has deleted them.
       if (mirror_mark_of(find(group), topic).since == copy.since) return drop(call, group, {topic});
@@ -172,7 +173,7 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
   }
   ErrorCode error = check_change(group, true);
   if (error == ErrorCode::kNonEmptyGroup && !resets.empty() &&
-      std::ranges::count(resets, QueueReset::Mode::kReset, &QueueReset::mode) == 0)
+      (restores || std::ranges::count(resets, QueueReset::Mode::kReset, &QueueReset::mode) == 0))
     error = ErrorCode::kNone;
   Effects out = only_answer(call, group, OffsetsReply{error, {}});
   // A request whose partitions were all refused creates no group, and so takes no id.

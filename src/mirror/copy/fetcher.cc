@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "partition/producers/producers.h"
+#include "partition/tier/cold.h"
 #include "record/batch.h"
 #include "runtime/at_once.h"
 #include "runtime/limit.h"
@@ -35,16 +36,26 @@ bool holds_original(Task& task, const Partition& partition, const Mirroring::Las
   return batch && batch->crc == last.crc && !was_compacted(*batch);
 }
 
+// Skipped offsets are in the log as fillers before its start passes them.
+Offset first_comparable(const Partition& partition) {
+  return std::max(partition.view().log_start, partition.mirroring().latest().missed_end);
+}
+
 Result<LogExcerpt> read_own_log(Task& task, Partition* partition, Offset from, ByteCount max) {
   if (partition == nullptr) return fail(Errc::kNotLeader, "the partition's leader has changed");
   const auto held = partition->hold();
   const ReadView view = partition->view();
   from = std::max(from, view.log_start);
+  LogExcerpt read{{}, {}, view.log_start, view.high_watermark};
   auto batches = partition->read(task, from, view, max, /*at_least_one=*/true);
-  if (!batches) return fail(Errc::kUnavailable, "this broker could not read its copy");
-  LogExcerpt read{*std::move(batches), {}, view.log_start, view.high_watermark};
-  if (const auto last = read.batches.empty() ? std::nullopt : BatchView::of(read.batches.back()))
+  // Only their object knows which cold records are aborted.
+  if (batches && is_cold(*partition, from))
+    batches = partition->read_committed(task, from, view, max, /*at_least_one=*/true, read.aborted);
+  else if (const auto last =
+               batches && !batches->empty() ? BatchView::of(batches->back()) : std::nullopt)
     read.aborted = partition->producer_table().aborted().within(from, last->next_offset());
+  if (!batches) return fail(Errc::kUnavailable, "this broker could not read its copy");
+  read.batches = *std::move(batches);
   return read;
 }
 
@@ -266,7 +277,7 @@ void Fetcher::conclude(Task& task, const Check& check, Instant deadline) {
   }
   // I-F1: a source that got older disks back repeats its epochs, so only a record is proof.
   const Offset end = check.tail->at.offset;
-  const Offset start = std::max(verdict.start, partition->view().log_start);
+  const Offset start = std::max(verdict.start, first_comparable(*partition));
   const auto crc = check.last ? check.last->crc : check.tail->batch_crc;
   const bool is_proven = copy.has_common_tail || (crc && crc == verdict.last_crc);
   if (start < end && !is_proven)
@@ -418,7 +429,7 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched) {
     if (fetched.delete_retention_ms.value_or(INT64_MAX) < partition->config().delete_retention_ms)
       return give_back(copy, "the source's lower delete.retention.ms has not been copied yet");
     // I-F2: the config may have been lower for a while, when nobody here could see it.
-    const Offset start = std::max(fetched.start, partition->view().log_start);
+    const Offset start = std::max(fetched.start, first_comparable(*partition));
     if (start >= partition->view().log_end) copy->may_cross_gaps = true;
     if (fetched.delete_retention_ms && !copy->may_cross_gaps)
       return begin_comparison(copy, start, std::nullopt);

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "client/metadata.h"
 #include "controller/mirror/messages.h"
 #include "mirror/service.h"
 

@@ -7,6 +7,7 @@
 
 #include "api/internal_topics.h"
 #include "api/routing/groups.h"
+#include "api/tier/restoring.h"
 #include "group/mirror_mark.h"
 #include "mirror/rounds/round.h"
 #include "mirror/rounds/rounds.h"
@@ -22,7 +23,9 @@ bool has_queues_of_others(const ClusterImage& image, const group::Table& table,
   const group::ShareQueues queues(found->second.queues);
   return std::ranges::any_of(queues.topics(), [&](const auto& one) {
     const TopicRecord* topic = image.find_topic(one.first);
-    return topic != nullptr && one.second.keeps_any() && topic->mirror.mirror != mirror_name;
+    return topic != nullptr && one.second.keeps_any() &&
+           (mirror_name.empty() ? !handlers::is_being_restored(topic)
+                                : topic->mirror.mirror != mirror_name);
   });
 }
 

@@ -8,6 +8,7 @@
 
 #include <memory>
 
+#include "client/metadata.h"
 #include "controller/mirror/messages.h"
 #include "mirror/service.h"
 

@@ -23,7 +23,8 @@ bool add_affected_topic(const R& record, std::vector<TopicId>& topics) {
     topics.push_back(record.topic);
   } else if constexpr (!kIsAnyOf<R, AllocateProducerIds, SetGroupConfigs, SetQuotas, AddRule,
                                  RemoveRule, SetCredential, SetSaltKey, SetToken, RemoveToken,
-                                 SetLogout, MirrorRecord, RemoveMirror, MirrorFloors>) {
+                                 SetLogout, MirrorRecord, RemoveMirror, MirrorFloors,
+                                 SetArchiveItem>) {
     return false;
   }
   return true;

@@ -14,6 +14,7 @@
 #include "node/shard/shard.h"
 #include "node/shard/throttle.h"
 #include "protocol/codec.h"
+#include "tier/service.h"
 
 namespace taffrail {
 namespace {
@@ -79,6 +80,7 @@ Result<protocol::BalancingStatus> BrokerShard::describe_balancing(Task& task, In
 
 void BrokerShard::on_leadership(Partition& partition) {
   mirrors_->on_leadership(partition);
+  tiers_->on_leadership(partition);
   if (!announcer_->report(partition)) return;
   // A pass of run_movers() visits every partition, so thousands of elections must not each start
   // one.

@@ -343,6 +343,7 @@ Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_
   auto made = std::make_unique<Partition>(runtime_, *driver_, *log, key, topic.name,
                                           effective_config(topic), partition_options());
   made->on_leadership = shard_.on_leadership;
+  shard_.before_start(*made);
   made->on_mirror_change = shard_.on_mirror_change;
   made->mirroring().set_wanted(topic.mirror);
   Partition& opened = *made;

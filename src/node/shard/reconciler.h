@@ -29,6 +29,7 @@ class Reconciler {
     Notices& notices;
     std::function<void(Partition&)> on_leadership;
     std::function<void(Partition&)> on_mirror_change;
+    std::function<void(Partition&)> before_start;
   };
   Reconciler(Runtime& runtime, const NodeConfig& config, Needs shard)
       : runtime_(runtime), config_(config), shard_(std::move(shard)) {}

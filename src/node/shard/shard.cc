@@ -25,6 +25,7 @@
 #include "node/startup/shard_count.h"
 #include "node/token_upkeep.h"
 #include "security/credentials.h"
+#include "tier/service.h"
 
 namespace taffrail {
 namespace {
@@ -59,6 +60,7 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       connections_(std::make_unique<Connections>(*this)),
       schemas_(std::make_unique<SchemaFollower>(*this)),
       mirrors_(std::make_unique<mirror::Service>(*this)),
+      tiers_(tier::make_service(*this)),
       txn_exchange_(std::make_unique<TxnExchange>(
           *this, peers, [this](txn::Envelope envelope) { deliver(id(), std::move(envelope)); })),
       queues_(std::make_unique<ShardQueues>(
@@ -95,11 +97,16 @@ BrokerShard::BrokerShard(Runtime& runtime, const NodeConfig& config, PeerChannel
       Reconciler::Needs{identity_.replica, broker_configs_, *announcer_, *trash_, *coordinators_,
                         *txn_exchange_, *queues_, clearances_, schemas_->cache(), notices_,
                         [this](Partition& partition) { on_leadership(partition); },
-                        [this](Partition& partition) { mirrors_->on_leadership(partition); }});
+                        [this](Partition& partition) {
+                          mirrors_->on_leadership(partition);
+                          tiers_->on_leadership(partition);
+                        },
+                        [this](Partition& partition) { tiers_->attach(partition); }});
 }
 BrokerShard::~BrokerShard() = default;
 
 Mirrors& BrokerShard::mirrors() { return *mirrors_; }
+Tiers& BrokerShard::tiers() { return *tiers_; }
 Trash& BrokerShard::trash() { return *trash_; }
 const Leaders& BrokerShard::leaders() const { return announcer_->leaders(); }
 
@@ -186,6 +193,7 @@ void BrokerShard::set_registered() {
   announcer_->set_registered();
   reconciler_->set_registered();
   mirrors_->set_registered();
+  tiers_->set_registered();
   clearances_.learn_time();
   on_applied();
 }
@@ -217,6 +225,7 @@ void BrokerShard::stop_partitions(Task& task) {
   scope_.cancel();
   scope_.join(task);
   mirrors_->stop(task);
+  tiers_->stop(task);
   if (survey_) survey_->stop(task);
   reconciler_->stop(task);
 }
@@ -251,6 +260,7 @@ void BrokerShard::on_applied(const std::vector<TopicId>& topics) {
   if (survey_) survey_->on_applied();
   reconciler_->on_applied(topics);
   mirrors_->on_applied();
+  tiers_->on_applied();
   movers_wake_.notify_all();
 }
 

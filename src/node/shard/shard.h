@@ -35,6 +35,9 @@ namespace taffrail {
 namespace mirror {
 class Service;
 }
+namespace tier {
+class Service;
+}
 class Balancer;
 class LeaderAnnouncer;
 class Listeners;
@@ -86,6 +89,8 @@ class BrokerShard final : public BrokerContext {
   Store* store() override { return store_.get(); }
   Trash& trash() override;
   Mirrors& mirrors() override;
+  Tiers& tiers() override;
+  Clearances& shard_clearances() override { return clearances_; }
   RaftDriver* driver() override { return driver_.get(); }
   const std::string& directory_failure() const override { return directory_failure_; }
   void post(ShardId to, std::move_only_function<void(BrokerContext&)> what) override {
@@ -209,6 +214,7 @@ class BrokerShard final : public BrokerContext {
   ConfigMap broker_configs_;     ///< keeping_configs() of this broker.
   const std::unique_ptr<SchemaFollower> schemas_;
   const std::unique_ptr<mirror::Service> mirrors_;
+  const std::unique_ptr<tier::Service> tiers_;
   const std::unique_ptr<TxnExchange> txn_exchange_;
   const std::unique_ptr<ShardQueues> queues_;
   std::unique_ptr<Reconciler> reconciler_;  ///< Its replicas outlive their coordinators.

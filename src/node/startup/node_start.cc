@@ -8,6 +8,7 @@
 #include "controller/image/rewinds.h"
 #include "controller/newcomers.h"
 #include "controller/roles.h"
+#include "controller/tier/archive.h"
 #include "mirror/service.h"
 #include "node/node_state.h"
 #include "node/shard/announcer.h"
@@ -19,6 +20,7 @@
 #include "security/credentials.h"
 #include "security/exposure.h"
 #include "settings/node_settings.h"
+#include "tier/service.h"
 
 namespace taffrail {
 namespace {
@@ -34,7 +36,12 @@ constexpr Duration kFirstFormatWait = 500_ms;
 // Clients do not repeat a failed login, so a broker waits so long for the cluster's first users.
 constexpr Duration kFirstUsersWait = 5_s;
 
-void serve_mirrors(Peers& peers, BrokerContext& shard) {
+void serve_mirrors_and_tiers(Peers& peers, BrokerContext& shard) {
+  peers.serve(tier::kPeerService,
+              [&shard](Task& task, const PeerIdentity&, Slice body) -> Result<Chain> {
+                Slice reply = TRY(tier::Service::of(shard).serve_peer(task, body));
+                return Chain{std::move(reply)};
+              });
   peers.serve(mirror::kPeerService,
               [&shard](Task& task, const PeerIdentity&, Slice body) -> Result<Chain> {
                 Slice reply = TRY(mirror::Service::of(shard).serve_peer(task, body));
@@ -208,7 +215,7 @@ Result<> Node::State::start_peers(Task& task) {
                      return fail(Errc::kUnavailable, "this node is starting or stopping");
                    return controller_report(shard_);
                  });
-  serve_mirrors(peers_, shard_);
+  serve_mirrors_and_tiers(peers_, shard_);
   serve_other_run(peers_);
   formats_ =
       std::make_unique<FormatSurvey>(runtime_, peers_, FormatSupport{format_level(), incarnation_});
@@ -394,6 +401,7 @@ ConfigMap Node::State::settings_to_register() const {
     settings = deletion_settings(config_.static_configs,
                                  {config_.groups.offsets_retention, config_.producer_expiration,
                                   config_.transactions.id_expiration});
+  if (!settings.empty() && !config_.tier.url.empty()) settings.emplace(kBucketSetting, "true");
   // A restart does not end the wait that this node has asked of the others.
   if (const BrokerRecord* own = controller_->image().find_broker(config_.id);
       own != nullptr && !registered_loss(*own).empty() && !known_loss().empty())

@@ -106,7 +106,8 @@ CompactionScan Compaction::scan_log(WallTime time) const {
   const Offset needed = is_erasure_late(time) ? Offset(INT64_MAX) : forget_below_;
   CompactionScan::Bounds bounds{p_.log.prefix_offset(), last_compactable(), first_undecided(),
                                 needed};
-  bounds.stable = std::min(bounds.stable, p_.mirroring.compactable_end());
+  bounds.stable =
+      std::min({bounds.stable, p_.mirroring.compactable_end(), p_.tiering.compactable_end()});
   // Without a compacted file, Retention::drop_leading_commands() deletes them for less.
   if (!p_.queues.table().empty() && p_.log.compacted()) bounds.commands_from = p_.log.first_index();
   CompactionScan scan(p_.config, bounds, p_.log.segment_bytes(), time.ms);
@@ -154,6 +155,8 @@ void Compaction::erase_dropped() {
 
 Result<> Compaction::check(Task& task) {
   if (p_.mirroring.compactable_end() < p_.log.prefix_offset()) return {};
+  // A forgotten tombstone would revive the cold values of its key.
+  if (p_.tiering.has_cold_records() || p_.runtime.now() < p_.tiering.compacts_from) return {};
   if (planned_) {
     if (is_awaited_by_members(*planned_)) return {};
     const WallTime cleared = TRY(obtain_clearance(task));

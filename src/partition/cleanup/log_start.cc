@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "partition/partition_state.h"
+#include "partition/tier/coverage.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -18,9 +19,49 @@ const NoteKind kNoteDeleteRecords("partition.delete_records");
 
 Offset LogStart::visible() const {
   const Offset start = p_.log.start_offset();
+  if (p_.tiering.has_dropped() || p_.config.is_tiered) {
+    const Offset total = requested_ ? requested_->start : Offset(0);
+    // I-O1: only a command deletes cold records. The table may be lost, or older than their drop.
+    if (total < start) return total;
+  }
   if (!requested_ || requested_->start <= start || p_.group == nullptr) return start;
   // A snapshot may hold a start that this replica does not yet know to be committed.
   return std::max(start, std::min(requested_->start, p_.group->commit_offset()));
+}
+
+Offset LogStart::carried_out() const { return std::min(visible(), p_.log.start_offset()); }
+
+LogIndex LogStart::entry_of(Offset start) const {
+  const bool is_cold =
+      (p_.tiering.applied() || p_.config.is_tiered) && start < p_.tiering.local_start();
+  return is_cold ? LogIndex{} : p_.log.first_needed(start);
+}
+
+bool LogStart::has_gap() const {
+  if (!p_.config.is_tiered && !p_.tiering.has_dropped()) return false;
+  const auto table = p_.tiering.applied();
+  const Offset local = p_.tiering.local_start();
+  return requested().start < local && !(table && table_covers(*table, requested().start, local));
+}
+
+// The pause lets the partition work if all replicas have the gap.
+bool LogStart::hand_over_gap() {
+  if (!has_gap() || !p_.owner.is_leader()) return false;
+  if (p_.runtime.now() >= hands_over_from_)
+    p_.appender.hand_over("lacks a part of the table of objects");
+  if (p_.role == Role::kLeader && !p_.group->raft().transferring_to()) return false;
+  hands_over_from_ = p_.runtime.now() + 60_s;
+  return true;
+}
+
+// A borrowed local start has no entry until the log reaches it.
+PartitionCommand LogStart::target() const {
+  PartitionCommand target = requested();
+  if (const auto tier = p_.tiering.applied(); tier && tier->local_first > LogIndex{}) {
+    target.start = std::max(target.start, tier->local_start);
+    target.first = std::max(target.first, tier->local_first);
+  }
+  return target;
 }
 
 void LogStart::apply(PartitionCommand command) {
@@ -29,7 +70,8 @@ void LogStart::apply(PartitionCommand command) {
     command.start = std::max(command.start, requested_->start);
     command.first = std::max(command.first, requested_->first);
   }
-  pending_ = requested_ = command;
+  requested_ = command;
+  pending_ = target();
   p_.producers.apply_start(command.start);
   p_.housekeeping_wake.notify_all();
 }
@@ -41,7 +83,7 @@ void LogStart::restore(const PartitionCommand& requested) {
 }
 
 void LogStart::resume() {
-  if (requested_ && requested_->start > p_.log.start_offset()) pending_ = requested_;
+  if (target().start > p_.log.start_offset()) pending_ = target();
 }
 
 // After a restart, the snapshot may hold a start that is not yet known to be committed here.
@@ -142,26 +184,30 @@ Faulty<Offset> LogStart::delete_records(Task& task, Offset before, Instant deadl
               {}});
   const Term asked_in = p_.term;
   bool asked = false;
-  while (p_.log.start_offset() < start) {
-    if (!asked && !pending_) {
+  const Instant delay_end = p_.runtime.now() + (deadline - p_.runtime.now()) / 2;
+  while (carried_out() < start) {
+    const bool is_delayed =
+        !asked && p_.runtime.now() < delay_end && p_.tiering.delays_deletion(start);
+    if (!asked && !pending_ && !is_delayed) {
       PartitionCommand command;
       command.start = start;
-      command.first = p_.log.first_needed(start);
+      command.first = entry_of(start);
       if (!p_.propose(command)) return std::unexpected(p_.not_leader());
       asked = true;
       p_.runtime.note(kNoteDeleteRecords, [&](Note& note) {
         note.says(
                 "proposes to delete {} below offset {} for DeleteRecords; the high watermark is {}",
                 p_.key.text(), start.value, high.value)
-            .about(subject::offsets(p_.key.text(), p_.log.start_offset().value, start.value - 1));
+            .about(subject::offsets(p_.key.text(), carried_out().value, start.value - 1));
       });
     }
-    if (const Result<> moved = waiters_.wait(task, deadline); !moved)
+    const Instant wake = is_delayed ? std::min(delay_end, p_.runtime.now() + 100_ms) : deadline;
+    if (!waiters_.wait(task, wake) && (!is_delayed || task.cancelled()))
       return std::unexpected(Fault{PartitionFault::kTimedOut, {}, {}});
     if (auto fault = p_.owner.check_leader(-1)) return std::unexpected(std::move(*fault));
     if (p_.term != asked_in) return std::unexpected(p_.not_leader());
   }
-  return p_.log.start_offset();
+  return carried_out();
 }
 
 }  // namespace taffrail

@@ -73,10 +73,23 @@ void Retention::read_arrivals(Task& task) {
   }
 }
 
+// A piece that is partly uploaded counts only by its row, because too large a size would delete
+// too much.
+void Retention::for_pieces(const std::vector<LogPiece>& rows,
+                           const std::function<bool(const LogPiece&)>& visit) const {
+  if (rows.empty()) return p_.log.for_pieces(visit);
+  if (!std::ranges::all_of(rows, visit)) return;
+  const Offset uploaded = rows.back().next_offset;
+  p_.log.for_pieces([&](LogPiece piece) {
+    if (piece.base_offset < uploaded) piece.size_bytes = 0;
+    return piece.next_offset <= uploaded || visit(piece);
+  });
+}
+
 // Entries that are not committed may yet be cut.
-ByteCount Retention::committed_record_bytes() const {
+ByteCount Retention::committed_record_bytes(const std::vector<LogPiece>& rows) const {
   ByteCount bytes = 0;
-  p_.log.for_pieces([&](const LogPiece& piece) {
+  for_pieces(rows, [&](const LogPiece& piece) {
     bytes += piece.size_bytes;
     return true;
   });
@@ -85,22 +98,25 @@ ByteCount Retention::committed_record_bytes() const {
 
 std::optional<RetentionScan> Retention::scan_log(Task& task, WallTime time, bool has_all_queues) {
   while (p_.owner.is_leader() && p_.config.deleted && !p_.log_start.is_pending() &&
-         p_.mirroring.allows_retention() && !task.cancelled()) {
+         p_.mirroring.allows_retention() && !p_.config.is_retention_paused && !task.cancelled()) {
+    const std::vector<LogPiece> rows = p_.tiering.retained_rows();
+    if (!rows.empty() && p_.tiering.is_unsure()) break;
     const int64_t now_ms = p_.options.clearances->stamp().ms;
     if (const std::optional<WallTime> latest = p_.options.clearances->ceiling())
       if (arrivals_ && std::exchange(untimed_came_, false))
         arrivals_->note(p_.log.last_index(), latest->ms);
     // The exact size takes a walk along the log, and matters only above the limit.
     ByteCount size = p_.log.size_bytes();
-    if (p_.config.retention_bytes >= 0 && size > static_cast<ByteCount>(p_.config.retention_bytes))
-      size = committed_record_bytes();
+    if (p_.config.retention_bytes >= 0 &&
+        (!rows.empty() || size > static_cast<ByteCount>(p_.config.retention_bytes)))
+      size = committed_record_bytes(rows);
     RetentionScan scan(p_.config, p_.log.segment_bytes(), size, time.ms);
     if (p_.config.keeps_unfinished)
       scan.keep_from(has_all_queues ? p_.queues.oldest_needed() : Offset(0));
     bool untimed = false;
     bool to_the_end = true;
     const Offset open = p_.producers.oldest_open().value_or(kOffsetMax);
-    p_.log.for_pieces([&](const LogPiece& piece) {
+    for_pieces(rows, [&](const LogPiece& piece) {
       // A new leader may not have replayed an entry yet, and then knows nothing of its transaction.
       to_the_end = piece.next_offset <= open && piece.next_index - 1 <= p_.applier.last().index;
       if (!to_the_end) return false;
@@ -131,6 +147,7 @@ void Retention::check(Task& task) {
   due_at_ = Instant::never();
   space_bytes_ = UINT64_MAX;
   p_.mirroring.follow_source_start(task);
+  p_.tiering.prepare_retention(task);
   std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now(), /*has_all_queues=*/true);
   if (!scan) return;
   space_bytes_ = scan->space_bytes();
@@ -144,7 +161,7 @@ void Retention::check(Task& task) {
   }
   // A cut may be proposed already, and not be committed yet.
   const auto has_new_cut = [&] {
-    return scan && scan->cut() && scan->cut()->start > p_.log.start_offset() &&
+    return scan && scan->cut() && scan->cut()->start > p_.log_start.carried_out() &&
            proposed_ < std::pair(p_.term, scan->cut()->start);
   };
   if (!has_new_cut()) return;
@@ -169,7 +186,10 @@ void Retention::check(Task& task) {
     due_at_ = std::min(due_at_, runtime.now() + (cleared ? pause : kLeastPause));
   }
   if (!has_new_cut()) return;
-  propose_cut(*scan, cleared->time);
+  if (p_.tiering.delays_deletion(scan->cut()->start))
+    due_at_ = std::min(due_at_, runtime.now() + kLeastPause);
+  else
+    propose_cut(*scan, cleared->time);
 }
 
 // The entries of queues go with the records around them. Where no record is left before them,
@@ -177,10 +197,10 @@ void Retention::check(Task& task) {
 void Retention::drop_leading_commands() {
   if (p_.queues.table().empty() || p_.log.compacted() || p_.log_start.is_pending()) return;
   PartitionCommand command;
-  command.start = p_.log.start_offset();
+  command.start = p_.log_start.carried_out();
   command.first = p_.log.first_index();
   p_.log.for_pieces([&](const LogPiece& piece) {
-    if (piece.next_offset > command.start) return false;
+    if (piece.next_offset > p_.log.start_offset()) return false;
     command.first = piece.next_index;
     return true;
   });
@@ -198,11 +218,13 @@ void Retention::drop_leading_commands() {
 
 void Retention::propose_cut(const RetentionScan& scan, WallTime cleared) {
   const RetentionScan::Cut cut = *scan.cut();
+  // Rows may reach further than a borrowing log does yet.
+  if (cut.first == LogIndex{} && cut.start > p_.log.committed_offset()) return;
   CHECK(cut.first <= p_.log.committed() + 1 && cut.start <= p_.log.committed_offset(),
         "I-R12 only what is committed leaves a log");
   PartitionCommand command;
   command.start = cut.start;
-  command.first = cut.first;
+  command.first = cut.first > LogIndex{} ? cut.first : p_.log_start.entry_of(cut.start);
   if (!p_.propose(command)) return;  // The next check retries.
   proposed_ = {p_.term, cut.start};
   p_.runtime.note(kNoteRetention, [&](Note& note) {
@@ -212,7 +234,8 @@ void Retention::propose_cut(const RetentionScan& scan, WallTime cleared) {
             "clearance shows {}",
             p_.key.text(), cut.start.value, p_.config.retention_ms, p_.config.retention_bytes,
             p_.log.size_bytes(), scan.newest_deleted_ms(), p_.runtime.wall_now().ms, cleared.ms)
-        .about(subject::offsets(p_.key.text(), p_.log.start_offset().value, cut.start.value - 1))
+        .about(
+            subject::offsets(p_.key.text(), p_.log_start.carried_out().value, cut.start.value - 1))
         .about(subject::topic(p_.topic_name));
   });
   p_.runtime.log().info("partition", "{}: retention moves the log start to offset {}", p_.name(),

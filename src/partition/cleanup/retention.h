@@ -40,7 +40,10 @@ class Retention {
   /// Returns nothing if the leadership has ended, or if the config deletes nothing. Unless the
   /// partition `has_all_queues`, taffrail.share.retain keeps all records.
   std::optional<RetentionScan> scan_log(Task& task, WallTime time, bool has_all_queues);
-  ByteCount committed_record_bytes() const;
+  /// Shows `rows`, and then the local pieces that they do not cover.
+  void for_pieces(const std::vector<LogPiece>& rows,
+                  const std::function<bool(const LogPiece&)>& visit) const;
+  ByteCount committed_record_bytes(const std::vector<LogPiece>& rows) const;
   void propose_cut(const RetentionScan& scan, WallTime cleared);
 
   PartitionState& p_;

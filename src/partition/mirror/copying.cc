@@ -360,7 +360,7 @@ void Mirroring::follow_source_start(Task& task) {
   if (!p_.options.clearances->obtain_to_delete(task)) return;
   if (ticket() != given || latest().stop != MirrorStop::kNone) return;
   if (keeps_jobs(p_)) start = std::min(start, takes_census ? p_.queues.oldest_needed() : Offset(0));
-  if (start > p_.log_start.visible()) (void)propose_start(start, p_.log.first_needed(start));
+  if (start > p_.log_start.visible()) (void)propose_start(start, p_.log_start.entry_of(start));
 }
 
 // --- Rounds.

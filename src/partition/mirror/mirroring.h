@@ -115,6 +115,8 @@ class Mirroring {
   /// Appends an entry that takes no offset and changes nothing. Errors: kNotLeader.
   Result<EntryId> restate();
   void restate_soon();
+  /// Appends empty batches until the log ends at `to`. Errors: kNotLeader.
+  Result<> fill(Offset to, int64_t timestamp_ms);
   /// Proposes the log start that a completed round has reported, if there is one.
   void follow_source_start(Task& task);
   /// Call it before proposing `start`. If that empties a copy, this stores the CRC of its last
@@ -147,7 +149,6 @@ class Mirroring {
   Fault halt(MirrorStop why, const std::string& text);
   bool has_records() const;
   Result<> put(const Slice& bytes, const BatchView& batch);
-  Result<> fill(Offset to, int64_t timestamp_ms);
   std::optional<Fault> begin_skipping(Offset to, bool has_census);
   Result<> finish_skipping();
   Result<> propose_start(Offset start, LogIndex first);

@@ -83,7 +83,7 @@ std::optional<Fault> Mirroring::refuse_write() const {
     if (role() == MirrorRole::kWritable && !lacks_fork && !is_changing()) return std::nullopt;
     return Fault{PartitionFault::kOverloaded, "the partition is changing its role; retry", {}};
   }
-  std::string why = "follows a mirror, or is being undeleted";
+  std::string why = "follows a mirror, or is being undeleted or restored";
   if (final_role == MirrorRole::kSealed)
     why = "is sealed for a move to another cluster";
   else if (!wanted_.mirror.empty())

@@ -42,8 +42,9 @@ Faulty<std::vector<Slice>> QueueLeader::select(Task& task, LedQueue& led,
   while (const std::optional<queue::Span> wanted = led.decider.wanted(selection, at)) {
     const Faulty<QueueReader::Read> read = led.reader.read(task, *wanted, led.decider);
     if (led.is_closed || task.cancelled()) break;
-    led.is_unreadable = !read && read.error().what != PartitionFault::kOutOfRange;
-    if (led.is_unreadable && batches.empty()) return std::unexpected(read.error());
+    const bool is_loading = !read && read.error().what == PartitionFault::kTimedOut;
+    led.is_unreadable = !read && !is_loading && read.error().what != PartitionFault::kOutOfRange;
+    if ((led.is_unreadable || is_loading) && batches.empty()) return std::unexpected(read.error());
     if (!read) break;
     at = conditions();
     if (led.decider.offer(selection, *read->facts, at)) batches.push_back(*read->batch);
@@ -68,6 +69,9 @@ Queued<QueueDelivery> QueueLeader::acquire(Task& task, const Led& led, queue::Me
   follow_up(led, at);
   if (task.cancelled())
     return std::unexpected(QueueError{QueueFault::kTimedOut, "the request was cancelled"});
+  // The request goes on with its other partitions, and asks here again after a pause.
+  if (!batches && batches.error().what == PartitionFault::kTimedOut)
+    return std::unexpected(QueueError{QueueFault::kTimedOut, batches.error().message});
   if (!batches) return std::unexpected(QueueError{QueueFault::kStorage, batches.error().message});
   if (delivery.acquired.empty()) return delivery;
 

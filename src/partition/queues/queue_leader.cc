@@ -70,6 +70,7 @@ Instant pass_markers(Task& task, PartitionState& s, QueueLeader& leader, LedQueu
     const auto wanted = led.decider.wanted(selection, leader.conditions());
     if (!wanted || queue.first_unfinished() < queue.next || s.appender.refuse_all()) break;
     const Faulty<QueueReader::Read> read = led.reader.read(task, *wanted, led.decider);
+    if (!read && read.error().what == PartitionFault::kTimedOut) break;
     if (!read || led.is_closed || task.cancelled()) return s.runtime.now() + kIdleReadRetry;
     if (!std::ranges::all_of(read->facts->runs, is_for_nobody)) {
       // No member has asked for these batches.

@@ -1,8 +1,10 @@
 #include "partition/queues/queue_reader.h"
 
 #include <algorithm>
+#include <set>
 
 #include "partition/partition_state.h"
+#include "partition/tier/cold.h"
 #include "runtime/limit.h"
 
 namespace taffrail {
@@ -30,17 +32,28 @@ Faulty<QueueReader::Window> QueueReader::read_window(Task& task, Offset from, By
   Window window{.span = {from, from},
                 .read_committed = read_committed,
                 .expires_at = p_.runtime.now() + kWindowLife};
+  // A cold read has proved its own continuity.
+  const Offset gaps_end = std::max(p_.log.prefix_offset(), p_.tiering.local_start());
+  // The producer table has no aborted ranges of cold records, so this follows those of the read.
+  auto next_aborted = aborted.begin();
+  std::set<ProducerId> aborting;
+  const bool is_local = from >= p_.tiering.local_start();
   for (Slice& bytes : batches) {
     const Result<BatchView> batch = BatchView::parse(bytes);
     // I-Q1: the queue takes missing offsets for finished, which only compaction may cause.
     if (!batch || batch->next_offset() <= window.span.end ||
-        batch->base_offset() > std::max(window.span.end, p_.log.prefix_offset()))
+        batch->base_offset() > std::max(window.span.end, gaps_end))
       break;
-    const bool is_aborted =
-        !aborted.empty() && batch->is_transactional() &&
-        std::ranges::count(
-            p_.producers.aborted().within(batch->base_offset(), batch->next_offset()),
-            batch->producer_id(), &AbortedTransaction::producer) > 0;
+    for (; next_aborted != aborted.end() && next_aborted->first < batch->next_offset();
+         ++next_aborted)
+      aborting.insert(next_aborted->producer);
+    bool is_aborted = batch->is_transactional() && aborting.contains(batch->producer_id());
+    // The table also knows the end of a range whose marker an unclean election has given up.
+    if (is_local && !aborted.empty() && batch->is_transactional())
+      is_aborted = std::ranges::count(
+                       p_.producers.aborted().within(batch->base_offset(), batch->next_offset()),
+                       batch->producer_id(), &AbortedTransaction::producer) > 0;
+    if (batch->is_control()) aborting.erase(batch->producer_id());
     window.span.end = batch->next_offset();
     window.size_bytes += bytes.size() + sizeof(Stored);
     window.batches.push_back({std::move(bytes), window.span.end, is_aborted});
@@ -78,26 +91,31 @@ Result<queue::BatchFacts> QueueReader::inspect(Task& task, const BatchView& batc
 Faulty<QueueReader::Read> QueueReader::read(Task& task, queue::Span wanted,
                                             const queue::Decider& decider) {
   const std::shared_ptr<const queue::Rules> rules = decider.rules();
-  const Stored* stored =
-      TRY(stored_at(task, wanted, wanted.first >= decider.queue().next, rules->read_committed));
+  const Stored* stored = TRY(stored_at(task, wanted, wanted.first >= decider.queue().next,
+                                       rules->read_committed, /*waits=*/false));
   return facts_of(task, *stored, rules,
                   decider.inspection_of(*BatchView::parse(stored->bytes), wanted.first));
 }
 
 Faulty<QueueReader::Read> QueueReader::examine(Task& task, queue::Span wanted,
                                                std::shared_ptr<const queue::Rules> rules) {
-  const Stored* stored = TRY(stored_at(task, wanted, /*is_new=*/false, rules->read_committed));
+  const Stored* stored =
+      TRY(stored_at(task, wanted, /*is_new=*/false, rules->read_committed, /*waits=*/true));
   return facts_of(task, *stored, rules, {.from = wanted.first});
 }
 
 Faulty<const QueueReader::Stored*> QueueReader::stored_at(Task& task, queue::Span wanted,
-                                                          bool is_new, bool read_committed) {
+                                                          bool is_new, bool read_committed,
+                                                          bool waits) {
   const Offset from = wanted.first;
   failed_by_size_ = false;
   auto window = std::ranges::find_if(windows_, [&](const Window& kept) {
     return kept.span.first <= from && from < kept.span.end && kept.read_committed == read_committed;
   });
   if (window == windows_.end()) {
+    if (!waits && ask_to_load(p_.owner, from) == ColdReads::Load::kPending)
+      return std::unexpected(
+          Fault{PartitionFault::kTimedOut, "the records are being loaded from the bucket", {}});
     const auto records = static_cast<ByteCount>(std::min<int64_t>(wanted.size(), INT32_MAX));
     const ByteCount max = is_new ? drawn_limit(p_.runtime, "log.reads", kWindowBytes, 1)
                                  : std::min(kWindowBytes, records * kRetryBytesPerRecord);

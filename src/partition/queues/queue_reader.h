@@ -24,9 +24,10 @@ class QueueReader {
     const queue::BatchFacts* facts = nullptr;
   };
   /// The batch for Decider::wanted(). `decider` outlives the call, and may change during it.
-  /// Faults: kOutOfRange if the log's start has moved past it; kStorage, also for a cancelled task.
+  /// Faults: kOutOfRange if the log's start has moved past it; kStorage, also for a cancelled task;
+  /// kTimedOut at once, while the batch is being loaded from the bucket.
   Faulty<Read> read(Task& task, queue::Span wanted, const queue::Decider& decider);
-  /// The same for a caller that needs the keys and headers of any batch.
+  /// The same for a caller that needs the keys and headers of any batch. It waits for the bucket.
   Faulty<Read> examine(Task& task, queue::Span wanted, std::shared_ptr<const queue::Rules> rules);
 
   /// The base offset of the batch at which the last read has failed because of its size.
@@ -58,7 +59,8 @@ class QueueReader {
   };
 
   Faulty<Window> read_window(Task& task, Offset from, ByteCount max, bool read_committed);
-  Faulty<const Stored*> stored_at(Task& task, queue::Span wanted, bool is_new, bool read_committed);
+  Faulty<const Stored*> stored_at(Task& task, queue::Span wanted, bool is_new, bool read_committed,
+                                  bool waits);
   Faulty<Read> facts_of(Task& task, const Stored& stored,
                         const std::shared_ptr<const queue::Rules>& rules, queue::Inspection how);
   Result<queue::BatchFacts> inspect(Task& task, const BatchView& batch,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "partition/queues/queue_index.h"
 #include "partition/queues/queue_leader.h"
+#include "partition/tier/cold.h"
 
 namespace taffrail {
 namespace {
@@ -102,6 +103,21 @@ int64_t records_held_back(const queue::Queue& queue, WallTime now) {
     if (status.deliveries > 0 || status.time_ms > now.ms) count += span.size();
   });
   return count;
+}
+
+// Gives the offsets for which the timestamp holds. Metrics and health must not wait for the bucket,
+// so until a cold batch is loaded, the newest timestamp of its row stands for it.
+Queued<std::pair<queue::Span, int64_t>> time_of_batch_at(Task& task, Partition& partition,
+                                                         Offset offset) {
+  if (const auto tiers = partition.tiering().applied();
+      tiers && ask_to_load(partition, offset) != ColdReads::Load::kReady)
+    for (const TierRow& row : tiers->rows)
+      if (row.end > offset) return std::pair(queue::Span{}, row.newest_ms);
+  const auto batches = partition.read(task, offset, partition.view(), 1, /*at_least_one=*/true);
+  if (!batches) return std::unexpected(queue_error_of(batches.error()));
+  const Result<BatchView> batch = BatchView::parse(batches->empty() ? Slice() : batches->front());
+  if (!batch) return std::pair(queue::Span{}, int64_t{-1});
+  return std::pair(queue::Span{offset, batch->next_offset()}, batch->max_timestamp());
 }
 
 Faulty<Offset> start_of(Task& task, Partition& partition, const QueueOrder& order) {
@@ -432,11 +448,7 @@ Queued<Duration> Queues::oldest_age(Task& task, std::string_view group) {
   const ReadView view = p_.owner.view();
   if (!led || now.start >= view.high_watermark) return Duration{};
   if (now.start < led->oldest.first.first || now.start >= led->oldest.first.end) {
-    const auto batches = p_.owner.read(task, now.start, view, 1, /*at_least_one=*/true);
-    if (!batches) return std::unexpected(queue_error_of(batches.error()));
-    const Result<BatchView> batch = BatchView::parse(batches->empty() ? Slice() : batches->front());
-    if (!batch) return Duration{};
-    led->oldest = {{now.start, batch->next_offset()}, batch->max_timestamp()};
+    led->oldest = TRY(time_of_batch_at(task, p_.owner, now.start));
   }
   const int64_t timestamp_ms = led->oldest.second;
   const int64_t now_ms = p_.options.clearances->agreed_time().ms;

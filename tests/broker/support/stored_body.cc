@@ -13,6 +13,7 @@
 #include "controller/commands.h"
 #include "controller/image/cluster_image.h"
 #include "controller/mirror/messages.h"
+#include "controller/tier/messages.h"
 #include "controller/trash_messages.h"
 #include "group/mirror_mark.h"
 #include "group/table.h"
@@ -55,6 +56,11 @@ bool is_judged(ByteView bytes, const Decode& decode) {
   const auto read = decode(bytes);
   CHECK(read.has_value() || !read.error().text().empty(), "a refusal says why");
   return read.has_value();
+}
+
+template <class T>
+bool tier_goes_round(ByteView bytes) {
+  return goes_round(bytes, decode_tier<T>, encode_tier<T>);
 }
 
 const PartitionKey kKey{TopicId{1, 2}, 3};
@@ -278,8 +284,8 @@ constexpr std::array kLoaders = {
            }},
     Loader{[](ByteView b) { return goes_round(b, decode_records, encode_records); },
            [] {
-             return encode_records(
-                 {mirror_round().mirror, RemoveMirror{"m"}, SetTopicMirror{}, MirrorFloors{}});
+             return encode_records({mirror_round().mirror, RemoveMirror{"m"}, SetTopicMirror{},
+                                    MirrorFloors{}, SetArchiveItem{"k", "v"}});
            }},
     Loader{[](ByteView b) {
              return goes_round(b, PartitionCommand::decode,
@@ -303,6 +309,16 @@ constexpr std::array kLoaders = {
              return group::MirrorMark::in(tags).since != 0;
            },
            [] { return copy(std::string(16, '\1')); }},
+    Loader{tier_goes_round<TierRequest>,
+           [] { return copy(encode_tier(TierRequest{.partitions = {TierPartition{}}})); }},
+    Loader{tier_goes_round<TierReply>,
+           [] {
+             return copy(encode_tier(TierReply{.backups = {BackupRecord{}},
+                                               .restores = {RestoreRecord{}},
+                                               .topics = {TierTopic{}},
+                                               .queues = {TierQueueStart{}},
+                                               .findings = {TierFinding{}}}));
+           }},
 };
 
 }  // namespace

@@ -103,6 +103,14 @@ their key, which it once had to have.
 {{- $_ := set $all "gateway.sso.client_secret_file" (printf "/etc/taffrail/extra/%s/client-secret" .) }}
 {{- end }}
 {{- end }}
+{{- if (.Values.tier).url }}
+{{- $tier := .Values.tier }}
+{{- $_ := merge $all (dict "tier.url" $tier.url "tier.endpoint" $tier.endpoint "tier.region" $tier.region) }}
+{{- $_ := set $all "tier.path_style" ($tier.pathStyle | default false) }}
+{{- with $tier.secretName }}
+{{- $_ := set $all "tier.credentials_file" (printf "/etc/taffrail/extra/%s/credentials" .) }}
+{{- end }}
+{{- end }}
 {{- $own := list "node.id" "node.rack" "gateway.bind" }}
 {{- range $key, $value := .Values.settings }}
 {{- if or (hasKey $all $key) (has $key $own) (hasSuffix ".advertise" $key) }}

@@ -1,6 +1,6 @@
 {{- define "taffrail.pod" -}}
 {{- $domain := include "taffrail.domain" . -}}
-{{- $extraSecrets := append (.Values.extraSecrets | default list) (.Values.gateway.sso).secretName | compact | uniq -}}
+{{- $extraSecrets := concat (.Values.extraSecrets | default list) (list (.Values.gateway.sso).secretName (.Values.tier).secretName) | compact | uniq -}}
 metadata:
   labels:
     {{- merge (include "taffrail.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
@@ -12,6 +12,9 @@ metadata:
     {{- merge $settings .Values.podAnnotations | toYaml | nindent 4 }}
 spec:
   {{- include "taffrail.everyPod" . | nindent 2 }}
+  {{- with .Values.serviceAccountName }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   terminationGracePeriodSeconds: 60
   affinity:
     podAntiAffinity:

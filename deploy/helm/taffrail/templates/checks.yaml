@@ -31,6 +31,12 @@
 {{- fail "gateway.sso needs issuer, clientId, gateway.enabled, security.enabled, and oauth.keys in settings" }}
 {{- end }}
 {{- end }}
+{{- with $tier := .Values.tier }}
+{{- $isWhole := and $tier.url $tier.endpoint $tier.region (or $tier.secretName (hasKey $.Values.settings "tier.credentials")) }}
+{{- if and (values $tier | compact) (not $isWhole) }}
+{{- fail "tier needs url, endpoint, region, and either secretName or tier.credentials in settings" }}
+{{- end }}
+{{- end }}
 {{- if and (or (.Values.apply).files (.Values.apply).secrets) (not (.Values.apply).file) }}
 {{- fail "apply.files and apply.secrets have no effect without apply.file" }}
 {{- end }}

@@ -10,7 +10,7 @@ import {BASE} from './lib/urls.js';
 
 /** @type {[heading: string, links: [label: string, path: string, icon: import('./lib/icons.js').IconName][]][]} */
 const SIDEBAR = [
-  ['Cluster', [['Overview', '', 'overview'], ['Brokers', 'brokers', 'brokers'], ['Mirrors', 'mirrors', 'mirrors']]],
+  ['Cluster', [['Overview', '', 'overview'], ['Brokers', 'brokers', 'brokers'], ['Mirrors', 'mirrors', 'mirrors'], ['Backups', 'backups', 'backups']]],
   ['Data', [['Topics', 'topics', 'topics'], ['Schemas', 'schemas', 'schemas'], ['SQL', 'sql', 'sql']]],
   ['Clients', [['Groups', 'groups', 'groups'], ['Queues', 'queues', 'queues'], ['Transactions', 'transactions', 'transactions'], ['Quotas', 'quotas', 'quotas']]],
   ['Security', [['Users', 'users', 'users'], ['Rights', 'rights', 'rights']]],

@@ -121,6 +121,9 @@ async function read(bootstrap, partitions, ...topics) {
   await consumer.subscribe({ topics, fromBeginning: true })
   await new Promise((done, refused) => {
     consumer.on(consumer.events.CRASH, event => refused(event.payload.error))
+    // Nothing is committed, so a member that joins again would start from the beginning.
+    const positions = new Map()
+    consumer.on(consumer.events.GROUP_JOIN, () => positions.forEach(position => consumer.seek(position)))
     const eachBatch = async ({ batch }) => {
       for (const message of batch.messages) {
         int32(topics.indexOf(batch.topic))
@@ -137,6 +140,7 @@ async function read(bootstrap, partitions, ...topics) {
         }
       }
       const place = `${batch.topic} ${batch.partition}`
+      positions.set(place, { topic: batch.topic, partition: batch.partition, offset: `${BigInt(batch.lastOffset()) + 1n}` })
       if (BigInt(batch.lastOffset()) + 1n >= ends.get(place)) ends.delete(place)
       if (ends.size === 0) done()
     }

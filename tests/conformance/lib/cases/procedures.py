@@ -31,7 +31,8 @@ PAGES_NOT_RUN = {
     "tenants": "tests/access/tenants_sim.cc and simulated runs set those limits",
 }
 NOT_RUN = {
-    "backups: Back up without downtime": "tests/conformance/run mirrors a topic",
+    "bucket: A copied cluster or a moved bucket": "simulated runs do that",
+    "bucket: Temporary credentials": "tests/tier runs them against mocks",
     "guarantees: What survives": NO_STEPS,
     "guarantees: Acknowledged data can be lost": NO_STEPS,
     "install: Install the package": "it comes before a cluster exists",
@@ -41,6 +42,7 @@ NOT_RUN = {
     "logins: OAuth": "tests/conformance/run --secure-only runs it",
     "logins: Kafka's configuration": "tests/conformance/rights runs it",
     "nodes: Running jobs": "tests/conformance/queues once runs it",
+    "offline-backups: Back up without downtime": "tests/conformance/run mirrors a topic",
     "security: Required rights": "tests/conformance/rights runs it",
     "security: What rules do not prevent": NO_STEPS,
     "trash: When a log leaves the trash": NO_STEPS,

@@ -53,7 +53,7 @@ def overwrite(file: Path, old: bytes) -> bool:
     return old in contents
 
 
-@covers("backups", "Take a backup", "Restore")
+@covers("offline-backups", "Take a backup", "Restore")
 def restore(m: Machines) -> None:
     m.begin()
     saved = back_up(m)
@@ -70,7 +70,7 @@ def restore(m: Machines) -> None:
     resume_retention(m)
 
 
-@covers("backups", "Restore on other machines")
+@covers("offline-backups", "Restore on other machines")
 def restore_elsewhere(m: Machines) -> None:
     m.begin()
     saved = back_up(m)

@@ -8,6 +8,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,7 @@ class Machines:
         self.admin = self.authority / "client.properties"
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         self.mounts: list[Path] = []
+        self.servers = ExitStack()
         self.traffic = Traffic(str(home / "clients.log"))
 
     def attempt(
@@ -203,5 +205,6 @@ class Machines:
         for process in self.running.values():
             process.kill()
             process.wait()
+        self.servers.close()
         for folder in self.mounts:
             subprocess.run(["umount", folder], check=True)

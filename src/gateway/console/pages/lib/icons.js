@@ -6,6 +6,7 @@ const PATHS = {
   overview: 'M2 2h5v6H2zM9 2h5v3H9zM9 7h5v7H9zM2 10h5v4H2z',
   brokers: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
   mirrors: 'M8 1.5v13M5.5 4v8h-4zM10.5 4v8h4z',
+  backups: 'M1.5 2.5h13v3h-13zM2.5 5.5v8h11v-8M6.5 8.5h3',
   topics: 'M8 2l6 3l-6 3l-6-3zM2 8l6 3l6-3M2 11l6 3l6-3',
   groups: 'M2 6.5h3v3H2zM11 2h3v3h-3zM11 11h3v3h-3zM5 8h3M11 3.5H8v9h3',
   queues: 'M2 4v8M5 4v8M8 4v8M10.5 8H14M12 5.5L14.5 8L12 10.5',

@@ -27,6 +27,7 @@ const VIEWS = {
   'brokers/{broker}': 'broker',
   'mirrors': 'mirrors',
   'mirrors/{mirror}': 'mirror',
+  'backups': 'backups',
   'topics': 'topics',
   'topics/{topic}': 'topic_records',
   'topics/{topic}/partitions': 'topic_partitions',

@@ -105,3 +105,6 @@ export function partitionsTile({partitions, partitions_without_leader: leaderles
     detail: problems.filter(Boolean).join(', ') || (partitions > 0 ? 'all in sync' : ''),
   };
 }
+
+/** @type {(why: string) => import('../lib/dom.js').Child} A finding quotes commands in backticks. It may begin with a name, so its case is kept. */
+export const explanation = (why) => why.split('`').map((part, i) => (i % 2 === 1 ? h('code', part) : part));

@@ -8,7 +8,7 @@ import {live} from '../lib/live.js';
 import {table} from '../lib/table.js';
 import {badge, columns, link, meter, notice, pageHeader, section, tiles} from '../lib/ui.js';
 import {href} from '../lib/urls.js';
-import {missingNotice, partitionsTile} from './cluster_parts.js';
+import {explanation, missingNotice, partitionsTile} from './cluster_parts.js';
 
 /** @typedef {import('../lib/router.js').View} View */
 
@@ -18,9 +18,6 @@ const LIVE_MS = 300_000;
 
 /** @type {(text: string) => string} */
 const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-
-/** @type {(why: string) => import('../lib/dom.js').Child} A finding quotes commands in backticks. It may begin with a name, so its case is kept. */
-const explanation = (why) => why.split('`').map((part, i) => (i % 2 === 1 ? h('code', part) : part));
 
 /** @type {(signal: AbortSignal) => Promise<any>} Null for a user without the right, as most users are. */
 const loadHealth = (signal) => get('/api/v1/cluster/health', {signal}).catch((error) => {

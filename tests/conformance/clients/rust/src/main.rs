@@ -123,6 +123,10 @@ fn read(bootstrap: &str, partitions: i32, topics: &[String]) -> Outcome {
         match consumer.poll(Duration::from_secs(1)) {
             None => {}
             Some(Err(KafkaError::PartitionEOF(_))) => left -= 1,
+            // librdkafka connects again by itself.
+            Some(Err(KafkaError::MessageConsumption(
+                RDKafkaErrorCode::BrokerTransportFailure | RDKafkaErrorCode::AllBrokersDown,
+            ))) => {}
             Some(Err(error)) => return Err(text(error)),
             Some(Ok(m)) => {
                 let index = topics.iter().position(|t| t == m.topic()).unwrap() as i32;

@@ -1,0 +1,44 @@
+// An S3 server on a simulated machine. It uses the real HTTP server, and checks signatures.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "sim/kafka/cluster.h"
+
+namespace taffrail::sim {
+
+class ObjectStore {
+ public:
+  enum class Trouble : uint8_t { kAway, kSlow, kThrottle, kErrors, kLostReplies, kLate, kGarble };
+  enum class Checks : uint8_t { kCrc32c, kMd5, kNothing };
+  struct Object {
+    std::string bytes;
+    WallTime modified;
+  };
+
+  /// Adds a machine to `world`, which outlives the store.
+  explicit ObjectStore(World& world);
+  ~ObjectStore();
+  NodeId machine() const;
+  /// Gives a cluster the bucket of this name, unless that is empty, and each bucket as a source of
+  /// its own name. The sizes and the source of credentials in `options.config.tier` stay.
+  void equip(ClusterOptions& options, const std::string& bucket);
+  void suffer(Trouble trouble, Duration time);
+  void heal();
+
+  std::map<std::string, Object> objects;  ///< By "BUCKET/KEY".
+  Checks checks = Checks::kCrc32c;
+  size_t page_keys = 1000;
+  /// Called before the change takes effect.
+  std::function<void(const std::string& key, const std::string& bytes)> on_put;
+  std::function<void(const std::string& key)> on_delete;
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace taffrail::sim

@@ -1,0 +1,178 @@
+#include "admin/tier/tiers.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "admin/inquiry.h"
+#include "admin/mirror/site.h"
+#include "base/text/strings.h"
+#include "protocol/messages/describe_cluster.h"
+#include "protocol/messages/mirror_tags.h"
+
+namespace taffrail::admin {
+namespace {
+
+Result<TierReply> ask_tiers_once(Task& task, client::Cluster& cluster, TierRequest request,
+                                 Instant deadline, std::optional<BrokerId> broker) {
+  Runtime& runtime = cluster.runtime();
+  const auto connection =
+      TRY(broker ? cluster.connect(task, *broker, std::min(deadline, runtime.now() + 5_s))
+                 : cluster.connect_any(task, deadline));
+  // The broker gives up first, so that its reason arrives.
+  deadline = std::min(deadline, runtime.now() + Duration::from_ms(request.timeout_ms) + 1_s);
+  const Duration left = deadline - runtime.now();
+  request.timeout_ms = static_cast<int32_t>(std::max({left - 1_s, left * 3 / 4, 1_ms}).ms());
+  protocol::DescribeClusterRequest message;
+  message.unknown_tags.add(kTierTag, encode_tier(request));
+  const auto response = TRY(connection->call(task, message, deadline));
+  const std::string* data = protocol::find_tag_data(response.unknown_tags, kTierTag);
+  if (data == nullptr) {
+    TRY(client::check_code(response.error_code, "backups", response.error_message.value_or("")));
+    return fail(Errc::kUnsupported, "this command needs a cluster of Taffrail 0.5 or later");
+  }
+  TierReply reply = TRY(decode_tier<TierReply>(as_bytes(*data)));
+  if (reply.error == protocol::ErrorCode::kNone) return reply;
+  Error error = client::kafka_error(reply.error, "");
+  if (!reply.message.empty()) error.message = reply.message;
+  if (reply.error == protocol::ErrorCode::kBrokerNotAvailable) error.code = Errc::kUnavailable;
+  return std::unexpected(std::move(error));
+}
+
+std::string draw_attempt_id(client::Cluster& cluster) {
+  return fmt::format("{:016x}", cluster.runtime().random().next());
+}
+
+Result<> await_restored_topics(Task& task, client::Cluster& cluster, const TierReply& ended,
+                               Instant deadline) {
+  MirroredTopics topics;
+  for (const TierTopic& topic : ended.topics) topics.push_back({{topic.name, topic.id}});
+  if (const std::string& why = ended.restores.front().failure; !why.empty())
+    return fail(Errc::kInvalid,
+                topics.empty()
+                    ? "the restore has failed: " + why
+                    : fmt::format("the restore has failed ({}); delete its empty topics {}", why,
+                                  joined_up_to(10, names_of_topics(topics))));
+  // Producers do not retry what a leader refuses before it has learnt of the promotion.
+  const Result<MirrorReply> known = MirrorSite(cluster, deadline).await_roles(task, topics);
+  if (!known) return fail(known.error(), "the restore has finished, but a topic is not ready");
+  return {};
+}
+
+}  // namespace
+
+Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequest& request,
+                            Instant deadline) {
+  Runtime& runtime = cluster.runtime();
+  std::optional<BrokerId> broker;
+  std::optional<Error> reason;
+  for (client::Backoff pause = cluster.backoff();;) {
+    const bool has_time = runtime.now() + 2_s < deadline;
+    Result<TierReply> reply = ask_tiers_once(task, cluster, request, deadline, broker);
+    const auto& brokers = cluster.brokers();
+    if (reply && broker && brokers.contains(*broker)) cluster.prefer(brokers.at(*broker).at);
+    if (reply || !is_temporary(reply.error())) return reply;
+    // An attempt that the deadline cuts short says less than the one before it.
+    if (has_time || !reason) reason = reply.error();
+    const Instant next = runtime.now() + pause.next();
+    if (next >= deadline) return std::unexpected(*reason);
+    TRY(runtime.sleep_until(task, next));
+    // The connected broker may be cut off from the others, so each gets its turn.
+    if (!broker) (void)cluster.refresh(task, {}, std::min(deadline, runtime.now() + 2_s));
+    const auto other = brokers.upper_bound(broker.value_or(kNoBroker));
+    broker = other == brokers.end() ? std::nullopt : std::optional(other->first);
+  }
+}
+
+Result<BackupRecord> create_backup(Task& task, client::Cluster& cluster, bool keeps,
+                                   Instant deadline) {
+  const TierRequest request{
+      .action = TierRequest::Action::kCreate, .name = draw_attempt_id(cluster), .keeps = keeps};
+  const TierReply reply = TRY(ask_tiers(task, cluster, request, deadline));
+  if (reply.backups.size() != 1) return client::mismatched_response("DescribeCluster");
+  return reply.backups.front();
+}
+
+Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, RestoreRecord& what,
+                                   std::optional<WallTime> at, Instant deadline) {
+  const TierRequest listing{
+      .action = TierRequest::Action::kBackups, .timeout_ms = 30'000, .restore = what};
+  std::vector<BackupRecord> all = TRY(ask_tiers(task, cluster, listing, deadline)).backups;
+  std::erase_if(all, [&](const BackupRecord& one) {
+    return (!what.archive.empty() && one.archive != what.archive) ||
+           (!what.backup.empty() && one.id != what.backup);
+  });
+  std::string passed_over;
+  if (what.backup.empty()) {
+    if (std::ranges::adjacent_find(all, std::not_equal_to(), &BackupRecord::archive) != all.end())
+      return fail(Errc::kInvalid,
+                  "several clusters have written to that bucket; choose a backup with --id");
+    std::erase_if(all, [&](const BackupRecord& one) { return at && one.time > *at; });
+    if (!all.empty() && !all.back().is_whole)
+      passed_over = "the newer backup " + all.back().id +
+                    " is partial, and needs --id: " + all.back().trouble;
+    std::erase_if(all, [](const BackupRecord& one) { return !one.is_whole; });
+    const TierReply status = TRY(ask_tiers(task, cluster, {}, deadline));
+    for (const RestoreRecord& one : status.restores)
+      if (!one.has_ended() && one.source == what.source && one.topics == what.topics &&
+          one.prefix == what.prefix && std::ranges::count(all, one.backup, &BackupRecord::id) > 0)
+        std::erase_if(all, [&](const BackupRecord& other) { return other.id != one.backup; });
+  }
+  if (all.empty())
+    return fail(Errc::kNotFound, !what.backup.empty() ? "there is no backup " + what.backup
+                                 : at ? "there is no whole backup from before that time"
+                                      : "there is no whole backup");
+  BackupRecord newest = *std::ranges::max_element(all, {}, &BackupRecord::time);
+  newest.trouble = passed_over;  // The restore's remarks have its own.
+  what.archive = newest.archive;
+  what.backup = newest.id;
+  return newest;
+}
+
+Result<TierReply> restore_backup(Task& task, client::Cluster& cluster, RestoreRecord what,
+                                 std::optional<WallTime> at, Instant deadline,
+                                 const RestoreWatch& watch) {
+  if (what.archive.empty() || what.backup.empty())
+    TRY(choose_backup(task, cluster, what, at, deadline));
+  if (what.id.empty()) what.id = draw_attempt_id(cluster);
+  TierRequest request{.action = TierRequest::Action::kRestore, .restore = std::move(what)};
+  for (Duration pause = 10_ms;; pause = std::min(pause * 5 / 4, 1_s)) {
+    TierReply reply = TRY(ask_tiers(task, cluster, request, deadline));
+    if (reply.restores.size() != 1) return client::mismatched_response("DescribeCluster");
+    request.restore = reply.restores.front();
+    request.restore.remarks.clear();
+    TierFinding state{.text = "preparing the topics"};
+    if (!reply.findings.empty()) state = reply.findings.front();
+    if (watch) watch(request.restore.has_ended() ? TierFinding{} : state, deadline);
+    if (request.restore.has_ended()) {
+      TRY(await_restored_topics(task, cluster, reply, deadline));
+      return reply;
+    }
+    if (cluster.runtime().now() + pause * 2 >= deadline)
+      return fail(Errc::kTimedOut, "the restore has not finished, and goes on: " + state.text);
+    TRY(cluster.runtime().sleep_for(task, pause));
+  }
+}
+
+Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std::string& topic,
+                                 Instant deadline) {
+  const auto soon = [&] { return std::min(deadline, cluster.runtime().now() + 120_s); };
+  const client::TopicView view = TRY(cluster.topic(task, topic, soon()));
+  TierReply all;
+  for (const client::PartitionView& partition : view.partitions) {
+    TierPartition& sum =
+        all.partitions.emplace_back(TierPartition{.key = {view.id, partition.index}});
+    do {
+      const TierRequest request{
+          .action = TierRequest::Action::kVerify, .timeout_ms = 30'000, .partitions = {sum}};
+      TierReply some = TRY(ask_tiers(task, cluster, request, soon()));
+      if (some.partitions.size() != 1) return client::mismatched_response("DescribeCluster");
+      some.partitions.front().uploaded_bytes += sum.uploaded_bytes;
+      sum = some.partitions.front();
+      std::ranges::move(some.findings, std::back_inserter(all.findings));
+    } while (sum.start < sum.end);
+  }
+  return all;
+}
+
+}  // namespace taffrail::admin

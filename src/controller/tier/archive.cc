@@ -1,0 +1,111 @@
+#include "controller/tier/archive.h"
+
+#include "controller/command_table.h"
+#include "controller/configs/features.h"
+#include "controller/tier/layouts.h"
+
+namespace taffrail {
+namespace {
+
+constexpr uint8_t kTierFormat = 1;
+
+auto tier_layout(const ArchiveRecord&) { return kArchiveRecordFields; }
+auto tier_layout(const BackupRecord&) { return kBackupRecordFields; }
+auto tier_layout(const RestoreRecord&) { return kRestoreRecordFields; }
+auto tier_layout(const TierRequest&) { return kTierRequestFields; }
+auto tier_layout(const TierReply&) { return kTierReplyFields; }
+
+std::optional<Refusal> refuse_archive(const ClusterImage& image, const ArchiveCommand& command,
+                                      const DecisionContext& context) {
+  using protocol::ErrorCode;
+  if (feature_level(image, kFormatVersion) < kOperationsFormatLevel)
+    return Refusal{ErrorCode::kUnsupportedVersion, "A bucket needs taffrail.version 5."};
+  if (command.term != 0 && command.term != context.quorum.epoch)
+    return Refusal{ErrorCode::kNotController, "The metadata has another leader."};
+  for (const ArchiveCommand::Change& change : command.changes) {
+    const auto found = image.archive_items().find(change.key);
+    if (change.before != (found == image.archive_items().end() ? "" : found->second))
+      return Refusal{ErrorCode::kInvalidUpdateVersion, "The archive has changed meanwhile."};
+  }
+  return std::nullopt;
+}
+
+Decision decide_archive(const ClusterImage& image, const ArchiveCommand& command,
+                        const DecisionContext& context) {
+  Decision out;
+  ItemReply& item = out.reply.items.emplace_back();
+  if (auto refusal = refuse_archive(image, command, context)) {
+    refuse(item, *std::move(refusal));
+    return out;
+  }
+  for (const ArchiveCommand::Change& change : command.changes)
+    if (change.after != change.before)
+      out.records.emplace_back(SetArchiveItem{change.key, change.after});
+  return out;
+}
+
+}  // namespace
+
+template <class T>
+std::string encode_tier(const T& value) {
+  ByteWriter out;
+  out.u8(kTierFormat);
+  FieldWriter walk(out);
+  tier_layout(value)(value, walk);
+  return std::string(as_text(out.view()));
+}
+
+template <class T>
+Result<T> decode_tier(ByteView bytes) {
+  ByteReader in(bytes);
+  TRY(read_format(in, kTierFormat, "message about the bucket"));
+  T value;
+  FieldReader walk(in);
+  tier_layout(value)(value, walk);
+  if (!in.done()) return fail(Errc::kCorrupt, "the message about the bucket is malformed");
+  return value;
+}
+
+template std::string encode_tier(const ArchiveRecord&);
+template Result<ArchiveRecord> decode_tier<ArchiveRecord>(ByteView);
+template std::string encode_tier(const BackupRecord&);
+template Result<BackupRecord> decode_tier<BackupRecord>(ByteView);
+template std::string encode_tier(const RestoreRecord&);
+template Result<RestoreRecord> decode_tier<RestoreRecord>(ByteView);
+template std::string encode_tier(const TierRequest&);
+template Result<TierRequest> decode_tier<TierRequest>(ByteView);
+template std::string encode_tier(const TierReply&);
+template Result<TierReply> decode_tier<TierReply>(ByteView);
+
+std::optional<ArchiveRecord> archive_of(const ClusterImage& image) {
+  const auto found = image.archive_items().find("archive");
+  if (found == image.archive_items().end()) return std::nullopt;
+  Result<ArchiveRecord> record = decode_tier<ArchiveRecord>(as_bytes(found->second));
+  if (!record) return std::nullopt;
+  return *std::move(record);
+}
+
+bool ClusterImage::apply_one(const SetArchiveItem& record, LogIndex) {
+  if (record.value.empty())
+    archive_items_.erase(record.key);
+  else
+    archive_items_[record.key] = record.value;
+  return true;
+}
+
+void add_archive(CommandTable& table) {
+  table.command<ArchiveCommand>(64, decide_archive, [](auto& self, auto& walk) {
+    walk("term", self.term);
+    walk.each("changes", self.changes, [](auto& one, auto& in_one) {
+      in_one("key", one.key);
+      in_one("before", one.before);
+      in_one("after", one.after);
+    });
+  });
+  table.record<SetArchiveItem>(64, 7, [](auto& self, auto& walk) {
+    walk("key", self.key);
+    walk("value", self.value);
+  });
+}
+
+}  // namespace taffrail

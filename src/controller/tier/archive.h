@@ -1,0 +1,68 @@
+// What the metadata says about the bucket: the values of ClusterImage::archive_items().
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "controller/image/cluster_image.h"
+
+namespace taffrail {
+
+inline constexpr std::string_view kBackupConfig = "taffrail.backup";
+inline constexpr std::string_view kBackupIntervalConfig = "taffrail.backup.interval.ms";
+inline constexpr std::string_view kBackupRetentionConfig = "taffrail.backup.retention.ms";
+/// The entry of BrokerRecord::settings by which a node tells that it has a bucket.
+inline constexpr std::string_view kBucketSetting = "tier.bucket";
+
+/// The item "archive".
+struct ArchiveRecord {
+  std::string name = {};  ///< Random; the first part of every key.
+  std::string url = {};
+  std::string endpoint = {};
+  bool is_marked = false;        ///< The marker was written, and is never written again.
+  int64_t claimed_revision = 0;  ///< Rewound::revision_base at the creation or the last claim.
+};
+
+/// The item "backup/ID".
+struct BackupRecord {
+  std::string id = {};  ///< "TIME-RANDOM".
+  std::string archive = {};
+  WallTime time = {};  ///< When its cut began.
+  bool is_written = false;
+  bool is_whole = false;
+  bool is_kept = false;
+  bool is_claimed = false;
+  bool is_expired = false;   ///< It is only evidence for removal.
+  int64_t restores = 0;      ///< Each restore raises it, so that a concurrent expiry fails.
+  WallTime claimed_at = {};  ///< Its retention counts from here, if that is later.
+  std::string trouble = {};  ///< What it lacks, and why.
+};
+
+/// The item "restore/ID". That key is the TopicMirror::source_cluster of its topics.
+struct RestoreRecord {
+  std::string id = {};      ///< The client draws it, so that a repeated request begins nothing.
+  std::string source = {};  ///< The file SOURCE.toml; empty for this cluster's bucket.
+  std::string archive = {};
+  std::string backup = {};
+  std::string topics = {};  ///< A pattern. Empty: all, with users and rules.
+  std::string prefix = {};
+  bool has_access = false;   ///< Users and rules are restored.
+  bool has_topics = false;   ///< All its topics are created.
+  bool is_promoted = false;  ///< Only borrowed objects remain to be copied.
+  std::string failure = {};  ///< Why it has ended without a promotion.
+  WallTime changed_at = {};
+  std::vector<std::string> remarks = {};  ///< What was not restored as the backup has it.
+
+  bool has_ended() const { return is_promoted || !failure.empty(); }
+};
+
+std::optional<ArchiveRecord> archive_of(const ClusterImage& image);
+
+/// For the three records above, TierRequest and TierReply.
+template <class T>
+std::string encode_tier(const T& value);
+/// Errors: kCorrupt, kUnsupported.
+template <class T>
+Result<T> decode_tier(ByteView bytes);
+
+}  // namespace taffrail

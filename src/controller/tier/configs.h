@@ -1,0 +1,18 @@
+// The rules for the configs of backups and tiered storage. Only a change is refused, so a stored
+// conflict blocks no other change.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "controller/image/cluster_image.h"
+
+namespace taffrail {
+
+/// Why the topic's configs cannot go from `before` to `after`; nothing if they can.
+std::optional<std::string> unserved_tier_config(const ClusterImage& image, std::string_view topic,
+                                                const ConfigMap& before, const ConfigMap& after);
+/// Checks new configs for all brokers. Errors: kInvalid, with the reason.
+Result<> check_tier_defaults(const ClusterImage& image, const ConfigMap& after);
+
+}  // namespace taffrail

@@ -1,0 +1,105 @@
+// The private request about the bucket, which clients and brokers send.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "controller/tier/archive.h"
+#include "partition/tier/state.h"
+#include "protocol/errors.h"
+
+namespace taffrail {
+
+/// The tagged field of DescribeCluster and its response that carries it.
+inline constexpr uint32_t kTierTag = 10'041;
+
+/// A partition as its leader sees it, or as a backup has it.
+struct TierPartition {
+  PartitionKey key = {};
+  BrokerId leader = kNoBroker;  ///< kNoBroker: none has answered.
+  Term term = {};
+  Offset start = {};
+  Offset local_start = {};
+  Offset last_stable = {};
+  Offset end = {};  ///< The high watermark, or the cut.
+  uint64_t line = 0;
+  int64_t generation = 0;
+  Offset uploaded_start = {};
+  Offset compacted_end = {};
+  ObjectId newest = {};
+  int64_t uploaded_bytes = 0;
+  int64_t waiting_bytes = 0;
+  bool is_borrowing = false;
+  bool is_repeated = false;  ///< A partial backup has taken it from an earlier one.
+  std::string trouble = {};
+};
+
+struct TierQueueStart {
+  std::string group = {};
+  PartitionKey key = {};
+  Offset start = {};
+};
+
+struct TierTopic {
+  std::string name = {};
+  TopicId id = {};
+  int32_t partitions = 0;
+  int16_t replicas = 0;
+  bool is_uploaded = false;
+  ConfigMap configs = {};  ///< The effective ones; only in a backup.
+};
+
+struct TierFinding {
+  std::string name = {};  ///< As in health: "bucket unreachable".
+  std::string subject = {};
+  std::string text = {};  ///< The cause, and what to do.
+  bool is_problem = false;
+};
+
+struct TierRequest {
+  enum class Action : int8_t {
+    kStatus,
+    kBackups,
+    kCheck,
+    kVerify,  ///< One partition from its `start`. The reply's `start` is where to go on.
+    kCreate,
+    kKeep,
+    kRemove,
+    kClaim,
+    kPurge,
+    kRestore,
+    // Only brokers send the rest.
+    kProbe,
+    kReport,
+    kStarts,
+    kHold,
+    kEnds,
+    kRelease,
+    kUpload,
+  };
+  Action action = {};
+  int32_t timeout_ms = 10'000;
+  std::string name = {};  ///< A backup or a line.
+  bool keeps = false;
+  bool is_dry_run = false;
+  int64_t cut = 0;
+  RestoreRecord restore = {};        ///< kBackups uses only its source.
+  std::vector<TopicId> topics = {};  ///< Empty: all that are uploaded.
+  std::vector<TierPartition> partitions = {};
+};
+
+struct TierReply {
+  protocol::ErrorCode error = {};  ///< With one, no list counts.
+  std::string message = {};
+  ArchiveRecord archive = {};
+  std::vector<BackupRecord> backups = {};
+  std::vector<RestoreRecord> restores = {};
+  std::vector<TierTopic> topics = {};
+  std::vector<TierPartition> partitions = {};
+  std::vector<TierQueueStart> queues = {};
+  std::vector<TierFinding> findings = {};
+  int32_t first_schema_id = 0;
+  int64_t hold_ms = 0;
+};
+
+}  // namespace taffrail

@@ -1,0 +1,152 @@
+#include "tier/backup/manifest.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "base/crc32c.h"
+#include "base/printable.h"
+#include "controller/command_table.h"
+#include "controller/tier/layouts.h"
+
+namespace taffrail::tier {
+namespace {
+
+constexpr uint32_t kManifestMagic = 0x5446424B;  // "TFBK".
+constexpr uint8_t kManifestFormat = 1;
+constexpr ByteCount kManifestHeadMax = 4_KiB;
+constexpr ByteCount kManifestPiece = 4_MiB;
+constexpr ByteCount kManifestMax = 128_MiB;
+constexpr int64_t kManifestTimeMaxMs = 253'402'300'799'999;  // The end of the year 9999.
+
+constexpr auto kManifestFields = [](auto& self, auto& walk) {
+  walk("cluster", self.cluster);
+  walk.each("topics", self.topics, kTierTopicFields);
+  walk.each("partitions", self.partitions, kTierPartitionFields);
+  walk.each("queues", self.queues, kTierQueueStartFields);
+  walk("deleted", self.deleted);
+  walk.each("groups", self.groups, [](auto& one, auto& in_one) {
+    in_one("group", one.group);
+    in_one("configs", one.configs);
+  });
+  walk("has_rules", self.access.is_known);
+  walk("has_keys", self.access.has_keys);
+  walk.each("rules", self.access.rules, kRuleFields);
+  walk.each("quotas", self.access.quotas,
+            [](auto& one, auto& in_one) { in_one.quota("quota", one.entity, one.values); });
+  walk.each("users", self.access.users, [](auto& one, auto& in_one) {
+    in_one("user", one.user);
+    in_one.number("hash", one.hash);
+    in_one("keys", one.keys);
+  });
+  walk("producer_id", self.floors.producer_id);
+  walk("schema_id", self.floors.schema_id);
+};
+
+/// The next section of `all`, whose checksum also covers everything before it.
+Result<ByteView> take_manifest_section(ByteView all, ByteReader& in) {
+  const ByteView section = in.sized();
+  const uint32_t crc = crc32c(all.first(all.size() - in.left()));
+  if (in.u32() != crc || !in.ok()) return fail(Errc::kCorrupt, "the backup has a wrong checksum");
+  return section;
+}
+
+Result<BackupRecord> take_manifest_head(ByteView all, ByteReader& in) {
+  if (in.u32() != kManifestMagic) return fail(Errc::kCorrupt, "the object is not a backup");
+  ByteReader head(TRY(take_manifest_section(all, in)));
+  TRY(read_format(head, kManifestFormat, "backup"));
+  BackupRecord record;
+  FieldReader walk(head);
+  kBackupRecordFields(record, walk);
+  if (!head.done() || record.time.ms < 0 || record.time.ms > kManifestTimeMaxMs)
+    return fail(Errc::kCorrupt, "the head of the backup is malformed");
+  return record;
+}
+
+bool is_consistent_manifest(const Manifest& manifest) {
+  std::map<TopicId, int32_t> sizes;
+  for (const TierTopic& topic : manifest.topics)
+    if (topic.partitions < 1 || !sizes.emplace(topic.id, topic.partitions).second) return false;
+  const TierPartition* last = nullptr;
+  for (const TierPartition& p : manifest.partitions) {
+    if (p.key.partition < 0 || p.key.partition >= sizes[p.key.topic]) return false;
+    if (p.start < Offset(0) || p.last_stable < p.start || p.end < p.last_stable) return false;
+    if (last != nullptr && p.key <= last->key) return false;
+    last = &p;
+  }
+  return true;
+}
+
+/// Reads once more after bad bytes, which may have been damaged on their way.
+Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::string& archive,
+                                const std::string& id, bool only_head, Instant deadline) {
+  const auto fetch = [&]() -> Result<Manifest> {
+    std::string bytes;
+    for (bool has_more = true; has_more;) {
+      const s3::Part part =
+          TRY(bucket.get(task, backups_folder(archive) + id, bytes.size(),
+                         only_head ? kManifestHeadMax : kManifestPiece, deadline));
+      if (part.object_bytes > kManifestMax || part.bytes.empty())
+        return fail(Errc::kCorrupt, "the backup is empty, or larger than 128 MiB");
+      bytes += as_text(part.bytes);
+      has_more = !only_head && bytes.size() < part.object_bytes;
+    }
+    if (!only_head) return decode_manifest(as_bytes(bytes));
+    ByteReader in(as_bytes(bytes));
+    BackupRecord head = TRY(take_manifest_head(as_bytes(bytes), in));
+    return Manifest{std::move(head)};
+  };
+  Result<Manifest> read = fetch();
+  if (!read && read.error().code == Errc::kCorrupt) read = fetch();
+  if (read && (read->backup.id != id || read->backup.archive != archive))
+    read = fail(Errc::kCorrupt, "the object holds another backup");
+  if (!read) return fail(read.error(), fmt::format("backup {}", printable(id)));
+  return read;
+}
+
+}  // namespace
+
+std::string backups_folder(const std::string& archive) { return archive + "/backups/"; }
+
+Slice encode_manifest(const Manifest& manifest) {
+  ByteWriter out;
+  ByteWriter section;
+  FieldWriter walk(section);
+  const auto end_section = [&] {
+    out.sized(section.view());
+    out.u32(crc32c(out.view()));
+    section.clear();
+  };
+  out.u32(kManifestMagic);
+  section.u8(kManifestFormat);
+  kBackupRecordFields(manifest.backup, walk);
+  end_section();
+  kManifestFields(manifest, walk);
+  end_section();
+  return Slice(out.view());
+}
+
+Result<Manifest> decode_manifest(ByteView bytes) {
+  ByteReader in(bytes);
+  Manifest manifest;
+  manifest.backup = TRY(take_manifest_head(bytes, in));
+  ByteReader body(TRY(take_manifest_section(bytes, in)));
+  FieldReader walk(body);
+  kManifestFields(manifest, walk);
+  if (!body.done() || !in.done() || !is_consistent_manifest(manifest))
+    return fail(Errc::kCorrupt, "the backup is malformed");
+  return manifest;
+}
+
+Result<Manifest> read_manifest(Task& task, s3::Bucket& bucket, const std::string& archive,
+                               const std::string& id, Instant deadline) {
+  return fetch_manifest(task, bucket, archive, id, /*only_head=*/false, deadline);
+}
+
+Result<BackupRecord> read_manifest_head(Task& task, s3::Bucket& bucket, const std::string& archive,
+                                        const std::string& id, Instant deadline) {
+  return TRY(fetch_manifest(task, bucket, archive, id, /*only_head=*/true, deadline)).backup;
+}
+
+}  // namespace taffrail::tier

@@ -1,0 +1,37 @@
+// The object ARCHIVE/backups/ID, which names a consistent state of all uploads.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "controller/mirror/messages.h"
+#include "controller/tier/messages.h"
+#include "net/s3/bucket.h"
+
+namespace taffrail::tier {
+
+struct Manifest {
+  BackupRecord backup = {};
+  std::string cluster = {};
+  std::vector<TierTopic> topics = {};
+  /// In the order of their keys. Those of a topic that is not uploaded serve only for removal.
+  std::vector<TierPartition> partitions = {};
+  std::vector<TierQueueStart> queues = {};
+  std::vector<TopicId> deleted = {};
+  std::vector<SetGroupConfigs> groups = {};
+  MirrorAccess access = {};
+  MirrorFloors floors = {};  ///< The next producer id, and the floor of schema ids.
+};
+
+Slice encode_manifest(const Manifest& manifest);
+/// Errors: kCorrupt, kUnsupported.
+Result<Manifest> decode_manifest(ByteView bytes);
+Result<Manifest> read_manifest(Task& task, s3::Bucket& bucket, const std::string& archive,
+                               const std::string& id, Instant deadline);
+/// Reads only Manifest::backup.
+Result<BackupRecord> read_manifest_head(Task& task, s3::Bucket& bucket, const std::string& archive,
+                                        const std::string& id, Instant deadline);
+/// "ARCHIVE/backups/".
+std::string backups_folder(const std::string& archive);
+
+}  // namespace taffrail::tier

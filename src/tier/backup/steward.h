@@ -1,0 +1,106 @@
+// What the leader of group 0 does with the archive. Everything here runs on its shard 0, except
+// serve_cut_step().
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tier/backup/manifest.h"
+#include "tier/cold/damage.h"
+#include "tier/parts.h"
+
+namespace taffrail::tier::backup {
+
+using Action = TierRequest::Action;
+using Reports = std::map<PartitionKey, TierPartition>;
+using Changes = std::vector<ArchiveCommand::Change>;
+
+/// One job within one term of group 0. Once that term is over, it commits nothing.
+struct Steward {
+  Shard& shard;
+  Term term;
+  Instant give_up = Instant::never();
+  ArchiveRecord archive = {};  ///< open() sets this and the bucket.
+  std::shared_ptr<s3::Bucket> bucket = nullptr;
+
+  Runtime& runtime() const { return shard.broker().runtime(); }
+  const ClusterImage& image() const { return shard.broker().controller().image(); }
+  /// The deadline of a request that is sent now.
+  Instant soon() const { return std::min(give_up, runtime().now() + 20_s); }
+
+  /// Reads the marker anew.
+  Result<> open(Task& task);
+  /// Without changes, it confirms the leadership and brings the image up to date.
+  Result<> commit(Task& task, Changes changes) const;
+  /// The answers of the leaders, and kNoBroker for each other partition of the request's topics.
+  Reports ask(Task& task, const TierRequest& request, TierReply* rest = nullptr) const;
+  /// The same, from leaders that a majority has confirmed.
+  Reports ask_confirmed(Task& task, const std::set<TopicId>& topics) const;
+  /// Does `work` for each index below `count`, a few at a time. Unlike for_each_at_once(), it
+  /// passes a cancellation on, so that a store that is away does not delay the node's stop.
+  Result<> each(Task& task, size_t count, const std::function<Result<>(Task&, size_t)>& work) const;
+  Result<> list(Task& task, const std::string& prefix, bool by_folder,
+                const std::function<Result<>(s3::Page&)>& visit) const;
+  /// The ids of backups that name the objects of a folder, with their dates.
+  Result<std::map<std::string, WallTime>> list_ids(Task& task, const std::string& folder) const;
+  /// The recorded damage of existing partitions that is not mended.
+  std::vector<TierFinding> recorded_damage() const;
+  /// Errors: kCorrupt if the metadata or a broker knows that a needed object is damaged or missing.
+  Result<> check_undamaged(Task& task) const;
+  /// "orders-0", or with the id of a topic that is gone.
+  std::string place_of(const PartitionKey& key) const;
+};
+
+/// Zero unless this node leads group 0.
+Term leading_term(BrokerContext& broker);
+Duration backup_interval(const ClusterImage& image);
+Duration backup_retention(const ClusterImage& image);
+/// The oldest comes first.
+std::vector<BackupRecord> backups_of(const ClusterImage& image);
+/// Those that are written and have not expired.
+std::vector<BackupRecord> usable_backups(const ClusterImage& image);
+Result<BackupRecord> find_usable(const ClusterImage& image, const std::string& id);
+inline std::string item_key(const std::string& id) { return "backup/" + id; }
+ArchiveCommand::Change setting(BackupRecord backup, bool BackupRecord::* flag);
+/// Without its configs.
+TierTopic outline_of(const ClusterImage& image, const TopicRecord& topic);
+/// Whether reading the object again would not help.
+inline bool is_lost(const Error& error) {
+  return error.code == Errc::kNotFound || error.code == Errc::kCorrupt;
+}
+
+// cut_steps.cc
+/// kStarts, kHold, kEnds and kRelease, for the partitions that this shard leads.
+TierReply serve_cut_step(Task& task, BrokerContext& broker, const TierRequest& request,
+                         Instant deadline);
+
+// cut.cc
+struct CutFigures {
+  uint32_t begun = 0;
+  int64_t hold_ms = -1;
+};
+/// Writes the backup "TIME-`name`", and returns whether it is whole.
+Result<bool> take_backup(Task& task, const Steward& steward, const std::string& name, bool keeps,
+                         CutFigures& figures);
+
+// removal.cc
+/// Why this cluster may remove nothing; empty if the archive is its own.
+std::string why_shared(const ClusterImage& image, const std::map<std::string, WallTime>& listed);
+/// Records it in the bucket too, because the metadata may go back in time.
+Result<> keep_backup(Task& task, Steward& steward, const std::string& id);
+/// Callers of these two take turns, because each relies on the backups that it leaves.
+Result<> expire_old(Task& task, const Steward& steward);
+Result<> expire_one(Task& task, const Steward& steward, const std::string& id);
+struct RemovalFigures {
+  uint64_t removed_objects = 0;
+  std::vector<TierFinding> kept_lines = {};
+};
+/// One pass over the archive. It calls `pause` before each page of the listing.
+Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
+                        const std::function<void()>& pause);
+Result<> purge_line(Task& task, const Steward& steward, uint64_t line);
+
+}  // namespace taffrail::tier::backup

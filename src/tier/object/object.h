@@ -1,0 +1,62 @@
+// The names and the format of objects. Nothing here knows a broker or keeps a cache.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/entry.h"
+#include "net/s3/bucket.h"
+#include "partition/producers/aborted_ranges.h"
+#include "partition/tier/state.h"
+
+namespace taffrail::tier {
+
+/// "ARCHIVE/TOPIC_ID/PARTITION/". A folder and a name make a key.
+std::string folder_of(const std::string& archive, const PartitionKey& key);
+/// "LINE/GENERATION-END-RANDOM", each as 16 hexadecimal digits.
+std::string name_of(uint64_t line, const ObjectId& id);
+struct ObjectKey {
+  PartitionKey partition = {};
+  uint64_t line = 0;
+  ObjectId id = {};
+};
+std::optional<ObjectKey> parse_key(std::string_view key);
+
+/// Whole batches, of the offsets [base, end).
+struct Block {
+  ByteCount position = 0;
+  ByteCount size_bytes = 0;
+  Offset base = {};
+  Offset end = {};
+  int64_t newest_ms = -1;
+  uint32_t crc = 0;
+};
+struct Footer {
+  uint64_t line = 0;
+  ObjectId id = {};
+  std::vector<Block> blocks = {};
+  AbortedRanges aborted = {};      ///< All that overlap the object.
+  std::vector<TierRow> rows = {};  ///< The table, which ends with this object.
+  ByteCount object_bytes = 0;      ///< It is not stored.
+};
+
+// Errors of all: kCorrupt, kUnsupported, and those of the bucket.
+/// Checks a whole object.
+Result<Footer> parse_object(ByteView bytes);
+/// Also checks that the footer has this name.
+Result<Footer> read_footer(Task& task, s3::Bucket& bucket, const std::string& folder, uint64_t line,
+                           const ObjectId& id, Instant deadline);
+/// Checks a block's bytes, and returns its batches.
+Result<std::vector<Slice>> split_block(const Block& block, const Slice& bytes);
+
+using FooterSource = std::function<Result<std::shared_ptr<const Footer>>(const ObjectId&)>;
+/// The rows of the level below, from either footer.
+Result<std::vector<TierRow>> unfold_row(const TierRow& row, const FooterSource& footers);
+/// The row of level 0 that holds `offset`. Errors: also kOutOfRange.
+Result<TierRow> find_row(const std::vector<TierRow>& rows, Offset offset,
+                         const FooterSource& footers);
+
+}  // namespace taffrail::tier

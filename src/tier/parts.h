@@ -1,0 +1,69 @@
+// The parts of a shard's service, and what they share.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "controller/tier/messages.h"
+#include "net/s3/bucket.h"
+#include "partition/tier/tiering.h"
+#include "tier/service.h"
+
+namespace taffrail::tier {
+
+class Part {
+ public:
+  virtual ~Part() = default;
+  /// The metadata, or a partition's leadership or role, has changed. Neither waits.
+  virtual void on_applied() {}
+  virtual void on_partition(Partition& /*partition*/) {}
+  /// Serves one of its own actions.
+  virtual Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) = 0;
+  /// Adds what it knows to an answer to kReport.
+  virtual void report(TierReply& /*reply*/) const {}
+  virtual void count(TierFigures& /*figures*/) const {}
+  virtual void stop(Task& task) = 0;
+};
+
+class Buckets : public Part {
+ public:
+  /// A source's bucket, or without a name this node's. Nothing proves which bucket that is.
+  virtual Result<std::shared_ptr<s3::Bucket>> open(Task& task, const std::string& source) = 0;
+  /// This node's bucket, if its settings are the pinned ones and the marker was read at or after
+  /// `since`. Concurrent callers share one read.
+  virtual Result<std::shared_ptr<s3::Bucket>> own(Task& task, Instant since, Instant deadline) = 0;
+  /// Pins the archive and writes its marker, unless that is done. For the leader of group 0.
+  virtual Result<ArchiveRecord> establish(Task& task, Instant deadline) = 0;
+};
+
+class Cold : public Part, public ColdReads {};
+
+/// It outlives its parts.
+class Shard {
+ public:
+  virtual ~Shard() = default;
+  virtual BrokerContext& broker() = 0;
+  virtual Buckets& buckets() = 0;
+  virtual Cold& cold() = 0;
+  /// These work on this shard, by way of shard 0.
+  virtual const Files& files() = 0;
+  /// Takes bytes of the uploads' half of the memory while the result lives. More than that half is
+  /// granted when nothing else is. Errors: kCancelled.
+  virtual Result<std::shared_ptr<void>> reserve(Task& task, ByteCount bytes) = 0;
+  /// Sends a brokers' action to the live nodes at once, and joins the lists of all their shards. A
+  /// partition appears once, by its highest term. A failed node leaves only a finding.
+  virtual TierReply ask_all(Task& task, const TierRequest& request) = 0;
+};
+
+std::unique_ptr<Buckets> make_buckets(Shard& shard);  ///< kCheck, kProbe.
+std::unique_ptr<Part> make_uploader(Shard& shard);    ///< kReport, kUpload.
+std::unique_ptr<Cold> make_cold(Shard& shard);        ///< kVerify.
+std::unique_ptr<Part> make_backups(Shard& shard);     ///< All other actions.
+std::unique_ptr<Part> make_restorer(Shard& shard);    ///< kRestore.
+
+/// Whether the topic belongs in the bucket, by its effective configs.
+bool is_uploaded(const ClusterImage& image, const TopicRecord& topic);
+/// The offsets and the applied table of a partition that is led here.
+TierPartition describe_partition(const Partition& partition);
+
+}  // namespace taffrail::tier

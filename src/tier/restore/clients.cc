@@ -1,0 +1,196 @@
+// The steps that restore what belongs to clients: rules, users, quotas, and groups. They only add,
+// because the cluster may have clients of its own.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "api/common.h"
+#include "api/internal_topics.h"
+#include "api/routing/on_groups.h"
+#include "base/text/strings.h"
+#include "group/table.h"
+#include "mirror/rounds/reader.h"
+#include "mirror/service.h"
+#include "runtime/entropy.h"
+#include "security/identity.h"
+#include "tier/restore/steps.h"
+
+namespace taffrail::tier::restore {
+namespace {
+
+using mirror::rounds::in_pieces;
+
+constexpr size_t kRestoredItemsMax = 1000;
+
+/// Offsets that a transaction had only staged at the cut do not become final.
+Result<group::Table> replay_groups(Task& task, const BackupReader& backup,
+                                   const TierPartition& of) {
+  group::Table table;
+  TRY(backup.read(task, of, of.start, [&](const Slice& batches) -> Result<> {
+    for (BatchWalk walk(batches.view());;) {
+      const std::optional<BatchView> batch = TRY(walk.next());
+      if (!batch) return {};
+      if (batch->record_count() > 0) TRY(table.apply(*batch));
+    }
+  }));
+  return table;
+}
+
+}  // namespace
+
+Result<> Steps::add_access(Task& task, const MirrorAccess& access) {
+  if (!access.is_known) {
+    remark("the backup has no users and rules, because its cluster may have lost some");
+    return {};
+  }
+  // A part of the rules must not allow what the whole denies.
+  std::vector<security::Rule> rules = access.rules;
+  std::ranges::stable_partition(rules, [](const security::Rule& rule) {
+    return rule.permission == security::Permission::kDeny;
+  });
+  for (auto& piece : in_pieces(rules, kRestoredItemsMax))
+    TRY(submit(task, CreateRulesCommand{std::move(piece)}));
+  std::vector<AlterQuotasCommand::Entry> quotas;
+  for (const SetQuotas& quota : access.quotas) {
+    if (const auto own = image().settings().quotas.find(quota.entity);
+        own != image().settings().quotas.end()) {
+      if (own->second != quota.values) remark("quotas that are set here keep their values");
+      continue;
+    }
+    AlterQuotasCommand::Entry& entry = quotas.emplace_back();
+    entry.entity.assign(quota.entity.begin(), quota.entity.end());
+    for (const auto& [name, value] : quota.values) entry.changes.push_back({name, value});
+  }
+  for (auto& piece : in_pieces(quotas, kRestoredItemsMax))
+    TRY(submit(task, AlterQuotasCommand{std::move(piece)}));
+  return add_users(task, access.users);
+}
+
+Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
+  security::Users theirs;
+  for (const SetCredential& one : users)
+    if (one.keys) theirs[one.user][one.hash] = *one.keys;
+  const security::Users& ours = image().accounts().users;
+  std::vector<std::string> kept;
+  // A command can name a user only once.
+  std::map<security::ScramHash, std::vector<SetCredential>> added;
+  for (const auto& [name, all_keys] : theirs) {
+    // An earlier attempt may have stored some of the user's keys.
+    const bool is_ours = ours.contains(name)
+                             ? std::ranges::count(all_keys, *ours.at(name).begin()) == 0
+                             : std::ranges::count(broker_.config().security.super_users,
+                                                  std::string(security::kUserPrefix) + name) > 0;
+    if (is_ours) kept.push_back(name);
+    for (const auto& [hash, keys] : all_keys)
+      if (!is_ours && !(ours.contains(name) && ours.at(name).contains(hash)))
+        added[hash].push_back({name, hash, keys});
+  }
+  if (!kept.empty())
+    remark("existing users and super users keep their passwords: " + joined_up_to(10, kept));
+  for (const auto& [hash, changes] : added)
+    for (auto& piece : in_pieces(changes, kRestoredItemsMax))
+      TRY(submit(task,
+                 AlterCredentialsCommand{std::move(piece), broker_.runtime().entropy().bytes(32)}));
+  return {};
+}
+
+Result<> Steps::add_group_configs(Task& task, const std::vector<SetGroupConfigs>& groups) {
+  constexpr int8_t kOfGroup = 32;
+  // Configs belong to a name, so the backup's filter would skip the jobs of a local queue.
+  std::vector<MirrorOffset> questions;
+  questions.reserve(groups.size());
+  for (const SetGroupConfigs& one : groups) questions.push_back({one.group});
+  const auto local = TRY(commit(task, std::move(questions), MirrorRequest::Action::kCheckQueues));
+  for (const SetGroupConfigs& one : groups) {
+    if (const ConfigMap& own = image().settings().configs_of_group(one.group);
+        !own.empty() || local.contains(one.group)) {
+      if (own != one.configs) remark(fmt::format("group {} keeps its own configs", one.group));
+      continue;
+    }
+    AlterConfigsCommand::Resource resource{kOfGroup, one.group, {}};
+    for (const auto& [name, value] : one.configs)
+      resource.changes.push_back({name, AlterConfigsCommand::Op::kSet, value});
+    const Result<> set = submit(task, AlterConfigsCommand{{resource}});
+    if (!set && set.error().code != Errc::kInvalid) return set;
+    if (!set)
+      remark(fmt::format("group {} lacks its configs: {}", one.group, set.error().detail()));
+  }
+  return {};
+}
+
+Result<> Steps::add_offsets(Task& task, const BackupReader& backup,
+                            const std::vector<MirrorTopic>& topics) {
+  std::map<TopicId, const MirrorTopic*> restored;
+  for (const MirrorTopic& topic : topics) restored[topic.mirror.source_id] = &topic;
+  std::map<std::string, TopicId> old_ids;
+  for (const TierTopic& topic : backup.manifest().topics) old_ids[topic.name] = topic.id;
+  std::vector<MirrorOffset> offsets;
+  const auto add = [&](MirrorOffset one) {
+    if (!restored.contains(one.key.topic) || !backup.has(one.key) || one.offset < Offset(0)) return;
+    const MirrorTopic& topic = *restored.at(one.key.topic);
+    // An offset beyond the cut would skip records that are written after the restore.
+    one.offset = std::min(one.offset, backup.entry(one.key).end);
+    one.key.topic = topic.id;
+    one.since = topic.mirror.since;
+    offsets.push_back(std::move(one));
+  };
+  for (const TierPartition& of : backup.manifest().partitions) {
+    if (of.key.topic != old_ids[std::string(kOffsetsTopic)]) continue;
+    const group::Table table = TRY(replay_groups(task, backup, of));
+    for (const auto& [name, stored] : table.groups())
+      for (const auto& [at, value] : stored.offsets) {
+        const TopicId id = value.topic_id.is_zero() ? old_ids[at.topic] : value.topic_id;
+        add({name, false, {id, at.partition}, 0, value.offset, value.metadata});
+      }
+    TRY(commit(task, std::exchange(offsets, {})));
+  }
+  // `queue take` reads every topic in which its queue has a position, and would get each job twice.
+  for (const TierQueueStart& queue : backup.manifest().queues) {
+    if (image().find_partition(queue.key) == nullptr)
+      add({queue.group, true, queue.key, 0, queue.start});
+    else if (restored.contains(queue.key.topic))
+      remark("queues get no positions in the copy of a topic that still exists");
+  }
+  TRY(commit(task, std::move(offsets)));
+  return {};
+}
+
+Result<std::set<std::string>> Steps::commit(Task& task, std::vector<MirrorOffset> offsets,
+                                            MirrorRequest::Action action) {
+  std::set<std::string> refused;
+  const Instant deadline = soon();
+  for (size_t attempt = 0; !offsets.empty(); ++attempt) {
+    if (attempt > 0) TRY(broker_.runtime().sleep_for(task, 50_ms));
+    ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
+    std::map<BrokerId, std::vector<MirrorOffset>> by_node;
+    for (MirrorOffset& one : std::exchange(offsets, {})) {
+      const std::optional<PartitionKey> home = handlers::coordinator_of(broker_, one.group);
+      if (!home || broker_.runtime().now() >= deadline)
+        return fail(Errc::kUnavailable, "no coordinator answers for group " + one.group);
+      // A node that is only a controller may not hear of leaders.
+      BrokerId node = handlers::leader_of(broker_, *home).first;
+      const std::vector<ReplicaId>& replicas = image().find_partition(*home)->replicas;
+      if (node == kNoBroker) node = replicas[attempt % replicas.size()].node;
+      by_node[node].push_back(std::move(one));
+    }
+    for (const auto& [node, all] : by_node)
+      for (auto& piece : in_pieces(all, kRestoredItemsMax)) {
+        const MirrorRequest request{.action = action,
+                                    .timeout_ms = 5000,
+                                    .round = term_.value << 32,  // group::is_round_of_restore()
+                                    .offsets = std::move(piece)};
+        const MirrorReply reply = mirror::Service::of(broker_).ask(task, node, request);
+        for (const MirrorRemark& refusal : reply.remarks) {
+          refused.insert(refusal.subject);
+          if (action == MirrorRequest::Action::kCommit) remark(refusal.text);
+        }
+        for (const MirrorOffset& one : request.offsets)
+          if (reply.error != protocol::ErrorCode::kNone ||
+              std::ranges::count(reply.groups, one.group) > 0)
+            offsets.push_back(one);
+      }
+  }
+  return refused;
+}
+
+}  // namespace taffrail::tier::restore

@@ -1,0 +1,240 @@
+// One shard's part in all restores. One fiber fills the partitions that are led here, and another
+// takes the steps of group 0's leader. Both run only while the metadata has a restore.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "mirror/rounds/round.h"
+#include "tier/restore/steps.h"
+
+namespace taffrail::tier {
+namespace restore {
+namespace {
+
+constexpr const char* kRestoreStalled = "restore stalled";
+constexpr size_t kRestoreWorkers = 4;
+constexpr size_t kRestoresMax = 1000;
+
+class Restorer final : public Part {
+ public:
+  explicit Restorer(Shard& shard) : shard_(shard), broker_(shard.broker()) {}
+
+  void on_applied() override {
+    changed_.notify_all();
+    if (scope_.cancelled()) return;
+    const std::vector<RestoreRecord> all = restores_in(image());
+    if (!std::ranges::all_of(all, &RestoreRecord::has_ended) && !std::exchange(is_filling_, true))
+      runtime().spawn(scope_, "tier/restore", [this](Task& task) { keep_filling(task); });
+    if (!all.empty() && runtime().shard() == ShardId(0) && !std::exchange(is_leading_, true))
+      runtime().spawn(scope_, "tier/restores", [this](Task& task) { keep_leading(task); });
+  }
+
+  void on_partition(Partition&) override { changed_.notify_all(); }
+
+  Result<TierReply> serve(Task& task, const TierRequest& request, Instant deadline) override {
+    const RestoreRecord& given = request.restore;
+    if (request.is_dry_run || !find(given)) {
+      // A repetition would otherwise find the names taken by its first attempt.
+      const Mutex::Lock alone = TRY(beginning_.lock(task, deadline));
+      if (request.is_dry_run || !find(given)) {
+        Result<TierReply> begun = begin(task, given, request.is_dry_run);
+        if (!begun && begun.error().code == Errc::kExists)
+          return TierReply{protocol::ErrorCode::kTopicAlreadyExists, begun.error().detail()};
+        return begun;
+      }
+    }
+    return describe(task, *find(given));
+  }
+
+  void report(TierReply& reply) const override {
+    for (const auto& [id, work] : work_)
+      for (const std::string& why : {work->leading_trouble, work->filling_trouble})
+        if (!why.empty()) reply.findings.push_back({kRestoreStalled, id, why, true});
+  }
+
+  void stop(Task& task) override {
+    scope_.cancel();
+    scope_.join(task);
+  }
+
+ private:
+  struct Work {
+    std::shared_ptr<const BackupReader> backup;
+    std::string waits_for;
+    std::string leading_trouble;
+    std::string filling_trouble;
+  };
+
+  Runtime& runtime() const { return broker_.runtime(); }
+  const ClusterImage& image() const { return broker_.controller().image(); }
+
+  std::optional<RestoreRecord> find(const RestoreRecord& given) const {
+    const auto choice = [](const RestoreRecord& r) {
+      return std::tie(r.source, r.archive, r.backup, r.topics, r.prefix);
+    };
+    for (RestoreRecord& one : restores_in(image()))
+      if (one.id == given.id || (!one.has_ended() && choice(one) == choice(given)))
+        return std::move(one);
+    return std::nullopt;
+  }
+
+  Result<TierReply> begin(Task& task, const RestoreRecord& given, bool is_dry_run) {
+    // A client that has seen its restore must not begin it again.
+    if (given.changed_at != WallTime{})
+      return fail(Errc::kNotFound, "the cluster no longer knows this restore; check its topics");
+    if (bad_topic_name(given.id) || bad_topic_name(given.archive) || bad_topic_name(given.backup))
+      return fail(Errc::kInvalid, "the id of the restore or of its backup is invalid");
+    if (bad_topic_name(given.prefix + "t") || given.prefix.starts_with("__"))
+      return fail(
+          Errc::kInvalid,
+          "the prefix must be valid in a topic's name, and cannot begin with two underscores");
+    if (restores_in(image()).size() >= kRestoresMax)
+      return fail(Errc::kInvalid,
+                  fmt::format("at most {} restores may begin in an hour", kRestoresMax));
+    const RestoreRecord what{given.id,     given.source, given.archive,
+                             given.backup, given.topics, given.prefix};
+    const auto backup = TRY(BackupReader::open(task, shard_, what));
+    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
+    if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
+    Steps steps(shard_, *term, what);
+    TierReply reply = TRY(steps.preview(task, *backup));
+    if (!is_dry_run) TRY(steps.begin(task));
+    return reply;
+  }
+
+  TierReply describe(Task& task, const RestoreRecord& record) {
+    TierReply reply{.restores = {record}};
+    for (const MirrorTopic& topic : topics_of_restore(image(), record.id))
+      reply.topics.push_back({topic.name, topic.id, topic.partitions});
+    if (record.has_ended()) return reply;
+    // No topic has the zero id, so the answers have only findings.
+    const TierRequest question{
+        .action = TierRequest::Action::kReport, .timeout_ms = 1000, .topics = {TopicId{}}};
+    for (TierFinding& finding : shard_.ask_all(task, question).findings)
+      if (finding.name == kRestoreStalled && finding.subject == record.id)
+        reply.findings.push_back(std::move(finding));
+    if (work_.contains(record.id) && !work_.at(record.id)->waits_for.empty())
+      reply.findings.push_back({"restore unfinished", record.id, work_.at(record.id)->waits_for});
+    return reply;
+  }
+
+  Result<std::shared_ptr<const BackupReader>> backup_of(Task& task, const RestoreRecord& record,
+                                                        Work& work) {
+    if (!work.backup) work.backup = TRY(BackupReader::open(task, shard_, record));
+    return work.backup;
+  }
+
+  static std::string trouble_in(const Result<>& done) {
+    if (done || done.error().code == Errc::kBusy || done.error().code == Errc::kNotLeader)
+      return {};
+    return done.error().text();
+  }
+
+  /// Makes `work_` have the unfinished restores, and returns all.
+  std::vector<RestoreRecord> refresh() {
+    std::vector<RestoreRecord> all = restores_in(image());
+    auto before = std::exchange(work_, {});
+    for (const RestoreRecord& one : all)
+      if (!one.has_ended())
+        work_[one.id] = before[one.id] ? before[one.id] : std::make_shared<Work>();
+    return all;
+  }
+
+  std::shared_ptr<Work> work_of(const RestoreRecord& record) const {
+    return work_.contains(record.id) ? work_.at(record.id) : std::make_shared<Work>();
+  }
+
+  Result<> lead(Task& task, const RestoreRecord& record, Work& work) {
+    const std::optional<Term> term = mirror::rounds::leading_term(broker_);
+    if (!term) return {};
+    Steps steps(shard_, *term, record);
+    if (!TRY(steps.review(task))) return {};
+    const auto backup = TRY(backup_of(task, record, work));
+    work.waits_for = TRY(steps.advance(task, *backup));
+    return {};
+  }
+
+  void keep_leading(Task& task) {
+    Duration pause = 10_ms;
+    for (auto all = refresh(); !all.empty() && !task.cancelled(); all = refresh()) {
+      for (const RestoreRecord& record : all) {
+        const std::shared_ptr<Work> work = work_of(record);
+        work->leading_trouble = trouble_in(lead(task, record, *work));
+      }
+      pause = work_.empty() ? 10_ms : std::min(pause * 5 / 4, 1_s);
+      (void)runtime().sleep_for(task, pause);
+      for (const Instant until = runtime().now() + 30_s; !is_filling_;)
+        if (!changed_.wait(task, until)) break;
+    }
+    is_leading_ = false;
+  }
+
+  /// Gives each unfinished partition a turn. Errors: kBusy if there was any.
+  Result<> fill(Task& task, const RestoreRecord& record, Work& work) {
+    if (record.has_ended() || !record.has_topics || broker_.partitions().empty()) return {};
+    const auto backup = TRY(backup_of(task, record, work));
+    std::vector<std::tuple<std::string, PartitionKey, const TierPartition*>> due;
+    for (const MirrorTopic& topic : topics_of_restore(image(), record.id))
+      for (int32_t p = 0; p < topic.partitions; ++p) {
+        const Partition* here = broker_.find_partition({topic.id, p});
+        const TierPartition& of = backup->entry({topic.mirror.source_id, p});
+        if (here != nullptr && here->is_leader() &&
+            (here->view().log_end < of.end || here->view().log_start < of.start))
+          due.emplace_back(topic.name, here->key(), &of);
+      }
+    if (due.empty()) return {};
+    Result<> outcome = fail(Errc::kBusy);
+    size_t next = 0;
+    size_t running = std::min(kRestoreWorkers, due.size());
+    Event done;
+    Scope workers;
+    for (size_t i = running; i > 0; --i)
+      runtime().spawn(workers, "tier/fill", [&](Task& worker) {
+        while (next < due.size() && !worker.cancelled()) {
+          const auto& [name, key, of] = due[next++];
+          const Result<> filled = fill_partition(worker, broker_, *backup, *of, key);
+          if (trouble_in(filled).empty()) continue;
+          outcome = fail(filled.error(), fmt::format("{}-{}", name, key.partition));
+          work.filling_trouble = trouble_in(outcome);
+        }
+        if (--running == 0) done.set();
+      });
+    (void)done.wait(task);
+    workers.cancel();
+    workers.join(task);
+    return outcome;
+  }
+
+  void keep_filling(Task& task) {
+    for (auto all = refresh(); !work_.empty() && !task.cancelled(); all = refresh()) {
+      bool is_busy = false;
+      for (const RestoreRecord& record : all) {
+        const std::shared_ptr<Work> work = work_of(record);
+        const Result<> filled = fill(task, record, *work);
+        work->filling_trouble = trouble_in(filled);
+        is_busy |= !filled && work->filling_trouble.empty();
+      }
+      if (!is_busy) (void)changed_.wait(task, runtime().now() + 1_s);
+      (void)runtime().sleep_for(task, 10_ms);
+    }
+    is_filling_ = false;
+  }
+
+  Shard& shard_;
+  BrokerContext& broker_;
+  std::map<std::string, std::shared_ptr<Work>> work_;  ///< By the id of an unfinished restore.
+  bool is_filling_ = false;
+  bool is_leading_ = false;
+  Mutex beginning_;
+  WaitQueue changed_;
+  Scope scope_;
+};
+
+}  // namespace
+}  // namespace restore
+
+std::unique_ptr<Part> make_restorer(Shard& shard) {
+  return std::make_unique<restore::Restorer>(shard);
+}
+
+}  // namespace taffrail::tier

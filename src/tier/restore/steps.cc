@@ -1,0 +1,316 @@
+#include "tier/restore/steps.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/internal_topics.h"
+#include "base/text/strings.h"
+#include "client/connection.h"
+#include "controller/image/rewinds.h"
+#include "mirror/rounds/round.h"
+#include "mirror/service.h"
+#include "regex/regex.h"
+#include "runtime/limit.h"
+#include "runtime/log.h"
+#include "security/identity.h"
+
+namespace taffrail::tier::restore {
+namespace {
+
+const NoteKind kNoteRestoreStep("tier.restore");
+
+constexpr size_t kRestoreRemarksMax = 100;
+constexpr size_t kRestoreRemarkBytesMax = 1000;
+constexpr Duration kRestoreItemTime = 3600_s;
+constexpr int32_t kRestoreSkipsSchemaIds = 10'000;
+
+ConfigMap configs_of_restored(const TierTopic& topic, bool has_bucket) {
+  ConfigMap configs = topic.configs;
+  std::erase_if(configs, [&](const auto& config) {
+    const std::string& name = config.first;
+    // The first name other brokers, and the second would keep borrowed objects from being copied.
+    if (name.ends_with(".throttled.replicas") || name == "remote.log.copy.disable") return true;
+    return !has_bucket &&
+           (name == kBackupConfig || name.starts_with("remote.") || name.starts_with("local."));
+  });
+  // The records of an old backup would otherwise expire as they arrive.
+  if (topic.is_uploaded && TopicConfig::from(configs).deleted)
+    configs[std::string(kRetentionPausedConfig)] = "true";
+  return configs;
+}
+
+std::vector<std::vector<MirrorTopic>> in_creatable_pieces(const std::vector<MirrorTopic>& topics) {
+  std::vector<std::vector<MirrorTopic>> pieces;
+  int64_t partitions = 0;
+  for (const MirrorTopic& topic : topics) {
+    partitions += topic.partitions;
+    if (pieces.empty() || partitions > kNewPartitionsMax / 20) {
+      pieces.emplace_back();
+      partitions = topic.partitions;
+    }
+    pieces.back().push_back(topic);
+  }
+  return pieces;
+}
+
+/// The controller reads this in producer_floor_of_restore().
+void raise_producer_ids(MirrorChange& creation, const std::string& archive, int64_t used) {
+  creation.mirror.source.cluster = archive;
+  creation.mirror.serial = used;
+}
+
+std::vector<TopicId> ids_of_restored(const std::vector<MirrorTopic>& topics) {
+  std::vector<TopicId> ids;
+  ids.reserve(topics.size());
+  for (const MirrorTopic& topic : topics) ids.push_back(topic.id);
+  return ids;
+}
+
+}  // namespace
+
+std::vector<RestoreRecord> restores_in(const ClusterImage& image) {
+  std::vector<RestoreRecord> all;
+  const ConfigMap& items = image.archive_items();
+  for (auto at = items.lower_bound(kItemPrefix);
+       at != items.end() && at->first.starts_with(kItemPrefix); ++at)
+    if (auto record = decode_tier<RestoreRecord>(as_bytes(at->second)))
+      all.push_back(*std::move(record));
+  return all;
+}
+
+std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id) {
+  const std::string key = std::string(kItemPrefix) + id;
+  std::vector<MirrorTopic> topics;
+  for (const auto& [topic_id, topic] : image.topics())
+    if (topic.mirror.source_cluster == key && topic.mirror.mirror.empty())
+      topics.push_back(
+          {topic.name, topic_id, static_cast<int32_t>(topic.partitions.size()), topic.mirror});
+  return topics;
+}
+
+Steps::Steps(Shard& shard, Term term, const RestoreRecord& record)
+    : shard_(shard),
+      broker_(shard.broker()),
+      term_(term),
+      record_(record),
+      key_(std::string(kItemPrefix) + record.id),
+      stored_(encode_tier(record)) {}
+
+void Steps::remark(std::string text) {
+  if (record_.remarks.size() >= kRestoreRemarksMax) {
+    broker_.runtime().log().warn("tier", "restore {}: {}", record_.id, escaped(text));
+    text = "the log of the metadata's leader has further warnings";
+  }
+  text.resize(std::min(text.size(), kRestoreRemarkBytesMax));
+  if (std::ranges::count(record_.remarks, text) == 0) record_.remarks.push_back(std::move(text));
+}
+
+Result<> Steps::submit(Task& task, const ControllerCommand& command) {
+  if (mirror::rounds::leading_term(broker_) != term_) return fail(Errc::kNotLeader);
+  const ControllerReply reply = TRY(broker_.controller().submit(task, command, soon()));
+  for (const ItemReply& item : reply.items) {
+    if (item.error == protocol::ErrorCode::kInvalidUpdateVersion)
+      return fail(Errc::kBusy, item.message);
+    TRY(client::check_code(item.error, item.name, item.message));
+  }
+  return {};
+}
+
+Result<> Steps::store(Task& task, std::string_view step, std::vector<ArchiveCommand::Change> more) {
+  record_.changed_at = broker_.shard_clearances().agreed_time();
+  more.push_back({key_, stored_, encode_tier(record_)});
+  broker_.runtime().note(kNoteRestoreStep, [&](Note& note) {
+    note.says("stores that the restore of backup {} has {}", record_.backup, step);
+  });
+  TRY(submit(task, ArchiveCommand{term_.value, more}));
+  stored_ = more.back().after;
+  broker_.runtime().log().info("tier", "the restore of backup {} has {}", record_.backup, step);
+  return {};
+}
+
+Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) {
+  const std::vector<TierTopic>& all = backup.manifest().topics;
+  const std::optional<Regex> pattern =
+      Regex::compile(record_.topics.empty() ? ".*" : record_.topics);
+  if (!pattern) return fail(Errc::kInvalid, "the regular expression is invalid or too large");
+  const bool is_name = std::ranges::count(all, record_.topics, &TierTopic::name) > 0;
+  const bool has_bucket = !broker_.config().tier.url.empty();
+  std::vector<MirrorTopic> topics;
+  std::map<std::string, std::vector<std::string>> odd;
+  for (const TierTopic& topic : all) {
+    if (is_internal_topic(topic.name) ||
+        !(is_name ? topic.name == record_.topics : pattern->matches(topic.name)))
+      continue;
+    const int16_t replicas = replicas_by_default(image(), {}, topic.replicas);
+    topics.push_back({record_.prefix + topic.name,
+                      {},
+                      topic.partitions,
+                      {.source_cluster = key_, .source_topic = topic.name, .source_id = topic.id},
+                      configs_of_restored(topic, has_bucket),
+                      replicas});
+    if (replicas < topic.replicas) odd["topics that get fewer replicas"].push_back(topic.name);
+    if (!topic.is_uploaded)
+      odd["topics that were not backed up, and stay empty"].push_back(topic.name);
+    for (int32_t p = 0;
+         topic.is_uploaded && p < std::min<int64_t>(topic.partitions, kNewPartitionsMax); ++p) {
+      const std::string name = fmt::format("{}-{}", topic.name, p);
+      if (backup.entry({topic.id, p}).is_borrowing)
+        return fail(Errc::kInvalid, name + " was itself being restored; choose a whole backup");
+      if (!backup.has({topic.id, p}) || backup.entry({topic.id, p}).is_repeated)
+        odd["partitions that the backup has in an older state, or empty"].push_back(name);
+    }
+  }
+  if (!backup.manifest().backup.is_whole)
+    remark("the backup is partial, so records may be missing and transactions incomplete");
+  if (const std::string& why = backup.manifest().backup.trouble; !why.empty())
+    remark("the backup reports: " + why);
+  if (!has_bucket) remark("this cluster has no bucket, so the topics are not backed up or tiered");
+  for (const auto& [what, names] : odd) remark(what + ": " + joined_up_to(10, names));
+  return topics;
+}
+
+Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
+  const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
+  if (topics.empty() && !record_.topics.empty())
+    return fail(Errc::kNotFound,
+                fmt::format("backup {} has no such topic; for a deleted topic, choose an earlier "
+                            "backup with --at or --id",
+                            record_.backup));
+  TierReply reply{.backups = {backup.manifest().backup}, .restores = {record_}};
+  for (const std::vector<MirrorTopic>& piece : in_creatable_pieces(topics)) {
+    CreateTopicsCommand trial{{}, /*validate_only=*/true};
+    for (const MirrorTopic& topic : piece) {
+      trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
+      const bool has_records = backup.has({topic.mirror.source_id, 0});
+      reply.topics.push_back({topic.name, {}, topic.partitions, topic.replicas, has_records});
+    }
+    TRY(submit(task, trial));
+  }
+  return reply;
+}
+
+Result<> Steps::begin(Task& task) {
+  stored_.clear();
+  if (archive_of(image()).value_or(ArchiveRecord{}).name != record_.archive)
+    return store(task, "begun");
+  // A backup of this archive without an item is that of a copied cluster, or predates a rewind.
+  const auto item = image().archive_items().find("backup/" + record_.backup);
+  if (item == image().archive_items().end()) return store(task, "begun");
+  BackupRecord own = TRY(decode_tier<BackupRecord>(as_bytes(item->second)));
+  if (own.is_expired) return fail(Errc::kNotFound, fmt::format("backup {} has expired", own.id));
+  ++own.restores;
+  return store(task, "begun", {{item->first, item->second, encode_tier(own)}});
+}
+
+Result<> Steps::create_topics(Task& task, const BackupReader& backup) {
+  // Rules come first, because they may protect a topic.
+  if (record_.topics.empty() && !record_.has_access) {
+    TRY(add_access(task, backup.manifest().access));
+    record_.has_access = true;
+    TRY(store(task, "added users and rules"));
+  }
+  const std::vector<MirrorTopic> topics = TRY(plan_topics(backup));
+  for (std::vector<MirrorTopic>& piece : in_creatable_pieces(topics)) {
+    MirrorChange change{.kind = MirrorChange::Kind::kCreate, .topics = std::move(piece)};
+    // One jump is enough.
+    const int64_t used = backup.manifest().floors.producer_id;
+    if (used > image().next_producer_id() ||
+        (archive_of(image()).value_or(ArchiveRecord{}).name != record_.archive &&
+         topics_of_restore(image(), record_.id).empty()))
+      raise_producer_ids(change, record_.archive, used);
+    TRY(submit(task, make_mirror_command(change)));
+  }
+  if (record_.topics.empty()) TRY(add_group_configs(task, backup.manifest().groups));
+  record_.has_topics = true;
+  record_.is_promoted = topics.empty();
+  return store(task, "created its topics");
+}
+
+std::string Steps::missing_records(Task& task, const BackupReader& backup,
+                                   const std::vector<MirrorTopic>& topics) {
+  std::map<TopicId, TopicId> sources;
+  for (const MirrorTopic& topic : topics) sources[topic.id] = topic.mirror.source_id;
+  const MirrorReply seen =
+      mirror::Service::of(broker_).survey(task, ids_of_restored(topics), soon());
+  uint64_t partitions = 0;
+  uint64_t offsets = 0;
+  for (const MirrorPartition& here : seen.partitions) {
+    const TierPartition& of = backup.entry({sources[here.key.topic], here.key.partition});
+    if (here.leader != kNoBroker && here.end >= of.end && here.start >= of.start) continue;
+    ++partitions;
+    offsets += static_cast<uint64_t>(std::max<int64_t>(of.end - std::max(here.end, of.start), 0));
+  }
+  if (partitions == 0) return {};
+  return fmt::format("copying {} into {}", count_of(offsets, "more offset"),
+                     count_of(partitions, "partition"));
+}
+
+Result<> Steps::promote(Task& task, const BackupReader& backup, std::vector<MirrorTopic> topics) {
+  if (TRY(plan_topics(backup)).size() > topics.size())
+    remark("some of the topics were deleted during the restore");
+  TRY(add_offsets(task, backup, topics));
+  TRY(store(task, "committed its offsets"));
+  MirrorChange change{.kind = MirrorChange::Kind::kPromote, .is_forced = true};
+  // Clients may remember schemas that were registered after the backup.
+  if (record_.topics.empty() ||
+      std::ranges::count(topics, security::kSchemasTopic, &MirrorTopic::name) > 0) {
+    const int32_t used =
+        std::min(backup.manifest().floors.schema_id, INT32_MAX - kRestoreSkipsSchemaIds);
+    change.first_schema_id =
+        std::max(narrow_floor(record_.changed_at), used + kRestoreSkipsSchemaIds);
+  }
+  change.topics = std::move(topics);
+  TRY(submit(task, make_mirror_command(change)));
+  TRY(review(task));
+  return {};
+}
+
+Result<std::string> Steps::advance(Task& task, const BackupReader& backup) {
+  if (!record_.has_topics) {
+    const Result<> made = create_topics(task, backup);
+    if (!made && (made.error().code == Errc::kInvalid || made.error().code == Errc::kExists)) {
+      record_.failure = made.error().message;
+      TRY(store(task, "failed"));
+    }
+    TRY(made);
+  }
+  std::vector<MirrorTopic> topics = topics_of_restore(image(), record_.id);
+  std::string missing = missing_records(task, backup, topics);
+  if (missing.empty() && !topics.empty()) TRY(promote(task, backup, std::move(topics)));
+  return missing;
+}
+
+Result<bool> Steps::review(Task& task) {
+  const int64_t age_ms = broker_.shard_clearances().agreed_time().ms - record_.changed_at.ms;
+  if (record_.has_ended() &&
+      age_ms < drawn_limit(broker_.runtime(), "tier.restore_item", kRestoreItemTime, 120_s).ms())
+    return false;
+  const std::vector<MirrorTopic> topics = topics_of_restore(image(), record_.id);
+  if (record_.has_ended()) {
+    // The item keeps a backup of this cluster, and so the objects that are borrowed from it.
+    TierRequest question{.action = TierRequest::Action::kReport, .timeout_ms = 2000};
+    question.topics = ids_of_restored(topics);
+    std::map<PartitionKey, bool> may_borrow;
+    for (const MirrorTopic& topic : topics)
+      if (TopicConfig::from(image().find_topic(topic.id)->configs).is_tiered)
+        for (int32_t p = 0; p < topic.partitions; ++p) may_borrow[{topic.id, p}] = true;
+    if (!topics.empty())
+      for (const TierPartition& one : shard_.ask_all(task, question).partitions)
+        may_borrow[one.key] = one.is_borrowing;
+    if (std::ranges::none_of(may_borrow, [](const auto& one) { return one.second; }))
+      TRY(submit(task, ArchiveCommand{term_.value, {{key_, stored_, ""}}}));
+    return false;
+  }
+  if (!record_.has_topics && age_ms > kRestoreItemTime.ms())
+    record_.failure = "its topics could not be created within an hour";
+  else if (record_.has_topics && topics.empty())
+    record_.failure = "its topics were deleted";
+  else if (record_.has_topics)
+    record_.is_promoted = std::ranges::none_of(
+        topics, [](const MirrorTopic& one) { return one.mirror.role == MirrorRole::kFollowing; });
+  if (record_.has_ended()) TRY(store(task, record_.is_promoted ? "finished" : "failed"));
+  return !record_.has_ended();
+}
+
+}  // namespace taffrail::tier::restore

@@ -1,0 +1,66 @@
+// The part of group 0's leader in one restore. Each step is derived from the metadata and may be
+// repeated, so a new leader continues: users and rules, topics, the wait for their records,
+// offsets, and the promotion. The topics follow a mirror without a name until then.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tier/restore/backup_reader.h"
+
+namespace taffrail::tier::restore {
+
+inline constexpr std::string_view kItemPrefix = "restore/";
+
+std::vector<RestoreRecord> restores_in(const ClusterImage& image);
+/// The topics that the restore has created, and that still exist.
+std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
+
+/// One attempt. The arguments outlive it. Errors: kInvalid or kExists if the cluster refuses.
+class Steps {
+ public:
+  Steps(Shard& shard, Term term, const RestoreRecord& record);
+
+  /// Checks that the restore can begin, and lists its topics. Errors: also kNotFound.
+  Result<TierReply> preview(Task& task, const BackupReader& backup);
+  /// Stores a new restore.
+  Result<> begin(Task& task);
+  /// Goes as far as it can, and returns what it waits for.
+  Result<std::string> advance(Task& task, const BackupReader& backup);
+  /// Ends a restore that cannot go on, or forgets one that has ended. It reads no bucket.
+  /// Returns whether the restore goes on.
+  Result<bool> review(Task& task);
+
+ private:
+  const ClusterImage& image() const { return broker_.controller().image(); }
+  Instant soon() const { return broker_.runtime().now() + kStepTime; }
+  void remark(std::string text);
+  Result<> submit(Task& task, const ControllerCommand& command);
+  Result<> store(Task& task, std::string_view step, std::vector<ArchiveCommand::Change> more = {});
+  Result<std::vector<MirrorTopic>> plan_topics(const BackupReader& backup);
+  Result<> create_topics(Task& task, const BackupReader& backup);
+  std::string missing_records(Task& task, const BackupReader& backup,
+                              const std::vector<MirrorTopic>& topics);
+  Result<> promote(Task& task, const BackupReader& backup, std::vector<MirrorTopic> topics);
+
+  // clients.cc
+  Result<> add_access(Task& task, const MirrorAccess& access);
+  Result<> add_users(Task& task, const std::vector<SetCredential>& users);
+  Result<> add_group_configs(Task& task, const std::vector<SetGroupConfigs>& groups);
+  Result<> add_offsets(Task& task, const BackupReader& backup,
+                       const std::vector<MirrorTopic>& topics);
+  /// Returns the groups that their coordinators have refused.
+  Result<std::set<std::string>> commit(
+      Task& task, std::vector<MirrorOffset> offsets,
+      MirrorRequest::Action action = MirrorRequest::Action::kCommit);
+
+  Shard& shard_;
+  BrokerContext& broker_;
+  const Term term_;
+  RestoreRecord record_;
+  const std::string key_;
+  std::string stored_;  ///< The item as this attempt knows it.
+};
+
+}  // namespace taffrail::tier::restore

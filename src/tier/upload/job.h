@@ -1,0 +1,128 @@
+// The work of one leadership of one partition: checking its table, uploading, and dropping local
+// records. Everything is derived from the partition's log, so a new leader simply goes on.
+#pragma once
+
+#include <deque>
+
+#include "tier/object/writer.h"
+#include "tier/parts.h"
+
+namespace taffrail::tier {
+
+/// What the jobs of one shard share.
+struct UploadContext {
+  Shard& shard;
+  std::string archive = {};  ///< Empty until it has its marker.
+  int64_t bytes_per_second = INT64_MAX;
+  Instant sends_from = {};
+  bool drops_for_moves = false;
+  bool is_disk_short = false;
+  uint64_t uploaded_bytes = 0;
+  /// Full objects reuse these, because fresh pages cost more than the copy into them.
+  std::vector<Slice> buffers = {};
+
+  void free_idle_buffers() { std::erase_if(buffers, std::mem_fn(&Slice::unique)); }
+  /// The time between two looks at a partition, two drops, or two attempts.
+  Duration pause() const { return std::min(1_s, shard.broker().config().housekeeping_interval); }
+};
+
+/// It holds its partition only while it reads the log, so a slow bucket delays no stop.
+class UploadJob {
+ public:
+  UploadJob(UploadContext& context, Partition& partition);
+
+  /// Errors: kNotLeader once the leadership has ended.
+  Result<Partition*> led() const;
+  /// A backup needs the records below `cut`.
+  void want(Offset cut);
+  /// Whether run() has something to do, other than the check of an idle partition.
+  bool is_due(Partition& partition);
+  bool needs_check(const Partition& partition) const;
+  /// Does a part of the work. After a failure, nothing is due for a while.
+  void run(Task& task);
+  void cancel() { puts_.cancel(); }
+
+  /// Why the wanted records are not uploaded; empty if nothing is known to hinder them.
+  std::string trouble(const Partition& partition) const;
+  bool is_behind() const;
+  bool belongs_in_bucket() const;
+  /// The table has yet to be checked in this leadership, or to be replaced because of damage.
+  bool is_provisional(const Partition& partition) const;
+  /// Empty unless the last check has found an object damaged or missing.
+  const std::string& damage() const { return damage_; }
+
+  bool is_queued = false;  ///< For the scheduler.
+
+ private:
+  struct Put {
+    TierState table;  ///< It ends with this object.
+    int64_t size_bytes = 0;
+    Event done;
+    Result<> result = fail(Errc::kCancelled);
+  };
+
+  // job.cc
+  bool may_upload(const Partition& partition) const;
+  bool is_damaged(const Partition& partition) const;
+  bool has_recorded_damage() const;
+  bool needs_repair(const Partition& partition) const;
+  bool needs_generation(const Partition& partition) const;
+  bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
+  bool needs_upload(const Partition& partition) const;
+  bool needs_retirement(const Partition& partition) const;
+  void notice_move(const Partition& partition);
+  Offset wanted_local_start(const Partition& partition, WallTime time) const;
+  bool needs_drop(const Partition& partition) const;
+  Result<> work(Task& task);
+  Result<> drop(Task& task);
+  Result<> retire(Task& task);
+
+  // objects.cc
+  Instant deadline() const;
+  uint64_t draw();
+  TierState next_generation(const Partition& partition) const;
+  Result<std::shared_ptr<s3::Bucket>> own_bucket(Task& task);
+  Result<std::pair<std::shared_ptr<s3::Bucket>, std::string>> place_of(Task& task,
+                                                                       const TierState& table,
+                                                                       const ObjectId& id);
+  FooterSource footers_of(Task& task, const TierState& table);
+  void note_damage(Task& task, Offset at, const Error& error);
+  Result<> check(Task& task);
+  Result<Offset> find_objects(Task& task, Offset wanted);
+  Result<> trim(Task& task);
+  Result<> upload(Task& task);
+  Result<> send_objects(Task& task, TierState table, Offset commits_from);
+  Result<std::shared_ptr<Put>> begin_put(Task& task, TierState& table, Offset from,
+                                         int64_t waiting_bytes);
+  Result<> read_log(Task& task, ObjectWriter& object, Offset end, ByteCount max);
+  Result<> put(Task& task, const TierState& table, Slice bytes);
+  Result<> commit(Task& task, const TierState& table, bool settles = false);
+
+  UploadContext& context_;
+  BrokerContext& broker_;
+  Runtime& runtime_;
+  const PartitionKey key_;
+  const Term term_;
+  Offset cut_;
+  Instant cut_asked_;
+  int64_t moved_revision_ = 0;
+  Offset moved_end_;         ///< The uploaded end when the last move began.
+  bool is_counted_ = false;  ///< Tiering::waiting_bytes has been measured.
+  std::string checked_in_;   ///< The archive in which the table's objects were looked for.
+  Instant checks_from_;
+  std::string damage_;
+  Offset damaged_at_ = kNoOffset;
+  Offset repaired_at_ = kNoOffset;  ///< The last recorded damage for which the table was trimmed.
+  std::string failure_;
+  Instant rests_until_;
+  Instant drops_from_;
+  std::optional<Instant> behind_since_;
+  std::shared_ptr<CompactedFile> file_;  ///< The one that the present upload reads.
+  Scope puts_;
+};
+
+/// The size of the committed batches from `from` on, to within a chunk. It walks the whole log.
+int64_t local_bytes_from(const Log& log, Offset from);
+int64_t compacted_at_ms(const Log& log);
+
+}  // namespace taffrail::tier

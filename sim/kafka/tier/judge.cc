@@ -99,6 +99,12 @@ void Judge::see_entry(const Partition& replica, const Entry& entry) {
     const RaftGroup* group = replica.group();
     if (!group || group->role() != Role::kLeader || entry.meta.term != group->term()) return;
     begin_branch(key, entry.meta.index);
+    // The election gives up damaged entries only now if a snapshot has spared their replay.
+    for (const auto& [first, end] : replica.log().holes())
+      for (const auto& [index, damaged] : log(key).entries)
+        if (first <= index && index < end)
+          for (const auto& [offset, item] : mirrors::items_in(damaged))
+            given_up_.emplace(key, offset);
   }
   // A replica that returns after an unclean election replays entries of the old history.
   if (const auto& known = log(key).entries;

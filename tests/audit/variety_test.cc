@@ -292,6 +292,9 @@ constexpr Excuse kUndrawnConfigs[] = {
     {"taffrail.check.offsets confluent.key.schema.validation confluent.value.schema.validation "
      "confluent.key.subject.name.strategy confluent.value.subject.name.strategy",
      "They would refuse the records of the general workloads. tests/registry covers them."},
+    {"remote.storage.enable local.retention.bytes local.retention.ms remote.log.copy.disable "
+     "remote.log.delete.on.disable taffrail.backup taffrail.retention.paused",
+     "They need a bucket. The operator and the restores of sim/kafka/tier set them."},
 };
 
 TEST(Variety, EveryEffectiveConfigOfATopicOrGroupIsDrawnOrListed) {

@@ -221,5 +221,5 @@ def tiered_topic(m: Machines) -> None:
     m.run("tier claim --yes")
     m.run("topic alter load -C taffrail.backup=true")
     m.until("backup create --timeout 1m")
-    said = m.run("backup restore --topics load --prefix old. --yes")
-    require("group app is in use" in said, "missing offsets were not announced")
+    m.run("backup restore --topics load --prefix old. --yes")
+    require("old.load" in m.run("group show app"), "a group with members got no offsets")

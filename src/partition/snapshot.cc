@@ -153,6 +153,10 @@ Result<> Snapshots::load(Task& task, const Configuration& bootstrap) {
   std::optional<SavedState> noted = TRY(read_fitting_note(task, p_));
   const bool fits = saved && fits_log(p_, *saved);
   if (!fits && p_.log.snapshot().id()) outdate_snapshot();
+  // I-O1: if the log has lost its end, only the snapshot may have the table of dropped records.
+  if (noted && saved && !saved->tiers.empty() && noted->last.index < saved->last.index &&
+      saved->tiers.back().second->local_start > Offset(0))
+    noted.reset();
   std::string remedy = "the log is replayed from its start";
   if (noted && (!fits || saved->last.index <= noted->last.index)) {
     TRY(adopt_state(*std::move(noted)));

@@ -5,6 +5,7 @@
 #include "base/internal_topics.h"
 #include "partition/command.h"
 #include "partition/tier/tiering.h"
+#include "protocol/messages/list_offsets.h"
 
 namespace taffrail::sim::tiers {
 

@@ -165,7 +165,11 @@ Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std
     do {
       const TierRequest request{
           .action = TierRequest::Action::kVerify, .timeout_ms = 30'000, .partitions = {sum}};
-      TierReply some = TRY(ask_tiers(task, cluster, request, soon()));
+      Result<TierReply> reply = ask_tiers(task, cluster, request, soon());
+      // The name may belong to a newer topic.
+      if (!reply && reply.error().code == Errc::kNotFound)
+        cluster.forget_leader({topic, partition.index}, INT32_MAX);
+      TierReply some = TRY(std::move(reply));
       if (some.partitions.size() != 1) return client::mismatched_response("DescribeCluster");
       some.partitions.front().uploaded_bytes += sum.uploaded_bytes;
       sum = some.partitions.front();

@@ -254,10 +254,10 @@ Result<> Trial::delete_groups() {
     }));
   TRY(open_queue(from_, queue, Offset(2)));
   TRY(add());
-  TRY(insist("see the groups copied", [&] { return require(count_at(to_) == 2U); }));
+  TRY(insist("see the groups copied", [&] { return require(count_at(to_).value_or(0) == 2U); }));
   TRY(insist("delete the groups", [&] {
     for (const std::string& group : {gone, queue}) (void)groups.remove(c_.task, group, soon());
-    return require(count_at(from_) == 0U);
+    return require(count_at(from_).value_or(1) == 0U);
   }));
   TRY(end());
   // A delayed request may have created one again at the source.

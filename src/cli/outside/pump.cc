@@ -219,7 +219,8 @@ void Pump::stop(Task& task) {
   const Result<Mutex::Lock> lock = turn_.lock(task);
   // Another cluster may have replaced the file.
   const std::string& ready_file = arguments_.ready_file;
-  if (session_.host.read_whole_file(task, ready_file, 4_KiB) == addresses_.text() + "\n")
+  if (session_.host.read_whole_file(task, ready_file, 4_KiB).value_or("") ==
+      addresses_.text() + "\n")
     (void)posix::withdraw_output(ready_file);
   programs_.stop(task);
   sockets_.stop(task);

@@ -178,7 +178,7 @@ class Cluster:
             )
         with open(os.path.join(home, "log"), "wb") as out:
             return subprocess.Popen(
-                [self.binary, "serve", "--config", os.path.join(home, "node.toml")],
+                [self.binary, "serve", "--config", os.path.join(home, "node.toml"), *self.flags],
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=subprocess.STDOUT,

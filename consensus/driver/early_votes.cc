@@ -22,7 +22,7 @@ void EarlyPreVotes::drop_expired() {
 
 void EarlyPreVotes::keep(const RaftEnvelope& envelope) {
   const auto* request = std::get_if<VoteRequest>(&envelope.message);
-  if (request == nullptr || !request->pre || request->term != Term(1)) return;
+  if (request == nullptr || !request->pre || request->last.index != LogIndex{}) return;
   drop_expired();
   if (kept_.size() < kEarlyPreVotesMax)
     kept_.push_back({envelope.group, envelope.from, *request, driver_.runtime.now()});

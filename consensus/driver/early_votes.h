@@ -15,7 +15,7 @@ class EarlyPreVotes {
  public:
   explicit EarlyPreVotes(DriverState& driver) : driver_(driver) {}
 
-  /// Takes a message for a group that is absent, and keeps it if it is a pre-vote for term 1.
+  /// Takes a message for an absent group, and keeps it if it is the pre-vote of an empty log.
   void keep(const RaftEnvelope& envelope);
   /// Answers the requests that were kept for a group that has just been added.
   void answer(RaftGroupState& g);

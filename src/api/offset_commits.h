@@ -54,15 +54,31 @@ Outcome<Response> ask_to_commit(const Request& request, const group::CommitReque
   });
 }
 
-inline protocol::ErrorCode check_commit_to(const TopicRecord* topic, int32_t partition,
-                                           int32_t generation, bool by_id) {
+inline bool is_stored_offset(const group::StoredGroup* stored, const TopicRecord& topic,
+                             int32_t partition, Offset offset) {
+  if (stored == nullptr) return false;
+  const auto found = stored->offsets.find({topic.name, partition});
+  return found != stored->offsets.end() && found->second.topic_id == topic.id &&
+         found->second.offset == offset;
+}
+
+inline protocol::ErrorCode check_commit_to(BrokerContext& broker,
+                                           const group::CommitRequest& commit,
+                                           const TopicRecord* topic, int32_t partition,
+                                           Offset offset, bool by_id) {
   using protocol::ErrorCode;
   if (topic == nullptr) return unknown_topic(by_id);
   if (!has_partition(topic, partition)) return ErrorCode::kUnknownTopicOrPartition;
   if (!is_being_restored(topic)) return ErrorCode::kNone;
+  group::Service* groups = find_groups(broker, commit.group);
+  if (groups == nullptr) return ErrorCode::kNotCoordinator;
+  // A member that waits for the records may repeat the offset that it was given.
+  if (is_stored_offset(groups->table().find(commit.group), *topic, partition, offset))
+    return ErrorCode::kNone;
   // Nobody has read this topic, so the position is that of an earlier one and may lie beyond the
   // backup's end. This error makes a member give it up and ask for the group's offset.
-  return generation >= 0 ? ErrorCode::kIllegalGeneration : ErrorCode::kCoordinatorLoadInProgress;
+  return commit.generation >= 0 ? ErrorCode::kIllegalGeneration
+                                : ErrorCode::kCoordinatorLoadInProgress;
 }
 
 /// Adds the offsets of `message` to `commit`, and asks the group's coordinator on this shard.
@@ -92,7 +108,8 @@ Outcome<typename Message::Response> commit_offsets(const Request& request, Messa
     for (auto& partition : topic.partitions) {
       auto& out = topic_out.partitions.emplace_back();
       out.partition_index = partition.partition_index;
-      out.error_code = check_commit_to(record, partition.partition_index, commit.generation, by_id);
+      out.error_code = check_commit_to(request.broker, commit, record, partition.partition_index,
+                                       partition.committed_offset, by_id);
       if (out.error_code != ErrorCode::kNone) continue;
       std::string metadata = std::move(partition.committed_metadata).value_or("");
       // The last offset of a repeated partition counts, so it takes the place of the earlier one.

@@ -11,6 +11,7 @@
 #include "controller/configs/features.h"
 #include "controller/image/rewinds.h"
 #include "net/peer_channel.h"
+#include "runtime/at_once.h"
 #include "runtime/remote.h"
 #include "tier/parts.h"
 
@@ -133,6 +134,7 @@ class ShardService final : public Service, public Shard {
   bool is_registered_ = false;
   bool is_started_ = false;
   bool is_stopped_ = false;
+  mutable std::optional<bool> has_concerned_topic_;  ///< It holds until the metadata changes.
 
   ByteCount reserved_bytes_ = 0;
   Mutex
@@ -206,6 +208,7 @@ void ShardService::attach(Partition& partition) {
 }
 
 void ShardService::on_applied() {
+  has_concerned_topic_.reset();
   if (!is_registered_ || is_stopped_) return;
   if (is_started_)
     for (Part* part : parts_) part->on_applied();
@@ -226,10 +229,12 @@ void ShardService::stop(Task& task) {
 bool ShardService::is_in_use() const {
   const ClusterImage& image = broker_.controller().image();
   if (!image.archive_items().empty()) return true;
-  return std::ranges::any_of(image.topics(), [&](const auto& each) {
-    return each.second.configs.contains(kRetentionPausedConfig) ||
-           (has_bucket() && is_uploaded(image, each.second));
-  });
+  if (!has_concerned_topic_)
+    has_concerned_topic_ = std::ranges::any_of(image.topics(), [&](const auto& each) {
+      return each.second.configs.contains(kRetentionPausedConfig) ||
+             (has_bucket() && is_uploaded(image, each.second));
+    });
+  return *has_concerned_topic_;
 }
 
 std::optional<TierFigures> ShardService::figures() const {
@@ -346,17 +351,13 @@ TierReply ShardService::ask_all(Task& task, const TierRequest& request) {
   if (is_probe)
     for (const auto& [node, record] : broker_.controller().image().brokers())
       answers[node] = {ErrorCode::kBrokerNotAvailable, "the node is down, so it was not checked"};
-  size_t unanswered = live.size();
-  Event done;
-  Scope asking;
-  for (const BrokerId node : live)
-    runtime.spawn(asking, "tier/ask", [&, node](Task& t) {
-      const TierRequest own = request_for_node(broker_.controller().image(), request, node);
-      answers[node] = ask_node(t, node, own);
-      if (--unanswered == 0) done.set();
-    });
-  if (!live.empty() && !done.wait(task)) asking.cancel();
-  asking.join(task);
+  const auto ask = [&](Task& t, BrokerId node) -> Result<> {
+    const TierRequest own = request_for_node(broker_.controller().image(), request, node);
+    answers[node] = ask_node(t, node, own);
+    return {};
+  };
+  (void)for_each_at_once(task, runtime, "tier/ask", std::span(live), live.size(), ask,
+                         BegunWork::kIsCancelled);
   TierReply all;
   for (auto& [node, answer] : answers)
     if (answer.error == ErrorCode::kNone)

@@ -241,7 +241,9 @@ struct Interrupted : Site {
                                                 {{"taffrail.share.backoff.ms", "7"}}, r.in()));
       EXPECT_TRUE(admin::create_backup(task, at, true, r.in()));
     });
-    folder = cluster.newest_controller()->image().find_topic(std::string_view("t"))->id.text();
+    const ClusterImage& first = cluster.newest_controller()->image();
+    folder = first.find_topic(std::string_view("t"))->id.text();
+    offsets_folder = first.find_topic(std::string_view("__consumer_offsets"))->id.text();
     for (uint32_t i = 0; i < 3; ++i) world.kill(cluster.broker(i));
     add_second();
   }
@@ -279,6 +281,7 @@ struct Interrupted : Site {
   }
 
   std::string folder;
+  std::string offsets_folder;
   const std::vector<int64_t> unread = {4, 5, 6, 7, 8, 9};
 };
 
@@ -317,6 +320,46 @@ TEST(Restore, AcceptsNoPositionFromAnEarlierTopic) {
     const auto offsets = groups.committed(r.task, "g", r.in()).value();
     EXPECT_EQ(offsets.at({"t", 0}).offset, Offset(4));
     EXPECT_TRUE(offsets.contains({"own", 0}));
+  });
+}
+
+TEST(Restore, TellsOffsetsOnceTheyAreStoredAndBeforeTheRecords) {
+  Interrupted site;
+  site.flip(site.folder);
+  site.flip(site.offsets_folder);
+  site.on_second([&](const Restoring& r) {
+    client::CoordinatorLink link(r.cluster, "g");
+    const std::vector<client::TopicPartition> restored = {{"t", 0}};
+    const auto ask = [&] {
+      EXPECT_THAT(r.restore({.source = "prod"}, 20_s), HasSubstr("has not finished"));
+      return link.ask(r.task, client::committed_question("g", restored), r.in(), 9)
+          .value()
+          .groups.at(0);
+    };
+    EXPECT_EQ(ask().error_code, protocol::ErrorCode::kCoordinatorLoadInProgress);
+    site.flip(site.offsets_folder);
+    EXPECT_EQ(ask().topics.at(0).partitions.at(0).committed_offset, Offset(4));
+    EXPECT_TRUE(
+        client::GroupAdmin(r.cluster).set_offsets(r.task, "g", {{{"t", 0}, Offset(4)}}, r.in()));
+    link.close(r.task);
+  });
+}
+
+TEST(Restore, NamesAnUnreadableNewerBackupAndADroppedConfig) {
+  BackedUp site;
+  site.on(site.cluster, [&](const Restoring& r) {
+    ASSERT_TRUE(client::Admin(r.cluster).alter_topic(
+        r.task, "scratch", {{"remote.log.copy.disable", "true"}}, r.in()));
+    ASSERT_TRUE(admin::create_backup(r.task, r.cluster, true, r.in()));
+    const std::string id = admin::create_backup(r.task, r.cluster, false, r.in()).value().id;
+    for (auto& [key, object] : site.store.objects)
+      if (key.ends_with(id)) object.bytes.at(30) ^= 1;
+    RestoreRecord what{.source = "prod", .topics = "scratch", .prefix = "old."};
+    EXPECT_THAT(admin::choose_backup(r.task, r.cluster, what, {}, r.in()).value().trouble,
+                HasSubstr(id + " is unreadable"));
+    EXPECT_THAT(
+        admin::restore_backup(r.task, r.cluster, what, {}, r.in()).value().restores.at(0).remarks,
+        testing::Contains(HasSubstr("remote.log.copy.disable: scratch")));
   });
 }
 

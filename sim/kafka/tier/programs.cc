@@ -5,6 +5,7 @@
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_commit.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
 #include "registry/registry.h"
 #include "sim/kafka/workloads/client_activity.h"
 
@@ -249,6 +250,17 @@ Result<> Programs::look_up(Client& c, const PartitionKey& key) {
   TRY(await_history(c, key, names_record ? told.offset + 1 : end));
   judge_.check_lookup(key, time, told.offset, end);
   return {};
+}
+
+Result<Offset> Programs::end_of_epoch(Client& c, const PartitionKey& key, int32_t epoch) {
+  const protocol::OffsetForLeaderEpochRequest request{
+      .replica_id = kNoBroker,
+      .topics = {
+          {name_for(key).topic, {{key.partition, newest_epoch_of(judge_.log(key)), epoch}}}}};
+  const auto answer = TRY(ask_leader(c, key, request, INT16_MAX));
+  const auto& told = answer.topics.at(0).partitions.at(0);
+  TRY(client::check_code(told.error_code, "the end of an epoch"));
+  return told.end_offset;
 }
 
 Result<> Programs::read_all(Client& c, const PartitionKey& key) {

@@ -19,6 +19,7 @@ class Programs {
 
   // Each of these makes one attempt.
   Result<> write(Client& c, const PartitionKey& key, int64_t records);
+  Result<Offset> end_of_epoch(Client& c, const PartitionKey& key, int32_t epoch);
   /// Reads a partition from its start to its end, and makes a lookup.
   Result<> read_all(Client& c, const PartitionKey& key);
   /// Accepts the jobs of kJobs in the topic while `goes_on` holds.

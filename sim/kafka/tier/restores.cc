@@ -95,6 +95,12 @@ Result<> Operator::restore(Client& c, int64_t amount) {
     (void)programs_.read_all(c, {topic->id, 0});
     TRY(insist(c, "ask for offsets", [&] { return check_groups(c, *topic); }));
     TRY(insist(c, "write", [&] { return programs_.write(c, {topic->id, 0}, 3); }));
+    // A consumer of the earlier topic would skip these records.
+    TRY(insist(c, "see the earlier topic end at the cut", [&]() -> Result<> {
+      const Offset end = TRY(programs_.end_of_epoch(c, {topic->id, 0}, 1));
+      return require(end == judge_.log({topic->id, 0}).state.fork,
+                     fmt::format("its first epoch ends at offset {}", end.value));
+    }));
   }
   if (!what.topics.empty() || !backup.manifest->backup.is_whole) return {};
   return insist(c, "see users and schemas", [&] { return check_rest(c, backup); });
@@ -132,6 +138,11 @@ Result<> Operator::check_groups(Client& c, const Topic& orders) {
     TRY(require(states.contains(first) && states.at(first) &&
                     states.at(first)->start >= std::min(queue.start, entry.end),
                 "the queue's start is not restored"));
+    if (!orders.origin->manifest->backup.is_whole || judge_.deeds.has_lost) continue;
+    // With share.auto.offset.reset=latest, a queue that opens later skips the restored jobs.
+    for (client::TopicPartition at = first; at.partition < orders.partitions; ++at.partition)
+      TRY(require(states.contains(at) && states.at(at) && states.at(at)->start >= Offset(0),
+                  "the queue has no start in " + at.text()));
   }
   return {};
 }

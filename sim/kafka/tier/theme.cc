@@ -152,6 +152,11 @@ Scenario tier_scenario(uint64_t seed) {
     add_tier_step(play, kRewind, 0, play.ms(1, 2'000));
   } else if (play.one_in(5)) {
     add_tier_step(play, play.one_of({kRestore, kRestore, kCancel}), 2, play.ms(1, 100));
+  } else if (s.stated.at("tier.queue") != 0 && play.one_in(2)) {
+    // A backup finds a partition whose queue is still opening.
+    play.add(FaultKind::kHold, play.ms(500, 1'500)).when.emplace().note = "queue.send_order";
+    add_tier_step(play, kGrow);
+    add_tier_step(play, kBackup);
   }
   add_tier_step(play, kRestore, play.one_of({0, 0, 0, 1}));
   play.wait(700_ms);

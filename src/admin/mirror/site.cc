@@ -5,9 +5,8 @@
 #include <algorithm>
 
 #include "admin/inquiry.h"
+#include "admin/private_request.h"
 #include "base/text/strings.h"
-#include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/mirror_tags.h"
 #include "regex/regex.h"
 
 namespace taffrail::admin {
@@ -17,30 +16,10 @@ Result<MirrorReply> ask_once_about_mirrors(Task& task, client::Cluster& cluster,
                                            MirrorRequest request, Instant deadline,
                                            std::optional<BrokerId> broker) {
   constexpr int64_t kReportedPartitionsMax = 1'000'000;
-  Runtime& runtime = cluster.runtime();
-  const auto connection =
-      TRY(broker ? cluster.connect(task, *broker, std::min(deadline, runtime.now() + 5_s))
-                 : cluster.connect_any(task, deadline));
-  // The broker gives up first, so that its reason arrives.
-  deadline = std::min(deadline, runtime.now() + Duration::from_ms(request.timeout_ms) + 1_s);
-  const Duration left = deadline - runtime.now();
-  request.timeout_ms = static_cast<int32_t>(std::max({left - 1_s, left * 3 / 4, 1_ms}).ms());
-  protocol::DescribeClusterRequest message;
-  message.unknown_tags.add(protocol::kMirrorTag, encode_mirror_request(request));
-  const auto response = TRY(connection->call(task, message, deadline));
-  const std::string* data = protocol::find_tag_data(response.unknown_tags, protocol::kMirrorTag);
-  if (data == nullptr) {
-    TRY(client::check_code(response.error_code, "mirrors", response.error_message.value_or("")));
-    return fail(Errc::kUnsupported, "the cluster has no mirrors; they need Taffrail 0.5 or later");
-  }
-  MirrorReply reply = TRY(decode_mirror_reply(as_bytes(*data)));
-  if (reply.error != protocol::ErrorCode::kNone) {
-    Error error = client::kafka_error(reply.error, "");
-    if (!reply.message.empty()) error.message = reply.message;
-    if (reply.error == protocol::ErrorCode::kInvalidUpdateVersion) error.code = Errc::kFenced;
-    if (reply.error == protocol::ErrorCode::kBrokerNotAvailable) error.code = Errc::kUnavailable;
-    return std::unexpected(std::move(error));
-  }
+  constexpr PrivateRequest<MirrorRequest, MirrorReply> kAboutMirrors{
+      protocol::kMirrorTag, encode_mirror_request, decode_mirror_reply, "mirrors",
+      "the cluster has no mirrors; they need Taffrail 0.5 or later"};
+  MirrorReply reply = TRY(kAboutMirrors.ask(task, cluster, std::move(request), deadline, broker));
   int64_t partitions = 0;
   for (const MirrorTopic& topic : reply.topics) partitions += std::max(topic.partitions, 0);
   if (partitions > kReportedPartitionsMax)

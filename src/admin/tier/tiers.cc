@@ -6,38 +6,15 @@
 
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
+#include "admin/private_request.h"
 #include "base/text/strings.h"
-#include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/mirror_tags.h"
 
 namespace taffrail::admin {
 namespace {
 
-Result<TierReply> ask_tiers_once(Task& task, client::Cluster& cluster, TierRequest request,
-                                 Instant deadline, std::optional<BrokerId> broker) {
-  Runtime& runtime = cluster.runtime();
-  const auto connection =
-      TRY(broker ? cluster.connect(task, *broker, std::min(deadline, runtime.now() + 5_s))
-                 : cluster.connect_any(task, deadline));
-  // The broker gives up first, so that its reason arrives.
-  deadline = std::min(deadline, runtime.now() + Duration::from_ms(request.timeout_ms) + 1_s);
-  const Duration left = deadline - runtime.now();
-  request.timeout_ms = static_cast<int32_t>(std::max({left - 1_s, left * 3 / 4, 1_ms}).ms());
-  protocol::DescribeClusterRequest message;
-  message.unknown_tags.add(kTierTag, encode_tier(request));
-  const auto response = TRY(connection->call(task, message, deadline));
-  const std::string* data = protocol::find_tag_data(response.unknown_tags, kTierTag);
-  if (data == nullptr) {
-    TRY(client::check_code(response.error_code, "backups", response.error_message.value_or("")));
-    return fail(Errc::kUnsupported, "this command needs a cluster of Taffrail 0.5 or later");
-  }
-  TierReply reply = TRY(decode_tier<TierReply>(as_bytes(*data)));
-  if (reply.error == protocol::ErrorCode::kNone) return reply;
-  Error error = client::kafka_error(reply.error, "");
-  if (!reply.message.empty()) error.message = reply.message;
-  if (reply.error == protocol::ErrorCode::kBrokerNotAvailable) error.code = Errc::kUnavailable;
-  return std::unexpected(std::move(error));
-}
+constexpr PrivateRequest<TierRequest, TierReply> kAboutTiers{
+    kTierTag, encode_tier<TierRequest>, decode_tier<TierReply>, "backups",
+    "this command needs a cluster of Taffrail 0.5 or later"};
 
 std::string draw_attempt_id(client::Cluster& cluster) {
   return fmt::format("{:016x}", cluster.runtime().random().next());
@@ -68,7 +45,7 @@ Result<TierReply> ask_tiers(Task& task, client::Cluster& cluster, const TierRequ
   std::optional<Error> reason;
   for (client::Backoff pause = cluster.backoff();;) {
     const bool has_time = runtime.now() + 2_s < deadline;
-    Result<TierReply> reply = ask_tiers_once(task, cluster, request, deadline, broker);
+    Result<TierReply> reply = kAboutTiers.ask(task, cluster, request, deadline, broker);
     const auto& brokers = cluster.brokers();
     if (reply && broker && brokers.contains(*broker)) cluster.prefer(brokers.at(*broker).at);
     if (reply || !is_temporary(reply.error())) return reply;
@@ -108,9 +85,12 @@ Result<BackupRecord> choose_backup(Task& task, client::Cluster& cluster, Restore
       return fail(Errc::kInvalid,
                   "several clusters have written to that bucket; choose a backup with --id");
     std::erase_if(all, [&](const BackupRecord& one) { return at && one.time > *at; });
-    if (!all.empty() && !all.back().is_whole)
-      passed_over = "the newer backup " + all.back().id +
-                    " is partial, and needs --id: " + all.back().trouble;
+    // An unreadable backup has its time only in its id.
+    if (const auto last = std::ranges::max_element(all, {}, &BackupRecord::id);
+        last != all.end() && !last->is_whole)
+      passed_over = fmt::format("the newer backup {} is {}: {}", last->id,
+                                last->time == WallTime{} ? "unreadable" : "partial, and needs --id",
+                                last->trouble);
     std::erase_if(all, [](const BackupRecord& one) { return !one.is_whole; });
     const TierReply status = TRY(ask_tiers(task, cluster, {}, deadline));
     for (const RestoreRecord& one : status.restores)

@@ -171,13 +171,15 @@ FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest
     wanted.emplace();
     for (const auto& topic : *asked.topics) {
       const TopicRecord* record = resolve_topic(broker, topic.name, topic.topic_id, version >= 10);
-      awaits_restore |= record == nullptr ? doubts_unknown : is_being_restored(record);
+      awaits_restore |= record == nullptr
+                            ? doubts_unknown
+                            : awaits_restored_offsets(broker.controller().image(), *record);
       for (const int32_t index : topic.partition_indexes)
         wanted->push_back({record == nullptr ? bounded_topic(topic.name) : record->name, index});
     }
   }
   FetchCall call{std::move(asked), nullptr};
-  // This precedes the read, because a restore stores its offsets just before it ends.
+  // This precedes the read, because a restore may store its offsets just after that.
   call.awaits_restore = awaits_restore;
   if (group::Service* groups = find_groups(broker, call.asked.group_id))
     call.answer = ask_coordinator(*groups, &group::Service::fetch, version, fetch);

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "api/access/access.h"
 #include "api/tier/restoring.h"
 #include "api/tiers.h"
@@ -83,13 +85,17 @@ TierReply answer_about_tiers(Task& task, const Request& request, ByteView bytes)
 }  // namespace
 
 bool awaits_restored_topics(const ClusterImage& image) {
-  const ConfigMap& items = image.archive_items();
-  for (auto at = items.lower_bound("restore/");
-       at != items.end() && at->first.starts_with("restore/"); ++at)
-    if (const auto one = decode_tier<RestoreRecord>(as_bytes(at->second));
-        one && !one->has_topics && !one->has_ended())
-      return true;
-  return false;
+  return std::ranges::any_of(restores_in(image), [](const RestoreRecord& one) {
+    return !one.has_topics && !one.has_ended();
+  });
+}
+
+bool awaits_restored_offsets(const ClusterImage& image, const TopicRecord& topic) {
+  if (!is_being_restored(&topic)) return false;
+  const auto item = image.archive_items().find(topic.mirror.source_cluster);
+  if (item == image.archive_items().end()) return true;
+  const Result<RestoreRecord> restore = decode_tier<RestoreRecord>(as_bytes(item->second));
+  return !restore || !restore->has_offsets;
 }
 
 bool asks_about_tiers(const protocol::UnknownTags& tags) { return tags.contains(kTierTag); }

@@ -6,12 +6,18 @@
 
 namespace taffrail::handlers {
 
+inline bool comes_from_backup(const TopicRecord& topic) {
+  return topic.mirror.mirror.empty() && !topic.mirror.source_cluster.empty();
+}
+
 inline bool is_being_restored(const TopicRecord* topic) {
   return topic != nullptr && topic->mirror.role == MirrorRole::kFollowing &&
-         topic->mirror.mirror.empty() && !topic->mirror.source_cluster.empty();
+         comes_from_backup(*topic);
 }
 
 /// Whether a restore may have created topics that `image` lacks.
 bool awaits_restored_topics(const ClusterImage& image);
+/// Whether a restore has yet to store the offsets of groups in this topic.
+bool awaits_restored_offsets(const ClusterImage& image, const TopicRecord& topic);
 
 }  // namespace taffrail::handlers

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
+#include "controller/image/rewinds.h"
 #include "controller/mirror/decide.h"
 #include "security/identity.h"
 
@@ -159,10 +160,14 @@ void MirrorDecision::create_copies(ClusterImage& scratch) {
     }
   }
   const std::vector<ItemReply> items = include(scratch, command);
-  for (size_t i = 0; i < items.size(); ++i)
-    if (items[i].error == ErrorCode::kNone)
-      out_.records.emplace_back(
-          SetTopicMirror{items[i].topic, following(*roles[i], serial_after(0))});
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i].error != ErrorCode::kNone) continue;
+    out_.records.emplace_back(
+        SetTopicMirror{items[i].topic, following(*roles[i], serial_after(0))});
+    // Consumers notice that a restored log is shorter only by an epoch above all that they know.
+    if (!is_round && !roles[i]->source_cluster.empty())
+      out_.records.emplace_back(SetFirstTerm{items[i].topic, 0, Term(narrow_floor(context_.now))});
+  }
 }
 
 void MirrorDecision::update_copies(ClusterImage& scratch) {

@@ -85,6 +85,22 @@ std::optional<ArchiveRecord> archive_of(const ClusterImage& image) {
   return *std::move(record);
 }
 
+std::ranges::subrange<ConfigMap::const_iterator> restore_items(const ClusterImage& image) {
+  const ConfigMap& items = image.archive_items();
+  const auto first = items.lower_bound(kRestoreItemPrefix);
+  auto end = first;
+  while (end != items.end() && end->first.starts_with(kRestoreItemPrefix)) ++end;
+  return {first, end};
+}
+
+std::vector<RestoreRecord> restores_in(const ClusterImage& image) {
+  std::vector<RestoreRecord> all;
+  for (const auto& [key, value] : restore_items(image))
+    if (auto record = decode_tier<RestoreRecord>(as_bytes(value)))
+      all.push_back(*std::move(record));
+  return all;
+}
+
 bool ClusterImage::apply_one(const SetArchiveItem& record, LogIndex) {
   if (record.value.empty())
     archive_items_.erase(record.key);

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <optional>
+#include <ranges>
 #include <string>
+#include <vector>
 
 #include "controller/image/cluster_image.h"
 
@@ -48,6 +50,7 @@ struct RestoreRecord {
   std::string prefix = {};
   bool has_access = false;   ///< Users and rules are restored.
   bool has_topics = false;   ///< All its topics are created.
+  bool has_offsets = false;  ///< Groups have their offsets in them.
   bool is_promoted = false;  ///< Only borrowed objects remain to be copied.
   std::string failure = {};  ///< Why it has ended without a promotion.
   WallTime changed_at = {};
@@ -57,6 +60,9 @@ struct RestoreRecord {
 };
 
 std::optional<ArchiveRecord> archive_of(const ClusterImage& image);
+inline constexpr std::string_view kRestoreItemPrefix = "restore/";
+std::ranges::subrange<ConfigMap::const_iterator> restore_items(const ClusterImage& image);
+std::vector<RestoreRecord> restores_in(const ClusterImage& image);
 
 /// For the three records above, TierRequest and TierReply.
 template <class T>

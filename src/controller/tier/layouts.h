@@ -37,6 +37,7 @@ inline constexpr auto kRestoreRecordFields = [](auto& self, auto& walk) {
   walk("prefix", self.prefix);
   walk("has_access", self.has_access);
   walk("has_topics", self.has_topics);
+  walk("has_offsets", self.has_offsets);
   walk("is_promoted", self.is_promoted);
   walk("failure", self.failure);
   walk("changed_at", self.changed_at);

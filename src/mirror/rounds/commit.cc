@@ -75,7 +75,9 @@ void store_copied_offsets(BrokerContext& shard, const std::vector<MirrorOffset>&
     item.mirror_since = one.since;
     item.value.topic_id = topic->id;
     item.value.offset = one.offset;
-    item.value.leader_epoch = -1;  // The source's epochs mean nothing here.
+    // The source's epochs mean nothing here. With epoch 0, a consumer checks its position against
+    // the cut, which matters if the restore is cancelled in favour of an older backup.
+    item.value.leader_epoch = group::is_round_of_restore(round) ? 0 : -1;
     item.value.metadata = one.metadata;
   }
   groups->commit(kCommitVersion, commit, std::move(reply));

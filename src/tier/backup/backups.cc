@@ -8,7 +8,6 @@
 #include "runtime/entropy.h"
 #include "tier/backup/steward.h"
 #include "tier/bucket/marker.h"
-#include "tier/restore/steps.h"
 
 namespace taffrail::tier {
 namespace backup {
@@ -20,8 +19,7 @@ constexpr size_t kWantedMax = 16;
 
 /// A backup that cannot be read is partial, and has no time.
 Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups) {
-  const auto read = [&](Task& reader, size_t i) -> Result<> {
-    BackupRecord& one = backups[i];
+  const auto read = [&](Task& reader, BackupRecord& one) -> Result<> {
     const Result<BackupRecord> head =
         read_manifest_head(reader, *steward.bucket, one.archive, one.id, steward.soon());
     if (!head && !is_lost(head.error()) && head.error().code != Errc::kUnsupported)
@@ -31,7 +29,7 @@ Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> 
     one.is_written = true;
     return {};
   };
-  return steward.each(task, backups.size(), read);
+  return steward.each(task, backups, read);
 }
 
 Result<TierReply> list_source(Task& task, Steward& steward, const std::string& source) {
@@ -297,7 +295,7 @@ class Backups final : public Part {
   TierReply items() const {
     return {.archive = archive_of(image()).value_or(ArchiveRecord{}),
             .backups = usable_backups(image()),
-            .restores = restore::restores_in(image())};
+            .restores = restores_in(image())};
   }
 
   TierReply status(Task& task, const Steward& steward) {

@@ -25,8 +25,7 @@ Result<std::map<std::string, Error>> read_each(Task& task, const Steward& stewar
                                                const std::vector<BackupRecord>& backups,
                                                const std::function<void(const Manifest&)>& visit) {
   std::map<std::string, Error> lost;
-  const auto read = [&](Task& reader, size_t i) -> Result<> {
-    const BackupRecord& item = backups[i];
+  const auto read = [&](Task& reader, const BackupRecord& item) -> Result<> {
     Result<Manifest> manifest =
         read_manifest(reader, *steward.bucket, steward.archive.name, item.id, steward.soon());
     if (!manifest && !is_lost(manifest.error())) return std::unexpected(manifest.error());
@@ -38,13 +37,12 @@ Result<std::map<std::string, Error>> read_each(Task& task, const Steward& stewar
     }
     return {};
   };
-  TRY(steward.each(task, backups.size(), read));
+  TRY(steward.each(task, backups, read));
   return lost;
 }
 
 Result<> remove_keys(Task& task, const Steward& steward, const std::vector<std::string>& keys) {
-  return steward.each(task, keys.size(), [&](Task& remover, size_t i) {
-    const std::string& key = keys[i];
+  return steward.each(task, keys, [&](Task& remover, const std::string& key) {
     steward.runtime().note(kNoteRemoveObject,
                            [&](Note& note) { note.says("removes the object {}", key); });
     return steward.bucket->remove(remover, key, steward.soon());
@@ -138,7 +136,7 @@ using Reasons = std::map<std::string, std::string>;
 /// The backups that are needed whatever they hold.
 Reasons needed_backups(Task& task, const Steward& steward) {
   std::set<std::string> copied;
-  for (const RestoreRecord& one : restore::restores_in(steward.image())) {
+  for (const RestoreRecord& one : restores_in(steward.image())) {
     if (!one.has_ended()) continue;
     std::set<TopicId> topics;
     for (const MirrorTopic& topic : restore::topics_of_restore(steward.image(), one.id))
@@ -156,7 +154,7 @@ Reasons needed_backups(Task& task, const Steward& steward) {
     needed[backup.id] = "it is the newest whole backup; run `taffrail backup create` first";
     if (!backup.is_claimed) break;
   }
-  for (const RestoreRecord& one : restore::restores_in(image))
+  for (const RestoreRecord& one : restores_in(image))
     if (!copied.contains(one.id)) needed[one.backup] = "a restore is reading it";
   return needed;
 }

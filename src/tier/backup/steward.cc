@@ -103,26 +103,6 @@ Reports Steward::ask_confirmed(Task& task, const std::set<TopicId>& topics) cons
                     .topics = std::vector(topics.begin(), topics.end())});
 }
 
-Result<> Steward::each(Task& task, size_t count,
-                       const std::function<Result<>(Task&, size_t)>& work) const {
-  constexpr size_t kRequestsAtOnce = 8;
-  Result<> all;
-  size_t next = 0;
-  size_t running = std::min(kRequestsAtOnce, count);
-  Event done;
-  Scope workers;
-  for (size_t i = running; i > 0; --i)
-    runtime().spawn(workers, "tier/archive", [&](Task& worker) {
-      while (next < count && all)
-        if (const Result<> one = work(worker, next++); !one && all) all = one;
-      if (--running == 0) done.set();
-    });
-  if (count > 0 && !done.wait(task)) all = fail(Errc::kCancelled);
-  workers.cancel();
-  workers.join(task);
-  return all;
-}
-
 Result<> Steward::list(Task& task, const std::string& prefix, bool by_folder,
                        const std::function<Result<>(s3::Page&)>& visit) const {
   s3::Page page;

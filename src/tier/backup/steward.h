@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/at_once.h"
 #include "tier/backup/manifest.h"
 #include "tier/cold/damage.h"
 #include "tier/parts.h"
@@ -39,9 +40,13 @@ struct Steward {
   Reports ask(Task& task, const TierRequest& request, TierReply* rest = nullptr) const;
   /// The same, from leaders that a majority has confirmed.
   Reports ask_confirmed(Task& task, const std::set<TopicId>& topics) const;
-  /// Does `work` for each index below `count`, a few at a time. Unlike for_each_at_once(), it
-  /// passes a cancellation on, so that a store that is away does not delay the node's stop.
-  Result<> each(Task& task, size_t count, const std::function<Result<>(Task&, size_t)>& work) const;
+  /// Makes a few requests at a time. A store that is away does not delay the node's stop.
+  template <class Items, class Work>
+  Result<> each(Task& task, Items& items, Work work) const {
+    constexpr size_t kRequestsAtOnce = 8;
+    return for_each_at_once(task, runtime(), "tier/archive", std::span(items), kRequestsAtOnce,
+                            work, BegunWork::kIsCancelled);
+  }
   Result<> list(Task& task, const std::string& prefix, bool by_folder,
                 const std::function<Result<>(s3::Page&)>& visit) const;
   /// The ids of backups that name the objects of a folder, with their dates.

@@ -8,6 +8,7 @@
 #include "api/internal_topics.h"
 #include "api/routing/on_groups.h"
 #include "base/text/strings.h"
+#include "group/share/queues.h"
 #include "group/table.h"
 #include "mirror/rounds/reader.h"
 #include "mirror/service.h"
@@ -34,6 +35,37 @@ Result<group::Table> replay_groups(Task& task, const BackupReader& backup,
     }
   }));
   return table;
+}
+
+Result<> visit_group_tables(Task& task, const BackupReader& backup,
+                            const std::function<Result<>(const group::Table&)>& visit) {
+  const Manifest& manifest = backup.manifest();
+  const auto offsets = std::ranges::find(manifest.topics, kOffsetsTopic, &TierTopic::name);
+  for (const TierPartition& of : manifest.partitions) {
+    if (offsets == manifest.topics.end() || of.key.topic != offsets->id) continue;
+    const group::Table table = TRY(replay_groups(task, backup, of));
+    TRY(visit(table));
+  }
+  return {};
+}
+
+/// Turns positions in the backup's topics into positions in their copies, and leaves out the rest.
+std::vector<MirrorOffset> positions_in_copies(const BackupReader& backup,
+                                              const std::vector<MirrorTopic>& topics,
+                                              std::vector<MirrorOffset> positions) {
+  std::map<TopicId, const MirrorTopic*> copies;
+  for (const MirrorTopic& topic : topics) copies[topic.mirror.source_id] = &topic;
+  std::erase_if(positions, [&](const MirrorOffset& one) {
+    return !copies.contains(one.key.topic) || !backup.has(one.key) || one.offset < Offset(0);
+  });
+  for (MirrorOffset& one : positions) {
+    const MirrorTopic& topic = *copies.at(one.key.topic);
+    // An offset beyond the cut would skip records that are written after the restore.
+    one.offset = std::min(one.offset, backup.entry(one.key).end);
+    one.key.topic = topic.id;
+    one.since = topic.mirror.since;
+  }
+  return positions;
 }
 
 }  // namespace
@@ -120,38 +152,50 @@ Result<> Steps::add_group_configs(Task& task, const std::vector<SetGroupConfigs>
 
 Result<> Steps::add_offsets(Task& task, const BackupReader& backup,
                             const std::vector<MirrorTopic>& topics) {
-  std::map<TopicId, const MirrorTopic*> restored;
-  for (const MirrorTopic& topic : topics) restored[topic.mirror.source_id] = &topic;
   std::map<std::string, TopicId> old_ids;
   for (const TierTopic& topic : backup.manifest().topics) old_ids[topic.name] = topic.id;
-  std::vector<MirrorOffset> offsets;
-  const auto add = [&](MirrorOffset one) {
-    if (!restored.contains(one.key.topic) || !backup.has(one.key) || one.offset < Offset(0)) return;
-    const MirrorTopic& topic = *restored.at(one.key.topic);
-    // An offset beyond the cut would skip records that are written after the restore.
-    one.offset = std::min(one.offset, backup.entry(one.key).end);
-    one.key.topic = topic.id;
-    one.since = topic.mirror.since;
-    offsets.push_back(std::move(one));
-  };
-  for (const TierPartition& of : backup.manifest().partitions) {
-    if (of.key.topic != old_ids[std::string(kOffsetsTopic)]) continue;
-    const group::Table table = TRY(replay_groups(task, backup, of));
+  return visit_group_tables(task, backup, [&](const group::Table& table) -> Result<> {
+    std::vector<MirrorOffset> offsets;
     for (const auto& [name, stored] : table.groups())
       for (const auto& [at, value] : stored.offsets) {
         const TopicId id = value.topic_id.is_zero() ? old_ids[at.topic] : value.topic_id;
-        add({name, false, {id, at.partition}, 0, value.offset, value.metadata});
+        offsets.push_back({name, false, {id, at.partition}, 0, value.offset, value.metadata});
       }
-    TRY(commit(task, std::exchange(offsets, {})));
-  }
+    TRY(commit(task, positions_in_copies(backup, topics, std::move(offsets))));
+    return {};
+  });
+}
+
+Result<> Steps::add_queues(Task& task, const BackupReader& backup,
+                           const std::vector<MirrorTopic>& topics) {
+  std::map<std::pair<std::string, PartitionKey>, Offset> starts;
+  for (const TierQueueStart& queue : backup.manifest().queues)
+    starts[{queue.group, queue.key}] = queue.start;
+  // I-O3: a queue in a new partition, or in an awaited topic, may still have been opening at the
+  // cut. It owes all the records there, whatever share.auto.offset.reset says.
+  TRY(visit_group_tables(task, backup, [&](const group::Table& table) -> Result<> {
+    for (const auto& [name, state] : table.shares()) {
+      const group::ShareQueues queues(state.queues);
+      for (const MirrorTopic& topic : topics) {
+        const TopicId& id = topic.mirror.source_id;
+        const bool is_awaited = queues.awaits({id, topic.mirror.source_topic, topic.partitions});
+        if (!is_awaited && !queues.topics().contains(id)) continue;
+        for (PartitionKey key{id, 0}; key.partition < topic.partitions; ++key.partition)
+          if (is_awaited || queues.reads(key))
+            starts.try_emplace({name, key}, backup.entry(key).start);
+      }
+    }
+    return {};
+  }));
   // `queue take` reads every topic in which its queue has a position, and would get each job twice.
-  for (const TierQueueStart& queue : backup.manifest().queues) {
-    if (image().find_partition(queue.key) == nullptr)
-      add({queue.group, true, queue.key, 0, queue.start});
-    else if (restored.contains(queue.key.topic))
-      remark("queues get no positions in the copy of a topic that still exists");
-  }
-  TRY(commit(task, std::move(offsets)));
+  std::vector<MirrorOffset> wanted;
+  std::vector<MirrorOffset> doubled;
+  for (const auto& [queue, start] : starts)
+    (image().find_partition(queue.second) == nullptr ? wanted : doubled)
+        .push_back({queue.first, true, queue.second, 0, start});
+  if (!positions_in_copies(backup, topics, std::move(doubled)).empty())
+    remark("queues get no positions in the copy of a topic that still exists");
+  TRY(commit(task, positions_in_copies(backup, topics, std::move(wanted))));
   return {};
 }
 
@@ -164,6 +208,7 @@ Result<std::set<std::string>> Steps::commit(Task& task, std::vector<MirrorOffset
     ensure_internal_topic(task, broker_, kOffsetsTopic, deadline);
     std::map<BrokerId, std::vector<MirrorOffset>> by_node;
     for (MirrorOffset& one : std::exchange(offsets, {})) {
+      if (!one.key.topic.is_zero() && image().find_topic(one.key.topic) == nullptr) continue;
       const std::optional<PartitionKey> home = handlers::coordinator_of(broker_, one.group);
       if (!home || broker_.runtime().now() >= deadline)
         return fail(Errc::kUnavailable, "no coordinator answers for group " + one.group);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "mirror/rounds/round.h"
+#include "runtime/at_once.h"
 #include "tier/restore/steps.h"
 
 namespace taffrail::tier {
@@ -22,10 +23,13 @@ class Restorer final : public Part {
   void on_applied() override {
     changed_.notify_all();
     if (scope_.cancelled()) return;
-    const std::vector<RestoreRecord> all = restores_in(image());
-    if (!std::ranges::all_of(all, &RestoreRecord::has_ended) && !std::exchange(is_filling_, true))
+    if (const auto items = restore_items(image()); !std::ranges::equal(items, items_)) {
+      items_ = ConfigMap(items.begin(), items.end());
+      has_unfinished_ = !std::ranges::all_of(restores_in(image()), &RestoreRecord::has_ended);
+    }
+    if (has_unfinished_ && !std::exchange(is_filling_, true))
       runtime().spawn(scope_, "tier/restore", [this](Task& task) { keep_filling(task); });
-    if (!all.empty() && runtime().shard() == ShardId(0) && !std::exchange(is_leading_, true))
+    if (!items_.empty() && runtime().shard() == ShardId(0) && !std::exchange(is_leading_, true))
       runtime().spawn(scope_, "tier/restores", [this](Task& task) { keep_leading(task); });
   }
 
@@ -184,24 +188,16 @@ class Restorer final : public Part {
       }
     if (due.empty()) return {};
     Result<> outcome = fail(Errc::kBusy);
-    size_t next = 0;
-    size_t running = std::min(kRestoreWorkers, due.size());
-    Event done;
-    Scope workers;
-    for (size_t i = running; i > 0; --i)
-      runtime().spawn(workers, "tier/fill", [&](Task& worker) {
-        while (next < due.size() && !worker.cancelled()) {
-          const auto& [name, key, of] = due[next++];
-          const Result<> filled = fill_partition(worker, broker_, *backup, *of, key);
-          if (trouble_in(filled).empty()) continue;
-          outcome = fail(filled.error(), fmt::format("{}-{}", name, key.partition));
-          work.filling_trouble = trouble_in(outcome);
-        }
-        if (--running == 0) done.set();
-      });
-    (void)done.wait(task);
-    workers.cancel();
-    workers.join(task);
+    const auto fill_one = [&](Task& worker, const auto& one) -> Result<> {
+      const auto& [name, key, of] = one;
+      const Result<> filled = fill_partition(worker, broker_, *backup, *of, key);
+      if (trouble_in(filled).empty()) return {};
+      outcome = fail(filled.error(), fmt::format("{}-{}", name, key.partition));
+      work.filling_trouble = trouble_in(outcome);
+      return {};
+    };
+    TRY(for_each_at_once(task, runtime(), "tier/fill", std::span(due), kRestoreWorkers, fill_one,
+                         BegunWork::kIsCancelled));
     return outcome;
   }
 
@@ -223,6 +219,8 @@ class Restorer final : public Part {
   Shard& shard_;
   BrokerContext& broker_;
   std::map<std::string, std::shared_ptr<Work>> work_;  ///< By the id of an unfinished restore.
+  ConfigMap items_;                                    ///< As on_applied() last decoded them.
+  bool has_unfinished_ = false;
   bool is_filling_ = false;
   bool is_leading_ = false;
   Mutex beginning_;

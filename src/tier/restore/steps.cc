@@ -29,7 +29,7 @@ ConfigMap configs_of_restored(const TierTopic& topic, bool has_bucket) {
   ConfigMap configs = topic.configs;
   std::erase_if(configs, [&](const auto& config) {
     const std::string& name = config.first;
-    // The first name other brokers, and the second would keep borrowed objects from being copied.
+    // The first name other brokers, and the second would keep restored records out of backups.
     if (name.ends_with(".throttled.replicas") || name == "remote.log.copy.disable") return true;
     return !has_bucket &&
            (name == kBackupConfig || name.starts_with("remote.") || name.starts_with("local."));
@@ -69,18 +69,8 @@ std::vector<TopicId> ids_of_restored(const std::vector<MirrorTopic>& topics) {
 
 }  // namespace
 
-std::vector<RestoreRecord> restores_in(const ClusterImage& image) {
-  std::vector<RestoreRecord> all;
-  const ConfigMap& items = image.archive_items();
-  for (auto at = items.lower_bound(kItemPrefix);
-       at != items.end() && at->first.starts_with(kItemPrefix); ++at)
-    if (auto record = decode_tier<RestoreRecord>(as_bytes(at->second)))
-      all.push_back(*std::move(record));
-  return all;
-}
-
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id) {
-  const std::string key = std::string(kItemPrefix) + id;
+  const std::string key = std::string(kRestoreItemPrefix) + id;
   std::vector<MirrorTopic> topics;
   for (const auto& [topic_id, topic] : image.topics())
     if (topic.mirror.source_cluster == key && topic.mirror.mirror.empty())
@@ -94,7 +84,7 @@ Steps::Steps(Shard& shard, Term term, const RestoreRecord& record)
       broker_(shard.broker()),
       term_(term),
       record_(record),
-      key_(std::string(kItemPrefix) + record.id),
+      key_(std::string(kRestoreItemPrefix) + record.id),
       stored_(encode_tier(record)) {}
 
 void Steps::remark(std::string text) {
@@ -150,6 +140,8 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
                       configs_of_restored(topic, has_bucket),
                       replicas});
     if (replicas < topic.replicas) odd["topics that get fewer replicas"].push_back(topic.name);
+    if (has_bucket && TopicConfig::from(topic.configs).is_copy_disabled)
+      odd["topics that upload again, without remote.log.copy.disable"].push_back(topic.name);
     if (!topic.is_uploaded)
       odd["topics that were not backed up, and stay empty"].push_back(topic.name);
     for (int32_t p = 0;
@@ -249,8 +241,8 @@ std::string Steps::missing_records(Task& task, const BackupReader& backup,
 Result<> Steps::promote(Task& task, const BackupReader& backup, std::vector<MirrorTopic> topics) {
   if (TRY(plan_topics(backup)).size() > topics.size())
     remark("some of the topics were deleted during the restore");
-  TRY(add_offsets(task, backup, topics));
-  TRY(store(task, "committed its offsets"));
+  TRY(add_queues(task, backup, topics));
+  TRY(store(task, "opened its queues"));
   MirrorChange change{.kind = MirrorChange::Kind::kPromote, .is_forced = true};
   // Clients may remember schemas that were registered after the backup.
   if (record_.topics.empty() ||
@@ -276,6 +268,12 @@ Result<std::string> Steps::advance(Task& task, const BackupReader& backup) {
     TRY(made);
   }
   std::vector<MirrorTopic> topics = topics_of_restore(image(), record_.id);
+  // Clients wait longer for records than for their offsets.
+  if (!record_.has_offsets && !topics.empty()) {
+    TRY(add_offsets(task, backup, topics));
+    record_.has_offsets = true;
+    TRY(store(task, "committed its offsets"));
+  }
   std::string missing = missing_records(task, backup, topics);
   if (missing.empty() && !topics.empty()) TRY(promote(task, backup, std::move(topics)));
   return missing;

@@ -1,6 +1,6 @@
 // The part of group 0's leader in one restore. Each step is derived from the metadata and may be
-// repeated, so a new leader continues: users and rules, topics, the wait for their records,
-// offsets, and the promotion. The topics follow a mirror without a name until then.
+// repeated, so a new leader continues: users and rules, topics, offsets, the wait for the records,
+// queues, and the promotion. The topics follow a mirror without a name until then.
 #pragma once
 
 #include <set>
@@ -11,9 +11,6 @@
 
 namespace taffrail::tier::restore {
 
-inline constexpr std::string_view kItemPrefix = "restore/";
-
-std::vector<RestoreRecord> restores_in(const ClusterImage& image);
 /// The topics that the restore has created, and that still exist.
 std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std::string& id);
 
@@ -50,6 +47,8 @@ class Steps {
   Result<> add_group_configs(Task& task, const std::vector<SetGroupConfigs>& groups);
   Result<> add_offsets(Task& task, const BackupReader& backup,
                        const std::vector<MirrorTopic>& topics);
+  Result<> add_queues(Task& task, const BackupReader& backup,
+                      const std::vector<MirrorTopic>& topics);
   /// Returns the groups that their coordinators have refused.
   Result<std::set<std::string>> commit(
       Task& task, std::vector<MirrorOffset> offsets,

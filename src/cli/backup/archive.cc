@@ -10,8 +10,10 @@
 #include "cli/kafka/image_files.h"
 #include "cli/kafka/image_variables.h"
 #include "cli/node/disk_path.h"
+#include "cli/node/node_draft.h"
 #include "cli/node/safeguards.h"
 #include "posix/output_path.h"
+#include "storage/segment/data_format.h"
 
 namespace taffrail::cli {
 namespace {
@@ -105,7 +107,8 @@ Result<std::string> read_range(Task& task, File& file, uint64_t from, uint64_t s
 bool is_node_data(std::string_view name) {
   return name.starts_with("shard-") || name.starts_with("reshard-") || name == kIdentityFile ||
          name == kIdentityCopyFile || name == kLineageFile || name == "meta.properties" ||
-         name == kFollowsFilesMark || name == kFollowsVariablesMark || name == kSafeguardsFile;
+         name == kFollowsFilesMark || name == kFollowsVariablesMark || name == kSafeguardsFile ||
+         name == kReplacesLogDirsMark;
 }
 
 bool has_protected_listener(const NodeConfig& config) {
@@ -221,11 +224,21 @@ Result<std::string> Archive::read(Task& task, std::string_view name) const {
 
 Result<> Archive::extract(Task& task, const Member& member, File& to, bool sparse) const {
   uint64_t at = 0;
-  TRY(read_in_pieces(task, *file_, member.position, member.size, [&](ByteView piece) {
+  TRY(read_in_pieces(task, *file_, member.position, member.size, [&](ByteView piece) -> Result<> {
+    // The last page is always written, because it gives the file its size.
+    const auto is_hole = [&](size_t page) {
+      return sparse && at + page + kDataPage < member.size &&
+             std::ranges::all_of(piece.subspan(page, kDataPage), std::logical_not<>());
+    };
+    for (size_t from = 0; from < piece.size();) {
+      size_t end = from;
+      while (end < piece.size() && !is_hole(end))
+        end = std::min<size_t>(end + kDataPage, piece.size());
+      if (end > from) TRY(to.write_at(task, at + from, piece.subspan(from, end - from)));
+      from = end + kDataPage;
+    }
     at += piece.size();
-    if (sparse && at < member.size && std::ranges::all_of(piece, std::logical_not<>()))
-      return Result<>();
-    return to.write_at(task, at - piece.size(), piece);
+    return {};
   }));
   return to.sync(task);
 }

@@ -40,6 +40,29 @@ Result<> archive_tree(Task& task, Session& session, ArchiveWriter& archive, cons
   return {};
 }
 
+// The files through which the node reaches its bucket and its sources. A token is left out, because
+// the platform issues it. The directory of the sources may also hold unrelated files.
+Result<std::set<std::string>> find_remote_settings(Task& task, Host& host,
+                                                   const NodeConfig& config) {
+  std::set<std::string> paths{config.tier.trusted_file};
+  if (config.tier.credentials == "file") paths.insert(config.tier.credentials_file);
+  const std::string& folder = config.mirror.sources_dir;
+  if (folder.empty() || !TRY(host.path_exists(task, folder))) return paths;
+  const auto path_of = [&](const std::string& name) { return folder + "/" + name; };
+  std::vector<std::string> names = TRY(host.list_directory(task, folder));
+  std::erase_if(names, [&](const std::string& name) {
+    return !host.path_exists(task, path_of(name)).value_or(true) ||
+           host.list_directory(task, path_of(name)).has_value();
+  });
+  for (const std::string& source : names) {
+    if (!source.ends_with(".properties") && !source.ends_with(".toml")) continue;
+    const std::string text = TRY(host.read_whole_file(task, path_of(source), 1_MiB));
+    for (const std::string& name : names)
+      if (name == source || text.contains(name)) paths.insert(path_of(name));
+  }
+  return paths;
+}
+
 // The node's file, the files that it names, and the login for commands if that lies beside it.
 Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, const Serve& serve,
                           const NodePlan& plan) {
@@ -53,6 +76,7 @@ Result<> archive_settings(Task& task, Session& session, ArchiveWriter& archive, 
     for (const auto& [listener, trusted] : sources->broker_authorities)
       named.insert({trusted.store.path, trusted.password.path});
   }
+  named.merge(TRY(find_remote_settings(task, host, plan.config)));
   std::set<std::string> paths;
   for (const std::string& path : named)
     if (!path.empty() && TRY(host.path_exists(task, path)))

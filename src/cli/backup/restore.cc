@@ -163,9 +163,10 @@ Result<> Restore::unpack(Task& task, size_t number) const {
     if (path.ends_with('/')) {
       TRY(disk_.make_directory(task, folders.emplace_back(parent_of_disk_path(path))));
     } else {
-      // The write-ahead log is fast only because its blocks are already written.
+      // The write-ahead log and the journal rely on blocks that are already written.
       const auto file = TRY(disk_.open(task, path, OpenMode::kCreate));
-      TRY(archive_->extract(task, member, *file, /*sparse=*/!member.name.contains("/wal/")));
+      const bool sparse = !member.name.contains("/wal/") && !member.name.contains("/promises-");
+      TRY(archive_->extract(task, member, *file, sparse));
     }
     TRY(posix::give_to("/" + path, files_.owner));
   }

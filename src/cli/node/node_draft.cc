@@ -14,9 +14,6 @@
 namespace taffrail::cli {
 namespace {
 
-/// The directory was chosen in place of the one that log.dirs names.
-constexpr const char* kReplacesLogDirsMark = "replaces_log_dirs";
-
 bool sets_node_data(const Serve& options) {
   return std::ranges::any_of(options.set,
                              [](const auto& one) { return one.starts_with("node.data="); });

@@ -11,6 +11,9 @@
 
 namespace taffrail::cli {
 
+/// The directory was chosen in place of the one that log.dirs names.
+inline constexpr const char* kReplacesLogDirsMark = "replaces_log_dirs";
+
 /// A configuration whose security and sizes are not planned yet. It has kilobytes, and several
 /// are compared, so they are kept off the fiber's stack.
 struct NodeDraft {

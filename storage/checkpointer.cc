@@ -176,8 +176,12 @@ Result<> Checkpointer::round(Task& task) {
   // write-ahead log is so long that its release is more urgent.
   const bool is_long = store_.wal().files().held().size() > segments_max();
   const std::set<uint32_t> flush_now = is_long ? std::set<uint32_t>{} : flush_;
+  Result<> flushed;
   for (const uint32_t slot : flush_now) {
-    TRY(flush(task, slot, std::nullopt));
+    flushed = flush(task, slot, std::nullopt);
+    // I-S11: only the removals below may give the flush its space.
+    if (!flushed && flushed.error().code == Errc::kNoSpace) break;
+    TRY(flushed);
     const LogParts* log = store_.slots()[slot];
     if (log == nullptr || !log->tail.is_flush_due()) flush_.erase(slot);
   }
@@ -192,6 +196,7 @@ Result<> Checkpointer::round(Task& task) {
     if (store_.slots()[slot] == nullptr || !store_.slots()[slot]->segments.has_unlinkable())
       unlink_.erase(slot);
   }
+  TRY(flushed);
   for (const auto& [slot, index] : std::exchange(flush_through_, {})) TRY(flush(task, slot, index));
   if (!is_long && is_start_long()) TRY(release_all(task));
   if (const size_t discarded = store_.wal().files().discarded(); discarded > 0) {

@@ -11,6 +11,8 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/on_medium.h"
+#include "storage/checkpointer.h"
+#include "storage/log/parts.h"
 #include "storage/wal/format.h"
 
 namespace taffrail::sim {
@@ -648,6 +650,33 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   return std::nullopt;
 }
 
+// I-S11: a full disk does not keep the files below a durable start. The checkpointer waits only
+// with the lock, or between two attempts. The looks span three such pauses.
+std::optional<Violation> WhiteBox::check_freeing(uint32_t broker, const Log& log) {
+  const std::pair key(broker, log.key());
+  Store& store = log.store();
+  const SegmentSet* files = log.disk_full() ? &store.parts_of(log).segments : nullptr;
+  if (files == nullptr || files->all().empty() ||
+      files->all().front()->next() > log.first_index() || !prompt_ || !holds_fiber ||
+      is_stalled(broker) || store.wal().failed() || !store.checkpointer().is_running() ||
+      !store.checkpointer().wants_unlink() || store.checkpointer().files_are_locked()) {
+    unfreed_.erase(key);
+    return std::nullopt;
+  }
+  const Segment& oldest = *files->all().front();
+  const Instant now = cluster_.world().now();
+  Unfreed& unfreed = unfreed_[key];
+  if (unfreed.segment != oldest.first()) unfreed = {oldest.first(), now};
+  if (now < unfreed.seen + store.options().full_disk_retry / 10 ||
+      store.wal().durable() < store.wal().last())
+    return std::nullopt;
+  unfreed.seen = now;
+  if (++unfreed.looks <= 30) return std::nullopt;
+  return violated("I-S11 a bad disk",
+                  "broker {} keeps {} on a full disk, although the log starts after it", broker + 1,
+                  oldest.path());
+}
+
 std::optional<Violation> WhiteBox::check_now() {
   if (seen_) return seen_;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
@@ -675,6 +704,7 @@ std::optional<Violation> WhiteBox::check_now() {
       if (partition->group() != nullptr) {
         if (auto violation = check_partition(i, *partition)) return violation;
         if (auto violation = check_bad_disk(i, *partition)) return violation;
+        if (auto violation = check_freeing(i, partition->log())) return violation;
       }
   }
   return std::nullopt;

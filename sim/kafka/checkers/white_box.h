@@ -125,6 +125,7 @@ class WhiteBox {
   std::optional<Violation> check_directories(uint32_t broker);
   std::ptrdiff_t successors(uint32_t broker, const Partition& partition) const;
   std::optional<Violation> check_bad_disk(uint32_t broker, const Partition& partition);
+  std::optional<Violation> check_freeing(uint32_t broker, const Log& log);
   SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
   std::optional<Violation> check_places(uint32_t broker) const;
   std::optional<Violation> check_identity(uint32_t broker) const;
@@ -168,6 +169,13 @@ class WhiteBox {
   };
   /// Bad disks of leaders, while it lasts.
   std::map<std::pair<uint32_t, PartitionKey>, BadDisk> bad_disks_;
+  /// A deleted segment that stays on a full disk.
+  struct Unfreed {
+    LogIndex segment;
+    Instant seen;
+    uint32_t looks = 0;
+  };
+  std::map<std::pair<uint32_t, PartitionKey>, Unfreed> unfreed_;
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> seen_;  ///< What look() found first.
   std::vector<ReplicaView> views_;

@@ -40,10 +40,26 @@ void start_with_a_slow_clock(Script& play) {
   play.wait(2_s);
 }
 
+// The disk has space for a snapshot, but not for the chunk that is due.
+void retain_on_a_full_disk(Script& play) {
+  constexpr int64_t kChunkBytes = 32'768;
+  Scenario& s = play.s;
+  s.partitions = 1;
+  s.operations = 400;
+  s.stated["storage.flush_bytes"] = s.stated["storage.segment_bytes"] = kChunkBytes;
+  s.stated["storage.wal_segment_bytes"] = 1 << 20;
+  s.stated["storage.scale_down"] = 1;
+  s.stated["topic.retention_bytes"] = kChunkBytes * 5 / 4;
+  play.wait(play.ms(1'000, 2'000));
+  play.add(FaultKind::kDiskFull, {play.broker()}, 6_s, kChunkBytes - 1);
+  play.wait(6_s);
+}
+
 }  // namespace
 
 // The leaders of the partitions miss the change, or all brokers start with older metadata.
 void retention_theme(Script& play) {
+  if (play.variant(4) == 3) return retain_on_a_full_disk(play);
   Scenario& s = play.s;
   s.fleeting = play.ms(800, 1'500);
   s.replicas = play.one_of({3u, 3u, 1u});

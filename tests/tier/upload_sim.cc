@@ -428,6 +428,23 @@ TEST_F(Uploads, AMoveOrAFullDiskDropsEarly) {
   EXPECT_GE(local_start(), 90);
 }
 
+// A mirror's first copy and a replay of history write such records for hours.
+TEST_F(Uploads, RecordsThatArriveExpiredShareTheirObjects) {
+  create({{"remote.storage.enable", "true"}, {"local.retention.ms", "60000"}});
+  on_leader([&](Task& task, Runtime& runtime) {
+    for (int i = 0; i < 1000; ++i) {
+      BatchBuilder batch;
+      batch.add(runtime.wall_now().ms - 3'600'000, "k", "v");
+      ASSERT_TRUE(leader().append(batch.finish(), Acks::kAll, true));
+      ASSERT_TRUE(runtime.sleep_for(task, 1_ms));
+    }
+  });
+  world.run_for(5_s);
+  EXPECT_EQ(local_start(), 1000);
+  // The records fill 18 objects.
+  EXPECT_LE(store.objects.size(), 30U);
+}
+
 TEST_F(Uploads, TheCopyRateIsKept) {
   EXPECT_EQ(set("remote.log.manager.copy.max.bytes.per.second", "2000", ""), "");
   create({{"taffrail.backup", "true"}});

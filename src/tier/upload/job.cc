@@ -114,15 +114,19 @@ bool UploadJob::needs_object(const Partition& partition, Offset from, int64_t wa
   const auto stable_bytes = static_cast<__int128>(waiting_bytes) * (view.last_stable - from) /
                             (view.high_watermark - from);
   return stable_bytes >= broker_.config().tier.object_bytes ||
-         (from < cut_ && cut_ <= view.last_stable) || from < partition.tiering().awaited_end() ||
-         from < partition.tiering().expired_locally(runtime_.wall_now());
+         (from < cut_ && cut_ <= view.last_stable) || from < partition.tiering().awaited_end();
 }
 
 bool UploadJob::needs_upload(const Partition& partition) const {
   const ReadView view = partition.view();
   if (view.log_start >= view.last_stable || !may_upload(partition)) return false;
   const auto table = partition.tiering().applied();
-  return needs_object(partition, first_to_upload(partition), partition.tiering().waiting_bytes) ||
+  const Offset from = first_to_upload(partition);
+  // Without the pause, records that arrive expired would get an object for each round trip.
+  if (from < view.last_stable && runtime_.now() >= uploads_expired_from_ &&
+      from < partition.tiering().expired_locally(runtime_.wall_now()))
+    return true;
+  return needs_object(partition, from, partition.tiering().waiting_bytes) ||
          (table && table->uploaded_end() > view.log_start && needs_generation(partition));
 }
 
@@ -235,7 +239,9 @@ Result<> UploadJob::work(Task& task) {
   // A drop frees space, and must not depend on further uploads, nor they on a clearance.
   const Result<> dropped = needs_drop(*TRY(led())) ? drop(task) : Result<>();
   if (!needs_upload(*TRY(led()))) return dropped;
-  return upload(task);
+  TRY(upload(task));
+  uploads_expired_from_ = runtime_.now() + context_.pause() / 2;
+  return {};
 }
 
 // I-O1: the applied table names the objects, and their footers are read now. The marker shows that

@@ -116,6 +116,7 @@ class UploadJob {
   std::string failure_;
   Instant rests_until_;
   Instant drops_from_;
+  Instant uploads_expired_from_;
   std::optional<Instant> behind_since_;
   std::shared_ptr<CompactedFile> file_;  ///< The one that the present upload reads.
   Scope puts_;

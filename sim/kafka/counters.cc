@@ -206,6 +206,8 @@ constexpr LeastRate kLeastRates[] = {
     {"mistakes with mirrors", 60, Among::kMirrors},
     {"mirrors with the least rights", 120, Among::kMirrors},
     {"undeletes beside a mirror", 120, Among::kMirrors},
+    {"cold batches mirrored", 100, Among::kMirrors},
+    {"local drops at a copy", 30, Among::kMirrors},
     {"mirror", 2, Among::kMirrors},
     {"cut_sites", 7, Among::kMirrors},
     {"lose_site", 9, Among::kMirrors},

@@ -5,6 +5,7 @@
 
 #include "base/internal_topics.h"
 #include "partition/command.h"
+#include "partition/tier/state.h"
 
 namespace taffrail::sim::mirrors {
 namespace {
@@ -79,6 +80,9 @@ void Judge::apply(Site site, const PartitionKey& key, const Entry& entry) {
   if (command.kind == Kind::kForget) log.forget_below = std::max(log.forget_below, command.start);
   if (command.kind == Kind::kSetLogStart) see_start(key, command.start);
   if (command.kind == Kind::kMirror) see_state(key, *command.mirror);
+  if (command.kind != Kind::kTier || command.tier->local_start <= log.local_start) return;
+  log.local_start = command.tier->local_start;
+  if (log.state.role == MirrorRole::kFollowing) ++reached["local drops at a copy"];
 }
 
 void Judge::see_own(const PartitionKey& key, Items items) {
@@ -123,6 +127,8 @@ void Judge::when_applied(const PartitionKey& key, Offset end, std::function<void
 void Judge::see_copied(const PartitionKey& key, Items items, Offset end) {
   LogHistory& log = logs_[key];
   ++reached[items.empty() ? "gaps mirrored" : "batches mirrored"];
+  if (!items.empty() && end <= logs_[source_of(key)].local_start)
+    ++reached["cold batches mirrored"];
   if (log.end == log.copied_from) check_prefix(key);
   std::vector<Offset> ended;
   for (auto& [offset, item] : items) ended = log.add(offset, std::move(item));
@@ -201,6 +207,7 @@ void Judge::see_start(const PartitionKey& key, Offset start) {
   LogHistory& log = logs_[key];
   Offset allowed = deeds.trims[{topic.site, {topic.name, key.partition}}];
   if (!period_of(key).has_own_retention) allowed = std::max(allowed, logs_[source_of(key)].start);
+  if (topic.was_untiered) allowed = std::max(allowed, log.local_start);
   const auto first = log.items.lower_bound(std::max(allowed, log.start));
   if (first != log.items.end() && first->first < start)
     blame(violated(kNothingMissing, "the log now starts at {}, but nobody has deleted offset {}",

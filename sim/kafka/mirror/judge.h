@@ -47,6 +47,8 @@ struct TopicHistory {
   bool keeps_all = false;    ///< The end of its compaction was acknowledged.
   bool was_outside = false;  ///< It was paused or stopped at some time.
   bool took_gap = false;     ///< The operator has accepted a gap at some time.
+  bool is_tiered = false;
+  bool was_untiered = false;  ///< Its tiering was turned off while it decided its own deletions.
   Instant first_round = Instant::never();
   std::vector<size_t> stored;  ///< The commits of kGroup, in the order of the coordinator's log.
   std::optional<size_t> owed;  ///< The source's last commit when a planned promotion began.

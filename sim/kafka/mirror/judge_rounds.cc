@@ -4,6 +4,7 @@
 #include "base/internal_topics.h"
 #include "base/text/numbers.h"
 #include "group/records.h"
+#include "partition/topic_config.h"
 #include "sim/kafka/mirror/judge.h"
 
 namespace taffrail::sim::mirrors {
@@ -36,6 +37,9 @@ void Judge::see_metadata(Site site, LogIndex index, const ClusterImage& image) {
                                                    : policy != record.configs.end() &&
                                                          policy->second.contains("compact");
     topic.keeps_jobs = record.configs.contains("taffrail.share.retain");
+    const bool is_tiered = is_config_true(record.configs, "remote.storage.enable");
+    if (std::exchange(topic.is_tiered, is_tiered) && !is_tiered)
+      topic.was_untiered |= !topic.follows() || topic.mirror.has_own_retention;
   }
   see_rules(site, image);
 }

@@ -36,6 +36,7 @@ struct LogHistory {
   Items items;
   Offset start;
   Offset end;
+  Offset local_start;  ///< By its last kTier.
   Offset forget_below;
   MirrorState state;              ///< By its last kMirror.
   Offset copied_from;             ///< Its end when it last began to follow.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "admin/access/every_broker.h"
 #include "api/mirrors.h"
 #include "base/internal_topics.h"
 #include "client/admin/access_admin.h"
@@ -18,6 +19,7 @@
 namespace taffrail::sim::mirrors {
 namespace {
 
+constexpr const char* kLeaver = "leaver";
 constexpr const char* kQueueGroup = "jobs";
 constexpr const char* kQueueConfig = "share.isolation.level";
 
@@ -80,7 +82,7 @@ Result<> Operator::take(Client& c, const Fault& step) {
   using enum MirrorStep;
   const MirrorStep what{step.words[0]};
   const Link needed = what == kAdd ? Link::kNone : what == kRejoin ? Link::kForked : Link::kFollows;
-  if (judge_.deeds.rewound || (link_ != needed && what != kTrim)) return {};
+  if (judge_.deeds.rewound || (link_ != needed && what != kTrim && what != kTier)) return {};
   sites_.nemesis().took(step.kind);
   client::Cluster& target = c.at(standby());
   switch (what) {
@@ -102,7 +104,7 @@ Result<> Operator::take(Client& c, const Fault& step) {
       sites_.is_misdirected = false;
       return {};
     case kAccess:
-      return change_access(c);
+      return administer(c, step.amount);
     case kQueue:
       return set_queue(c);
     case kMoveGroup:
@@ -125,6 +127,9 @@ Result<> Operator::take(Client& c, const Fault& step) {
       return demote(c, step.duration);
     case kMove:
       return move_replicas(c, step.amount == 0 ? 0 : 1);
+    case kTier:
+    case kUntier:
+      return change_tiering(c, step.amount == 0 ? primary_ : standby(), what == kTier);
     case kStray:
       if (programs_.transact_at_copy(c, standby())) ++judge_.reached["transactions at a copy"];
       return {};
@@ -197,6 +202,23 @@ Result<> Operator::change_topics(Client& c, MirrorStep what, int64_t amount) {
   return {};
 }
 
+Result<> Operator::set_tiered(Client& c, Site site, const std::string& topic, bool is_tiered) {
+  return client::Admin(c.at(site))
+      .alter_topic(c.task, topic,
+                   {{"remote.storage.enable", is_tiered ? "true" : "false"},
+                    {"remote.log.delete.on.disable", "true"},
+                    {"local.retention.ms", "100"},
+                    {"segment.ms", "100"}},
+                   c.in(1_s));
+}
+
+// A forced promotion may bring compaction back, which a tiered copy of the table would refuse.
+Result<> Operator::change_tiering(Client& c, Site site, bool is_tiered) {
+  (void)set_tiered(c, site, kOrders, is_tiered);
+  if (!sites_.scenario.compaction) (void)set_tiered(c, site, kTable, is_tiered);
+  return c.sleep(400_ms);
+}
+
 Result<> Operator::change_access(Client& c) {
   if (!has_logins(sites_.scenario)) return {};
   const std::string before = fmt::format("User:u{}", access_changes_);
@@ -213,6 +235,109 @@ Result<> Operator::change_access(Client& c) {
     const client::ConfigAdmin::QuotaChange quota{{{"user", user}}, {{"producer_byte_rate", 1'000}}};
     return client::ConfigAdmin(c.at(primary_)).alter_quotas(c.task, quota, c.in(2_s));
   });
+}
+
+// After the rules, amount 1 replaces a user, 2 logs one out, 3 directs dead letters, and 4 lists
+// the brokers of an older Kafka, as the commands for users and rules do.
+Result<> Operator::administer(Client& c, int64_t amount) {
+  TRY(change_access(c));
+  if (!has_logins(sites_.scenario) || amount == 0) return {};
+  if (amount == 1) return replace_user(c);
+  if (amount == 2) {
+    has_logged_out_ = true;
+    return insist(c, "log a user out", [&] {
+      return client::AccessAdmin(c.at(primary_)).log_out(c.task, kLeaver, c.in(2_s));
+    });
+  }
+  client::ClusterOptions options = sites_.login(primary_, kAppUser);
+  if (amount != 3)
+    options = TRY(sites_.cluster(primary_).mirror_sources(
+        0, fmt::format("{}{}", name_of(standby()), kAsKafka)));
+  client::Cluster stranger(c.runtime, options);
+  const auto list = [&] { return admin::registered_brokers(c.task, stranger, c.in(2_s)); };
+  Result<> done = amount == 3 ? direct_letters(c, stranger) : insist(c, "list the brokers", list);
+  stranger.close(c.task);
+  return done;
+}
+
+// The name is usually taken again before a round has seen it free.
+Result<> Operator::replace_user(Client& c) {
+  if (!has_tls(sites_.scenario)) return {};
+  const auto change = [&](const char* user, std::optional<std::string> password) {
+    return insist(c, "change a user", [&] {
+      const Result<> done =
+          client::AccessAdmin(c.at(primary_))
+              .change_passwords(c.task, user, {{.password = password}}, c.in(2_s));
+      return !password && !done &&
+                     client::kafka_code(done.error()) == protocol::ErrorCode::kResourceNotFound
+                 ? Result<>()
+                 : done;
+    });
+  };
+  if (primary_ == 0) TRY(change(kLoneSuperUser, "of east"));
+  TRY(change(kLeaver, "first"));
+  TRY(c.sleep(sites_.settings.time("mirror.interval") * 2));
+  if (const Controller* copy = sites_.cluster(standby()).newest_controller())
+    if (const auto incarnation = copy->image().accounts().incarnation_of(kLeaver))
+      removed_incarnations_.push_back(*incarnation);
+  TRY(change(kLeaver, std::nullopt));
+  return change(kLeaver, "second");
+}
+
+// The tenant's broker has not heard that the letters are to have copies.
+Result<> Operator::direct_letters(Client& c, client::Cluster& tenant) {
+  using enum security::Operation;
+  const client::ConfigResource queue{protocol::ConfigResourceType::kGroup,
+                                     fmt::format("mail{}", access_changes_)};
+  const std::string app = fmt::format("User:{}", kAppUser);
+  const std::vector<security::Rule> rules{
+      {.type = security::ResourceType::kGroup,
+       .name = queue.name,
+       .principal = app,
+       .operation = kAlterConfigs},
+      {.name = "mail", .principal = app, .operation = kRead},
+      {.name = "dlq.mail", .principal = app, .operation = kWrite}};
+  const auto name_topic = [&](bool validate_only) {
+    return client::ConfigAdmin(tenant).alter(c.task, queue,
+                                             {{std::string(kDeadLetterTopicConfig), "dlq.mail"}},
+                                             c.in(2_s), validate_only);
+  };
+  TRY(insist(c, "admit a tenant", [&]() -> Result<> {
+    TRY(client::AccessAdmin(c.at(primary_)).add_rules(c.task, rules, c.in(2_s)));
+    return name_topic(/*validate_only=*/true);
+  }));
+  if (const auto used = tenant.connect_any(c.task, c.in(1_s)))
+    sites_.world.after(
+        {}, [this, host = (*used)->peer().host] { sites_.seclude(primary_, host, 100_ms); });
+  const std::map<std::string, std::optional<std::string>> copies{
+      {std::string(kDeadLetterCopyConfig), "true"}, {std::string(kCopiedTopicsConfig), "mail"}};
+  TRY(insist(c, "ask for copies", [&] {
+    return client::ConfigAdmin(c.at(primary_)).alter(c.task, queue, copies, c.in(2_s));
+  }));
+  (void)name_topic(/*validate_only=*/false);
+  return insist(c, "see that letters have copies", [&]() -> Result<> {
+    const Controller* newest = sites_.cluster(primary_).newest_controller();
+    if (newest != nullptr &&
+        newest->image().settings().configs_of_group(queue.name).contains(kDeadLetterCopyConfig))
+      return {};
+    return fail(Errc::kNotFound, "the acknowledged config is gone");
+  });
+}
+
+// A session lasts as long as its user's incarnation does.
+Result<> Operator::check_accounts() {
+  if (!spec().copies_access) return {};
+  const Controller* copy = sites_.cluster(standby()).newest_controller();
+  if (copy == nullptr) return fail(Errc::kUnavailable);
+  const security::Accounts& accounts = copy->image().accounts();
+  if (primary_ == 0 && accounts.users.contains(kLoneSuperUser))
+    return fail(Errc::kExists, "a super user of the copy has the source's password");
+  if (const auto now = accounts.incarnation_of(kLeaver);
+      now && std::ranges::count(removed_incarnations_, *now) > 0)
+    return fail(Errc::kExists, "the copy keeps the sessions of a removed user");
+  if (has_logged_out_ && accounts.logouts.empty())
+    return fail(Errc::kNotFound, "the copy lacks a logout");
+  return {};
 }
 
 Result<> Operator::set_queue(Client& c) {
@@ -383,7 +508,8 @@ Result<std::string> Operator::copied_state(Client& c, Site site) {
   const auto rules = TRY(access.rules(c.task, {}, c.in(2_s)));
   for (const security::Rule& rule : rules)
     state += fmt::format(" {}/{}", rule.principal, rule.name);
-  const auto users = TRY(access.users(c.task, {}, c.in(2_s)));
+  auto users = TRY(access.users(c.task, {}, c.in(2_s)));
+  users.erase(kLoneSuperUser);
   const auto quotas = TRY(configs.quotas(c.task, {}, c.in(2_s)));
   return fmt::format("{} users={} quotas={}", state, users.size(), quotas.size());
 }
@@ -412,6 +538,7 @@ Result<> Operator::finish(Client& c) {
   if (link_ == Link::kFollows) {
     TRY(insist(c, "see the same settings", [&]() -> Result<> {
       TRY(catch_up(c, /*may_stop=*/false));
+      TRY(check_accounts());
       const std::string wanted = TRY(copied_state(c, primary_));
       const std::string copied = TRY(copied_state(c, standby()));
       if (copied == wanted) return check_figures();

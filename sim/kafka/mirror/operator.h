@@ -39,6 +39,8 @@ class Operator {
   Result<> create(Client& c, const std::string& name,
                   const std::map<std::string, std::string>& configs = {});
   Result<> remove(Client& c, const TopicHistory& topic);
+  /// Makes one attempt.
+  static Result<> set_tiered(Client& c, Site site, const std::string& topic, bool is_tiered);
   /// Resumes what is paused. With `ends_stops` it also does what the manual says about a stop.
   Result<> mend(Client& c, Site site, const std::string& mirror, bool ends_stops);
   Result<> promote(Client& c, Site site, const admin::PromotionOptions& options, Duration first);
@@ -54,7 +56,12 @@ class Operator {
   Result<> set_up(Client& c);
   Result<> take(Client& c, const Fault& step);
   Result<> change_topics(Client& c, MirrorStep what, int64_t amount);
+  Result<> change_tiering(Client& c, Site site, bool is_tiered);
   Result<> change_access(Client& c);
+  Result<> administer(Client& c, int64_t amount);
+  Result<> replace_user(Client& c);
+  Result<> direct_letters(Client& c, client::Cluster& tenant);
+  Result<> check_accounts();
   Result<> set_queue(Client& c);
   Result<> demote(Client& c, Duration time);
   Result<> move_replicas(Client& c, Site site);
@@ -91,6 +98,8 @@ class Operator {
   bool has_queue_ = false;   ///< The present primary has set its start.
   bool has_paused_ = false;  ///< That request may arrive at any later time.
   int32_t access_changes_ = 0;
+  bool has_logged_out_ = false;
+  std::vector<int64_t> removed_incarnations_;  ///< As a standby had them.
 };
 
 }  // namespace taffrail::sim::mirrors

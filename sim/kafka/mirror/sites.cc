@@ -6,6 +6,7 @@
 #include "controller/configs/setting_keys.h"
 #include "controller/controller.h"
 #include "partition/partition.h"
+#include "sim/faults/fault_notes.h"
 #include "sim/kafka/aimed/node_strikes.h"
 #include "sim/kafka/run/draw.h"
 
@@ -61,6 +62,17 @@ Sites::Sites(World& in, const Scenario& written, const RunSettings& set)
     watch(site);
   }
   nemesis_.emplace(world, machines, scenario.faults, Nemesis::Options{.servers = scenario.brokers});
+  if (settings.on("mirror.buckets")) add_store();
+}
+
+// The store's machine comes last, so that the brokers have the numbers that faults use.
+void Sites::add_store() {
+  store_.emplace(world);
+  for (const Site site : {0u, 1u}) {
+    equipped_[site].config.tier = {.object_bytes = 1'000, .block_bytes = 400, .fold_rows = 2};
+    store_->equip(equipped_[site], name_of(site));
+  }
+  nemesis_->on_heal = [this] { store_->heal(); };
 }
 
 int16_t Sites::replicas(Site site) const {
@@ -100,9 +112,15 @@ ClusterOptions Sites::options_of(Site site) {
   std::ranges::rotate(shape.shards,
                       shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
   // A lone seed would first listen for its cluster for some seconds.
-  shape.adjust = [is_alone = sizes_[site] == 1](uint32_t, NodeConfig& config) {
-    config.is_new_cluster |= is_alone;
+  shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
+    add_lone_super_user(i, config);
+    config.is_new_cluster |= sizes_[site] == 1;
+    config.tier = equipped_[site].config.tier;
   };
+  if (settings.on("mirror.buckets")) {
+    shape.starts.assign(shape.brokers, Duration{});
+    shape.prepare = [this, site](uint32_t i, Node& node) { equipped_[site].prepare(i, node); };
+  }
   NodeConfig& config = shape.config;
   config.groups.offsets_partitions = config.transactions.partitions = 1;
   config.groups.offsets_replicas = config.transactions.replicas = replicas(site);
@@ -156,6 +174,9 @@ void Sites::strike(const Fault& fault) {
     for (uint32_t i = 0; i < sizes_[site]; ++i)
       nemesis_->begin(
           {fault.id, FaultKind::kPowerCut, world.now(), time, {first_broker(site) + i}});
+  } else if (fault.kind == KafkaFault::kBucket && store_) {
+    note_fault(world, store_->machine(), fault, "suffers " + fault.text());
+    store_->suffer(ObjectStore::Trouble{fault.words[0]}, time);
   } else if (fault.kind == KafkaFault::kStop && fault.nodes[0] < scenario.brokers) {
     const Site site = fault.nodes[0] < sizes_[0] ? 0 : 1;
     const uint32_t broker = fault.nodes[0] - first_broker(site);
@@ -176,6 +197,13 @@ void Sites::restart(Site site) {
 void Sites::kill(Site site, BrokerId broker, Duration time) {
   const uint32_t node = first_broker(site) + static_cast<uint32_t>(broker.value) - 1;
   nemesis_->begin({0, FaultKind::kKill, world.now(), time, {node}});
+}
+
+void Sites::seclude(Site site, const std::string& host, Duration time) {
+  for (uint32_t i = 0; i < sizes_[site]; ++i)
+    if (world.name(cluster(site).broker(i)) == host)
+      nemesis_->begin(
+          {0, FaultKind::kBridge, world.now(), time, {scenario.brokers, first_broker(site) + i}});
 }
 
 void Sites::wipe(Site site, BrokerId broker) {

@@ -12,6 +12,7 @@
 #include "sim/kafka/checkers/white_box.h"
 #include "sim/kafka/mirror/judge.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/tier/object_store.h"
 
 namespace taffrail::sim::mirrors {
 
@@ -32,6 +33,13 @@ struct Client {
   Result<> sleep(Duration time) const { return runtime.sleep_for(task, time); }
 };
 
+/// Only the first node of each site has this super user, as separate controllers have none.
+inline constexpr const char* kLoneSuperUser = "dba";
+inline void add_lone_super_user(uint32_t node, NodeConfig& config) {
+  if (node == 0 && !config.security.super_users.empty())
+    config.security.super_users.push_back(std::string("User:") + kLoneSuperUser);
+}
+
 class Sites {
  public:
   /// All three outlive it.
@@ -46,13 +54,15 @@ class Sites {
   bool has_clients() const { return running_ > 0; }
 
   // Call these outside fibers.
-  /// Carries out `cut_sites`, `lose_site` and `stop`.
+  /// Carries out `cut_sites`, `lose_site`, `bucket` and `stop`.
   void strike(const Fault& fault);
   /// Kills all brokers and starts them again. Unlike a power cut, that closes their connections.
   void restart(Site site);
   void kill(Site site, BrokerId broker, Duration time);
   /// The broker starts again with empty disks.
   void wipe(Site site, BrokerId broker);
+  /// Only the clients reach the broker on `host` for that time.
+  void seclude(Site site, const std::string& host, Duration time);
   void back_up(Site site);
   /// All brokers start from the disks that back_up() has copied, or else from their own.
   void rewind(Site site);
@@ -74,10 +84,13 @@ class Sites {
   uint32_t first_broker(Site site) const { return site == 0 ? 0 : sizes_[0]; }
   ClusterOptions options_of(Site site);
   Result<client::ClusterOptions> read_source(Site reader, std::string_view name);
+  void add_store();
   void watch(Site site);
 
   std::array<uint32_t, 2> sizes_{};
   std::optional<Keyring> keyring_;
+  std::optional<ObjectStore> store_;
+  std::array<ClusterOptions, 2> equipped_;
   std::array<std::optional<SimCluster>, 2> clusters_;
   std::array<std::optional<WhiteBox>, 2> insides_;
   std::optional<Nemesis> nemesis_;

@@ -58,7 +58,8 @@ void draw_sites(themes::Script& play) {
 
 void add_mirror_chores(themes::Script& play, int64_t most) {
   using enum MirrorStep;
-  if (has_logins(play.s)) add_mirror_step(play, kAccess);
+  if (has_logins(play.s))
+    add_mirror_step(play, kAccess, {}, has_tls(play.s) ? 1 : play.one_of({2, 3, 3, 4}));
   for (int64_t left = play.draws.draw_between(0, most, "chores"); left > 0; --left) {
     if (play.one_in(3)) play.add(KafkaFault::kCutSites, play.ms(200, 1'500));
     const MirrorStep step =
@@ -154,6 +155,29 @@ void add_faults_of_sites(themes::Script& play, Tape& tape, Instant from, bool ma
   }
 }
 
+// These steps fall among the others. The first may precede the mirror, which then copies cold
+// records.
+void add_buckets_to_sites(themes::Script& play, bool may_try) {
+  using enum MirrorStep;
+  Scenario& s = play.s;
+  s.stated["mirror.buckets"] = 1;
+  const auto go_to = [&](int64_t first_ms, int64_t last_ms) {
+    play.now = Instant{} + std::min(play.ms(first_ms, last_ms), s.length - 1_ms);
+  };
+  for (const int64_t at_standby : {0, 1}) {
+    go_to(at_standby * 2'200, 1'500 + at_standby * 1'200);
+    if (!play.one_in(4)) add_mirror_step(play, kTier, {}, at_standby);
+  }
+  go_to(s.length.ms() / 2, s.length.ms());
+  const MirrorStep step = play.one_of({kTier, kUntier, kUntier, kCold});
+  if (may_try) add_mirror_step(play, step, {}, play.one_of({0, 1, 1}));
+  for (int64_t left = play.draws.draw_between(0, 2, "troubles"); left > 0; --left) {
+    go_to(1'500, s.length.ms());
+    Fault& fault = play.add(KafkaFault::kBucket, play.ms(50, 2'000));
+    fault.words[0] = static_cast<uint8_t>(play.draws.draw(7, "which trouble"));
+  }
+}
+
 }  // namespace
 
 // Seventeen seeds in twenty are small and not fragile.
@@ -164,6 +188,11 @@ bool is_mirrored(uint64_t seed) {
 bool has_mirrors(const Scenario& scenario) {
   const auto west = scenario.stated.find("mirror.brokers");
   return west != scenario.stated.end() && west->second > 0 && west->second < scenario.brokers;
+}
+
+bool has_mirrors_with_buckets(const Scenario& scenario) {
+  const auto stated = scenario.stated.find("mirror.buckets");
+  return has_mirrors(scenario) && stated != scenario.stated.end() && stated->second != 0;
 }
 
 Scenario mirror_scenario(uint64_t seed) {
@@ -198,6 +227,7 @@ Scenario mirror_scenario(uint64_t seed) {
   play.wait(400_ms);
   s.length = play.now - Instant{};
   add_faults_of_sites(play, tape, from, !rewinds);
+  if (play.one_in(5)) add_buckets_to_sites(play, !rewinds);
   sort_by_time(s.faults);
   return s;
 }
@@ -207,6 +237,7 @@ std::string why_sites_ignore(const Fault& fault, const Scenario& scenario) {
   if (!has_mirrors(scenario))
     return needs_two ? "there is no second cluster without the setting mirror.brokers" : "";
   if (needs_two || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop) return {};
+  if (fault.kind == KafkaFault::kBucket && has_mirrors_with_buckets(scenario)) return {};
   return "this fault has no effect in a run with two clusters";
 }
 

@@ -37,6 +37,8 @@ enum class MirrorStep : uint8_t {
   kDemote,   ///< The source's login lacks rights for `duration`.
   kMove,     ///< Moves replicas at east, or with amount 1 at west.
   kStray,    ///< A transaction begins at the standby.
+  kTier,     ///< Tiers the topics of the primary, or with amount 1 those of the standby.
+  kUntier,   ///< Tries to turn that off, which deletes the cold records.
   // The rest are trials (trials.h). Their amount is a sum: 1 chooses the variant, 2 gives the
   // mirror a prefix, and 4 disguises a source of one broker as Kafka.
   kTombstone,  ///< One expires in a pause. Variant: its time is lowered only for that pause.
@@ -45,6 +47,7 @@ enum class MirrorStep : uint8_t {
   kMistakes,   ///< Invalid options and orders. Variant: names that both sites use.
   kRights,     ///< The source's login gets its rights one by one.
   kUndelete,
+  kCold,  ///< The gaps of a topic that was compacted move to the bucket in a pause.
 };
 
 inline constexpr uint32_t kSeedsPerMirror = 10;
@@ -52,6 +55,7 @@ inline constexpr uint32_t kSeedsPerMirror = 10;
 /// Whether Scenario::from_seed() gives mirror_scenario().
 bool is_mirrored(uint64_t seed);
 bool has_mirrors(const Scenario& scenario);
+bool has_mirrors_with_buckets(const Scenario& scenario);
 Scenario mirror_scenario(uint64_t seed);
 /// Why the fault has no effect with as many clusters as the scenario has; empty if it has one.
 std::string why_sites_ignore(const Fault& fault, const Scenario& scenario);

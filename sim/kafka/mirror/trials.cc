@@ -36,6 +36,7 @@ Result<> Trial::run(MirrorStep what, int64_t amount) {
   if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
   const bool is_variant = (amount & 1) != 0;
   if (what == kTombstone) return miss_tombstone(is_variant);
+  if (what == kCold) return cross_cold_gaps();
   if (what == kJobs) return keep_jobs(is_variant);
   TRY(create());
   if (what == kConsumers) return is_variant ? delete_groups() : move_consumers();
@@ -123,6 +124,29 @@ Result<> Trial::miss_tombstone(bool lowers) {
   TRY(keep_for("86400000"));
   TRY(catch_up(/*may_stop=*/true));
   if (log(to_).state.stop != MirrorStop::kNone) ++judge_.reached["stops for missed tombstones"];
+  return end();
+}
+
+// The copy is compared with cold records, and then moves its own fillers to its bucket.
+Result<> Trial::cross_cold_gaps() {
+  if (!sites_.settings.on("mirror.buckets")) return {};
+  TRY(create({{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}));
+  TRY(add());
+  TRY(pause());
+  TRY(write("abab"));
+  TRY(c_.sleep(600_ms));
+  TRY(insist("alter a topic", [&] {
+    return client::Admin(c_.at(from_))
+        .alter_topic(c_.task, name_, {{"cleanup.policy", "delete"}}, soon());
+  }));
+  for (const Site site : {from_, to_}) {
+    TRY(insist("tier a topic", [&]() -> Result<> {
+      if (site == to_) TRY(catch_up());
+      return Operator::set_tiered(c_, site, at(site).topic, true);
+    }));
+    TRY(write("d"));
+    TRY(c_.sleep(600_ms));
+  }
   return end();
 }
 
@@ -276,12 +300,19 @@ Result<> Trial::undelete() {
   TRY(insist("write", [&] { return programs_.write(c_, from_, at(from_), 40); }));
   const TopicHistory& old = *judge_.find(from_, name_);
   TRY(person_.remove(c_, old));
+  const std::map<std::string, std::optional<std::string>> limit{
+      {fmt::format("taffrail.topic.limits.{}-back", name_), "retention.ms=..30d"}};
+  (void)client::ClusterAdmin(c_.at(from_)).alter_configs(c_.task, {}, limit, soon());
   for (int attempt = 0; attempt < 4; ++attempt) {
     const std::string as = fmt::format("{}-back{}", name_, attempt);
     judge_.deeds.trims[{from_, {as, 0}}] = Offset(1);
     TRY(c_.sleep(400_ms));
-    if (!admin::undelete(c_.task, c_.at(from_), {.name = name_, .as = as, .timeout = 1_s}))
-      continue;
+    const auto done =
+        admin::undelete(c_.task, c_.at(from_), {.name = name_, .as = as, .timeout = 1_s});
+    if (!done && client::kafka_code(done.error()) == protocol::ErrorCode::kPolicyViolation &&
+        judge_.find(from_, as) == nullptr)
+      judge_.blame(violated("I-M21 undelete", "it is refused: {}", done.error().text()));
+    if (!done) continue;
     const PartitionKey key{judge_.find(from_, as)->id, 0};
     const LogHistory& back = judge_.log(key);
     TRY(insist("see an undelete end", [&] { return require(back.state.fork != kNoOffset); }));

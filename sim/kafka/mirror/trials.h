@@ -48,6 +48,7 @@ class Trial {
   Result<> work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left);
   std::set<Offset> offsets_at(Site site);
   Result<> miss_tombstone(bool lowers);
+  Result<> cross_cold_gaps();
   Result<> keep_jobs(bool is_compacted);
   Result<> read_at_source(const std::string& group, Offset until);
   Result<> read_at_copy(const std::string& group, Offset from);

@@ -340,6 +340,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("mirror.own_retention", has_mirrors),
     switch_setting("mirror.from_end", has_mirrors),
     switch_setting("mirror.schemas", has_mirrors),
+    switch_setting("mirror.buckets", has_mirrors),
     // For these limits, 0 leaves the default.
     number_setting("mirror.rate_bytes", 0, 0, 1 << 30, has_mirrors),
     number_setting("mirror.memory_bytes", 0, 0, 1 << 30, has_mirrors),

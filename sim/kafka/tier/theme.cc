@@ -167,6 +167,7 @@ Scenario tier_scenario(uint64_t seed) {
 }
 
 std::string why_tiers_ignore(const Fault& fault, const Scenario& scenario) {
+  if (fault.kind == KafkaFault::kBucket && has_mirrors_with_buckets(scenario)) return {};
   const bool needs_store = fault.kind == KafkaFault::kTier || fault.kind == KafkaFault::kBucket;
   if (!has_tiers(scenario))
     return needs_store ? "there is no object store without the setting tier.brokers" : "";

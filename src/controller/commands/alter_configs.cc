@@ -254,6 +254,13 @@ std::optional<std::string> why_source_decides(const TopicRecord& topic, ConfigMa
       return fmt::format("Topic {} follows mirror {}, so {} can be changed only at the source.",
                          topic.name, topic.mirror.mirror, name);
   }
+  // A reversed mirror would take the copy's new start, and delete those records at the source too.
+  if (!topic.mirror.has_own_retention && is_config_true(before, "remote.storage.enable") &&
+      !is_config_true(after, "remote.storage.enable"))
+    return fmt::format(
+        "Topic {} follows mirror {}, and disabling its tiered storage would delete records that "
+        "the source keeps. Set remote.log.copy.disable=true, or delete the topic to copy it again.",
+        topic.name, topic.mirror.mirror);
   return std::nullopt;
 }
 

@@ -380,7 +380,10 @@ Result<std::vector<UndeletedPartition>> Undeletion::run(Task& task) {
   if (!found_.topic) topic.configs["cleanup.policy"] = "delete";
   // Old records would otherwise expire as they arrive.
   topic.configs["retention.ms"] = topic.configs["retention.bytes"] = "-1";
-  TRY(client::Admin(cluster_).create_topic(task, topic, soon()));
+  // The limits of teams bind only this trial. The creation checks any other policy again.
+  if (const auto tried = client::Admin(cluster_).create_topic(task, topic, soon());
+      !tried && client::kafka_code(tried.error()) != protocol::ErrorCode::kPolicyViolation)
+    return std::unexpected(tried.error());
   for (size_t p = 0; p < plans_.size(); ++p) TRY(plan(task, p));
   const MirrorTopic made = TRY(create(task, topic));
   if (const Result<> filled = fill(task, made); !filled)

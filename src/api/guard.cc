@@ -1,6 +1,7 @@
 #include "api/guard.h"
 
 #include "api/access/strictness.h"
+#include "api/quorum.h"
 
 namespace taffrail::handlers {
 
@@ -55,6 +56,15 @@ std::optional<Denial> Guard::check(Operation operation, const TopicId& topic) {
   std::optional<Denial> denial = check({operation, ResourceType::kTopic, name});
   if (!denial || access.has({Operation::kDescribe, ResourceType::kTopic, name})) return denial;
   return deny({operation, ResourceType::kTopic, topic.text()});
+}
+
+std::optional<Denial> Guard::check_image_is_current() {
+  if (!is_current_)
+    is_current_ =
+        await_current_image(task_, broker, broker.runtime().now() + kQuorumTimeout).has_value();
+  if (*is_current_) return std::nullopt;
+  return Denial{ErrorCode::kRequestTimedOut,
+                "This broker cannot confirm that its metadata is current."};
 }
 
 void Guard::audit(std::string_view what) {

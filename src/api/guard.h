@@ -66,6 +66,7 @@ class Guard {
         access(request.broker, request.connection, api),
         host_(request.connection.peer.host),
         api_(api),
+        task_(task),
         pace_(task) {}
 
   /// Nothing if the right is permitted; otherwise Kafka's code for its type of resource.
@@ -77,6 +78,9 @@ class Guard {
   /// For a topic that is named by its id. An unknown id is refused, because the handler's shard may
   /// know it already. The denial names the topic only if the client may describe it.
   std::optional<Denial> check(security::Operation operation, const TopicId& topic);
+  /// For a check that reads stored configs. It waits, once in a request, until the image has all
+  /// that was acknowledged before.
+  std::optional<Denial> check_image_is_current();
   /// Audits a change that the client is permitted to ask for. This comes before the change, because
   /// a change may take effect although its client is gone or its request times out.
   void audit(std::string_view what);
@@ -105,6 +109,8 @@ class Guard {
 
   const std::string_view host_;
   const std::string_view api_;
+  Task& task_;
+  std::optional<bool> is_current_;
   Pace pace_;
   size_t messages_ = 0;
 };

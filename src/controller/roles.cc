@@ -2,12 +2,16 @@
 
 #include <fmt/core.h>
 
+#include "base/base64.h"
+#include "base/text/strings.h"
 #include "controller/configs/deletion_settings.h"
+#include "security/identity.h"
 
 namespace taffrail {
 namespace {
 
 constexpr const char* kRolesSetting = "process.roles";
+constexpr const char* kSuperUsersSetting = "super.users";
 constexpr const char* kControllerRole = "controller";
 
 }  // namespace
@@ -29,6 +33,23 @@ std::vector<BrokerId> controller_only_nodes(const ClusterImage& image) {
   for (const auto& [id, record] : image.brokers())
     if (is_controller_only(record)) nodes.push_back(id);
   return nodes;
+}
+
+// A certificate's name may contain the separators of the settings.
+void register_super_users(const std::vector<std::string>& principals, ConfigMap& settings) {
+  for (const std::string_view principal : principals)
+    if (principal.starts_with(security::kUserPrefix))
+      append_item(settings[kSuperUsersSetting],
+                  to_base64(principal.substr(security::kUserPrefix.size()), Base64::kUrl), ",");
+}
+
+std::set<std::string> registered_super_users(const ClusterImage& image) {
+  std::set<std::string> names;
+  for (const auto& [id, node] : image.brokers())
+    if (const auto listed = node.settings.find(kSuperUsersSetting); listed != node.settings.end())
+      for (const std::string_view item : split_at(listed->second, ","))
+        if (auto name = from_base64(item, Base64::kUrl)) names.insert(*std::move(name));
+  return names;
 }
 
 bool needs_full_factor(const ClusterImage& image, const ConfigMap& statics) {

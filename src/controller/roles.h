@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,12 @@ bool is_controller_only(const BrokerRecord& node);
 bool is_controller_only(const ClusterImage& image, BrokerId node);
 /// All such nodes, sorted.
 std::vector<BrokerId> controller_only_nodes(const ClusterImage& image);
+
+/// Adds a node's super users to its BrokerRecord::settings. The leader of the metadata must not
+/// give their names to the users of a mirror or a backup, and its own file may lack them.
+void register_super_users(const std::vector<std::string>& principals, ConfigMap& settings);
+/// The super users of all nodes, without "User:".
+std::set<std::string> registered_super_users(const ClusterImage& image);
 
 /// The static config whose presence shows that Kafka's configuration states the default factor.
 inline constexpr const char* kStatedFactorConfig = "default.replication.factor";

@@ -129,6 +129,8 @@ Result<MirrorReply> read_own_access(Task& task, BrokerContext& broker, Instant d
     access.quotas.push_back({entity, values});
   for (const auto& [user, all_keys] : image.accounts().users)
     for (const auto& [hash, keys] : all_keys) access.users.push_back({user, hash, keys});
+  for (const auto& [principal, time] : image.accounts().logouts)
+    access.logouts.push_back({principal, time});
   access.salt_key = broker.runtime().entropy().bytes(32);
   return MirrorReply{.identity = identity_of_cluster(broker), .access = std::move(access)};
 }

@@ -53,6 +53,7 @@ TEST_F(BoundedTopics, AConfigMustHaveAnAllowedValue) {
            {"retention.ms", "1s..", {"-1"}, {"0"}},
            {"retention.ms", "..5 | -1", {"5", "-1"}, {"6"}},
            {"retention.bytes", "..1KiB", {"1024"}, {"1025", "-1", "-7"}},
+           {"local.retention.ms", "..1s", {"1000"}, {"-1", "-2"}},
            {"min.cleanable.dirty.ratio", "0.1..0.5", {"0.1", "5e-1"}, {"0.01", "1"}},
            {"cleanup.policy", "delete", {"delete"}, {"compact", "delete,compact", ""}},
            {"cleanup.policy", "delete|compact", {"compact, delete"}, {""}},

@@ -9,12 +9,14 @@ struct DeskLimits {
   std::string_view text;
   int64_t partitions = INT64_MAX;
   int64_t total = INT64_MAX;
-  int64_t least_jitter_ms = 0;  ///< It bounds kDeskTopicConfig, whose default is 0.
+  int64_t least_jitter_ms = 0;    ///< It bounds kDeskTopicConfig, whose default is 0.
+  bool refuses_defaults = false;  ///< It bounds a config that no order sets.
 };
 constexpr DeskLimits kDeskLimits[] = {
     {.text = "partitions=1", .partitions = 1},
     {.text = "total.partitions=..1", .total = 1},
     {.text = "partitions=1|2, total.partitions=..2", .partitions = 2, .total = 2},
+    {.text = "local.retention.bytes=..1GiB", .refuses_defaults = true},
     {.text = "segment.jitter.ms=500s..", .least_jitter_ms = 500'000}};
 
 int64_t number_in(const MetadataFacts& facts, const std::string& name) {
@@ -42,6 +44,7 @@ bool breaks_desk_limits(const MetadataFacts& before, const MetadataFacts& after)
     total += size;
     has_grown |= grows;
     if (grows && size > limits->partitions) return true;
+    if (limits->refuses_defaults && !before.contains(fact)) return true;
     const std::string config = fact.substr(0, fact.find('/')) + "/config " + kDeskTopicConfig;
     const int64_t jitter_ms = number_in(after, config);
     const bool changes = !before.contains(fact) || jitter_ms != number_in(before, config) ||

@@ -59,6 +59,8 @@ Result<> Operator::set_up(Client& c) {
     if (!has_logins(sites_.scenario)) return {};
     client::AccessAdmin access(c.at(kEast));
     client::ConfigAdmin configs(c.at(kEast));
+    TRY(access.log_out(c.task, "leaver", c.in(2_s)));
+    TRY(access.change_passwords(c.task, mirrors::kLoneSuperUser, {{.password = "old"}}, c.in(2_s)));
     TRY(access.add_rules(c.task, {{.name = kOrders, .principal = "User:ann"}}, c.in(2_s)));
     TRY(access.change_passwords(c.task, "ann", {{.password = "ann"}}, c.in(2_s)));
     TRY(configs.alter(c.task, {protocol::ConfigResourceType::kGroup, kJobs},

@@ -2,6 +2,7 @@
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
 #include "client/admin/queue_admin.h"
+#include "controller/controller.h"
 #include "sim/kafka/tier/operator.h"
 
 namespace taffrail::sim::tiers {
@@ -76,6 +77,12 @@ Result<> Operator::restore(Client& c, int64_t amount) {
   const RestoreRecord what = TRY(plan_restore(c, amount));
   Backup& backup = judge_.backups.at(what.backup);
   has_restored_ |= site == kWest;
+  // Only a node that has registered can protect its super users.
+  if (what.topics.empty() && has_logins(sites_.scenario))
+    TRY(insist(c, "see west's first node", [&] {
+      const Controller* west = sites_.cluster(kWest).newest_controller();
+      return require(west != nullptr && west->image().find_broker(id_of_broker(0)) != nullptr);
+    }));
   TRY(insist(c, "restore", [&] {
     return admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
   }));
@@ -155,6 +162,10 @@ Result<> Operator::check_rest(Client& c, const Backup& backup) {
       judge_.blame(violated(kWholeBackup, "the schema {} has the id {} at west", schema_id_, old));
   }
   if (!has_logins(sites_.scenario) || !backup.manifest->access.is_known) return {};
+  const Controller* west = sites_.cluster(kWest).newest_controller();
+  TRY(require(west != nullptr && !west->image().accounts().users.contains(mirrors::kLoneSuperUser),
+              "a super user has the backup's password"));
+  TRY(require(!west->image().accounts().logouts.empty(), "a logout is not restored"));
   client::AccessAdmin access(c.at(kWest));
   const auto rules = TRY(access.rules(c.task, {.principal = "User:ann"}, c.in(2_s)));
   const auto users = TRY(access.users(c.task, {"ann"}, c.in(2_s)));

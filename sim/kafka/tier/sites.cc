@@ -65,7 +65,8 @@ ClusterOptions Sites::options_of(Site site) {
   std::ranges::rotate(shape.shards,
                       shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
   shape.prepare = [this, site](uint32_t i, Node& node) { equipped_[site].prepare(i, node); };
-  shape.adjust = [this, site](uint32_t, NodeConfig& config) {
+  shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
+    mirrors::add_lone_super_user(i, config);
     config.is_new_cluster |= sizes_[site] == 1;
     config.tier = equipped_[site].config.tier;
     config.mirror.sources_dir = equipped_[site].config.mirror.sources_dir;

@@ -34,8 +34,15 @@ Result<bool> await_broker(Task& task, Runtime& runtime, const RegisteredBroker& 
 
 Result<std::vector<RegisteredBroker>> registered_brokers(Task& task, client::Cluster& cluster,
                                                          Instant deadline) {
-  const auto answer = TRY(client::ClusterAdmin(cluster).contacts(task, std::nullopt, deadline));
+  auto listed = client::ClusterAdmin(cluster).contacts(task, std::nullopt, deadline);
   std::vector<RegisteredBroker> all;
+  // Kafka 3 lists only the brokers that are up.
+  if (!listed && listed.error().code == Errc::kUnsupported) {
+    TRY(cluster.refresh(task, {}, deadline));
+    for (const auto& [id, broker] : cluster.brokers()) all.push_back({broker, false});
+    return all;
+  }
+  const auto answer = TRY(std::move(listed));
   for (const auto& b : answer.brokers) {
     all.push_back({{b.broker_id, {b.host, static_cast<uint16_t>(b.port)}, b.rack}, b.is_fenced});
     cluster.learn_broker(b.broker_id, all.back().view.at, b.rack);

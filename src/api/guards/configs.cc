@@ -72,14 +72,20 @@ class DeadLetterRights {
   template <class Resource>
   std::optional<Denial> check(Resource& resource, bool replaces_all) {
     if (resource.resource_type != ConfigResourceType::kGroup) return std::nullopt;
+    const auto concerns_letters = [](const auto& config) {
+      return config.name == kDeadLetterTopicConfig || config.name == kDeadLetterCopyConfig ||
+             config.name == kCopiedTopicsConfig;
+    };
+    // Stale values would decide on the rights, and keep_as_checked() would store them again.
+    if (!replaces_all && std::ranges::any_of(resource.configs, concerns_letters) &&
+        !guard_.access.is_super_user())
+      if (auto denial = guard_.check_image_is_current()) return denial;
     // The controller refuses a resource that names a config twice.
     ConfigMap after;
     if (!replaces_all) after = stored_configs(resource.resource_name);
     std::set<std::string, std::less<>> changed;
     for (const auto& config : resource.configs) {
-      if (config.name != kDeadLetterTopicConfig && config.name != kDeadLetterCopyConfig &&
-          config.name != kCopiedTopicsConfig)
-        continue;
+      if (!concerns_letters(config)) continue;
       changed.insert(config.name);
       after[config.name] = config.value.value_or("");
       if constexpr (requires { config.config_operation; })

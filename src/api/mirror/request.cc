@@ -106,7 +106,8 @@ MirrorReply answer_about_mirrors(Task& task, const Request& request, ByteView by
   if (action == MirrorAction::kChange)
     access.audit_change(mirror_change_text(broker.controller().image(), asked->change));
   MirrorReply reply = broker.mirrors().serve(task, *asked);
-  const bool has_tls = !request.connection.can_send_file;
+  const bool has_tls = security::has_tls(
+      broker.config().listeners.at(request.connection.listener).security.protocol);
   if (reply.access.has_keys && !(has_tls && access.is_super_user())) {
     reply.access.has_keys = false;
     for (SetCredential& user : reply.access.users) user.keys.reset();

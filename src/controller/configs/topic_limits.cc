@@ -38,7 +38,9 @@ int64_t magnitude_of(const TopicConfigKey& key, std::string_view value) {
   if (key.type == ConfigType::kDouble)
     return TopicConfig::from({{std::string(key.name), std::string(value)}}).dirty_permille;
   const int64_t number = config_number(value);
-  return number < 0 && key.name.starts_with("retention.") ? INT64_MAX : number;
+  const bool is_retention =
+      key.name.starts_with("retention.") || key.name.starts_with("local.retention.");
+  return number < 0 && is_retention ? INT64_MAX : number;
 }
 
 Result<int64_t> read_range_end(const TopicConfigKey& key, std::string_view text, int64_t if_open) {

@@ -30,6 +30,10 @@ constexpr auto kMirrorAccessFields = [](auto& self, auto& walk) {
   });
   walk("kept_users", self.kept_users);
   walk("salt_key", self.salt_key);
+  walk.each("logouts", self.logouts, [](auto& one, auto& in_one) {
+    in_one("principal", one.principal);
+    in_one("time", one.now);
+  });
 };
 
 constexpr auto kMirrorChangeFields = [](auto& self, auto& walk) {

@@ -31,7 +31,12 @@ struct MirrorAccess {
   std::vector<std::string> kept_users = {};  ///< The target's super users, without "User:".
   /// Fresh entropy. It becomes Accounts::salt_key if these are the target's first users.
   std::string salt_key = {};
+  std::vector<LogOutCommand> logouts = {};
 };
+
+/// The logouts of `access` that are later than those of `image`. An issuer's token is valid in
+/// every cluster, so a logout is only ever added.
+std::vector<LogOutCommand> missing_logouts(const ClusterImage& image, const MirrorAccess& access);
 
 /// A change of the metadata. Each kind is all or nothing, except kSync.
 struct MirrorChange {

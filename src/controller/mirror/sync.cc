@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/conditional_append.h"
 #include "base/internal_topics.h"
+#include "controller/configs/setting_keys.h"
 #include "controller/image/rewinds.h"
 #include "controller/mirror/decide.h"
 #include "security/identity.h"
@@ -63,8 +64,7 @@ Result<> equalise_quotas(const ClusterImage& image, const MirrorAccess& access, 
   return {};
 }
 
-void equalise_users(const ClusterImage& image, const MirrorAccess& access, Random& random,
-                    Decision& out) {
+void equalise_users(const ClusterImage& image, const MirrorAccess& access, Decision& out) {
   const security::Accounts& accounts = image.accounts();
   const std::set<std::string> kept(access.kept_users.begin(), access.kept_users.end());
   security::Users wanted;
@@ -72,10 +72,12 @@ void equalise_users(const ClusterImage& image, const MirrorAccess& access, Rando
     if (one.keys && !kept.contains(one.user)) wanted[one.user][one.hash] = *one.keys;
   if (accounts.salt_key.empty() && !wanted.empty())
     out.records.emplace_back(SetSaltKey{access.salt_key});
+  std::set<std::string> removed;
   for (auto& [user, all_keys] : wanted) {
-    // A new password does not end the user's sessions.
+    // Only the source's incarnation tells a new password from a new user with the same name.
     const std::optional<int64_t> known = accounts.incarnation_of(user);
-    const int64_t incarnation = known ? *known : static_cast<int64_t>(random.next());
+    const int64_t incarnation = all_keys.begin()->second.incarnation;
+    if (known && *known != incarnation) removed.insert(std::string(security::kUserPrefix) + user);
     for (auto& [hash, keys] : all_keys) {
       keys.incarnation = incarnation;
       if (!known || !accounts.users.at(user).contains(hash) ||
@@ -83,7 +85,6 @@ void equalise_users(const ClusterImage& image, const MirrorAccess& access, Rando
         out.records.emplace_back(SetCredential{user, hash, keys});
     }
   }
-  std::set<std::string> removed;
   for (const auto& [user, all_keys] : accounts.users) {
     if (kept.contains(user)) continue;
     const auto stays = wanted.find(user);
@@ -101,7 +102,7 @@ Result<Decision> equalise_access(ClusterImage scratch, const MirrorAccess& acces
   Decision out;
   TRY(equalise_rules(scratch, access, out));
   TRY(equalise_quotas(scratch, access, out));
-  if (access.has_keys) equalise_users(scratch, access, *context.random, out);
+  if (access.has_keys) equalise_users(scratch, access, out);
   for (const MetadataRecord& record : out.records)
     if (!scratch.apply(record, context.next_index))
       return fail(Errc::kInvalid, "The source has sent invalid keys for its users.");
@@ -114,6 +115,14 @@ Result<Decision> equalise_access(ClusterImage scratch, const MirrorAccess& acces
 }
 
 }  // namespace
+
+std::vector<LogOutCommand> missing_logouts(const ClusterImage& image, const MirrorAccess& access) {
+  std::vector<LogOutCommand> missing;
+  for (const LogOutCommand& logout : access.logouts)
+    if (const auto own = image.accounts().logout_of(logout.principal); !own || *own < logout.now)
+      missing.push_back(logout);
+  return missing;
+}
 
 void MirrorDecision::leave_out(const std::string& name, Refusal why) {
   ItemReply& item = out_.reply.items.emplace_back();
@@ -207,6 +216,10 @@ MirrorDecision::Verdict MirrorDecision::create() {
   if (!change_.mirror.spec.name.empty())
     return Refusal{ErrorCode::kInvalidRequest, "A mirror creates its topics by itself."};
   ClusterImage scratch = image_;
+  // An undelete needs unlimited retention, whatever its team may have. This record is not stored.
+  ConfigMap unlimited = image_.cluster_configs();
+  std::erase_if(unlimited, [](const auto& config) { return is_topic_limits_config(config.first); });
+  (void)scratch.apply(SetConfigs{TopicId{}, std::move(unlimited)}, context_.next_index);
   create_copies(scratch);
   if (out_.reply.items.size() == 1) return std::nullopt;
   return Refusal{out_.reply.items[1].error, out_.reply.items[1].message};
@@ -229,6 +242,8 @@ MirrorDecision::Verdict MirrorDecision::sync() {
   floors_.schema_id = std::max(floors_.schema_id, change_.first_schema_id);
   if (!change_.access.is_known || !mirror_.spec.copies_access || mirror_.was_promoted)
     return std::nullopt;
+  for (const LogOutCommand& logout : missing_logouts(image_, change_.access))
+    include(scratch, logout);
   if (Result<Decision> access = equalise_access(std::move(scratch), change_.access, context_))
     std::ranges::move(access->records, std::back_inserter(out_.records));
   else

@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
+#include "controller/roles.h"
 
 namespace taffrail::mirror::rounds {
 namespace {
@@ -33,8 +34,6 @@ Result<MirrorAccess> read_rules_and_quotas(Task& task, Reader& reader) {
 
 security::Users comparable(security::Users users, const std::vector<std::string>& kept) {
   for (const std::string& name : kept) users.erase(name);
-  for (auto& [name, hashes] : users)
-    for (auto& [hash, keys] : hashes) keys.incarnation = 0;
   return users;
 }
 
@@ -43,15 +42,12 @@ security::Users comparable(security::Users users, const std::vector<std::string>
 Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,
                                  Remarks& remarks) {
   MirrorAccess access = TRY(read_rules_and_quotas(task, reader));
-  constexpr std::string_view kUser = "User:";
-  access.kept_users.clear();
-  for (const std::string& principal : broker.config().security.super_users)
-    if (principal.starts_with(kUser)) access.kept_users.push_back(principal.substr(kUser.size()));
+  const std::set<std::string> kept = registered_super_users(broker.controller().image());
+  access.kept_users.assign(kept.begin(), kept.end());
   if (access.has_keys) return access;
   const auto users = TRY(client::AccessAdmin(reader.cluster()).users(task, {}, reader.deadline()));
   for (const auto& [name, hashes] : users)
-    if (!broker.controller().image().accounts().users.contains(name) &&
-        std::ranges::count(access.kept_users, name) == 0)
+    if (!broker.controller().image().accounts().users.contains(name) && !kept.contains(name))
       remarks.push_back({MirrorRemark::Kind::kMissingUser, name, -1,
                          fmt::format("Create the user {} in this cluster, because the source does "
                                      "not give out its keys.",
@@ -74,6 +70,7 @@ AccessDifference compare_access(const ClusterImage& image, const MirrorAccess& s
       difference.surplus.push_back("the quotas of " + joined(entity, " and ", part_text));
   difference.exists = !difference.surplus.empty() || rules.size() != image.rules().size() ||
                       quotas != image.settings().quotas;
+  if (!missing_logouts(image, source).empty()) difference.exists = true;
   if (!source.has_keys) return difference;
   security::Users theirs;
   for (const SetCredential& one : source.users)

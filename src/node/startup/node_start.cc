@@ -402,6 +402,7 @@ ConfigMap Node::State::settings_to_register() const {
                                  {config_.groups.offsets_retention, config_.producer_expiration,
                                   config_.transactions.id_expiration});
   if (!settings.empty() && !config_.tier.url.empty()) settings.emplace(kBucketSetting, "true");
+  if (!settings.empty()) register_super_users(config_.security.super_users, settings);
   // A restart does not end the wait that this node has asked of the others.
   if (const BrokerRecord* own = controller_->image().find_broker(config_.id);
       own != nullptr && !registered_loss(*own).empty() && !known_loss().empty())

@@ -40,6 +40,10 @@ constexpr auto kManifestFields = [](auto& self, auto& walk) {
     in_one.number("hash", one.hash);
     in_one("keys", one.keys);
   });
+  walk.each("logouts", self.access.logouts, [](auto& one, auto& in_one) {
+    in_one("principal", one.principal);
+    in_one("time", one.now);
+  });
   walk("producer_id", self.floors.producer_id);
   walk("schema_id", self.floors.schema_id);
 };

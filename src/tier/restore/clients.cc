@@ -8,12 +8,12 @@
 #include "api/internal_topics.h"
 #include "api/routing/on_groups.h"
 #include "base/text/strings.h"
+#include "controller/roles.h"
 #include "group/share/queues.h"
 #include "group/table.h"
 #include "mirror/rounds/reader.h"
 #include "mirror/service.h"
 #include "runtime/entropy.h"
-#include "security/identity.h"
 #include "tier/restore/steps.h"
 
 namespace taffrail::tier::restore {
@@ -75,6 +75,7 @@ Result<> Steps::add_access(Task& task, const MirrorAccess& access) {
     remark("the backup has no users and rules, because its cluster may have lost some");
     return {};
   }
+  for (const LogOutCommand& logout : missing_logouts(image(), access)) TRY(submit(task, logout));
   // A part of the rules must not allow what the whole denies.
   std::vector<security::Rule> rules = access.rules;
   std::ranges::stable_partition(rules, [](const security::Rule& rule) {
@@ -103,6 +104,7 @@ Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
   for (const SetCredential& one : users)
     if (one.keys) theirs[one.user][one.hash] = *one.keys;
   const security::Users& ours = image().accounts().users;
+  const std::set<std::string> super_users = registered_super_users(image());
   std::vector<std::string> kept;
   // A command can name a user only once.
   std::map<security::ScramHash, std::vector<SetCredential>> added;
@@ -110,8 +112,7 @@ Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
     // An earlier attempt may have stored some of the user's keys.
     const bool is_ours = ours.contains(name)
                              ? std::ranges::count(all_keys, *ours.at(name).begin()) == 0
-                             : std::ranges::count(broker_.config().security.super_users,
-                                                  std::string(security::kUserPrefix) + name) > 0;
+                             : super_users.contains(name);
     if (is_ours) kept.push_back(name);
     for (const auto& [hash, keys] : all_keys)
       if (!is_ours && !(ours.contains(name) && ours.at(name).contains(hash)))

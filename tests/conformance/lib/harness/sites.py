@@ -175,7 +175,6 @@ class KafkaSite(Site):
         return [*install.kcat(), "-b", ",".join(self.inner.values())]
 
     def change(self, call: str, items: list[Any]) -> None:
-        """Taffrail's commands for users and rules need a newer DescribeCluster than Kafka 3 has."""
         client = admin.AdminClient({"bootstrap.servers": ",".join(self.inner.values())})
         for future in getattr(client, call)(items).values():
             future.result(60)

@@ -283,14 +283,15 @@ bool Service::sweep(Task& task) {
   const bool expires = expiry_wanted_ && coordinator_->has_expired(runtime().wall_now());
   expiry_wanted_ = expires;
   if (unknown.empty() && !expires) return true;
-  const Result<Clearance> cleared = partition().clearances().obtain_to_delete(task);
+  const Result<Clearance> cleared = partition().clearances().obtain(task);
   if (!cleared || in != reign()) return false;
-  expiry_wanted_ = false;
+  // Requests wait for these two steps, which delete no position. So a pause does not stop them.
   deleted_ = unknown;
   std::erase_if(deleted_, [this](const TopicId& id) { return topics_.find(id).has_value(); });
+  carry_out_all(coordinator_->shares().forget_topics(unknown), {.topic_deleted = true});
+  if (cleared->is_paused || in != reign()) return false;
+  expiry_wanted_ = false;
   if (!forget_topics(task, unknown)) return false;
-  if (in == reign())
-    carry_out_all(coordinator_->shares().forget_topics(unknown), {.topic_deleted = true});
   const WallTime time = cleared->time;
   if (expires && in == reign()) carry_out_all(coordinator_->expire(time), {.expired_at = time});
   return true;

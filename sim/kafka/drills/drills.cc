@@ -3,6 +3,8 @@
 #include <set>
 
 #include "client/admin/cluster_admin.h"
+#include "client/admin/group_admin.h"
+#include "client/admin/queue_admin.h"
 #include "client/coordinator_link.h"
 #include "controller/controller.h"
 #include "controller/image/rewinds.h"
@@ -50,6 +52,7 @@ class DrillRun final : public ClientActivity {
 
   Partition& leader(const client::TopicPartition& of) const;
   void judge_survivors(int32_t member_epoch, std::pair<ProducerId, ProducerEpoch> producer);
+  void recreate_while_paused(BrokerId keeper);
   void judge_generation(uint32_t missed, Term epoch_before);
 
   Stream& draws_;
@@ -230,6 +233,31 @@ void DrillRun::judge_survivors(int32_t member_epoch,
          "a transaction continues across a restore");
 }
 
+// The pause of retention may last for days, so it must hold up no request.
+void DrillRun::recreate_while_paused(BrokerId keeper) {
+  const client::TopicPartition at{"again", 0};
+  client::NewTopic topic{.name = at.topic};
+  topic.replicas.emplace_back().push_back(keeper);
+  const auto create_and_commit = [&](Client& c) -> Result<> {
+    if (!create(c, topic)) return fail(Errc::kUnavailable);
+    return client::GroupAdmin(c.view).set_offsets(c.task, "readers", {{at, Offset(0)}}, c.in(2_s));
+  };
+  const auto gone = [](const Result<>& done) {
+    return done || done.error().code == Errc::kNotFound ? Result<>() : done;
+  };
+  as_client(create_and_commit);
+  as_client([&](Client& c) {
+    return client::QueueAdmin(c.view).set_offsets(c.task, "workers", {{at, Offset(0)}}, c.in(2_s));
+  });
+  as_client([&](Client& c) {
+    return gone(client::Admin(c.view).delete_topic(c.task, at.topic, c.in(2_s)));
+  });
+  if (draws_.hits(1, 2, "the topic returns")) as_client(create_and_commit);
+  as_client([&](Client& c) {
+    return gone(client::GroupAdmin(c.view).remove(c.task, "workers", c.in(2_s)));
+  });
+}
+
 void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
   init_producer("drill");
   as_client([&](Client& c) -> Result<> {
@@ -250,6 +278,7 @@ void DrillRun::judge_generation(uint32_t missed, Term epoch_before) {
   expect(leader(place_).epoch() > epoch_before, "the leader epoch {} is used again",
          leader(place_).epoch().value);
   expect(leader(brief_).view().log_start == Offset(0), "retention deletes after a restore");
+  recreate_while_paused(id_of_broker((missed + 1) % 3));
   resume_retention(cluster_);
   world_.wipe(cluster_.broker(missed));
   world_.restart(cluster_.broker(missed));

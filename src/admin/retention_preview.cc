@@ -21,8 +21,9 @@ using protocol::ConfigSource;
 // The changes that concern retention, by the names of topic configs. Empty if one is invalid.
 RetentionChanges changes_of_retention(const RetentionChanges& all, const std::string& prefix) {
   RetentionChanges changes;
-  for (const char* name : {"cleanup.policy", "retention.bytes", "retention.ms",
-                           "remote.storage.enable", "taffrail.retention.paused"}) {
+  for (const char* name :
+       {"cleanup.policy", "retention.bytes", "retention.ms", "remote.storage.enable",
+        "taffrail.retention.paused", "taffrail.share.retain"}) {
     const auto change = all.find(prefix + name);
     if (change == all.end()) continue;
     if (change->second && !check_topic_config(name, *change->second)) return {};
@@ -87,6 +88,7 @@ class RetentionPreview {
     if (resumes_ && !topic.internal) present.deleted = present.compacted = false;
     const TopicConfig wanted = TopicConfig::from(after);
     if (present.is_retention_paused && !wanted.is_retention_paused) present.deleted = false;
+    if (present.keeps_unfinished && !wanted.keeps_unfinished) present.retention_ms = -1;
     count(task, topic, present, wanted);
     return {};
   }

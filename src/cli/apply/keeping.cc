@@ -94,8 +94,8 @@ Result<> check_brokers_keep_data(Task& task, Target& at, const YamlNode& configs
 
 bool expires_unfinished_jobs(const ActingConfigs& topic) {
   const TopicConfig config = TopicConfig::from(topic.values);
-  return config.deleted && (config.retention_ms >= 0 || config.retention_bytes >= 0) &&
-         !config.keeps_unfinished;
+  const bool by_time = config.retention_ms >= 0 && !config.keeps_unfinished;
+  return config.compacted || (config.deleted && (by_time || config.retention_bytes >= 0));
 }
 
 /// Some changes only make jobs or dead letters wait, which loses them where a topic does not wait.

@@ -50,8 +50,9 @@ std::optional<std::pair<Offset, LogIndex>> Tiering::droppable(Offset wanted) con
   // A mirror compares its last batch with the source's.
   if (p_.mirroring.role() == MirrorRole::kFollowing)
     limit = std::min(limit, p_.log.committed_offset() - 1);
-  // The objects may hold values whose tombstones a compacted file has forgotten.
-  const Offset least = std::max(local_start() + 1, p_.log.prefix_offset());
+  // The objects may hold values whose tombstones the compacted file of any replica has forgotten.
+  const Offset least =
+      std::max({local_start() + 1, p_.log.prefix_offset(), p_.compaction.forget_below()});
   std::optional<std::pair<Offset, LogIndex>> found;
   p_.log.for_pieces([&](const LogPiece& piece) {
     if (piece.next_offset > limit || piece.next_index - 1 > p_.applier.last().index) return false;

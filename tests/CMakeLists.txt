@@ -65,7 +65,8 @@ add_test(NAME schema_migration COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/schema_co
 set_tests_properties(gateway_processes schema_commands schema_migration PROPERTIES TIMEOUT 600)
 add_test(NAME sql_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/sql_command $<TARGET_FILE:taffrail>)
 add_test(NAME apply_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/apply_command $<TARGET_FILE:taffrail>)
-set_tests_properties(sql_command apply_command PROPERTIES TIMEOUT 600)
+add_test(NAME queue_commands COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/queue_commands $<TARGET_FILE:taffrail>)
+set_tests_properties(sql_command apply_command queue_commands PROPERTIES TIMEOUT 600)
 
 add_test(NAME pipe_command COMMAND ${PROJECT_SOURCE_DIR}/tests/cli/pipe_command $<TARGET_FILE:taffrail>)
 set_tests_properties(pipe_command PROPERTIES TIMEOUT 600)

@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 
+#include "admin/epoch_end.h"
 #include "admin/inquiry.h"
 #include "admin/scan.h"
 #include "base/text/numbers.h"
@@ -30,6 +31,14 @@ constexpr int64_t kClockDifferenceMs = 1000;
 /// A redrive goes on with the next of these if a copy is too large. Every consumer can read gzip.
 constexpr std::array kRedriveCodecs{Codec::kNone, Codec::kGzip, Codec::kZstd};
 
+constexpr const char* kProgressEpochHeader = "leader-epoch";
+
+/// How far the letters of one partition are done.
+struct LetterProgress {
+  Offset next;
+  int32_t epoch = -1;  ///< That of the letter before `next`. Version 0.4 did not store it.
+};
+
 std::optional<int64_t> natural_number(std::string_view text) {
   const std::optional<int64_t> number = parse_number(text);
   return number >= 0 ? number : std::nullopt;
@@ -39,30 +48,48 @@ std::string progress_key(const DeadLetters& letters, const TopicId& topic, int32
   return fmt::format("{} {} {}", topic.text(), partition, letters.group);
 }
 
+int32_t epoch_of_progress(const ConsumedRecord& record) {
+  for (const client::Header& h : record.headers)
+    if (h.key == kProgressEpochHeader)
+      return static_cast<int32_t>(
+          std::min<int64_t>(natural_number(h.value.value_or("")).value_or(-1), INT32_MAX));
+  return -1;
+}
+
 // The offsets of the letters that exist now. With `progress_end`, the ranges begin where the
 // records of the progress topic below that offset say.
 Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const DeadLetters& letters,
                                  const client::TopicView& topic, Offset progress_end) {
   client::Admin admin(cluster, kOnlyCommitted);
   ScanRanges ranges;
-  std::map<std::string, client::OffsetRange*> by_key;
+  std::map<std::string, LetterProgress> by_key;
   for (const client::PartitionView& p : topic.partitions) {
     const TopicPartition at{topic.name, p.index};
     ranges[at] = TRY(admin.offsets(task, at, cluster.runtime().now() + letters.timeout));
-    by_key[progress_key(letters, topic.id, p.index)] = &ranges[at];
+    by_key[progress_key(letters, topic.id, p.index)] = {ranges[at].begin};
   }
   TRY(scan(task, cluster, {{{letters.progress_topic(), 0}, {Offset(0), progress_end}}},
            kOnlyCommitted, letters.timeout,
            [&](Task&, const TopicPartition& at, ConsumedRecord& record) -> Result<ScanStep> {
-             const auto range = by_key.find(record.key.value_or(""));
-             if (range == by_key.end()) return ScanStep::kGoOn;
+             const auto progress = by_key.find(record.key.value_or(""));
+             if (progress == by_key.end()) return ScanStep::kGoOn;
              const auto next = natural_number(record.value.value_or(""));
              if (!next)
                return fail(Errc::kInvalid, fmt::format("the value at offset {} of {} is no offset",
                                                        record.offset.value, at.text()));
-             range->second->begin = std::max(range->second->begin, Offset(*next));
+             progress->second = {Offset(*next), epoch_of_progress(record)};
              return ScanStep::kGoOn;
            }));
+  for (auto& [at, range] : ranges) {
+    LetterProgress done = by_key.at(progress_key(letters, topic.id, at.partition));
+    // A log that has lost its end gives the lost offsets to new letters.
+    if (done.epoch >= 0) {
+      const Instant deadline = cluster.runtime().now() + letters.timeout;
+      const Offset end = TRY(end_of_epoch(task, cluster, at, done.epoch, deadline));
+      if (end != kNoOffset) done.next = std::min(done.next, end);
+    }
+    range.begin = std::max(range.begin, done.next);
+  }
   return ranges;
 }
 
@@ -111,10 +138,11 @@ class Redrive {
  private:
   using Outgoing = std::pair<TopicPartition, client::Record>;
   /// The offsets after the letters that are done, by partition of the dead-letter topic.
-  using Positions = std::map<int32_t, Offset>;
+  using Positions = std::map<int32_t, LetterProgress>;
   struct Copy {
     int32_t partition;  ///< Its letter's.
     Offset offset;      ///< Its letter's.
+    int32_t epoch;      ///< Its letter's.
     Outgoing outgoing;
   };
 
@@ -149,11 +177,11 @@ class Redrive {
     if (std::optional<DeadLetter> letter = dead_letter_in(at, record, letters_.group)) {
       const std::string why_not = TRY(complete(task, *letter));
       if (why_not.empty())
-        add_copy(*std::move(letter));
+        add_copy(*std::move(letter), record.leader_epoch);
       else if (!passes_over(at.partition, record.offset, why_not))
         return ScanStep::kEndPartition;
     }
-    positions_[at.partition] = record.offset + 1;
+    positions_[at.partition] = {record.offset + 1, record.leader_epoch};
     if (copies_.size() >= kRedriveLettersMax || bytes_ >= kRedriveBytesMax ||
         taken() >= options_.count_max)
       TRY(commit(task));
@@ -171,7 +199,7 @@ class Redrive {
     return options_.skips_refused;
   }
 
-  void add_copy(DeadLetter letter) {
+  void add_copy(DeadLetter letter, int32_t epoch) {
     client::Record& copy = letter.copy;
     std::erase_if(copy.headers, [](const client::Header& h) {
       return h.key == queue::kGroupHeader || h.key == queue::kRedriveHeader;
@@ -181,7 +209,7 @@ class Redrive {
     for (const client::Header& h : copy.headers)
       bytes_ += h.key.size() + (h.value ? h.value->size() : 0);
     copies_.push_back(
-        {letter.at.partition, letter.offset, {std::move(letter.source), std::move(copy)}});
+        {letter.at.partition, letter.offset, epoch, {std::move(letter.source), std::move(copy)}});
   }
 
   // A refused letter may be skipped for good, so one broker that has missed the growth of a topic
@@ -245,8 +273,8 @@ class Redrive {
       // One letter must not hold back the others, so each gets a transaction of its own.
       for (const Copy& copy : copies) {
         if (stopped_.contains(copy.partition)) continue;
-        const auto refusal =
-            TRY(commit_copies(task, {&copy, 1}, {{copy.partition, copy.offset + 1}}));
+        const auto refusal = TRY(commit_copies(
+            task, {&copy, 1}, {{copy.partition, LetterProgress{copy.offset + 1, copy.epoch}}}));
         if (!refusal || passes_over(copy.partition, copy.offset,
                                     fmt::format("is refused by topic {}: {}",
                                                 copy.outgoing.first.topic, refusal->message)))
@@ -270,10 +298,12 @@ class Redrive {
       records.back().second.headers.push_back(
           {std::string(queue::kRedriveHeader), std::to_string(producer_.producer_id().value)});
     }
-    for (const auto& [partition, next] : positions)
+    for (const auto& [partition, done] : positions) {
       records.push_back(
           {{letters_.progress_topic(), 0},
-           {progress_key(letters_, topic_.id, partition), std::to_string(next.value)}});
+           {progress_key(letters_, topic_.id, partition), std::to_string(done.next.value)}});
+      records.back().second.headers.push_back({kProgressEpochHeader, std::to_string(done.epoch)});
+    }
     const Result<Offset> sent = transact(task, std::move(records));
     if (sent) {
       counts_.redriven += std::ssize(copies);

@@ -25,7 +25,6 @@ struct QueueChange {
 Result<> change_queue(Task& task, Plan& plan, const QueueChange& change) {
   Session& session = plan.session;
   client::Cluster& cluster = plan.cluster;
-  // The next run would not notice a missing dead-letter topic once the configs are stored.
   if (change.makes_topic) TRY(create_queue_topic(task, session, cluster, change.name, -1));
   TRY(prepare_dead_letter_topic(task, session, cluster, change.dead_letters, change.topics));
   if (!change.configs.empty())
@@ -144,7 +143,11 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
       !change.dead_letters.empty() && !earlier.configs.contains(copy))
     wanted.try_emplace(copy, "true");
   change.configs = differences(wanted, earlier.configs);
-  if (change.configs.empty() && change.added.empty()) return {};
+  const bool lacks_letters = queue && queue->lacks_dead_letter_topic &&
+                             !change.configs.contains(std::string(kDeadLetterTopicConfig)) &&
+                             !plan.new_topics.contains(queue->dead_letter_topic());
+  if (lacks_letters) change.dead_letters = queue->dead_letter_topic();
+  if (change.configs.empty() && change.added.empty() && !lacks_letters) return {};
   TRY(validate(plan, entry, change.configs, [&](const ConfigChanges& part) {
     return apply_queue_changes(task, session, plan.cluster, name, part, change.topics,
                                /*validate_only=*/true);
@@ -156,6 +159,7 @@ Result<> plan_queue(Task& task, Plan& plan, const YamlNode& entry) {
     return plan.new_topics.contains(topic) ? "reads the new topic " + topic
                                            : fmt::format("reads {} from {}", topic, from);
   });
+  if (lacks_letters) append_item(details, "dead letters in the new topic " + change.dead_letters);
   if (!queue && !change.dead_letters.empty())
     append_item(details, "dead letters in " + change.dead_letters);
   if (const ConfigChanges shown = queue ? change.configs : differences(given, {}); !shown.empty())

@@ -109,7 +109,6 @@ Result<ExitCode> queue_purge(Task& task, Session& session, const std::string& na
     std::vector<client::TopicPartition> partitions;
     for (const admin::QueuePartition& partition : queue.partitions) {
       TRY(check_no_stuck_letters(name, partition));
-      // The order would wait for this partition, and then discard the records sent meanwhile too.
       if (const auto stall = admin::stall_of(partition.state);
           stall && stall->cause == admin::QueueStall::kUnavailable)
         return fail(Errc::kUnavailable,
@@ -122,8 +121,7 @@ Result<ExitCode> queue_purge(Task& task, Session& session, const std::string& na
     if (!purged &&
         (purged.error().code == Errc::kTimedOut || purged.error().code == Errc::kUnavailable))
       session.out.suggest(
-          "the purge may still take effect, and then discards newer records too; repeat it until "
-          "it succeeds before you send any");
+          "the purge may still take effect, but discards no record that is sent from now on");
     TRY(purged);
     const admin::QueueTotals before = admin::totals_of(queue.partitions);
     return session.out.fields(

@@ -1,5 +1,6 @@
 #include "client/admin/queue_admin.h"
 
+#include "client/admin/admin.h"
 #include "client/admin/admin_calls.h"
 #include "client/admin/group_calls.h"
 #include "protocol/messages/alter_share_group_offsets.h"
@@ -184,7 +185,9 @@ Result<> QueueAdmin::purge(Task& task, const std::string& group,
                            const std::vector<TopicPartition>& partitions, Instant deadline) {
   if (!TRY(has_operations(task, group, deadline))) return needs_operations("a purge");
   std::map<TopicPartition, Offset> offsets;
-  for (const TopicPartition& at : partitions) offsets[at] = kNoOffset;
+  // The order may be carried out much later, and must spare the records that arrive meanwhile.
+  for (const TopicPartition& at : partitions)
+    offsets[at] = TRY(Admin(cluster_).offsets(task, at, deadline)).end;
   return alter_queues(task, cluster_, AlterMode::kPurge, group, offsets, deadline);
 }
 

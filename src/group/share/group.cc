@@ -244,7 +244,7 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
   for (const QueueReset& one : resets) {
     const QueueStart start =
         one.offset == kNoOffset ? QueueStart::kByPolicy : QueueStart::kAtOffset;
-    if (one.mode == QueueReset::Mode::kPurge)
+    if (one.mode == QueueReset::Mode::kPurge && one.offset == kNoOffset)
       queues.open(one.topic, one.partition, QueueStart::kLatest);
     else if (one.mode == QueueReset::Mode::kComplete)
       queues.complete(one.topic, one.partition, start, one.offset);

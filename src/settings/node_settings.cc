@@ -267,7 +267,8 @@ std::vector<NodeSetting> mirror_settings() {
        "text",
        "",
        "",
-       "The directory that holds a client's file NAME.properties for each source of a mirror. "
+       "The directory that holds a client's file NAME.properties for each source of a mirror, "
+       "and a file NAME.toml for each bucket of `backup restore --from`. "
        "Every node needs the files, including nodes that are controllers only.",
        {},
        [](NodeConfig& c, const GivenSetting& g, const std::string&) -> Result<> {

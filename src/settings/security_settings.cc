@@ -306,8 +306,8 @@ std::vector<NodeSetting> gateway_settings() {
   return {
       converted<Endpoint>(
           {"gateway.bind"}, "address", "HOST:PORT or off", FIELD_OF(gateway.bind),
-          "Address on which the node's gateway serves the schema registry and records over HTTP. "
-          "If it is not set, the node starts no gateway.",
+          "Address on which the node's gateway serves the schema registry, records and the console "
+          "over HTTP. If it is not set, the node starts no gateway.",
           [](const GivenSetting& given) -> Result<Endpoint> {
             const auto* text = std::get_if<std::string>(&given.value);
             if (text != nullptr && *text == "off") return Endpoint();

@@ -15,9 +15,9 @@ constexpr std::string_view kLocalConfigs =
     // These name the brokers of one cluster, or depend on their number and disks.
     "follower.replication.throttled.replicas leader.replication.throttled.replicas "
     "min.insync.replicas flush.ms write.caching "
-    // Each cluster has its own bucket, or none, and its own restores.
+    // Each cluster has its own bucket, or none.
     "local.retention.bytes local.retention.ms remote.log.copy.disable remote.log.delete.on.disable "
-    "remote.storage.enable taffrail.backup taffrail.retention.paused "
+    "remote.storage.enable taffrail.backup "
     // Kafka's default would empty the trash after a minute.
     "file.delete.delay.ms";
 

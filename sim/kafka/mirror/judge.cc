@@ -201,7 +201,7 @@ void Judge::check_prefix(const PartitionKey& key) {
             &key, at);
 }
 
-// No topic of a run has a retention by time or size.
+// No topic of a run has a retention by time or size, unless that is paused.
 void Judge::see_start(const PartitionKey& key, Offset start) {
   const TopicHistory& topic = topics_[key.topic];
   LogHistory& log = logs_[key];

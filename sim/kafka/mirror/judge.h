@@ -74,6 +74,7 @@ struct Deeds {
   bool has_forced = false;
   bool has_misdirected = false;
   bool tombstones_expire = false;
+  std::optional<Site> paused;  ///< The operator wants its retention to stay paused.
   std::optional<Site> rewound;
   std::map<std::pair<Site, client::TopicPartition>, Offset> trims;
 };

@@ -25,7 +25,8 @@ bool advance(Sites& sites) {
   if (!sites.nemesis().healed()) return !sites.world.failure();
   sites.replace_disks();
   // A damaged broker may report a loss of metadata, which an operator has to confirm.
-  for (const Site site : {0u, 1u}) resume_retention(sites.cluster(site));
+  for (const Site site : {0u, 1u})
+    if (sites.judge.deeds.paused != site) resume_retention(sites.cluster(site));
   return !sites.world.failure();
 }
 

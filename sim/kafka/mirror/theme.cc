@@ -75,8 +75,9 @@ void add_mirror_trial(themes::Script& play) {
   using enum MirrorStep;
   const MirrorStep step =
       has_logins(play.s) ? play.one_of({kRights, kDemote})
-                         : play.one_of({kTombstone, kTombstone, kJobs, kJobs, kConsumers,
-                                        kConsumers, kConsumers, kMistakes, kMistakes, kUndelete});
+      : play.one_in(8)   ? play.one_of({kExpired, kExpired, kLatePause})
+                       : play.one_of({kTombstone, kTombstone, kJobs, kJobs, kConsumers, kConsumers,
+                                      kConsumers, kMistakes, kMistakes, kUndelete});
   if (step == kTombstone) let_tombstones_expire(play);
   if (step == kUndelete) play.s.stated["trash.retention_ms"] = 86'400'000;
   // The second queue stays opening meanwhile.

@@ -48,6 +48,9 @@ enum class MirrorStep : uint8_t {
   kRights,     ///< The source's login gets its rights one by one.
   kUndelete,
   kCold,  ///< The gaps of a topic that was compacted move to the bucket in a pause.
+  /// Only a pause of retention keeps the records of a promoted topic. Variant: the cluster's pause.
+  kExpired,
+  kLatePause,  ///< The old primary pauses retention before it rejoins. Variant: so does the new.
 };
 
 inline constexpr uint32_t kSeedsPerMirror = 10;

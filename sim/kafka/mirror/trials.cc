@@ -7,6 +7,7 @@
 #include "client/admin/queue_admin.h"
 #include "client/consumer/group_member.h"
 #include "client/share/consumer.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail::sim::mirrors {
 namespace {
@@ -31,10 +32,16 @@ Trial::Trial(Operator& person, Sites& sites, Programs& programs, Client& c)
 Result<> Trial::run(MirrorStep what, int64_t amount) {
   using enum MirrorStep;
   if (what == kUndelete) return undelete();
+  const bool is_variant = (amount & 1) != 0;
+  if (what == kLatePause) return pause_before_rejoin(is_variant);
   if ((amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
+  if (what == kExpired) {
+    spec_.has_own_retention = (amount & 4) != 0;
+    // Among several brokers, the confirmation of a loss may be on its way, and end the pause.
+    return keep_expired(is_variant && sites_.replicas(from_) == 1);
+  }
   // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
   if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
-  const bool is_variant = (amount & 1) != 0;
   if (what == kTombstone) return miss_tombstone(is_variant);
   if (what == kCold) return cross_cold_gaps();
   if (what == kJobs) return keep_jobs(is_variant);
@@ -291,6 +298,62 @@ Result<> Trial::delete_groups() {
   }));
   ++judge_.reached["deletions of groups mirrored"];
   return read_at_copy(kept, Offset(2));
+}
+
+// Judge::see_start() fails a site that deletes a record. The copy's team may not pause retention.
+Result<> Trial::keep_expired(bool by_cluster) {
+  const std::string paused(kRetentionPausedConfig);
+  const auto configure = [this](Site site, const std::string& name, const std::string& value) {
+    const std::map<std::string, std::optional<std::string>> change{{name, value}};
+    return insist("alter a cluster", [&] {
+      return client::ClusterAdmin(c_.at(site)).alter_configs(c_.task, {}, change, soon());
+    });
+  };
+  TRY(configure(to_, "taffrail.topic.limits." + at(to_).topic, paused + "=false"));
+  if (by_cluster) {
+    judge_.deeds.paused = from_;
+    TRY(configure(from_, paused, "true"));
+  }
+  TRY(create({{"retention.ms", "100"}, {paused, by_cluster ? "false" : "true"}}));
+  TRY(add());
+  TRY(end());
+  if (!by_cluster) return {};
+  judge_.deeds.trims[{from_, at(from_)}] = Offset(INT64_MAX);
+  TRY(c_.sleep(500_ms));
+  judge_.deeds.paused.reset();
+  return configure(from_, paused, "false");
+}
+
+// The new primary may delete the records at any time, or has done so before its own pause.
+Result<> Trial::pause_before_rejoin(bool at_both) {
+  const auto pause_at = [this](Site site) {
+    return insist("alter a topic", [&] {
+      return client::Admin(c_.at(site))
+          .alter_topic(c_.task, name_, {{std::string(kRetentionPausedConfig), "true"}}, soon());
+    });
+  };
+  TRY(create());
+  TRY(add());
+  TRY(person_.promote(c_, to_, {.which = {name_}, .is_forced = true}, person_.timeout()));
+  TRY(pause_at(from_));
+  if (at_both) {
+    judge_.deeds.trims[{to_, at(to_)}] = Offset(1);
+    TRY(insist("delete records", [&] {
+      return client::ClusterAdmin(c_.at(to_)).trim(c_.task, at(to_), Offset(1), soon());
+    }));
+    TRY(pause_at(to_));
+  }
+  spec_.source = name_of(to_);
+  TRY(insist("rejoin", [&] {
+    return admin::rejoin_mirror(c_.task, c_.at(from_), spec_, c_.in(person_.timeout()));
+  }));
+  // Among several brokers, a loss of metadata may have paused the new primary too.
+  if (judge_.find(from_, name_)->follows() && sites_.scenario.brokers == 2)
+    judge_.blame(violated("I-F2 nothing missing",
+                          "{} has its retention paused, and follows a source that deletes", name_));
+  for (const Site site : {from_, to_})
+    (void)admin::remove_mirror(c_.task, c_.at(site), name_, soon());
+  return {};
 }
 
 // Faults may destroy the trash, so only an undelete that reports a whole copy is judged.

@@ -55,6 +55,8 @@ class Trial {
   Result<> move_consumers();
   Result<> delete_groups();
   Result<> undelete();
+  Result<> keep_expired(bool by_cluster);
+  Result<> pause_before_rejoin(bool at_both);
 
   // mistakes.cc
   Result<> see_refused(std::string_view what, client::Cluster& by, const MirrorRequest& request);

@@ -12,6 +12,7 @@
 #include "base/schema_limits.h"
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
+#include "controller/image/rewinds.h"
 
 namespace taffrail::handlers {
 
@@ -120,6 +121,20 @@ std::vector<int64_t> schema_limits_for(const ClusterImage& image, std::string_vi
   return limits;
 }
 
+// A mirror asks for a topic's pause by name, and may lack the right to read the cluster's. A list
+// of all configs does not inherit it, because tools store such a list as the topic's own.
+void inherit_retention_pause(BrokerContext& broker, std::string_view topic,
+                             std::vector<Config>& configs) {
+  const ClusterImage& image = broker.controller().image();
+  if (!is_retention_paused(image) || !TopicConfig::from(image.find_topic(topic)->configs).deleted)
+    return;
+  std::erase_if(configs, [](const Config& c) { return c.name == kRetentionPausedConfig; });
+  configs.push_back({.name = std::string(kRetentionPausedConfig),
+                     .value = "true",
+                     .config_source = ConfigSource::kDynamicDefaultBrokerConfig,
+                     .config_type = protocol::ConfigType::kBoolean});
+}
+
 /// Describing a resource takes about this many steps.
 constexpr size_t kStepsPerResource = 50;
 
@@ -144,6 +159,8 @@ protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& 
           schema_limits_for(broker.controller().image(), resource.resource_name);
     // An empty list asks for all of them, as null does.
     if (auto& keys = resource.configuration_keys; keys && !keys->empty()) {
+      if (resource.resource_type == ConfigResourceType::kTopic)
+        inherit_retention_pause(broker, resource.resource_name, out.configs);
       std::ranges::sort(*keys);
       std::erase_if(out.configs,
                     [&](const Config& c) { return !std::ranges::binary_search(*keys, c.name); });

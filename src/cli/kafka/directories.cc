@@ -96,7 +96,7 @@ Result<> apply_formats(Task& task, Host& host, NodeConfig& config) {
         !segment.empty())
       return fail(Errc::kInvalid,
                   fmt::format("{} holds data of Apache Kafka ({}), which Taffrail cannot read: "
-                              "choose an empty directory, and copy topics over with MirrorMaker",
+                              "choose an empty directory, and copy topics with `taffrail mirror`",
                               directory, segment));
     const auto mismatch = [&](const char* key, const std::string& found, const std::string& given) {
       return fail(Errc::kInvalid,

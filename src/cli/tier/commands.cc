@@ -295,7 +295,7 @@ void add_live_backups(Subcommand backup, const std::function<Result<>(Parsed&)>&
 }
 
 void add_tier(Subcommand root) {
-  const Subcommand tier = root.add_group("tier", "Inspect the bucket of backups and tiered topics");
+  const Subcommand tier = root.add_group("tier", "Manage the bucket of backups and tiered topics");
   sends_tier_request(tier.add("check", "Check that every node can use the bucket"),
                      BucketAction::kCheck);
   const Subcommand status = tier.add("status", "Show uploads, restores and their problems");

@@ -247,8 +247,9 @@ std::optional<std::string> why_source_decides(const TopicRecord& topic, ConfigMa
     return std::nullopt;
   ConfigMap before = topic.configs;
   for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms",
-                           "retention.bytes", "retention.ms"}) {
-    if (topic.mirror.has_own_retention && std::string_view(name).starts_with("retention."))
+                           "retention.bytes", "retention.ms", "taffrail.retention.paused"}) {
+    if (topic.mirror.has_own_retention &&
+        (std::string_view(name).starts_with("retention.") || name == kRetentionPausedConfig))
       continue;
     if (before[name] != after[name])
       return fmt::format("Topic {} follows mirror {}, so {} can be changed only at the source.",

@@ -187,7 +187,7 @@ constexpr std::array kBrokerKeys = std::to_array<TopicConfigKey>({
     {"taffrail.retention.paused", kBoolean, "false", "", true,
      "If true, retention and compaction delete no records, and group offsets and transactional ids "
      "do not expire. The cluster sets it for all brokers "
-     "after a restore, and after a recovery that may have lost metadata."},
+     "after an offline restore, and after a recovery that may have lost metadata."},
     {"taffrail.retire", kString, "none", "", true,
      "What to move off this broker: leaders (set by `cluster drain`) or replicas (set by `cluster "
      "decommission`). With replicas, the broker is unregistered once it is empty.",

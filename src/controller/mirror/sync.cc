@@ -28,7 +28,20 @@ AlterConfigsCommand::Resource merging_configs(int8_t type, const std::string& na
 
 ConfigMap configs_of_copy(std::string_view topic, ConfigMap configs) {
   if (topic == security::kSchemasTopic) configs.erase(std::string(kCheckOffsetsConfig));
+  if (is_config_true(configs, kRetentionPausedConfig))
+    configs.erase(std::string(kRetentionPausedConfig));
   return configs;
+}
+
+// A pause is stored whatever else is refused, and no topic limit applies to it. A forced promotion
+// would otherwise delete the records that the source has kept (I-F2).
+void store_copied_pause(ClusterImage& scratch, const TopicId& topic, const ConfigMap& given,
+                        LogIndex index, Decision& out) {
+  if (!is_config_true(given, kRetentionPausedConfig)) return;
+  SetConfigs record{topic, scratch.find_topic(topic)->configs};
+  record.configs[std::string(kRetentionPausedConfig)] = "true";
+  CHECK(scratch.apply(record, index), "I-M2 what is decided applies");
+  out.records.emplace_back(std::move(record));
 }
 
 Result<> equalise_rules(const ClusterImage& image, const MirrorAccess& access, Decision& out) {
@@ -146,7 +159,7 @@ std::vector<ItemReply> MirrorDecision::include(ClusterImage& scratch,
 void MirrorDecision::create_copies(ClusterImage& scratch) {
   const bool is_round = change_.kind == MirrorChange::Kind::kSync;
   CreateTopicsCommand command;
-  std::vector<const TopicMirror*> roles;
+  std::vector<const MirrorTopic*> given;
   for (const MirrorTopic& topic : change_.topics) {
     if (is_round && !topic.id.is_zero()) continue;
     // The same request has created it, and the answer was lost.
@@ -165,16 +178,18 @@ void MirrorDecision::create_copies(ClusterImage& scratch) {
            .partition_count = topic.partitions,
            .replication_factor = topic.replicas,
            .configs = is_round ? configs_of_copy(topic.name, topic.configs) : topic.configs});
-      roles.push_back(&topic.mirror);
+      given.push_back(&topic);
     }
   }
   const std::vector<ItemReply> items = include(scratch, command);
   for (size_t i = 0; i < items.size(); ++i) {
     if (items[i].error != ErrorCode::kNone) continue;
     out_.records.emplace_back(
-        SetTopicMirror{items[i].topic, following(*roles[i], serial_after(0))});
-    // Consumers notice that a restored log is shorter only by an epoch above all that they know.
-    if (!is_round && !roles[i]->source_cluster.empty())
+        SetTopicMirror{items[i].topic, following(given[i]->mirror, serial_after(0))});
+    if (is_round)
+      store_copied_pause(scratch, items[i].topic, given[i]->configs, context_.next_index, out_);
+    // Consumers of the earlier topic check their positions only at an epoch above all they know.
+    if (!is_round)
       out_.records.emplace_back(SetFirstTerm{items[i].topic, 0, Term(narrow_floor(context_.now))});
   }
 }
@@ -195,6 +210,7 @@ void MirrorDecision::update_copies(ClusterImage& scratch) {
     // Both commands protect a following topic from clients. This record is not stored.
     (void)scratch.apply(SetTopicMirror{topic->id, {.serial = topic->mirror.serial + 1}},
                         context_.next_index);
+    store_copied_pause(scratch, topic->id, given.configs, context_.next_index, out_);
     if (given.partitions > std::ssize(topic->partitions))
       growth.topics.push_back({topic->name, given.partitions, std::nullopt});
     of_topics.resources.push_back(

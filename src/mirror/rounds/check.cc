@@ -6,6 +6,7 @@
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "consensus/driver/driver.h"
+#include "controller/image/rewinds.h"
 #include "mirror/rounds/access.h"
 #include "mirror/rounds/configs.h"
 #include "mirror/rounds/rounds.h"
@@ -123,6 +124,11 @@ class MirrorCheck {
       if (const TopicRecord* local = image().find_topic(std::string_view(topic.name))) {
         topic.id = local->id;
         check_namesake(*local, source);
+        // A rejoin learns what a round would make of the pause that the topic has here.
+        if (configs && is_config_true(local->configs, kRetentionPausedConfig))
+          topic.configs.emplace(
+              kRetentionPausedConfig,
+              is_config_true(*configs, kRetentionPausedConfig) ? "true" : "false");
       }
       reply_.topics.push_back(std::move(topic));
     }
@@ -164,6 +170,11 @@ class MirrorCheck {
   void check_copy(const std::string& local, const std::string& name, const ConfigMap& configs) {
     if (const auto text = remark_on_segments(local, configs))
       add(Kind::kOutsideRounds, local, *text);
+    for (const char* config : kBucketConfigs)
+      if (is_config_true(configs, config) && image().find_topic(std::string_view(local)) == nullptr)
+        add(Kind::kOutsideRounds, local,
+            fmt::format("Topic {} does not get the source's {}=true; set it here if you need it.",
+                        local, config));
     const Result<> valid =
         check_topic_configs(configs_to_set(reader_.mirror(), name, configs, nullptr));
     if (const auto why = valid ? bad_topic_name(local) : valid.error().message)

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/conditional_append.h"
+#include "controller/image/rewinds.h"
 #include "security/identity.h"
 
 namespace taffrail::mirror::rounds {
@@ -29,6 +30,7 @@ constexpr std::string_view kCopiedConfigs[] = {"cleanup.policy",
                                                "segment.bytes",
                                                "segment.ms",
                                                kCheckOffsetsConfig,
+                                               kRetentionPausedConfig,
                                                "taffrail.share.headers",
                                                "taffrail.share.retain"};
 constexpr std::string_view kTimestampDifference = "message.timestamp.difference.max.ms";
@@ -54,6 +56,7 @@ void translate_kafka_3(ConfigMap& source) {
 std::vector<std::string> configs_to_read() {
   std::vector<std::string> names(std::begin(kCopiedConfigs), std::end(kCopiedConfigs));
   names.emplace_back(kTimestampDifference);
+  names.insert(names.end(), std::begin(kBucketConfigs), std::end(kBucketConfigs));
   return names;
 }
 
@@ -90,6 +93,8 @@ ConfigMap configs_to_set(const MirrorRecord& mirror, std::string_view name, Conf
       if (copy != nullptr) continue;
       if (mirror.spec.from == MirrorFrom::kFork) value = "-1";
     }
+    if (mirror.spec.has_own_retention && config == kRetentionPausedConfig && copy != nullptr)
+      continue;
     const auto set = present.find(config);
     if (set != present.end() ? set->second != value : is_inherited || value != key.default_value)
       changes.emplace(config, value);

@@ -11,6 +11,9 @@
 
 namespace taffrail::mirror::rounds {
 
+/// These are read only for a remark, because each cluster has its own bucket, or none.
+inline constexpr const char* kBucketConfigs[] = {"remote.storage.enable", "taffrail.backup"};
+
 std::vector<std::string> configs_to_read();
 /// Whether a source's answer has the configs without which no topic is copied.
 bool states_retention(const ConfigMap& source);

@@ -105,6 +105,10 @@ class Backups final : public Part {
       if (!changed && changed.error().code == Errc::kBusy)
         return fail(Errc::kRefused, changed.error());
       if (!changed) return std::unexpected(changed.error());
+    } else if (request.restore.source.empty() && shard_.broker().config().tier.url.empty()) {
+      TierReply reply = items();
+      reply.findings.push_back({"no bucket", "", "backups need the setting tier.url"});
+      return reply;
     } else if (!request.restore.source.empty()) {
       return list_source(task, steward, request.restore.source);
     }

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "admin/epoch_end.h"
 #include "admin/trash.h"
 #include "admin/undelete.h"
 #include "client/consumer/consumer.h"
@@ -45,6 +46,7 @@ class TrashDrill final : public ClientActivity {
   TopicId id_;
   std::array<std::map<Offset, client::Record>, kPartitions> committed_;
   std::array<Offset, kPartitions> ends_ = {};  ///< After the last acknowledged record of any kind.
+  std::array<int32_t, kPartitions> epochs_ = {};  ///< The leader epochs at the deletion.
   int64_t serial_ = 0;
 };
 
@@ -170,6 +172,13 @@ Result<> TrashDrill::judge_copy(Client& c, int32_t partition, bool is_complete) 
     blame(violated("I-M21 undelete",
                    "the complete copy of {} ends at offset {}, and lacks {} committed records",
                    from.text(), end.value, missing.size()));
+  const int32_t epoch = epochs_.at(static_cast<size_t>(partition));
+  const Offset kept = TRY(admin::end_of_epoch(c.task, c.view, from, epoch, c.in(30_s)));
+  if (kept < end)
+    blame(
+        violated("I-M21 undelete",
+                 "a consumer of {} loses its position: its epoch {} ends at {}, and the copy at {}",
+                 from.text(), epoch, kept.value, end.value));
   return {};
 }
 
@@ -251,8 +260,12 @@ void TrashDrill::start() {
   world_.kill(away);
   write(Ending::kPlain);
   if (draws_.hits(1, 4, "an open transaction at the end")) write(Ending::kOpen);
-  as_client(
-      [this](Client& c) { return client::Admin(c.view).delete_topic(c.task, topic_, c.in(30_s)); });
+  as_client([this](Client& c) -> Result<> {
+    for (int32_t p = 0; p < kPartitions; ++p)
+      epochs_.at(static_cast<size_t>(p)) =
+          TRY(c.view.leader(c.task, {topic_, p}, c.in(30_s))).epoch;
+    return client::Admin(c.view).delete_topic(c.task, topic_, c.in(30_s));
+  });
   world_.restart(away);
   settle();
   world_.run_for(1'500_ms);

@@ -1,13 +1,12 @@
 #include "protocol/messages/offset_for_leader_epoch.h"
 
 #include "api/common.h"
-#include "api/tier/restoring.h"
 #include "partition/mirror/mirroring.h"
 
 namespace taffrail::handlers {
 namespace {
 
-// The epochs below a restored partition's first term are those of the topic that was backed up.
+// The epochs below a restored or undeleted partition's first term are those of the earlier topic.
 // They end at the cut, so a consumer that had read beyond it skips no new record (I-O3).
 std::expected<Partition::EpochEnd, protocol::ErrorCode> find_epoch_end(const ClusterImage& image,
                                                                        Partition& leader,
@@ -15,7 +14,7 @@ std::expected<Partition::EpochEnd, protocol::ErrorCode> find_epoch_end(const Clu
   const PartitionRecord* record = image.find_partition(leader.key());
   const TopicRecord* topic = image.find_topic(leader.key().topic);
   if (record != nullptr && epoch >= 0 && epoch < record->first_term.value &&
-      comes_from_backup(*topic)) {
+      topic->mirror.since > 0 && topic->mirror.mirror.empty()) {
     if (leader.mirroring().role() == MirrorRole::kFollowing)
       return std::unexpected(protocol::ErrorCode::kNotLeaderOrFollower);
     if (const Offset cut = leader.mirroring().latest().fork; cut != kNoOffset)

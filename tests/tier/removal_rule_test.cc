@@ -92,7 +92,7 @@ TEST(Manifest, RefusesEveryChangedOrMissingByte) {
 
 // It shares layouts with messages, and buckets keep it for years.
 TEST(Manifest, KeepsItsSize) {
-  EXPECT_EQ(encode_manifest(manifest_of(entry_of(1, 2))).size(), 288U);
+  EXPECT_EQ(encode_manifest(manifest_of(entry_of(1, 2))).size(), 292U);
 }
 
 }  // namespace

@@ -253,10 +253,10 @@ Result<> Operator::administer(Client& c, int64_t amount) {
   if (amount != 3)
     options = TRY(sites_.cluster(primary_).mirror_sources(
         0, fmt::format("{}{}", name_of(standby()), kAsKafka)));
-  client::Cluster stranger(c.runtime, options);
-  const auto list = [&] { return admin::registered_brokers(c.task, stranger, c.in(2_s)); };
-  Result<> done = amount == 3 ? direct_letters(c, stranger) : insist(c, "list the brokers", list);
-  stranger.close(c.task);
+  client::Cluster cluster(c.runtime, options);
+  const auto list = [&] { return admin::registered_brokers(c.task, cluster, c.in(2_s)); };
+  Result<> done = amount == 3 ? direct_letters(c, cluster) : insist(c, "list the brokers", list);
+  cluster.close(c.task);
   return done;
 }
 

@@ -39,18 +39,17 @@ Result<FoundCoordinator> find_coordinator(Task& task, Cluster& cluster, const st
                           Endpoint{found.host, static_cast<uint16_t>(found.port)}};
 }
 
+// The link holds the connection during the wait. A simulated kill unwinds the youngest fiber first,
+// and the caller may be younger than the connection's fibers.
 void CoordinatorLink::close(Task& task) {
-  if (connection_) connection_->close(task);
+  if (const auto closing = connection_) closing->close(task);
   connection_.reset();
 }
 
 Result<std::shared_ptr<KafkaConnection>> CoordinatorLink::connect(Task& task, Instant deadline) {
   const Mutex::Lock held = TRY(dialing_.lock(task, deadline));
   if (connection_ && connection_->is_open()) return connection_;
-  if (connection_) {
-    const std::shared_ptr<KafkaConnection> old = std::move(connection_);
-    old->close(task);
-  }
+  close(task);
   const FoundCoordinator found = TRY(find_coordinator(task, cluster_, key_, deadline, type_));
   if (found.error != ErrorCode::kNone)
     return fail(Errc::kUnavailable, kafka_error(found.error, key_));

@@ -1,10 +1,13 @@
 #include "sim/kafka/queues/streams_workload.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text/strings.h"
 #include "client/admin/group_admin.h"
 #include "client/coordinator_link.h"
+#include "controller/configs/features.h"
+#include "controller/controller.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/streams_group_heartbeat.h"
 #include "sim/kafka/queues/group_coordinator.h"
@@ -227,6 +230,11 @@ std::optional<Violation> StreamsWorkload::finish() {
     if (cluster_.serving(i)) ++serving;
   // Too few brokers may be left for new topics.
   if (serving < options_.replicas || !log_of_group(cluster_, history_.group)) return std::nullopt;
+  // Streams groups need a format level, which cannot rise while a registered broker is away.
+  if (const Controller* newest = cluster_.newest_controller();
+      newest != nullptr && std::cmp_less(serving, cluster_.broker_count()) &&
+      feature_level(newest->image(), kFormatVersion) < kQueueFormatLevel)
+    return std::nullopt;
   for (uint32_t i = 0; i < options_.members; ++i) {
     members_[i] = {};
     spawn("streams/calm-member", [this, i](Client& c) {

@@ -194,6 +194,17 @@ void RegistryClients::end_attempt(Client& c, size_t index, std::optional<Answer>
         .about(subject::offsets(kPartition, attempt.sent.log_end.value,
                                 std::max(attempt.sent.log_end, attempt.ended.log_end - 1).value));
   });
+  if (!attempt.answer) return;
+  // A leader acknowledges a committed batch before it applies it, and may die in between. The end
+  // of the committed log is then unknown until the next leader has committed.
+  const PartitionKey key{topic_ids_[kTopic], 0};
+  const std::optional<uint32_t> broker =
+      key.topic.is_zero() ? std::nullopt : cluster_.leader_of(key);
+  const RaftGroup* leader = broker ? cluster_.replica(*broker, key) : nullptr;
+  if (leader != nullptr && leader->commit_is_current())
+    attempt.ended.log_end = std::max(attempt.ended.log_end, leader->log().committed_offset());
+  else if (attempt.answer->code == 200)
+    attempt.ended.log_end = Offset(INT64_MAX);
 }
 
 std::vector<Violation> RegistryClients::judge() {

@@ -245,10 +245,7 @@ void Dispatcher::charge(Task& task, const Call& call, Duration worked, Answer* a
     const auto limit = find_quota(broker_.controller().image().settings(), kind, *call.connection);
     if (limit) throttle = std::max(throttle, take_quota(task, broker_, *limit, {amount}).throttle);
   };
-  if (call.api->quota == QuotaKind::kProduce)
-    use(QuotaKind::kProduce, static_cast<int64_t>(call.body_bytes));
-  if (call.api->quota == QuotaKind::kFetch && answer != nullptr)
-    use(QuotaKind::kFetch, static_cast<int64_t>(answer->size_bytes(call.version, pause_of(task))));
+  if (const auto kind = call.api->quota) use(*kind, static_cast<int64_t>(call.body_bytes));
   const Duration elsewhere = std::exchange(call.connection->worked_elsewhere, Duration{});
   use(QuotaKind::kRequest, (worked + elsewhere).ns);
   // Throttle times are whole milliseconds.

@@ -108,8 +108,8 @@ struct ServedApi {
   Serve* run;
   Lists lists = kShortLists;
   AnswerSize answer = AnswerSize::kAsAsked;
-  /// The quota charged for bytes: kProduce for the request's, kFetch for the response's. Time is
-  /// always charged.
+  /// The quota charged for the request's bytes. Time is always charged, and handlers charge the
+  /// records that they return.
   std::optional<QuotaKind> quota = {};
   bool in_turn = false;  ///< See Begun::in_turn.
   Waits waits = Waits::kForWork;

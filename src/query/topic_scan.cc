@@ -18,6 +18,15 @@ constexpr size_t kScanFetchMin = 16_KiB;
 constexpr int64_t kGuessedRecordBytes = 4_KiB;
 constexpr size_t kHeldPerFetchedByte = 8;
 
+// Kafka omits the partition of a throttled fetch, and Taffrail only its records.
+bool is_withheld(const protocol::FetchResponse& response) {
+  for (const auto& topic : response.responses)
+    for (const auto& part : topic.partitions)
+      if (part.error_code != protocol::ErrorCode::kNone || part.records.size_bytes() > 0)
+        return false;
+  return response.throttle_time_ms > 0;
+}
+
 class TopicScan final : public Feed {
  public:
   TopicScan(TopicSource& source, const Narrowing& narrowing)
@@ -115,7 +124,7 @@ class TopicScan final : public Feed {
         TRY(reading.connection->receive<protocol::FetchResponse>(task, *pending, deadline));
     if (response.error_code != protocol::ErrorCode::kNone)
       return std::unexpected(client::kafka_error(response.error_code, "Fetch"));
-    if (response.responses.empty() && response.throttle_time_ms > 0) {
+    if (is_withheld(response)) {
       Runtime& runtime = source_.guard().runtime();
       const Instant until = runtime.now() + Duration::from_ms(response.throttle_time_ms);
       TRY(runtime.sleep_until(task, std::min(until, source_.guard().deadline())));

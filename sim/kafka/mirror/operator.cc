@@ -65,16 +65,20 @@ Result<> Operator::set_up(Client& c) {
   const std::map<std::string, std::optional<std::string>> pace = {
       {std::string(kMirrorIntervalConfig),
        std::to_string(sites_.settings.time("mirror.interval").ms())}};
+  // A mirror that copies passwords has to wait for that node by itself.
+  const bool hurries =
+      has_late_founder(sites_.scenario) && has_logins(sites_.scenario) && has_tls(sites_.scenario);
   for (const Site site : {0u, 1u}) {
+    const size_t awaited = site == 1 && hurries ? 1 : sites_.cluster(site).broker_count();
     TRY(insist(c, "set the interval", [&]() -> Result<> {
       const Controller* newest = sites_.cluster(site).newest_controller();
-      if (newest == nullptr ||
-          newest->image().brokers().size() < sites_.cluster(site).broker_count())
+      if (newest == nullptr || newest->image().brokers().size() < awaited)
         return fail(Errc::kUnavailable, "the cluster is not founded");
       return client::ClusterAdmin(c.at(site)).alter_configs(c.task, {}, pace, c.in(2_s));
     }));
     if (site == 0) TRY(move_to(c, 0, Link::kNone));
   }
+  if (hurries) TRY(replace_user(c));
   return change_access(c);
 }
 
@@ -143,6 +147,7 @@ Result<> Operator::create(Client& c, const std::string& name,
                           const std::map<std::string, std::string>& configs) {
   client::NewTopic topic{name, name == kOrders ? sites_.scenario.partitions : 1,
                          sites_.replicas(primary_), configs};
+  if (sites_.settings.on("topic.write_caching")) topic.configs["write.caching"] = "true";
   if (primary_ == 1) topic.configs["retention.ms"] = "-1";
   if (name == kTable && sites_.scenario.compaction)
     topic.configs.insert({{"cleanup.policy", "compact"},

@@ -8,6 +8,7 @@
 #include "partition/partition.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/aimed/node_strikes.h"
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/run/draw.h"
 
 namespace taffrail::sim::mirrors {
@@ -113,7 +114,7 @@ ClusterOptions Sites::options_of(Site site) {
                       shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
   // A lone seed would first listen for its cluster for some seconds.
   shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
-    add_lone_super_user(i, config);
+    add_lone_super_user(i, site == 1 && has_late_founder(scenario), config);
     config.is_new_cluster |= sizes_[site] == 1;
     config.tier = equipped_[site].config.tier;
   };

@@ -33,10 +33,10 @@ struct Client {
   Result<> sleep(Duration time) const { return runtime.sleep_for(task, time); }
 };
 
-/// Only the first node of each site has this super user, as separate controllers have none.
+/// Only one node of each site has this super user, as separate controllers have none.
 inline constexpr const char* kLoneSuperUser = "dba";
-inline void add_lone_super_user(uint32_t node, NodeConfig& config) {
-  if (node == 0 && !config.security.super_users.empty())
+inline void add_lone_super_user(uint32_t node, bool of_late_founder, NodeConfig& config) {
+  if (node == (of_late_founder ? 1U : 0U) && !config.security.super_users.empty())
     config.security.super_users.push_back(std::string("User:") + kLoneSuperUser);
 }
 

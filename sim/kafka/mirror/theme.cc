@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/note.h"
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
@@ -11,6 +12,8 @@
 
 namespace taffrail::sim {
 namespace {
+
+constexpr const char* kFoundingNote = "node.enter_cluster";
 
 void add_mirror_step(themes::Script& play, MirrorStep step, Duration time = {},
                      int64_t amount = 0) {
@@ -75,7 +78,7 @@ void add_mirror_trial(themes::Script& play) {
   using enum MirrorStep;
   const MirrorStep step =
       has_logins(play.s) ? play.one_of({kRights, kDemote})
-      : play.one_in(8)   ? play.one_of({kExpired, kExpired, kLatePause})
+      : play.one_in(8)   ? play.one_of({kExpired, kLatePause})
                        : play.one_of({kTombstone, kTombstone, kJobs, kJobs, kConsumers, kConsumers,
                                       kConsumers, kMistakes, kMistakes, kUndelete});
   if (step == kTombstone) let_tombstones_expire(play);
@@ -179,6 +182,15 @@ void add_buckets_to_sites(themes::Script& play, bool may_try) {
   }
 }
 
+bool is_gentle_to_mirrors(const Fault& fault) {
+  using enum MirrorStep;
+  if (fault.kind != KafkaFault::kMirror)
+    return fault.kind == KafkaFault::kCutSites || fault.kind == KafkaFault::kBucket;
+  const MirrorStep step{fault.words[0]};
+  return step != kMisdirect && step != kRewind && step != kUnclean && step != kDemote &&
+         (step != kForce || fault.amount < 2);
+}
+
 }  // namespace
 
 // Seventeen seeds in twenty are small and not fragile.
@@ -194,6 +206,19 @@ bool has_mirrors(const Scenario& scenario) {
 bool has_mirrors_with_buckets(const Scenario& scenario) {
   const auto stated = scenario.stated.find("mirror.buckets");
   return has_mirrors(scenario) && stated != scenario.stated.end() && stated->second != 0;
+}
+
+// A topic that is created meanwhile has too few replicas to survive damage.
+void add_late_founder(Scenario& scenario, Duration time) {
+  std::erase_if(scenario.faults, [](const Fault& fault) { return Profile::damages(fault.kind); });
+  scenario.faults.push_back({4999, FaultKind::kHold, Instant{}, time, {scenario.brokers - 2}});
+  scenario.faults.back().when.emplace().note = kFoundingNote;
+}
+
+bool has_late_founder(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.faults, [](const Fault& fault) {
+    return fault.when && fault.when->note == kFoundingNote;
+  });
 }
 
 Scenario mirror_scenario(uint64_t seed) {
@@ -229,6 +254,8 @@ Scenario mirror_scenario(uint64_t seed) {
   s.length = play.now - Instant{};
   add_faults_of_sites(play, tape, from, !rewinds);
   if (play.one_in(5)) add_buckets_to_sites(play, !rewinds);
+  add_caching_to_sites(s, play.draws, is_gentle_to_mirrors);
+  if (west == 3 && has_tls(s) && play.one_in(2)) add_late_founder(s, play.ms(2'000, 3'000));
   sort_by_time(s.faults);
   return s;
 }

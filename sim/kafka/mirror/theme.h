@@ -50,7 +50,9 @@ enum class MirrorStep : uint8_t {
   kCold,  ///< The gaps of a topic that was compacted move to the bucket in a pause.
   /// Only a pause of retention keeps the records of a promoted topic. Variant: the cluster's pause.
   kExpired,
-  kLatePause,  ///< The old primary pauses retention before it rejoins. Variant: so does the new.
+  /// The old primary pauses retention before it rejoins. Variant: so does the new. Here 2 reverses
+  /// the mirror instead, and 4 pauses the whole cluster.
+  kLatePause,
 };
 
 inline constexpr uint32_t kSeedsPerMirror = 10;
@@ -59,6 +61,9 @@ inline constexpr uint32_t kSeedsPerMirror = 10;
 bool is_mirrored(uint64_t seed);
 bool has_mirrors(const Scenario& scenario);
 bool has_mirrors_with_buckets(const Scenario& scenario);
+/// The second node of a west of three brokers does not register for `time` after the founding.
+void add_late_founder(Scenario& scenario, Duration time);
+bool has_late_founder(const Scenario& scenario);
 Scenario mirror_scenario(uint64_t seed);
 /// Why the fault has no effect with as many clusters as the scenario has; empty if it has one.
 std::string why_sites_ignore(const Fault& fault, const Scenario& scenario);

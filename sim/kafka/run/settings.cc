@@ -328,6 +328,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("queues.scheduled", has_queues),
     switch_setting("queues.distant_jobs", has_queues),
     switch_setting("queues.cancels", has_queues),
+    switch_setting("queues.purges", has_queues),
     switch_setting("queues.chosen_delays", has_queues),
     switch_setting("queues.run_once", has_queues),
     number_setting("streams.members", 0, 0, 16),
@@ -357,6 +358,8 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("tier.queue", has_tiers),
     switch_setting("tier.schemas", has_tiers),
     switch_setting("tier.bare_west", has_tiers),
+    switch_setting("tier.quota", has_tiers),
+    switch_setting("tier.racks", has_tiers),
     // 0 leaves these limits unset.
     number_setting("tier.local_bytes", 0, 0, 1 << 30, has_tiers),
     number_setting("tier.retention_bytes", 0, 0, 1 << 30, has_tiers),

@@ -1,16 +1,25 @@
 #include "sim/kafka/tier/programs.h"
 
 #include "client/admin/admin.h"
+#include "client/admin/config_admin.h"
 #include "client/share/consumer.h"
+#include "node/shard/shard.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_commit.h"
-#include "protocol/messages/offset_for_leader_epoch.h"
+#include "protocol/messages/share_fetch.h"
 #include "registry/registry.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim::tiers {
 namespace {
+
+constexpr const char* kLimitedClient = "limited";
+
+bool has_records_beyond_quota(const auto& response) {
+  return response.throttle_time_ms > 0 && !response.responses.empty() &&
+         response.responses[0].partitions.at(0).records.size_bytes() > 0;
+}
 
 // With the newest epoch in its request, a client gets no answer from a deposed leader.
 int32_t newest_epoch_of(const Branch& log) {
@@ -33,6 +42,7 @@ void Programs::start() {
   spawn("sites/pipeline", &Programs::run_pipeline);
   spawn("sites/reader", &Programs::run_reader);
   if (sites_.settings.on("tier.queue")) spawn("sites/worker", &Programs::run_worker);
+  if (sites_.settings.on("tier.quota")) spawn("sites/limited", &Programs::run_limited);
 }
 
 Result<> Programs::drain(Client& c) {
@@ -210,8 +220,19 @@ Result<Offset> Programs::read(Client& c, const PartitionKey& key, Offset from, b
   asked.current_leader_epoch = newest_epoch_of(judge_.log(key));
   asked.fetch_offset = from;
   asked.partition_max_bytes = request.max_bytes;
-  const auto answer = TRY(ask_leader(c, key, request, INT16_MAX));
+  const Site site = judge_.topics[key.topic].site;
+  if (sites_.settings.on("tier.racks"))
+    request.rack_id = std::to_string(sites_.scenario.seed % sites_.cluster(site).broker_count());
+  auto answer = TRY(ask_leader(c, key, request, INT16_MAX));
   TRY(client::check_code(answer.error_code, "a fetch"));
+  if (const BrokerId near = answer.responses.at(0).partitions.at(0).preferred_read_replica;
+      near != kNoBroker) {
+    if (!c.at(site).brokers().contains(near)) TRY(c.at(site).refresh(c.task, {}, c.in(1_s)));
+    const auto connection = TRY(c.at(site).connect(c.task, near, c.in(1_s)));
+    answer = TRY(connection->call(c.task, request, c.in(3_s)));
+    TRY(client::check_code(answer.error_code, "a fetch in a rack"));
+    ++judge_.reached["reads in a rack"];
+  }
   const auto& told = answer.responses.at(0).partitions.at(0);
   if (told.error_code == protocol::ErrorCode::kOffsetOutOfRange && from >= judge_.log(key).start)
     judge_.blame(violated(kSameAnswers, "a fetch is told that offset {} is gone", from.value),
@@ -252,17 +273,6 @@ Result<> Programs::look_up(Client& c, const PartitionKey& key) {
   return {};
 }
 
-Result<Offset> Programs::end_of_epoch(Client& c, const PartitionKey& key, int32_t epoch) {
-  const protocol::OffsetForLeaderEpochRequest request{
-      .replica_id = kNoBroker,
-      .topics = {
-          {name_for(key).topic, {{key.partition, newest_epoch_of(judge_.log(key)), epoch}}}}};
-  const auto answer = TRY(ask_leader(c, key, request, INT16_MAX));
-  const auto& told = answer.topics.at(0).partitions.at(0);
-  TRY(client::check_code(told.error_code, "the end of an epoch"));
-  return told.end_offset;
-}
-
 Result<> Programs::read_all(Client& c, const PartitionKey& key) {
   const Branch& log = judge_.log(key);
   const bool committed = c.draws.hits(2, 3, "read_committed");
@@ -291,6 +301,64 @@ void Programs::run_reader(Client& c) {
     else
       (void)read(c, *key, from, c.draws.hits(1, 2, "read_committed"));
   }
+}
+
+template <class Request>
+Result<typename Request::Response> Programs::ask_as_limited(Client& c, uint32_t broker,
+                                                            const Request& request) {
+  client::ClusterOptions options = sites_.cluster(kEast).bootstrap();
+  options.connection.client_id = kLimitedClient;
+  const auto connection = TRY(client::KafkaConnection::dial(
+      c.task, c.runtime, options.bootstrap.at(broker), options.connection, c.in(1_s)));
+  auto answer = connection->call(c.task, request, c.in(1_s));
+  connection->close(c.task);
+  return answer;
+}
+
+// Any batch uses up this quota for ten seconds.
+Result<> Programs::exceed_quota(Client& c) {
+  SimCluster& east = sites_.cluster(kEast);
+  const Topic* topic = judge_.find(kEast, kOrders);
+  if (topic == nullptr) return fail(Errc::kNotFound);
+  const PartitionKey key{topic->id, 0};
+  const std::optional<uint32_t> leader = east.leader_of(key);
+  const auto knows_quota = [](BrokerShard* shard) {
+    const QuotaEntity entity{{"client-id", kLimitedClient}};
+    return shard != nullptr && shard->controller().image().settings().quotas.contains(entity);
+  };
+  if (!leader || !east.serving(*leader) ||
+      !std::ranges::all_of(east.node(*leader)->shards(), knows_quota))
+    return fail(Errc::kUnavailable);
+  const uint64_t life = sites_.world.incarnation(east.broker(*leader));
+  const Instant began = sites_.world.now();
+  protocol::FetchRequest fetch{.max_bytes = 1};
+  fetch.topics.emplace_back().topic_id = key.topic;
+  fetch.topics[0].partitions.push_back({.fetch_offset = judge_.log(key).owed_from()});
+  const auto first = TRY(ask_as_limited(c, *leader, fetch));
+  if (!has_records_beyond_quota(first)) return fail(Errc::kUnavailable);
+  const auto is_served = [&](const auto& request) {
+    const auto answer = ask_as_limited(c, *leader, request);
+    return answer && has_records_beyond_quota(*answer) && sites_.world.now() < began + 2_s &&
+           sites_.world.incarnation(east.broker(*leader)) == life;
+  };
+  protocol::ShareFetchRequest take{
+      .group_id = kJobs, .member_id = kLimitedClient, .max_wait_ms = 500, .max_records = 1};
+  take.topics.push_back({key.topic, {protocol::SharePartition{}}});
+  ++judge_.reached["fetches beyond a quota"];
+  if (sites_.settings.on("tier.queue") ? is_served(take) : is_served(fetch))
+    judge_.blame(violated("quota", "{} gives records to a client that has used up its quota",
+                          sites_.world.name(east.broker(*leader))),
+                 &key);
+  return {};
+}
+
+void Programs::run_limited(Client& c) {
+  const client::ConfigAdmin::QuotaChange quota{{{"client-id", kLimitedClient}},
+                                               {{"consumer_byte_rate", 1}}};
+  while (!client::ConfigAdmin(c.at(kEast)).alter_quotas(c.task, quota, c.in(2_s)))
+    if (!rest(c, 3)) return;
+  while (rest(c, 3))
+    if (exceed_quota(c)) return;
 }
 
 void Programs::work(Client& c, Site site, const std::string& topic,

@@ -19,7 +19,6 @@ class Programs {
 
   // Each of these makes one attempt.
   Result<> write(Client& c, const PartitionKey& key, int64_t records);
-  Result<Offset> end_of_epoch(Client& c, const PartitionKey& key, int32_t epoch);
   /// Reads a partition from its start to its end, and makes a lookup.
   Result<> read_all(Client& c, const PartitionKey& key);
   /// Accepts the jobs of kJobs in the topic while `goes_on` holds.
@@ -36,6 +35,9 @@ class Programs {
   template <class Request>
   Result<typename Request::Response> ask_leader(Client& c, const PartitionKey& key,
                                                 const Request& request, int16_t version);
+  template <class Request>
+  Result<typename Request::Response> ask_as_limited(Client& c, uint32_t broker,
+                                                    const Request& request);
   /// Brokers serve an entry once it is committed, which may be before any of them has applied it.
   Result<> await_history(Client& c, const PartitionKey& key, Offset end);
   template <class Producer>
@@ -44,11 +46,13 @@ class Programs {
   Result<> transact(Client& c, client::TransactionalProducer& producer);
   /// Returns the offset after what it has read.
   Result<Offset> read(Client& c, const PartitionKey& key, Offset from, bool committed);
+  Result<> exceed_quota(Client& c);
   Result<> look_up(Client& c, const PartitionKey& key);
   void run_writer(Client& c);
   void run_pipeline(Client& c);
   void run_reader(Client& c);
   void run_worker(Client& c);
+  void run_limited(Client& c);
 
   Sites& sites_;
   Judge& judge_;

@@ -1,4 +1,5 @@
 // The operator's backups and restores.
+#include "admin/epoch_end.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
 #include "client/admin/queue_admin.h"
@@ -77,12 +78,6 @@ Result<> Operator::restore(Client& c, int64_t amount) {
   const RestoreRecord what = TRY(plan_restore(c, amount));
   Backup& backup = judge_.backups.at(what.backup);
   has_restored_ |= site == kWest;
-  // Only a node that has registered can protect its super users.
-  if (what.topics.empty() && has_logins(sites_.scenario))
-    TRY(insist(c, "see west's first node", [&] {
-      const Controller* west = sites_.cluster(kWest).newest_controller();
-      return require(west != nullptr && west->image().find_broker(id_of_broker(0)) != nullptr);
-    }));
   TRY(insist(c, "restore", [&] {
     return admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
   }));
@@ -104,7 +99,8 @@ Result<> Operator::restore(Client& c, int64_t amount) {
     TRY(insist(c, "write", [&] { return programs_.write(c, {topic->id, 0}, 3); }));
     // A consumer of the earlier topic would skip these records.
     TRY(insist(c, "see the earlier topic end at the cut", [&]() -> Result<> {
-      const Offset end = TRY(programs_.end_of_epoch(c, {topic->id, 0}, 1));
+      const Offset end =
+          TRY(admin::end_of_epoch(c.task, c.at(site), {topic->name, 0}, 1, c.in(3_s)));
       return require(end == judge_.log({topic->id, 0}).state.fork,
                      fmt::format("its first epoch ends at offset {}", end.value));
     }));

@@ -7,6 +7,7 @@
 #include "partition/partition.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/aimed/node_strikes.h"
+#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/run/draw.h"
 
 namespace taffrail::sim::tiers {
@@ -66,7 +67,14 @@ ClusterOptions Sites::options_of(Site site) {
                       shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
   shape.prepare = [this, site](uint32_t i, Node& node) { equipped_[site].prepare(i, node); };
   shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
-    mirrors::add_lone_super_user(i, config);
+    mirrors::add_lone_super_user(i, site == kWest && has_late_founder(scenario), config);
+    if (settings.on("tier.racks")) {
+      config.rack = std::to_string(i);
+      // The rolling restart that sets it has not reached the first broker.
+      if (i > 0)
+        config.static_configs["replica.selector.class"] =
+            "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    }
     config.is_new_cluster |= sizes_[site] == 1;
     config.tier = equipped_[site].config.tier;
     config.mirror.sources_dir = equipped_[site].config.mirror.sources_dir;

@@ -5,6 +5,7 @@
 
 #include "runtime/note.h"
 #include "sim/kafka/mirror/theme.h"
+#include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
@@ -114,6 +115,13 @@ void add_tier_faults(themes::Script& play, Tape& tape, Instant from, bool may_da
   stop.nodes = {play.broker()};
 }
 
+bool is_gentle_to_tiers(const Fault& fault) {
+  using enum TierStep;
+  if (fault.kind != KafkaFault::kTier) return fault.kind == KafkaFault::kBucket;
+  const TierStep step{fault.words[0]};
+  return step != kCrowd && (step < kDamage || step == kCancel);
+}
+
 }  // namespace
 
 // Fifteen seeds in twenty are small, and neither fragile nor mirrored.
@@ -162,6 +170,13 @@ Scenario tier_scenario(uint64_t seed) {
   play.wait(700_ms);
   s.length = play.now - Instant{};
   add_tier_faults(play, tape, from, !loses);
+  add_caching_to_sites(s, play.draws, is_gentle_to_tiers);
+  s.stated["tier.quota"] = play.one_in(8);
+  s.stated["tier.racks"] = !loses && s.brokers > 2 && play.one_in(2);
+  if (s.brokers - east == 3 && play.one_in(3)) {
+    s.stated["security.login"] = std::to_underlying(ClientLogin::kPlain);
+    add_late_founder(s, s.length);
+  }
   sort_by_time(s.faults);
   return s;
 }

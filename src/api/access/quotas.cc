@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/context.h"
+#include "base/crc32c.h"
 #include "base/ip_address.h"
 #include "net/server.h"
 #include "runtime/remote.h"
@@ -18,6 +19,9 @@ constexpr Duration kThrottleMax = 1_s;
 constexpr Duration kForgetAfter = 60_s;
 constexpr Duration kWindow = 10_s;
 constexpr Duration kBurst = 11_s;
+// Under a default quota, each request may bring another client id of 32 KiB.
+constexpr size_t kQuotaBucketsMax = 20'000;
+constexpr size_t kQuotaBucketNameMax = 256;
 
 std::string_view key_of(QuotaKind kind) {
   switch (kind) {
@@ -126,12 +130,23 @@ void Quotas::sweep(Instant now) {
   if (buckets_.size() < sweep_at_) return;
   std::erase_if(buckets_,
                 [&](const auto& entry) { return now - entry.second.touched > kForgetAfter; });
+  if (buckets_.size() > kQuotaBucketsMax / 2) {
+    std::vector<Instant> times;
+    times.reserve(buckets_.size());
+    for (const auto& entry : buckets_) times.push_back(entry.second.touched);
+    const auto last_forgotten = times.end() - kQuotaBucketsMax / 2 - 1;
+    std::ranges::nth_element(times, last_forgotten);
+    std::erase_if(buckets_,
+                  [&](const auto& entry) { return entry.second.touched <= *last_forgotten; });
+  }
   sweep_at_ = std::max<size_t>(1000, 2 * buckets_.size());
 }
 
 Quotas::Bucket& Quotas::bucket(const QuotaLimit& limit, Instant now) {
   sweep(now);
-  const auto [it, fresh] = buckets_.try_emplace({limit.kind, limit.bucket});
+  std::string name = limit.bucket.substr(0, kQuotaBucketNameMax);
+  if (name.size() < limit.bucket.size()) name += std::to_string(crc32c(as_bytes(limit.bucket)));
+  const auto [it, fresh] = buckets_.try_emplace({limit.kind, std::move(name)});
   Bucket& bucket = it->second;
   if (fresh) bucket.second.fill(-static_cast<int64_t>(kSamples));
   bucket.touched = now;
@@ -165,6 +180,10 @@ Quotas::Taken Quotas::take(const QuotaLimit& limit, const std::vector<int64_t>& 
       if (strictly && b.paid > now + kBurst && amount >= 0) break;
       b.paid = std::max(b.paid, now) + price(amount, limit);
     } else {
+      if (strictly) {
+        taken.throttle = over(b, limit, 0, now);
+        if (taken.throttle >= 1_ms) break;
+      }
       taken.throttle = over(b, limit, amount, now);
       if (limit.kind == QuotaKind::kConnection && taken.throttle > Duration{}) {
         (void)over(b, limit, -amount, now);
@@ -196,6 +215,16 @@ Quotas::Taken take_quota(Task& task, BrokerContext& broker, const QuotaLimit& li
   });
   const Result<Quotas::Taken> taken = question.wait(task, runtime.now() + 5_s);
   return taken ? *taken : Quotas::Taken{count, {}};
+}
+
+FetchGrant take_fetch_quota(Task& task, BrokerContext& broker, const ConnectionInfo& connection,
+                            ByteCount bytes, bool strictly) {
+  const auto limit =
+      find_quota(broker.controller().image().settings(), QuotaKind::kFetch, connection);
+  if (!limit) return {};
+  const Quotas::Taken taken =
+      take_quota(task, broker, *limit, {static_cast<int64_t>(bytes)}, strictly);
+  return {taken.count > 0, static_cast<int32_t>(std::min<int64_t>(taken.throttle.ms(), INT32_MAX))};
 }
 
 }  // namespace taffrail

@@ -26,7 +26,7 @@ struct ConnectionInfo;
 
 enum class QuotaKind : uint8_t {
   kProduce,     ///< producer_byte_rate: bytes of Produce requests.
-  kFetch,       ///< consumer_byte_rate: bytes of Fetch answers.
+  kFetch,       ///< consumer_byte_rate: bytes of fetched records.
   kRequest,     ///< request_percentage: of one thread's time. Counted in nanoseconds.
   kMutation,    ///< controller_mutation_rate: partitions created and deleted.
   kConnection,  ///< connection_creation_rate: connections that one address opens.
@@ -66,7 +66,7 @@ class Quotas {
     Duration throttle;
   };
   /// Counts `amounts`, one after the other. A connection beyond the quota is not granted, and does
-  /// not count. With `strictly`, no mutation is granted while the bucket is overdrawn; everything
+  /// not count. With `strictly`, nothing is granted while the bucket is overdrawn; everything
   /// else is granted, and throttled afterwards. A negative amount is given back.
   Taken take(const QuotaLimit& limit, const std::vector<int64_t>& amounts, bool strictly,
              Instant now);
@@ -95,5 +95,13 @@ class Quotas {
 /// because the broker is stopping.
 Quotas::Taken take_quota(Task& task, BrokerContext& broker, const QuotaLimit& limit,
                          std::vector<int64_t> amounts, bool strictly = false);
+/// take_quota() for the records of a response, if the client has a quota for them. A throttle time
+/// mutes only one connection, so a client gets no records on any while its bucket is overdrawn.
+struct FetchGrant {
+  bool is_granted = true;
+  int32_t throttle_ms = 0;  ///< Above 0 if it is not granted.
+};
+FetchGrant take_fetch_quota(Task& task, BrokerContext& broker, const ConnectionInfo& connection,
+                            ByteCount bytes, bool strictly);
 
 }  // namespace taffrail

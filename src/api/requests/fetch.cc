@@ -179,6 +179,10 @@ bool Fetch::may_read_anywhere() const {
       message_.replica_state.replica_id != kNoBroker)
     return false;
   const ClusterImage& image = broker_.controller().image();
+  // A leader may send this client here although this broker has no selector, as during a roll.
+  if (const BrokerRecord* own = image.find_broker(broker_.id());
+      own != nullptr && !message_.rack_id.empty() && own->rack == message_.rack_id)
+    return true;
   const auto is_set = [](const ConfigMap& configs) { return configs.contains(kSelectorConfig); };
   return is_set(image.settings().configs_of(broker_.id())) || is_set(image.cluster_configs()) ||
          is_set(broker_.config().static_configs);
@@ -469,13 +473,30 @@ Outcome<FetchResponse> fetch_records(const Request& request, FetchRequest messag
 }
 
 // A fetch that brings more than its client may have at once would silence it for longer than it
-// need be (KIP-13).
-void fit_quota(const Request& request, FetchRequest& message) {
+// need be (KIP-13). Returns whether the client has a quota.
+bool fit_quota(const Request& request, FetchRequest& message) {
   const auto limit = find_quota(request.broker.controller().image().settings(), QuotaKind::kFetch,
                                 request.connection);
-  if (!limit) return;
+  if (!limit) return false;
   message.max_bytes = static_cast<int32_t>(std::min<int64_t>(message.max_bytes, window_of(*limit)));
   message.min_bytes = std::min(message.min_bytes, message.max_bytes);
+  return true;
+}
+
+// This precedes the session's end of the turn, so a partition without records keeps its place.
+void charge_records(Task& task, const Request& request, FetchResponse& response) {
+  ByteCount bytes = 0;
+  for (const auto& topic : response.responses)
+    for (const auto& partition : topic.partitions) bytes += partition.records.size_bytes();
+  const FetchGrant grant =
+      take_fetch_quota(task, request.broker, request.connection, bytes, /*strictly=*/true);
+  response.throttle_time_ms = std::max(response.throttle_time_ms, grant.throttle_ms);
+  if (grant.is_granted) return;
+  for (auto& topic : response.responses)
+    for (auto& partition : topic.partitions) {
+      partition.records = Slice();
+      if (partition.aborted_transactions) partition.aborted_transactions->clear();
+    }
 }
 
 // When all pieces together have enough, then one of them has its share.
@@ -495,7 +516,7 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& m
     message.max_bytes = most;
     message.min_bytes = std::min(message.min_bytes, most);
   }
-  fit_quota(request, message);
+  const bool has_quota = fit_quota(request, message);
   FetchSessions& sessions = request.broker.fetch_sessions();
   const FetchSessions::Turn turn =
       sessions.begin(message, request.version, request.broker.runtime().now(),
@@ -510,6 +531,13 @@ Outcome<FetchResponse> fetch(Task& task, const Request& request, FetchRequest& m
   Pace(task).step(steps);
   Outcome<FetchResponse> outcome = in_pieces(request, std::move(message), &fetch_records,
                                              {.fit = share_bytes, .first_is_enough = true});
+  if (has_quota && outcome.finish)
+    outcome = Outcome<FetchResponse>::later(
+        [request, whole = std::move(outcome.finish)](Task& finisher) mutable {
+          std::optional<FetchResponse> answer = whole(finisher);
+          if (answer) charge_records(finisher, request, *answer);
+          return answer;
+        });
   if (turn.session == 0) return outcome;
   request.connection.stays = true;  // Its session is on this shard.
   if (outcome.now) sessions.finish(turn, *outcome.now);

@@ -5,6 +5,7 @@
 
 #include "api/access/access.h"
 #include "api/access/login.h"
+#include "api/access/quotas.h"
 #include "api/common.h"
 #include "api/routing/jobs.h"
 #include "api/routing/pace.h"
@@ -371,6 +372,9 @@ bool ShareRounds::has_lost_group() const {
 Result<> ShareRounds::run_rounds(Task& task, Pace& pace) {
   if (!acquires()) return end_round(task);
   for (;;) {
+    // Locks would run out while their holder is throttled for the records of other members.
+    if (!take_fetch_quota(task, broker_, connection_, 0, /*strictly=*/true).is_granted)
+      limits_.left.records = 0;
     const bool is_last = broker_.runtime().now() >= wait_until_;
     TRY(acquire_in_turn(task, is_last));
     TRY(end_round(task));
@@ -398,13 +402,21 @@ void ShareRounds::abandon() {
 
 std::optional<ShareFetchResponse> ShareRounds::finish(Task& task) {
   Pace pace(task);
+  const bool is_fetch = acquires();
   if (!run_rounds(task, pace)) {
     abandon();
     return std::nullopt;
   }
   // The session's end may have released its locks before this request acquired these.
   if (member_.life.expired()) abandon();
-  return response(pace);
+  ShareFetchResponse out = response(pace);
+  if (!is_fetch) return out;
+  ByteCount bytes = 0;
+  for (const auto& topic : out.responses)
+    for (const auto& partition : topic.partitions) bytes += partition.records.size_bytes();
+  out.throttle_time_ms =
+      take_fetch_quota(task, broker_, connection_, bytes, /*strictly=*/false).throttle_ms;
+  return out;
 }
 
 ShareFetchResponse ShareRounds::response(Pace& pace) {

@@ -7,6 +7,7 @@
 #include "base/text/strings.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
+#include "consensus/driver/driver.h"
 #include "controller/roles.h"
 
 namespace taffrail::mirror::rounds {
@@ -39,10 +40,25 @@ security::Users comparable(security::Users users, const std::vector<std::string>
 
 }  // namespace
 
+Result<std::set<std::string>> all_super_users(BrokerContext& broker) {
+  RaftDriver* driver = broker.driver();
+  const RaftGroup* metadata = driver == nullptr ? nullptr : driver->find(kMetadataPartition);
+  if (metadata == nullptr) return fail(Errc::kNotLeader, "the metadata has another leader");
+  const ClusterImage& image = broker.controller().image();
+  for (const ReplicaId& voter : metadata->configuration().voters)
+    if (image.find_broker(voter.node) == nullptr &&
+        !image.settings().unregistered.contains(voter.node))
+      return fail(Errc::kUnavailable,
+                  fmt::format("node {} of this cluster must start first, because its super users "
+                              "are not known yet",
+                              voter.node.value));
+  return registered_super_users(image);
+}
+
 Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,
                                  Remarks& remarks) {
   MirrorAccess access = TRY(read_rules_and_quotas(task, reader));
-  const std::set<std::string> kept = registered_super_users(broker.controller().image());
+  const std::set<std::string> kept = TRY(all_super_users(broker));
   access.kept_users.assign(kept.begin(), kept.end());
   if (access.has_keys) return access;
   const auto users = TRY(client::AccessAdmin(reader.cluster()).users(task, {}, reader.deadline()));

@@ -5,6 +5,10 @@
 
 namespace taffrail::mirror::rounds {
 
+/// The super users of all nodes, for the leader of the metadata. Errors: kUnavailable until every
+/// founder has registered, because a copied user could take the name of one of its super users.
+Result<std::set<std::string>> all_super_users(BrokerContext& broker);
+
 /// Fails unless the answer is complete (I-F6). Adds a remark for each user that is missing here and
 /// whose keys the source withholds.
 Result<MirrorAccess> read_access(Task& task, BrokerContext& broker, Reader& reader,

@@ -8,9 +8,9 @@
 #include "api/internal_topics.h"
 #include "api/routing/on_groups.h"
 #include "base/text/strings.h"
-#include "controller/roles.h"
 #include "group/share/queues.h"
 #include "group/table.h"
+#include "mirror/rounds/access.h"
 #include "mirror/rounds/reader.h"
 #include "mirror/service.h"
 #include "runtime/entropy.h"
@@ -100,11 +100,12 @@ Result<> Steps::add_access(Task& task, const MirrorAccess& access) {
 }
 
 Result<> Steps::add_users(Task& task, const std::vector<SetCredential>& users) {
+  if (users.empty()) return {};
   security::Users theirs;
   for (const SetCredential& one : users)
     if (one.keys) theirs[one.user][one.hash] = *one.keys;
   const security::Users& ours = image().accounts().users;
-  const std::set<std::string> super_users = registered_super_users(image());
+  const std::set<std::string> super_users = TRY(mirror::rounds::all_super_users(broker_));
   std::vector<std::string> kept;
   // A command can name a user only once.
   std::map<security::ScramHash, std::vector<SetCredential>> added;

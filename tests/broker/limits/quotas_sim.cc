@@ -111,6 +111,21 @@ TEST(Quotas, BucketsThatNobodyUsesAreForgotten) {
   EXPECT_LT(quotas.bucket_count(), 1100u);
 }
 
+TEST(Quotas, NewClientIdsDisplaceOnlyTheBucketsThatWereUsedLongestAgo) {
+  Quotas quotas;
+  const std::string stem(300, 'c');
+  const auto use = [&](const std::string& name, int64_t amount, int64_t time_ns) {
+    return quotas.take({QuotaKind::kProduce, stem + name, 1000}, {amount}, false, Instant{time_ns})
+        .throttle;
+  };
+  EXPECT_EQ(use("busy", 100, 0), 90_s);
+  for (int i = 0; i < 50'000; ++i) {
+    ASSERT_EQ(use(std::to_string(i), 1, i), Duration{});
+    ASSERT_GT(use("busy", 0, i), 89_s);
+    ASSERT_LE(quotas.bucket_count(), 20'000U);
+  }
+}
+
 struct ClientQuotas : testing::Test {
   void set(const std::string& key, double value, std::optional<std::string> name = std::nullopt,
            const std::string& type = "client-id") {

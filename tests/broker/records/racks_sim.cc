@@ -118,7 +118,9 @@ TEST_F(Racks, TheLeaderItselfRefusesAnOffsetThatIsOutOfRange) {
 TEST_F(Racks, OnlyWhereTheClusterSaysSo) {
   start(2, /*selects=*/false);
   EXPECT_EQ(fetch(leader, rack_of(follower), 0).preferred_read_replica, kNoBroker);
-  EXPECT_EQ(fetch(follower, rack_of(follower), 0).error_code, ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(fetch(follower, rack_of(leader), 0).error_code, ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(fetch(follower, rack_of(follower), 0).error_code, ErrorCode::kNone)
+      << "the leader might have a selector";
 }
 
 TEST_F(Racks, AReplicaThatIsBehindMakesItsReadersWait) {

@@ -10,6 +10,7 @@
 #include "consensus/driver/unclean.h"
 #include "record/batch.h"
 #include "runtime/limit.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 
@@ -44,6 +45,47 @@ Result<> verify_batches(const AppendRequest& request, std::span<const Slice> pay
                               meta.base_offset.value));
   }
   return {};
+}
+
+// I-S11: records must not block the write-ahead log of a full disk, because every deletion and the
+// metadata need it. Some are still taken: if all disks are full, a new log start is committed only
+// after the leader's last records.
+bool has_space_for(RaftGroupState& g, const AppendRequest& request,
+                   std::span<const Slice> payloads) {
+  Wal& wal = g.driver.store.wal();
+  if (!wal.disk_full() || g.key == kMetadataPartition) return true;
+  ByteCount bytes = 0;
+  for (size_t i = 0; i < payloads.size(); ++i)
+    if (const EntryMeta& meta = request.entries[i];
+        meta.kind == EntryKind::kBatch && !g.raft.log().contains(meta.id()))
+      bytes += payloads[i].size();
+  // Raft refuses a request that does not continue the log.
+  return bytes == 0 || request.prev.index > g.log.last_index() ||
+         wal.files().admit_records(wal.queued_bytes(), bytes);
+}
+
+void step_raft(RaftGroupState& g, const RaftEnvelope& envelope, std::span<const Slice> payloads,
+               Instant now) {
+  const auto* request = std::get_if<AppendRequest>(&envelope.message);
+  Effects effects = g.driver.new_effects();
+  // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
+  // leader that cannot be heard must step down.
+  if (std::holds_alternative<AppendReply>(envelope.message) ||
+      std::holds_alternative<SnapshotReply>(envelope.message))
+    g.raft.peer_contact(envelope.from, now);
+  note_raft_reply(g, envelope.from, envelope.message);
+  const Instant campaigned_at = g.raft.campaigns_at();
+  g.raft.step(envelope.from, envelope.message, now, effects);
+  // A reply that has no effects and makes the deadline earlier is a refusal (Raft::on_refusal).
+  if (std::holds_alternative<VoteReply>(envelope.message) && effects.empty() &&
+      g.raft.campaigns_at() < campaigned_at)
+    note_early_retry(g, envelope.from);
+  note_raft_decision(g, envelope.from, envelope.message, effects);
+  g.driver.carry_out(g, effects, request, payloads);
+  // The step may have changed the term or the membership, so the limits are checked after it.
+  if (request == nullptr || !g.quarantine.empty() || !g.caching.allows(g.log, now)) return;
+  g.raft.report_held(envelope.from, *request, effects);
+  if (!effects.empty()) g.driver.carry_out(g, effects);
 }
 
 }  // namespace
@@ -329,30 +371,19 @@ void DriverState::on_raft_message(const PeerIdentity& from, const Slice& body) {
   if (!g->quarantine.empty()) return;
   // Entries for the old log must not be appended during a snapshot install. The leader retries.
   if (request != nullptr && g->installing_snapshot) return;
+  if (request != nullptr && !has_space_for(*g, *request, payloads)) {
+    snapshots.follow_start(g->key);
+    // Only entries that are known to be committed can be deleted.
+    if (request->commit < request->prev.index) return;
+    envelope->message = CommitNotice{.term = request->term, .commit = request->prev};
+    request = nullptr;
+  }
   // Raft's window is per replica, so many replicas together could fill the memory of a follower
   // whose disk is slow or full. The leader sends dropped entries again.
   if (request != nullptr && !payloads.empty() && g->key != kMetadataPartition &&
       store.wal().queued_bytes() > kQueuedGroupsMax * store.options().wal_group_bytes_max)
     return;
-  Effects effects = new_effects();
-  // Only a reply proves that the peer hears us. Other messages prove one direction only, and a
-  // leader that cannot be heard must step down.
-  if (std::holds_alternative<AppendReply>(envelope->message) ||
-      std::holds_alternative<SnapshotReply>(envelope->message))
-    g->raft.peer_contact(envelope->from, now);
-  note_raft_reply(*g, envelope->from, envelope->message);
-  const Instant campaigned_at = g->raft.campaigns_at();
-  g->raft.step(envelope->from, envelope->message, now, effects);
-  // A reply that has no effects and makes the deadline earlier is a refusal (Raft::on_refusal).
-  if (std::holds_alternative<VoteReply>(envelope->message) && effects.empty() &&
-      g->raft.campaigns_at() < campaigned_at)
-    note_early_retry(*g, envelope->from);
-  note_raft_decision(*g, envelope->from, envelope->message, effects);
-  carry_out(*g, effects, request, payloads);
-  // The step may have changed the term or the membership, so the limits are checked after it.
-  if (request == nullptr || !g->quarantine.empty() || !g->caching.allows(g->log, now)) return;
-  g->raft.report_held(envelope->from, *request, effects);
-  if (!effects.empty()) carry_out(*g, effects);
+  step_raft(*g, *envelope, payloads, now);
 }
 
 }  // namespace taffrail

@@ -13,6 +13,7 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteServeSnapshot("raft.serve_snapshot");
+const NoteKind kNoteFollowStart("raft.follow_start");
 const NoteKind kNoteInstallSnapshot("raft.install_snapshot");
 
 /// Stands in an answer where the index does, if a compacted file goes with the snapshot.
@@ -329,18 +330,44 @@ void SnapshotExchange::run_fetch(Task& task, const GroupRef& group,
   driver_.carry_out(*g, effects);
 }
 
-// Repairs damage that lies below the first entry of `member`'s log, by replacing the front of this
-// log with that replica's snapshot and compacted file. The snapshot must end at an entry that is
-// committed and durable here, so all later entries stay and no promise of this replica is broken.
-// `least` is an entry that the snapshot has to cover; without it, only a leader responds.
+void SnapshotExchange::follow_start(const PartitionKey& key) {
+  refusing_.insert(key);
+  if (!std::exchange(is_following_, true))
+    driver_.runtime.spawn(driver_.scope, "raft/follow-starts",
+                          [this](Task& task) { run_following(task); });
+}
+
+void SnapshotExchange::run_following(Task& task) {
+  while (!refusing_.empty() &&
+         driver_.runtime.sleep_for(task, driver_.options.election_timeout_max * 2))
+    for (const PartitionKey& key : std::exchange(refusing_, {})) {
+      RaftGroupState* g = driver_.find(key);
+      if (g == nullptr || !g->quarantine.empty() || !g->log.disk_full()) continue;
+      const std::optional<ReplicaId> leader = g->raft.leader();
+      if (!leader || leader == driver_.self || !skip_to_start(task, *g, *leader)) continue;
+      driver_.runtime.note(kNoteFollowStart, [&](Note& note) {
+        note.says("has taken the log start of {} from n{}, because its disk is full", key.text(),
+                  leader->node.value)
+            .about(subject::log(key.text()));
+      });
+    }
+  is_following_ = false;
+}
+
+// Drops what lies below the first entry of `member`'s log, such as damage, by replacing the front
+// of this log with that replica's snapshot and compacted file. The snapshot must end at an entry
+// that is committed and durable here, so all later entries stay and no promise of this replica is
+// broken. `least` is an entry that the snapshot has to cover; without it, only a leader responds.
 bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const ReplicaId& member,
                                      std::optional<LogIndex> least) {
   if (asked.fetching_snapshot || driver_.stopping) return false;
   const GroupRef group{asked.key, asked.incarnation};
   asked.fetching_snapshot = true;
+  const bool is_repair = asked.needs_repair();
   const bool vouched = driver_.repairs.vouches(task, asked, member);
   const auto take = [&]() -> Result<> {
     const PeerSnapshot snapshot = TRY(call_for_snapshot(task, member.node, group.key, 30_s, least));
+    if (snapshot.compacted && !is_repair) return fail(Errc::kBusy);
     const LogIndex last = snapshot.last.index;
     const auto check_fits = [&](RaftGroupState& g) -> Result<> {
       const LogIndex lowest = g.log.prefix().index + (g.compacted_is_damaged() ? 0 : 1);
@@ -365,15 +392,17 @@ bool SnapshotExchange::skip_to_start(Task& task, RaftGroupState& asked, const Re
   if (g == nullptr) return true;
   g->fetching_snapshot = false;
   if (!installed) {
-    driver_.runtime.log().warn("raft",
-                               "{}: cannot repair the log with the snapshot of broker {}: {}",
-                               g->log.name(), member.node.value, installed.error().text());
+    if (is_repair)
+      driver_.runtime.log().warn("raft",
+                                 "{}: cannot repair the log with the snapshot of broker {}: {}",
+                                 g->log.name(), member.node.value, installed.error().text());
     return false;
   }
-  driver_.repairs.count_repair();
   correct_first_members(*g, driver_.runtime.now());
   driver_.owner.dropped_prefix(group.key, g->log.prefix().index);
   driver_.repairs.resume(*g);
+  if (!is_repair) return true;
+  driver_.repairs.count_repair();
   driver_.runtime.log().info(
       "raft",
       "{}: broker {} has already deleted or compacted the damaged entries; the log now begins at "

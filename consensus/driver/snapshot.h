@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 
 #include "consensus/driver/group.h"
 
@@ -37,7 +38,10 @@ class SnapshotExchange {
 
   /// Carries out effect::FetchSnapshot, on a fiber of its own.
   void fetch(const PartitionKey& key, const effect::FetchSnapshot& fetch);
-  /// Repairs the log with the snapshot of `member`. Returns false if the damage remains.
+  /// A replica that refuses records never gets the commands behind them. This soon moves its log
+  /// start to the leader's, on a fiber of its own.
+  void follow_start(const PartitionKey& key);
+  /// Replaces the front of the log with the snapshot of `member`. Returns false if it could not.
   bool skip_to_start(Task& task, RaftGroupState& asked, const ReplicaId& member,
                      std::optional<LogIndex> least = {});
   /// Asks `node` for its snapshot. It responds if it leads the group, or if its log begins after
@@ -52,8 +56,11 @@ class SnapshotExchange {
   Result<> take_snapshot(Task& task, const GroupRef& group, const PeerSnapshot& snapshot,
                          const std::function<Result<Configuration>(RaftGroupState&)>& prepare);
   void run_fetch(Task& task, const GroupRef& group, const effect::FetchSnapshot& fetch);
+  void run_following(Task& task);
 
   DriverState& driver_;
+  std::set<PartitionKey> refusing_;  ///< They wait for run_following().
+  bool is_following_ = false;
 };
 
 }  // namespace taffrail

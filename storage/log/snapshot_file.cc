@@ -12,6 +12,7 @@
 #include "storage/log/frames.h"
 #include "storage/notes.h"
 #include "storage/read_damaged.h"
+#include "storage/wal/files.h"
 
 namespace taffrail {
 namespace {
@@ -22,6 +23,20 @@ constexpr uint32_t kSnapshotMagic = 0x5446534e;  // "TFSN"
 constexpr uint16_t kSnapshotVersion = 1;
 constexpr ByteCount kSnapshotSizeMax = 4ull << 30;
 constexpr ByteCount kSnapshotBytesPerTurn = 1_MiB;
+
+// I-S11: no log start moves without a snapshot, so a full disk would otherwise stay full.
+Result<> replace_snapshot_file(Task& task, LogHome& home, ByteView bytes) {
+  constexpr ByteCount kDirectoryBytes = 8_KiB;
+  Store& store = home.store();
+  const auto replace = [&]() -> Result<> {
+    TRY(home.make_directory(task));
+    return replace_file(task, store.runtime().disk(), home.directory() + "/snapshot", bytes);
+  };
+  Result<> replaced = replace();
+  if (replaced || replaced.error().code != Errc::kNoSpace) return replaced;
+  TRY(store.wal().files().lend_reserve(task, bytes.size() + kDirectoryBytes, replaced.error()));
+  return replace();
+}
 
 }  // namespace
 
@@ -50,8 +65,6 @@ Result<> SnapshotFile::write(Task& task, const Snapshot& snapshot, LogFrames& fr
     rest = rest.subspan(piece.size());
   }
   out.u32(crc);
-  TRY(home_.make_directory(task));
-  Disk& disk = store.runtime().disk();
   store.runtime().note(kNoteSaveSnapshot, [&](Note& note) {
     note.says("writes a snapshot of {} up to {}, before offset {}", home_.key().text(),
               entry_text(snapshot.last), snapshot.next_offset.value)
@@ -64,7 +77,7 @@ Result<> SnapshotFile::write(Task& task, const Snapshot& snapshot, LogFrames& fr
     id_ = snapshot.last;
     TRY(store.wal().wait_durable(task, frames.queue_state()));
   }
-  TRY(replace_file(task, disk, home_.directory() + "/snapshot", out.view()));
+  TRY(replace_snapshot_file(task, home_, out.view()));
   id_ = snapshot.last;
   damaged_ = false;
   return {};

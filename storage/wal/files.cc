@@ -14,6 +14,7 @@ namespace {
 
 const NoteKind kNoteDiskFull("wal.disk_full");
 const NoteKind kNoteWalReuse("wal.reuse");
+const NoteKind kNoteWalLend("wal.lend");
 const NoteKind kNoteWalGrow("wal.grow");
 const NoteKind kNoteWalPublish("wal.publish");
 
@@ -133,11 +134,39 @@ Result<> WalFiles::publish(Task& task) {
 }
 
 Result<bool> WalFiles::give_up_reserve(Task& task, ByteCount bytes) {
+  const auto lock = TRY(resizing_reserve_.lock(task));
   reserve_ = 0;
+  reserve_size_ -= std::min(reserve_size_, bytes);
   return take_from_reserve(task, runtime_.disk(), directory_, bytes);
 }
 
+Result<> WalFiles::lend_reserve(Task& task, ByteCount bytes, const Error& full) {
+  note_disk_full(full);
+  const auto lock = TRY(resizing_reserve_.lock(task));
+  bytes = round_up_to(kBlanksPage, bytes);
+  if (reserve_size_ < reserve_needed() + bytes) return std::unexpected(full);
+  runtime_.note(kNoteWalLend, [&](Note& note) {
+    note.says("frees {} of the {} bytes in {}", bytes, reserve_size_, reserve_path(directory_));
+  });
+  reserve_ = admissible_ = 0;
+  reserve_size_ -= bytes;
+  TRY(take_from_reserve(task, runtime_.disk(), directory_, bytes));
+  return {};
+}
+
+// A group lies within one file. A file that was made from the reserve is too small for any record.
+bool WalFiles::admit_records(ByteCount queued, ByteCount bytes) {
+  const ByteCount rest = current().capacity - std::min(current().capacity, current().end);
+  const ByteCount room = std::max(rest, spare_ ? spare_->capacity : 0);
+  if (bytes > admissible_ ||
+      group_bytes_ + queued + bytes + options_.wal_first_segment_bytes > room)
+    return false;
+  admissible_ -= bytes;
+  return true;
+}
+
 Result<const WalFile*> WalFiles::make_space(Task& task, uint64_t size) {
+  group_bytes_ = size;
   const auto fits = [size](const WalFile& file) {
     // A group larger than a whole segment has one to itself, which then grows. After each there is
     // space for the last mark.
@@ -202,6 +231,8 @@ size_t WalFiles::discarded() const {
 }
 
 void WalFiles::note_disk_full(const Error& error) {
+  // An eighth of the reserve stays for lend_reserve().
+  admissible_ = reserve_size_ - std::min(reserve_size_, reserve_needed() + reserve_size_ / 8);
   if (std::exchange(disk_full_, true)) return;
   runtime_.note(kNoteDiskFull, [&](Note& note) {
     note.says("finds the disk of {} full: {}", directory_, error.text());
@@ -238,7 +269,10 @@ Result<> WalFiles::make_space(Task& task, WalFile& file, uint64_t size) {
     if (made) return {};
     if (made.error().code != Errc::kNoSpace || closing_) return made;
     if (!published_ && TRY(take_from_reserve(task, runtime_.disk(), directory_, size))) continue;
-    note_disk_full(made.error());
+    const Result<> lent =
+        lend_reserve(task, file.end + size - std::max(file.capacity, file.grown_to), made.error());
+    if (lent) continue;
+    if (lent.error().code != Errc::kNoSpace) return lent;
     TRY(runtime_.sleep_for(task, options_.full_disk_retry));
   }
   return {};
@@ -313,6 +347,7 @@ ByteCount WalFiles::spare_bytes() const {
 void WalFiles::allow_filling(ByteCount group_bytes) {
   constexpr ByteCount kLeast = 32_KiB;
   last_group_at_ = runtime_.now();
+  group_bytes_ = 0;
   if (spare_) return;
   fill_allowance_ = std::max(fill_allowance_ + 4 * group_bytes, kLeast);
   may_fill_.notify_one();
@@ -419,16 +454,24 @@ ByteCount WalFiles::reserve_wanted() const {
   return (listener_.unflushed_bytes() + step + grain) / grain * grain;
 }
 
+// What a start would write now, with a margin for stamps and headers.
+ByteCount WalFiles::reserve_needed() const {
+  return (listener_.unflushed_bytes() + options_.wal_first_segment_bytes) / 8 * 9;
+}
+
 Result<> WalFiles::make_reserve(Task& task) {
+  const auto lock = TRY(resizing_reserve_.lock(task));
   const ByteCount wanted = reserve_wanted();
   const auto file =
       TRY(runtime_.disk().open(task, reserve_path(directory_), OpenMode::kOpenOrCreate));
   const ByteCount size = TRY(file->size(task));
+  reserve_size_ = size;
   // A smaller reserve is better than none.
   const ByteCount possible =
       size < wanted ? size + std::min(wanted - size, TRY(free_for_us(task))) : wanted;
   if (size > possible) TRY(file->truncate(task, possible));
   if (size < possible) TRY(file->allocate(task, possible));
+  reserve_size_ = possible;
   if (possible < wanted)
     return fail(Errc::kNoSpace, fmt::format("{} more bytes must be reserved for the next start",
                                             wanted - possible));
@@ -449,7 +492,12 @@ Result<> WalFiles::make_spare(Task& task) {
         Errc::kNoSpace,
         fmt::format("the next write-ahead file needs {} bytes, and {} are available", size, free));
   if (free < size) size = options_.wal_first_segment_bytes;
-  spare_ = TRY(make_file(task, size));
+  Result<std::shared_ptr<WalFile>> made = make_file(task, size);
+  if (!made && made.error().code == Errc::kNoSpace && starved_ && free < size) {
+    TRY(lend_reserve(task, size, made.error()));
+    made = make_file(task, size);
+  }
+  spare_ = TRY(std::move(made));
   prepared_.notify_all();
   return {};
 }

@@ -74,6 +74,12 @@ class WalFiles {
   /// Frees up to `bytes` of the space that is kept for a start. False if there is none. Errors:
   /// kIo.
   Result<bool> give_up_reserve(Task& task, ByteCount bytes);
+  /// Reports the full disk, and frees `bytes` of the reserve if the rest is enough for a start.
+  /// It is meant for writes that a deletion waits for. Errors: `full` if nothing was freed; kIo.
+  Result<> lend_reserve(Task& task, ByteCount bytes, const Error& full);
+  /// Whether a full disk can take `bytes` more of records behind the `queued` bytes, and still
+  /// store deletions and start again (I-S11). If so, they count as taken.
+  bool admit_records(ByteCount queued, ByteCount bytes);
 
  private:
   Result<> make_space(Task& task, WalFile& file, uint64_t size);
@@ -87,6 +93,7 @@ class WalFiles {
   bool keeps_retired() const;
   bool is_prepared() const;
   ByteCount reserve_wanted() const;
+  ByteCount reserve_needed() const;
   Result<> prepare(Task& task);
   Result<> reuse_retired(Task& task);
   Result<> make_reserve(Task& task);
@@ -106,6 +113,10 @@ class WalFiles {
   uint64_t discarded_below_ = 0;  ///< See discard().
   /// Size of the file that keeps space for the next start, if it is as large as it was to be.
   ByteCount reserve_ = 0;
+  ByteCount reserve_size_ = 0;  ///< Its size in any case.
+  ByteCount admissible_ = 0;    ///< On a full disk, the further records that it would cover.
+  ByteCount group_bytes_ = 0;   ///< The group that is being written, or waits for space.
+  Mutex resizing_reserve_;
   /// How many bytes the preparer may write before it waits for the next group.
   ByteCount fill_allowance_ = 0;
   Instant last_group_at_;

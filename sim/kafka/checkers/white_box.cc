@@ -70,6 +70,10 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
       return violated("I-D6 epochs", "broker {} lists epoch {}, which has no entry", broker,
                       listed->first.value);
   }
+  for (const Entry& config : log.configs())
+    if (config.payload.pinned_size() > config.payload.size())
+      return violated("I-N4 nothing left behind", "broker {} keeps {} bytes for a membership of {}",
+                      broker, config.payload.pinned_size(), config.payload.size());
   const LogIndex stored = log.configs().empty() ? LogIndex{} : log.configs().back().meta.index;
   const LogIndex prefix = std::max(view.prefix().index, log.prefix().index);
   if (std::max(stored, prefix) == std::max(view.configuration_index(), prefix)) return std::nullopt;
@@ -705,6 +709,7 @@ std::optional<Violation> WhiteBox::check_now() {
         if (auto violation = check_partition(i, *partition)) return violation;
         if (auto violation = check_bad_disk(i, *partition)) return violation;
         if (auto violation = check_freeing(i, partition->log())) return violation;
+        if (auto violation = check_start_follows(i, *partition)) return violation;
       }
   }
   return std::nullopt;

@@ -30,6 +30,9 @@ class WhiteBox {
   /// Whether a fault holds a fiber of that broker now. The broker then owes nothing by a deadline.
   std::function<bool(uint32_t)> holds_fiber;
 
+  /// The run's only fault is a full disk. Log starts must then move on it too (I-S11).
+  bool only_fills_a_disk = false;
+
   /// Called with each entry of a partition when the first replica applies it.
   std::function<void(const PartitionKey&, const Entry&)> on_entry;
 
@@ -126,6 +129,7 @@ class WhiteBox {
   std::ptrdiff_t successors(uint32_t broker, const Partition& partition) const;
   std::optional<Violation> check_bad_disk(uint32_t broker, const Partition& partition);
   std::optional<Violation> check_freeing(uint32_t broker, const Log& log);
+  std::optional<Violation> check_start_follows(uint32_t broker, const Partition& partition);
   SimDisk& disk_of(uint32_t broker, const PartitionKey& key) const;
   std::optional<Violation> check_places(uint32_t broker) const;
   std::optional<Violation> check_identity(uint32_t broker) const;
@@ -176,6 +180,8 @@ class WhiteBox {
     uint32_t looks = 0;
   };
   std::map<std::pair<uint32_t, PartitionKey>, Unfreed> unfreed_;
+  /// A log start that another replica has passed, and since when.
+  std::map<std::pair<uint32_t, PartitionKey>, std::pair<Offset, Instant>> late_starts_;
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> seen_;  ///< What look() found first.
   std::vector<ReplicaView> views_;

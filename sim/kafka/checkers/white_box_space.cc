@@ -1,6 +1,7 @@
-// Whether brokers give back the space of data files (I-S16).
+// Whether brokers give back the space of data files (I-S16), and that of a full disk (I-S11).
 
 #include "node/shard/shard.h"
+#include "partition/partition.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "storage/log/parts.h"
 #include "storage/store.h"
@@ -30,7 +31,49 @@ std::set<std::string> unnamed_data_files(SimCluster& cluster, uint32_t broker) {
   return unnamed;
 }
 
+// Whether the store has reserved far more than its next start needs.
+bool has_ample_reserve(const DiskImage& image, Store& store) {
+  ByteCount ample = 8 * store.options().wal_first_segment_bytes;
+  for (const Log* log : store.logs()) ample += 2 * store.parts_of(*log).tail.rewrite_bytes();
+  const std::string path = store.options().directory + "/wal/reserve";
+  return std::ranges::any_of(image.files(), [&](const auto& file) {
+    return file.first == path && file.second->size() >= ample;
+  });
+}
+
 }  // namespace
+
+// A compacted file is left out, because its copy needs more than a little space.
+std::optional<Violation> WhiteBox::check_start_follows(uint32_t broker,
+                                                       const Partition& partition) {
+  if (!only_fills_a_disk) return std::nullopt;
+  const Log& log = partition.log();
+  const std::pair key(broker, log.key());
+  Offset furthest;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+    if (const RaftGroup* other = cluster_.replica(i, log.key());
+        other != nullptr && !other->log().compacted())
+      furthest = std::max(furthest, other->log().prefix_offset());
+  if (furthest <= log.start_offset() || log.compacted() ||
+      partition.group()->leader() == kNoBroker) {
+    late_starts_.erase(key);
+    return std::nullopt;
+  }
+  World& world = cluster_.world();
+  const std::pair now(log.start_offset(), world.now());
+  auto& late = late_starts_.try_emplace(key, now).first->second;
+  if (late.first != now.first) late = now;
+  const Delay& latency = world.knobs().net.latency;
+  const Duration allowed = partition.group()->raft().options().election_timeout_max * 8 +
+                           (latency.base + latency.jitter) * 40 + 3_s;
+  if (world.now() <= late.second + allowed || !log.disk_full() ||
+      !has_ample_reserve(disk_of(broker, log.key()).image(), log.store()))
+    return std::nullopt;
+  return violated("I-S11 a bad disk",
+                  "broker {} keeps {} from offset {} on a full disk, {} ms after another replica "
+                  "has deleted that record",
+                  broker + 1, log.key().text(), late.first.value, (world.now() - late.second).ms());
+}
 
 std::optional<Violation> WhiteBox::check_reclaimed(const std::vector<bool>& damaged) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {

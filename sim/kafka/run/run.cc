@@ -170,6 +170,8 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.holds_fiber = [this](uint32_t broker) { return holds_fiber(broker); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
+  inside_.only_fills_a_disk = scenario.within_promise && scenario.faults.size() == 2 &&
+                              scenario.has(FaultKind::kDiskFull) && scenario.has(FaultKind::kHeal);
   const auto is_plain = [](const Fault& f) {
     return f.kind == FaultKind::kKill || f.kind == KafkaFault::kMove ||
            f.kind == KafkaFault::kRetire || f.kind == FaultKind::kHeal;

@@ -55,11 +55,27 @@ void retain_on_a_full_disk(Script& play) {
   play.wait(6_s);
 }
 
+// Not a block is free, and more records arrive than the write-ahead log has space for. With a long
+// retention, the leader's log start does not reach the end of the full replica.
+void follow_on_a_full_disk(Script& play) {
+  Scenario& s = play.s;
+  s.partitions = 1;
+  s.operations = 600;
+  s.stated["raft.election_timeout"] = (300_ms).ns;
+  s.stated["storage.wal_segment_bytes"] = 1 << 20;
+  s.stated["storage.scale_down"] = play.one_of({128, 512});
+  s.stated["topic.retention_bytes"] = play.one_of({20'000, 60'000, 150'000});
+  play.wait(play.ms(1'000, 4'000));
+  play.add(FaultKind::kDiskFull, {play.broker()}, 14_s, 0);
+  play.wait(14_s);
+}
+
 }  // namespace
 
 // The leaders of the partitions miss the change, or all brokers start with older metadata.
 void retention_theme(Script& play) {
   if (play.variant(4) == 3) return retain_on_a_full_disk(play);
+  if (play.variant(8) == 1) return follow_on_a_full_disk(play);
   Scenario& s = play.s;
   s.fleeting = play.ms(800, 1'500);
   s.replicas = play.one_of({3u, 3u, 1u});

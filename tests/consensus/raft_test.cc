@@ -120,6 +120,21 @@ TEST(Raft, AnOldAppendThatComesAgainCutsNothing) {
   EXPECT_EQ(r.raft.log().last(), id(3, 1));
 }
 
+// A repair by a replica of version 0.4.0 may leave outdated voters at the prefix.
+TEST(Raft, AnOfferAlsoNamesTheVotersThatTheNextMembershipImplies) {
+  const Configuration outdated{.voters = {replica(2)}};
+  LogView log({LogIndex(3), Term(1)}, outdated);
+  log.append({LogIndex(4), Term(1)}, three());
+  Replica r(log, 1, 4);
+  r.lead();
+  ASSERT_TRUE(r.raft.make_append(*r.raft.next_append(replica(2)), {}, r.now));
+  r.step(2, AppendReply{.term = Term(2), .serial = 1});
+  const Configuration offered =
+      r.raft.snapshot_offer(replica(2), log.prefix(), outdated).value().configuration;
+  EXPECT_EQ(offered.voters, three().voters);
+  EXPECT_EQ(offered.old_voters, outdated.voters);
+}
+
 TEST(Raft, AnAcknowledgementSpeaksOfWhatTheLeaderSentOnly) {
   // Entries 2 and 3 of term 1 are of an earlier leader's; the one of term 2 has only asked about
   // entry 1.

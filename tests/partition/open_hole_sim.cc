@@ -311,7 +311,7 @@ TEST_F(OpenHoleOfAGrownPartition, TheFounderDoesNotBecomeTheOnlyVoterAgain) {
   world.run_for(20_s);
   ASSERT_NO_FATAL_FAILURE(hand_over_to(damaged));
   const LogView& view = replica(damaged)->group()->raft().log();
-  ASSERT_EQ(view.configuration_at(view.prefix().index).voters.size(), 1U);
+  ASSERT_EQ(view.configuration_at(view.prefix().index).voters.size(), 3U);
   world.restart(cluster.broker(founder));
   const auto alone = [&] {
     Partition* partition = replica(founder);

@@ -15,6 +15,21 @@ namespace {
 const NoteKind kNoteLogStart("partition.log_start");
 const NoteKind kNoteDeleteRecords("partition.delete_records");
 
+// I-R12: whether a hole may hide the voters that are in force at entry `last`. The log's state
+// holds the newest membership of its segments, and each membership names the voters before it.
+bool may_hide_voters(const Log& log, const LogView& view, LogIndex last) {
+  const auto known = view.memberships();
+  const auto next = std::ranges::upper_bound(known, last, {}, &LogView::Membership::index);
+  if (next == known.begin() || next == known.end() || view.configuration().members().size() == 1)
+    return false;
+  const LogView::Membership& assumed = *std::prev(next);
+  const auto& voters = next->value.joint() ? next->value.old_voters : next->value.voters;
+  return (assumed.value.joint() || assumed.value.voters != voters) &&
+         std::ranges::any_of(log.holes(), [&](const auto& hole) {
+           return hole.first <= last && assumed.index + 1 < hole.second;
+         });
+}
+
 }  // namespace
 
 Offset LogStart::visible() const {
@@ -134,6 +149,9 @@ Result<> LogStart::try_move(Task& task) {
     else
       first = p_.log.first_index();
   }
+  // The repair deletes these entries instead, and learns the members from another replica.
+  if (p_.group != nullptr && may_hide_voters(p_.log, p_.group->raft().log(), first - 1))
+    first = p_.log.first_index();
   const Offset old_start = p_.log.start_offset();
   const LogIndex old_first = p_.log.first_index();
   const Result<WalSequence> set = p_.log.set_log_start(command.start, first, first_offset);

@@ -1,5 +1,7 @@
 #include "client/coordinator_link.h"
 
+#include <utility>
+
 #include "protocol/messages/find_coordinator.h"
 
 namespace taffrail::client {
@@ -39,11 +41,8 @@ Result<FoundCoordinator> find_coordinator(Task& task, Cluster& cluster, const st
                           Endpoint{found.host, static_cast<uint16_t>(found.port)}};
 }
 
-// The link holds the connection during the wait. A simulated kill unwinds the youngest fiber first,
-// and the caller may be younger than the connection's fibers.
 void CoordinatorLink::close(Task& task) {
-  if (const auto closing = connection_) closing->close(task);
-  connection_.reset();
+  if (const auto closing = std::exchange(connection_, nullptr)) closing->close(task);
 }
 
 Result<std::shared_ptr<KafkaConnection>> CoordinatorLink::connect(Task& task, Instant deadline) {

@@ -50,7 +50,12 @@ void Task::give_way() {
   if (turn_watch_ != nullptr) turn_watch_->on_turn_begin();
 }
 
-Scope::~Scope() { CHECK(empty(), "a scope outlives its fibers: cancel() and join() first"); }
+// A fiber may take over an object whose fibers are older than it, such as a connection to close.
+Scope::~Scope() {
+  while (!empty() && youngest_->scheduler_.unwinding_ && !youngest_->unwinding_)
+    youngest_->scheduler_.unwind(*youngest_);
+  CHECK(empty(), "a scope outlives its fibers: cancel() and join() first");
+}
 
 void Scope::add(Task& task) {
   task.older_in_scope_ = youngest_;
@@ -286,21 +291,22 @@ bool Scheduler::trim_stacks(size_t count) {
 void Scheduler::unwind_all() {
   CHECK(running_ == nullptr, "a node is unwound from outside its fibers");
   unwinding_ = true;
-  while (!tasks_.empty()) {
-    Task& task = tasks_.back();
-    task.unwinding_ = true;
-    if (task.parked_) make_ready(task, Task::Wake::kCancel);
-    if (task.fiber_.started()) {
-      running_ = &task;
-      task.fiber_.resume();
-      running_ = nullptr;
-      CHECK(task.fiber_.finished(), "an unwinding fiber does not wait");
-    }
-    ready_.remove(task);
-    low_priority_.remove(task);
-    finish(task);
-  }
+  while (!tasks_.empty()) unwind(tasks_.back());
   unwinding_ = false;
+}
+
+void Scheduler::unwind(Task& task) {
+  task.unwinding_ = true;
+  if (task.parked_) make_ready(task, Task::Wake::kCancel);
+  if (task.fiber_.started()) {
+    Task* const outer = std::exchange(running_, &task);
+    task.fiber_.resume();
+    running_ = outer;
+    CHECK(task.fiber_.finished(), "an unwinding fiber does not wait");
+  }
+  ready_.remove(task);
+  low_priority_.remove(task);
+  finish(task);
 }
 
 }  // namespace taffrail

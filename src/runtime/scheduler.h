@@ -176,7 +176,8 @@ class Scheduler {
   void hold(Task& task, Instant until) { task.held_until_ = until; }
 
   /// The crash of a node: unwinds every fiber, the youngest first, so that children go before the
-  /// owners of their scopes. Nothing that runs on the way may wait or have effects on the world.
+  /// owners of their scopes. A scope that is destroyed on the way first unwinds its older fibers.
+  /// Nothing that runs on the way may wait or have effects on the world.
   void unwind_all();
   size_t fiber_count() const { return tasks_.size(); }
   /// Counts every fiber that was spawned so far.
@@ -221,6 +222,7 @@ class Scheduler {
   friend class Scope;
   void make_ready(Task& task, Task::Wake why);
   void finish(Task& task);
+  void unwind(Task& task);
   void add_ready(Task& task);
 
   /// Most waits end early, and the fiber then waits again with a later deadline. So its timer stays

@@ -279,6 +279,23 @@ TEST(Scheduler, UnwindsChildrenBeforeOwners) {
   EXPECT_TRUE(root.empty());
 }
 
+TEST(Unwinding, AScopeEndsTheFibersThatAreOlderThanItsOwner) {
+  Loop loop;
+  Scope root;
+  WaitQueue never;
+  auto handed = std::make_unique<Scope>();
+  for (const char* name : {"reader", "writer"})
+    loop.spawn(*handed, name, [&](Task& task) { (void)never.wait(task); });
+  loop.spawn(root, "closer", [&](Task& task) {
+    const std::unique_ptr<Scope> own = std::move(handed);
+    own->join(task);
+  });
+  loop.run();
+  EXPECT_EQ(loop.fiber_count(), 3u);
+  loop.unwind_all();
+  EXPECT_EQ(loop.fiber_count(), 0u);
+}
+
 TEST(Escaped, AClientCannotForgeALine) {
   EXPECT_EQ(escaped("a\nb\x1b[31m\"\xff"), "a\\x0ab\\x1b[31m\\x22\\xff");
   EXPECT_EQ(escaped(std::string(300, 'x')).size(), 259u);

@@ -26,7 +26,7 @@ constexpr size_t kRedriveLettersMax = 500;
 constexpr size_t kRedriveBytesMax = 4 << 20;
 /// A redrive that is killed holds the queue back for this long.
 constexpr Duration kRedriveTimeout = 30_s;
-/// How far a producer's clock may be ahead of its broker's.
+/// How far a producer's clock may differ from its broker's.
 constexpr int64_t kClockDifferenceMs = 1000;
 /// A redrive goes on with the next of these if a copy is too large. Every consumer can read gzip.
 constexpr std::array kRedriveCodecs{Codec::kNone, Codec::kGzip, Codec::kZstd};
@@ -36,7 +36,8 @@ constexpr const char* kProgressEpochHeader = "leader-epoch";
 /// How far the letters of one partition are done.
 struct LetterProgress {
   Offset next;
-  int32_t epoch = -1;  ///< That of the letter before `next`. Version 0.4 did not store it.
+  int32_t epoch = -1;     ///< That of the letter before `next`. Version 0.4 did not store it.
+  int64_t stored_ms = 0;  ///< By the clock of the redrive.
 };
 
 std::optional<int64_t> natural_number(std::string_view text) {
@@ -54,6 +55,24 @@ int32_t epoch_of_progress(const ConsumedRecord& record) {
       return static_cast<int32_t>(
           std::min<int64_t>(natural_number(h.value.value_or("")).value_or(-1), INT32_MAX));
   return -1;
+}
+
+// A log that has lost its end gives the lost offsets to new letters, which have a higher epoch.
+// Progress without an epoch gets that of the last letter which is older than it.
+Result<Offset> first_pending_letter(Task& task, client::Cluster& cluster, const TopicPartition& at,
+                                    LetterProgress done, Duration timeout) {
+  const auto deadline = [&] { return cluster.runtime().now() + timeout; };
+  if (done.epoch < 0) {
+    const int64_t after_ms =
+        std::clamp<int64_t>(done.stored_ms, 0, INT64_MAX / 2) + kClockDifferenceMs;
+    const Offset newer = TRY(client::Admin(cluster).find_offset(task, at, after_ms, deadline()));
+    if (newer == kNoOffset || newer >= done.next) return done.next;
+    const auto older = TRY(record_at(task, cluster, at, newer - 1, timeout));
+    if (!older) return newer;
+    done.epoch = older->leader_epoch;
+  }
+  const Offset end = TRY(end_of_epoch(task, cluster, at, done.epoch, deadline()));
+  return end == kNoOffset ? done.next : std::min(done.next, end);
 }
 
 // The offsets of the letters that exist now. With `progress_end`, the ranges begin where the
@@ -77,18 +96,14 @@ Result<ScanRanges> letter_ranges(Task& task, client::Cluster& cluster, const Dea
              if (!next)
                return fail(Errc::kInvalid, fmt::format("the value at offset {} of {} is no offset",
                                                        record.offset.value, at.text()));
-             progress->second = {Offset(*next), epoch_of_progress(record)};
+             progress->second = {Offset(*next), epoch_of_progress(record), record.timestamp_ms};
              return ScanStep::kGoOn;
            }));
   for (auto& [at, range] : ranges) {
-    LetterProgress done = by_key.at(progress_key(letters, topic.id, at.partition));
-    // A log that has lost its end gives the lost offsets to new letters.
-    if (done.epoch >= 0) {
-      const Instant deadline = cluster.runtime().now() + letters.timeout;
-      const Offset end = TRY(end_of_epoch(task, cluster, at, done.epoch, deadline));
-      if (end != kNoOffset) done.next = std::min(done.next, end);
-    }
-    range.begin = std::max(range.begin, done.next);
+    const LetterProgress done = by_key.at(progress_key(letters, topic.id, at.partition));
+    if (done.next <= range.begin) continue;
+    const Offset first = TRY(first_pending_letter(task, cluster, at, done, letters.timeout));
+    range.begin = std::max(range.begin, first);
   }
   return ranges;
 }

@@ -234,7 +234,7 @@ std::vector<NodeSetting> share_and_streams_settings() {
              "Maximum number of share groups that read one partition."),
       size_bytes({"share.memory_bytes"}, 1 << 20, kSizeMax, FIELD(queues.memory),
                  "Memory in which each shard tracks the unfinished records of share groups. At the "
-                 "limit no new records are delivered."),
+                 "limit no new records are delivered. A cgroup's limit may lower the default."),
       time_ms({"share.drain_ms"}, FIELD(queues.drain_max),
               "How long a planned change of leader waits for running jobs.", INT32_MAX, 0),
       time_ms({"share.stop_ms"}, FIELD(queues.stop_max),

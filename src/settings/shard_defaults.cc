@@ -18,6 +18,10 @@ uint32_t shards_with_bucket(const NodeConfig& config) {
   return config.tier.url.empty() ? 0 : config.shards;
 }
 
+uint32_t shards_with_sources(const NodeConfig& config) {
+  return config.mirror.sources_dir.empty() ? 0 : config.shards;
+}
+
 // The other half is for what no budget counts: the program, partitions, groups and the page cache.
 void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& given,
                             ByteCount limit) {
@@ -29,6 +33,7 @@ void shrink_default_budgets(NodeConfig& config, const std::set<std::string>& giv
   const std::array budgets{
       Budget{"storage.memory_bytes", config.storage.memory, config.shards},
       Budget{"tier.memory_bytes", config.tier.memory, shards_with_bucket(config)},
+      Budget{"mirror.memory_bytes", config.mirror.memory, shards_with_sources(config)},
       Budget{"limits.memory_bytes", config.server.memory, 1},
       Budget{"storage.compaction_memory_bytes", config.storage.compaction_memory, 1}};
   ByteCount left = limit / 2;
@@ -70,25 +75,33 @@ void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, cons
     config.storage.compaction_memory = std::min(64_MiB * config.shards, 128_MiB);
   if (!given.contains("storage.wal_segment_bytes"))
     config.storage.wal_segment_bytes = std::max(64 / config.shards, 1u) * 1_MiB;
+  // Any client may create a queue, but most nodes have none. So queues take nothing from the
+  // budgets.
+  if (!given.contains("share.memory_bytes"))
+    config.queues.memory =
+        std::min(config.queues.memory, std::max(limit / 8 / config.shards, 1_MiB));
   shrink_default_budgets(config, given, limit);
 }
 
 ByteCount budgeted_memory(const NodeConfig& config) {
   return config.storage.memory * config.shards + config.server.memory +
-         config.storage.compaction_memory + config.tier.memory * shards_with_bucket(config);
+         config.storage.compaction_memory + config.tier.memory * shards_with_bucket(config) +
+         config.mirror.memory * shards_with_sources(config);
 }
 
 std::optional<std::string> find_memory_excess(const NodeConfig& config, const Machine& machine) {
   const ByteCount budgeted = budgeted_memory(config);
   if (!machine.memory_limit || budgeted <= *machine.memory_limit / 4 * 3) return std::nullopt;
-  const std::string of_bucket =
-      config.tier.url.empty() ? ""
-                              : fmt::format("tier.memory_bytes ({} each), ", config.tier.memory);
+  std::string others;
+  if (shards_with_bucket(config) > 0)
+    others += fmt::format("tier.memory_bytes ({} each), ", config.tier.memory);
+  if (shards_with_sources(config) > 0)
+    others += fmt::format("mirror.memory_bytes ({} each), ", config.mirror.memory);
   return fmt::format(
       "storage.memory_bytes ({} for each of {} shards), {}limits.memory_bytes ({}) and "
       "storage.compaction_memory_bytes ({}) come to {} MiB, and the cgroup allows {} MiB in all. "
       "The node may be killed under load; lower them to half of the limit, or raise the limit",
-      config.storage.memory, config.shards, of_bucket, config.server.memory,
+      config.storage.memory, config.shards, others, config.server.memory,
       config.storage.compaction_memory, budgeted / 1_MiB, *machine.memory_limit / 1_MiB);
 }
 

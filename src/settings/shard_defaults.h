@@ -26,7 +26,7 @@ struct Machine {
 void fit_to_machine(NodeConfig& config, const std::set<std::string>& given, const Machine& machine,
                     std::optional<uint32_t> stored);
 
-/// The sum of the budgets for recent records, for clients and for compaction.
+/// The sum of the budgets for recent records, clients, compaction, the bucket and mirrors.
 ByteCount budgeted_memory(const NodeConfig& config);
 /// A warning if the budgets leave too little of the machine's limit for the rest of the node.
 std::optional<std::string> find_memory_excess(const NodeConfig& config, const Machine& machine);

@@ -210,8 +210,15 @@ TEST(NodeFile, DefaultBudgetsFitTheContainer) {
       EXPECT_LE(budgeted_memory(config), limit / 2) << shards << " shards";
       EXPECT_EQ(find_memory_excess(config, {1, limit}), std::nullopt);
     }
-  EXPECT_EQ(on_machine(64, {}, {}, 1_GiB), on_machine(64, {}));
+  EXPECT_EQ(on_machine(64, {}, {"share.memory_bytes=64MiB"}, 1_GiB), on_machine(64, {}));
+  EXPECT_EQ(on_machine(64, {}, {}, 1_GiB).queues.memory, 8_MiB);
   EXPECT_EQ(on_machine(64, {}, {}, 256_MiB).shards, 4u);
+}
+
+TEST(NodeFile, TheMemoryOfMirrorsFitsTheContainer) {
+  const NodeConfig config = on_machine(4, {}, {"mirror.sources_dir=s"}, 256_MiB);
+  EXPECT_LE(config.mirror.memory * config.shards, 64_MiB);
+  EXPECT_LE(budgeted_memory(config), 128_MiB);
 }
 
 TEST(NodeFile, GivenBudgetsStayAndAreReportedIfTheyCannotFit) {

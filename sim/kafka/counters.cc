@@ -172,6 +172,7 @@ constexpr LeastRate kLeastRates[] = {
     {"streams groups converged", 13, Among::kQueues},
     {"schemas registered", 2, Among::kRegistry},
     {"incompatible schemas refused", 4, Among::kRegistry},
+    {"schemas confirmed without a leader", 0, Among::kRegistry},
     {"appends in conflict", 4, Among::kRegistry},
     {"schemas checked again", 4, Among::kRegistry},
     {"unanswered appends recognised", 10, Among::kRegistry},

@@ -116,31 +116,37 @@ void Decider::finish_dying(Span span, bool has_letter) {
 
 // A deleted record keeps its lock, because its member may still work on it, and it keeps dying
 // until it has a dead letter (I-Q5).
-void Decider::follow_log_start(const Conditions& at) {
-  if (queue_.next < at.log_start) {
-    counters_.finished[static_cast<size_t>(Reason::kDeleted)] +=
-        static_cast<uint64_t>(at.log_start - queue_.next);
-    queue_.next = at.log_start;
+void Decider::pass_below(Offset start, Reason reason) {
+  if (queue_.next < start) {
+    counters_.finished[static_cast<size_t>(reason)] += static_cast<uint64_t>(start - queue_.next);
+    queue_.next = start;
   }
   // No range lists the parked records that a trim deletes. This counts the oldest, or as many as
   // the remaining offsets cannot hold.
   ParkingRule& rule = queue_.parking.rule;
-  const int64_t parked = rule.from < at.log_start ? rule.records : 0;
+  const int64_t parked = rule.from < start ? rule.records : 0;
   if (parked > 0 && rule.by == ParkedBy::kTime && !is_unparking() && !wanted_for_oldest())
     --rule.records;
-  raise_parked_from(at.log_start);
+  raise_parked_from(start);
   if (parked > 0)
-    counters_.finished[static_cast<size_t>(Reason::kDeleted)] +=
-        static_cast<uint64_t>(parked - rule.records);
-  finish_waiting({Offset(0), at.log_start}, Reason::kDeleted);
-  if (examined_ < at.log_start) {
+    counters_.finished[static_cast<size_t>(reason)] += static_cast<uint64_t>(parked - rule.records);
+  finish_waiting({Offset(0), start}, reason);
+  if (examined_ < start) {
     const Offset locked = queue_.locked.first_from(examined_);
-    if (config_.orders_by_key && locked < at.log_start)
+    if (config_.orders_by_key && locked < start)
       examined_ = unknown_key_ = locked;
     else
-      examined_ = at.log_start;
+      examined_ = start;
   }
   examined_ = next_to_examine(examined_);
+}
+
+void Decider::discard_below(Offset end) {
+  const Span below{Offset(0), end};
+  unlock(below);
+  queue_.locked.for_each(below,
+                         [&](Span span, const Status&) { finish(span, Reason::kCancelled); });
+  pass_below(end, Reason::kCancelled);
 }
 
 // --- Time. ---

@@ -88,6 +88,8 @@ class Decider {
   void reconfigure(Config config, bool obeys_headers, const Conditions& at);
   /// Ends locks that have run out, frees records that are due, and finishes deleted ones.
   void advance(const Conditions& at);
+  /// Finishes the records below `end`, also the locked ones. Dying records still get their letters.
+  void discard_below(Offset end);
   /// When time alone next changes what advance() or has_work() gives.
   Instant next_event(const Conditions& at) const;
 
@@ -202,7 +204,8 @@ class Decider {
   void schedule_all(const Conditions& at);
   void refresh_ready(Span span);
   void fire_timers(std::multimap<int64_t, Span>& timers, int64_t now);
-  void follow_log_start(const Conditions& at);
+  void follow_log_start(const Conditions& at) { pass_below(at.log_start, Reason::kDeleted); }
+  void pass_below(Offset start, Reason reason);
   Duration backoff_after(int16_t failures) const;
 
   // decider_locks.cc

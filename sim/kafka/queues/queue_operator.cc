@@ -3,6 +3,7 @@
 #include "client/admin/queue_admin.h"
 #include "node/shard/shard.h"
 #include "partition/queues/queues.h"
+#include "protocol/messages/alter_share_group_offsets.h"
 
 namespace taffrail::sim {
 
@@ -21,6 +22,28 @@ void cancel_job(Task& task, client::Cluster& view, QueueCrew& crew, QueuePlace a
   history.calls[call].answered = world.now();
   acks[ack].outcome = QueueHistory::Outcome::kConfirmed;
   ++crew.reached["jobs cancelled"];
+}
+
+void purge_jobs(Task& task, client::KafkaConnection& coordinator, QueueCrew& crew, QueuePlace end,
+                Instant deadline) {
+  QueueHistory& history = crew.history;
+  World& world = crew.cluster.world();
+  const size_t call = history.calls.size();
+  history.calls.push_back({.worker = "operator", .sent = world.now()});
+  for (Offset offset(0); offset < end.offset; ++offset)
+    history.stories[{end.partition, offset}].acks.push_back({.call = call});
+  protocol::AlterShareGroupOffsetsRequest request{history.group, {{history.topic}}};
+  request.mode = protocol::AlterShareGroupOffsetsRequest::Mode::kPurge;
+  request.topics[0].partitions.push_back({end.partition, end.offset});
+  const auto answer = coordinator.call(task, request, deadline);
+  if (!answer || answer->error_code != protocol::ErrorCode::kNone ||
+      answer->responses.at(0).partitions.at(0).error_code != protocol::ErrorCode::kNone)
+    return;
+  history.calls[call].answered = world.now();
+  for (auto& [at, story] : history.stories)
+    for (QueueHistory::Ack& ack : story.acks)
+      if (ack.call == call) ack.outcome = QueueHistory::Outcome::kConfirmed;
+  ++crew.reached["queues purged"];
 }
 
 void cancel_distant_jobs(Task& task, client::Cluster& view, QueueCrew& crew) {

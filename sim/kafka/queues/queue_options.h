@@ -51,6 +51,7 @@ struct QueueOptions {
   /// Some jobs are due only after the run. They are cancelled once their queue has read past them.
   bool has_distant_jobs = false;
   bool cancels = false;         ///< An operator cancels jobs of the first group.
+  bool purges = false;          ///< An operator purges the first group.
   bool chooses_delays = false;  ///< Some workers release with a delay of their own.
   bool limits_sessions = false;
   bool clocks_jump = false;

@@ -81,6 +81,7 @@ class QueueWorkload final : public ClientActivity {
   void grow(Client& c);
   void trim(Client& c);
   void cancel_often(Client& c);
+  void purge_often(Client& c);
   void elect(Client& c);
   void reset_often(Client& c, QueueCrew& crew);
   bool reset(Client& c, QueueCrew& crew);
@@ -152,6 +153,7 @@ void QueueWorkload::start() {
   for (uint32_t i = 0; i < options_.redrivers; ++i)
     spawn("queues/redriver", [this](Client& c) { redrive_often(c); });
   if (options_.cancels) spawn("queues/cancel", [this](Client& c) { cancel_often(c); });
+  if (options_.purges) spawn("queues/purge", [this](Client& c) { purge_often(c); });
   if (options_.config.limits_records && !options_.config.orders_by_key && options_.changes == 0)
     spawn("queues/elect", [this](Client& c) { elect(c); });
   if (options_.grows) spawn("queues/grow", [this](Client& c) { grow(c); });
@@ -332,6 +334,16 @@ void QueueWorkload::cancel_often(Client& c) {
     const auto p = static_cast<int32_t>(c.draws.draw_between(0, logs_.partitions() - 1, "where"));
     const Offset offset = logs_.end_of(p) - c.draws.draw_between(1, 8, "which job");
     if (offset >= Offset(0)) cancel_job(c.task, c.view, crews_[0], {p, offset});
+  }
+}
+
+void QueueWorkload::purge_often(Client& c) {
+  if (!await_delivery(c)) return;
+  while (rest(c, options_.length / 8)) {
+    const auto p = static_cast<int32_t>(c.draws.draw_between(0, logs_.partitions() - 1, "where"));
+    const Offset end = logs_.end_of(p) - c.draws.draw_between(0, 8, "newer jobs");
+    if (const auto connection = connect_to_group(c, kSteadyGroup))
+      purge_jobs(c.task, **connection, crews_[0], {p, std::max(end, Offset(0))}, c.in(2_s));
   }
 }
 

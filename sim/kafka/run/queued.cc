@@ -57,6 +57,7 @@ QueueOptions draw_queues(const Scenario& scenario, const RunSettings& set) {
           .is_mostly_scheduled = set.on("queues.scheduled"),
           .has_distant_jobs = set.on("queues.distant_jobs"),
           .cancels = set.on("queues.cancels"),
+          .purges = set.on("queues.purges"),
           .chooses_delays = set.on("queues.chosen_delays"),
           .limits_sessions = set.on("queues.max_sessions"),
           .clocks_jump = scenario.has(FaultKind::kClockJump)};

@@ -44,6 +44,7 @@ void add_parking(Scenario& s, Stream& draws) {
   if (s.stated.contains("upgrade.from_level")) return;
   for (const char* name : {"queues.cancels", "queues.chosen_delays", "queues.run_once"})
     if (draws.hits(1, 3, "it is set")) s.stated[name] = 1;
+  if (draws.hits(1, 6, "purges")) s.stated["queues.purges"] = 1;
   if (draws.hits(1, 2, "no parking")) return;
   const bool by_key = draws.hits(1, 3, "by key");
   s.stated["queues.waiting"] = draws.draw_between(1, 10, "places");

@@ -27,6 +27,7 @@ Outcome<AlterShareGroupOffsetsResponse> alter_share_group_offsets(
       feature_level(request.broker.controller().image(), kFormatVersion) < kOperationsFormatLevel)
     return Response{.error_code = ErrorCode::kUnsupportedVersion};
   const auto mode = static_cast<group::QueueReset::Mode>(message.mode);
+  const Offset least = message.mode == Mode::kPurge ? Offset(0) : kNoOffset;
   group::Service* groups = find_groups(request.broker, message.group_id);
   if (groups == nullptr) return not_coordinator<Response>();
   Response response;
@@ -44,7 +45,7 @@ Outcome<AlterShareGroupOffsetsResponse> alter_share_group_offsets(
       const int32_t index = out.partition_index = partition.partition_index;
       if (!has_partition(record, index))
         out.error_code = ErrorCode::kUnknownTopicOrPartition;
-      else if (partition.start_offset < kNoOffset || partition.start_offset >= queue::kOffsetLimit)
+      else if (partition.start_offset < least || partition.start_offset >= queue::kOffsetLimit)
         out.error_code = ErrorCode::kInvalidRequest;
       if (out.error_code != ErrorCode::kNone) continue;
       const auto [place, fresh] = places.try_emplace({record->id, index}, resets.size());

@@ -244,8 +244,8 @@ void ShareGroup::reset(const std::vector<QueueReset>& resets, Effects& out) {
   for (const QueueReset& one : resets) {
     const QueueStart start =
         one.offset == kNoOffset ? QueueStart::kByPolicy : QueueStart::kAtOffset;
-    if (one.mode == QueueReset::Mode::kPurge && one.offset == kNoOffset)
-      queues.open(one.topic, one.partition, QueueStart::kLatest);
+    if (one.mode == QueueReset::Mode::kPurge)
+      queues.open(one.topic, one.partition, QueueStart::kPurge, one.offset);
     else if (one.mode == QueueReset::Mode::kComplete)
       queues.complete(one.topic, one.partition, start, one.offset);
     else

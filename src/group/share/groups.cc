@@ -64,6 +64,13 @@ bool is_only_a_copy(const ShareGroup* group, const Topics& topics) {
   return group->state().members.empty();
 }
 
+bool has_order_for(const ShareGroup& group, const std::vector<QueueReset>& resets) {
+  const auto orders = group.queues().orders();
+  return std::ranges::any_of(resets, [&](const QueueReset& one) {
+    return orders.contains({one.topic.id, one.partition});
+  });
+}
+
 }  // namespace
 
 ShareGroups::ShareGroups(const Table& stored, const Options& options, const Topics& topics,
@@ -171,10 +178,14 @@ Effects ShareGroups::reset(const Call& call, const std::string& group,
       return only_answer(call, group, OffsetsReply{});
     }
   }
-  ErrorCode error = check_change(group, true);
+  const bool purges = !resets.empty() && resets.front().mode == QueueReset::Mode::kPurge;
+  ErrorCode error = check_change(group, /*creates=*/!purges);
   if (error == ErrorCode::kNonEmptyGroup && !resets.empty() &&
       (restores || std::ranges::count(resets, QueueReset::Mode::kReset, &QueueReset::mode) == 0))
     error = ErrorCode::kNone;
+  // A purge does not supersede an earlier order, and so must not replace it.
+  if (purges && error == ErrorCode::kNone && has_order_for(*find(group), resets))
+    error = ErrorCode::kCoordinatorLoadInProgress;
   Effects out = only_answer(call, group, OffsetsReply{error, {}});
   // A request whose partitions were all refused creates no group, and so takes no id.
   if (error == ErrorCode::kNone && !resets.empty()) find_or_make(group).group.reset(resets, out);

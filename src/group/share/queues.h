@@ -27,12 +27,12 @@ namespace taffrail::group {
 
 using QueueStart = protocol::ShareGroupStatePartitionMetadataValue::Start;
 
-/// An order to one partition: to drop the group's queue, or to open or reset it.
+/// An order to one partition: to drop the group's queue, or to open, reset or purge it.
 struct QueueOrder {
   int64_t serial = 0;
   bool drops = false;
   QueueStart start = QueueStart::kByPolicy;
-  Offset offset = kNoOffset;  ///< With kAtOffset.
+  Offset offset = kNoOffset;  ///< With kAtOffset and kPurge.
   bool adopts = false;        ///< A queue that the partition has stays as it is.
   bool operator==(const QueueOrder&) const = default;
 };

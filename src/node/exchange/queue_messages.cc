@@ -101,7 +101,7 @@ void read_queue_body(ByteReader& in, QueueOrderMessage& message) {
   message.order.start = static_cast<group::QueueStart>(start);
   message.order.offset = Offset(in.i64());
   message.coordinator = queue::Coordinator::decode(in);
-  if (message.group.empty() || start > static_cast<uint8_t>(group::QueueStart::kLatest) ||
+  if (message.group.empty() || start > static_cast<uint8_t>(group::QueueStart::kPurge) ||
       verb > QueueOrderVerb::kAdopt || message.order.serial < 0 ||
       message.coordinator.applied.term.value < 0)
     in.fail();

@@ -30,8 +30,9 @@ QueueOrder order_for(Partition& partition, QueueHost& host, const QueueOrderMess
   if (message.order.start == group::QueueStart::kAtOffset) {
     order.start = QueueOrder::Start::kOffset;
     order.at = message.order.offset.value;
-  } else if (message.order.start == group::QueueStart::kLatest) {
-    order.start = QueueOrder::Start::kLatest;
+  } else if (message.order.start == group::QueueStart::kPurge) {
+    order.start = QueueOrder::Start::kPurge;
+    order.at = message.order.offset.value;
   } else if (starts_by_policy(message)) {
     const queue::Config config = host.config_of(message.group);
     if (config.reset == queue::Config::Reset::kLatest) order.start = QueueOrder::Start::kLatest;

@@ -446,6 +446,20 @@ Queued<QueueOrdered> QueueLeader::carry_out(queue::Change order, bool adopts) {
       led ? std::max(led->decider.queue().first_unfinished(), p_.log_start.visible()) : kNoOffset};
 }
 
+// I-Q2: a purge may come late or twice while members work, so it must not reset the queue.
+Queued<QueueOrdered> QueueLeader::purge(const queue::Change& order) {
+  if (awaits_configs(order.group))
+    return std::unexpected(QueueError{QueueFault::kNotReady, "the queue awaits its configs"});
+  const Led led = find(order.group);
+  if (!led) return carry_out(order, /*adopts=*/false);
+  TRY(carry_out(order, /*adopts=*/true));
+  led->decider.discard_below(order.next);
+  follow_up(led, conditions());
+  // Even an empty update is appended, because a deposed leader may lack the records.
+  add_change(led->decider.take_update(open_round_.number));
+  return QueueOrdered{ticket(), led->decider.queue().first_unfinished()};
+}
+
 std::vector<std::string> QueueLeader::refused_groups() const {
   std::vector<std::string> groups;
   for (const auto& [group, time] : refused_)

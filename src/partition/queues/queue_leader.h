@@ -91,6 +91,8 @@ class QueueLeader : public std::enable_shared_from_this<QueueLeader> {
 
   /// `order` is a kOpen or kDrop.
   Queued<QueueOrdered> carry_out(queue::Change order, bool adopts);
+  /// `order` is a kOpen. It is appended only if the group's queue is missing or lost.
+  Queued<QueueOrdered> purge(const queue::Change& order);
   std::vector<std::string> refused_groups() const;
   /// The lowest start offset of all queues, with the decisions that are not committed.
   Offset oldest_needed() const;

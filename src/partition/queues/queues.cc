@@ -124,6 +124,8 @@ Faulty<Offset> start_of(Task& task, Partition& partition, const QueueOrder& orde
   const ReadView view = partition.view();
   if (order.start == QueueOrder::Start::kEarliest) return view.log_start;
   if (order.start == QueueOrder::Start::kOffset) return std::max(Offset(order.at), view.log_start);
+  if (order.start == QueueOrder::Start::kPurge)
+    return std::max(std::min(Offset(order.at), view.log_end), view.log_start);
   if (order.start == QueueOrder::Start::kLatest) return view.high_watermark;
   const Offset found = TRY(partition.find_by_time(task, std::max<int64_t>(order.at, 0))).offset;
   return found == kNoOffset ? view.high_watermark : found;
@@ -278,6 +280,8 @@ Queued<QueueOrdered> Queues::order(Task& task, const QueueOrder& order) {
     change.serial = order.serial;
   }
   if (!leader_) begin_leadership();
+  if (change.makes_queue() && order.start == QueueOrder::Start::kPurge)
+    return leader_->purge(change);
   return leader_->carry_out(std::move(change),
                             order.adopts && order.kind == QueueOrder::Kind::kOpen);
 }

@@ -97,6 +97,9 @@ struct QueueOrder {
     /// The offset `at`. A lower one than the log's start means that start. As in Kafka, it may lie
     /// beyond the log's end, and the records up to it are then skipped.
     kOffset,
+    /// The offset `at`, but at most the log's end. A queue that is open and not lost only discards
+    /// the records below it.
+    kPurge,
   };
   Kind kind = Kind::kOpen;
   std::string group = {};

@@ -29,7 +29,7 @@ struct AlterShareGroupOffsetsRequest {
   enum class Mode : int8_t {
     kReset = 0,
     kComplete = 1,  ///< Queues that exist stay as they are.
-    kPurge = 2,     ///< As kReset, but a start_offset of -1 is the end of the log.
+    kPurge = 2,     ///< Discards the records below start_offset, and leaves the others as they are.
   };
 
   struct Partition {

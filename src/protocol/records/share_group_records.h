@@ -128,7 +128,7 @@ struct ShareGroupStatePartitionMetadataValue {
     kByPolicy = 0,  ///< As the group's share.auto.offset.reset says.
     kEarliest = 1,  ///< At the start of the log.
     kAtOffset = 2,
-    kLatest = 3,  ///< At the end of the log; from format level 5 on.
+    kPurge = 3,  ///< At the offset, unless it is further already; from format level 5 on.
   };
 
   /// Taffrail's own: the order to open or reset the queue of one partition.
@@ -137,7 +137,7 @@ struct ShareGroupStatePartitionMetadataValue {
     /// It is new for each order, so that a repeated order changes nothing.
     int64_t serial = 0;
     Start start = Start::kByPolicy;
-    Offset offset = kNoOffset;  ///< With kAtOffset.
+    Offset offset = kNoOffset;  ///< With kAtOffset and kPurge.
     bool adopts = false;        ///< From format level 5 on.
     UnknownTags unknown_tags = {};
 

@@ -6,16 +6,18 @@
 
 namespace taffrail::admin {
 
-/// The offset after the remaining records of the leader epochs up to `epoch`; kNoOffset if the
-/// leader does not know that epoch. Errors: kNotFound, kRefused, kUnavailable, kCancelled.
+/// The offset after the remaining records of the leader epochs up to `epoch`, or without it of all
+/// epochs before the leader's; kNoOffset if the leader does not know that epoch.
+/// Errors: kNotFound, kRefused, kUnavailable, kCancelled.
 inline Result<Offset> end_of_epoch(Task& task, client::Cluster& cluster,
-                                   const client::TopicPartition& at, int32_t epoch,
+                                   const client::TopicPartition& at, std::optional<int32_t> epoch,
                                    Instant deadline) {
   return client::calls::until_settled(task, cluster, deadline, [&]() -> Result<Offset> {
     const client::LeaderView leader = TRY(cluster.leader(task, at, deadline));
     protocol::OffsetForLeaderEpochRequest request;
     request.replica_id = kNoBroker;
-    request.topics.push_back({at.topic, {{at.partition, leader.epoch, epoch}}});
+    request.topics.push_back(
+        {at.topic, {{at.partition, leader.epoch, epoch.value_or(leader.epoch - 1)}}});
     const auto response = cluster.call(task, leader.broker, request, deadline);
     if (!response) {
       cluster.forget_leader(at, leader.epoch);

@@ -84,10 +84,14 @@ class RetentionPreview {
       else if (is_own)
         after.erase(config.name);
     }
+    // Brokers list some configs only once they are set.
+    for (const auto& [name, value] : changes)
+      if (value) after.emplace(name, *value);
     TopicConfig present = TopicConfig::from(before);
     if (resumes_ && !topic.internal) present.deleted = present.compacted = false;
-    const TopicConfig wanted = TopicConfig::from(after);
-    if (present.is_retention_paused && !wanted.is_retention_paused) present.deleted = false;
+    TopicConfig wanted = TopicConfig::from(after);
+    for (TopicConfig* config : {&present, &wanted})
+      if (config->is_retention_paused) config->deleted = config->compacted = false;
     if (present.keeps_unfinished && !wanted.keeps_unfinished) present.retention_ms = -1;
     count(task, topic, present, wanted);
     return {};

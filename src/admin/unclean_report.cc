@@ -3,32 +3,12 @@
 #include <fmt/core.h>
 
 #include "admin/access/grants.h"
+#include "admin/epoch_end.h"
 #include "admin/group_lag.h"
-#include "admin/placement.h"
 #include "base/printable.h"
-#include "protocol/messages/offset_for_leader_epoch.h"
 
 namespace taffrail::admin {
 namespace {
-
-// Producers continue at once, so the present end of the log does not tell.
-Result<Offset> end_at_election(Task& task, client::Cluster& cluster,
-                               const client::TopicPartition& at, Instant deadline) {
-  for (;;) {
-    const client::LeaderView leader = TRY(cluster.leader(task, at, deadline));
-    protocol::OffsetForLeaderEpochRequest request;
-    request.replica_id = kNoBroker;
-    request.topics.push_back({at.topic, {{at.partition, leader.epoch, leader.epoch - 1}}});
-    const auto response = TRY(cluster.call(task, leader.broker, request, deadline));
-    if (response.topics.size() != 1 || response.topics[0].partitions.size() != 1)
-      return client::mismatched_response("OffsetForLeaderEpoch");
-    const auto& answer = response.topics[0].partitions[0];
-    if (answer.error_code == protocol::ErrorCode::kNone) return answer.end_offset;
-    // The next request fails if the deadline has passed.
-    cluster.forget_leader(at, leader.epoch);
-    TRY(cluster.runtime().sleep_for(task, kProgressPause));
-  }
-}
 
 void add_groups_ahead(Task& task, Inquiry& inquiry,
                       const std::map<client::TopicPartition, Offset>& ends,
@@ -55,8 +35,9 @@ void add_groups_ahead(Task& task, Inquiry& inquiry,
 }  // namespace
 
 void UncleanReport::add(Task& task, const client::TopicPartition& elected) {
+  // Producers continue at once, so the present end of the log does not tell.
   const Result<Offset> end =
-      end_at_election(task, cluster_, elected, cluster_.runtime().now() + 5_s);
+      end_of_epoch(task, cluster_, elected, std::nullopt, cluster_.runtime().now() + 5_s);
   if (end) ends_[elected] = *end;
   lines_.push_back(end ? fmt::format("{} continues at offset {}", elected.text(), end->value)
                        : fmt::format("{} could not be checked: {}", elected.text(),

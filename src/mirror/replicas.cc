@@ -84,8 +84,7 @@ MirrorReply append_to_replica(Task& task, BrokerContext& shard, const MirrorRequ
   const Fault not_ready{PartitionFault::kNotLeader, "This broker does not lead the partition."};
   Partition* partition = shard.find_partition(given.key);
   if (partition == nullptr) return reply_of_fault(not_ready);
-  if (const TopicMirror& role = partition->mirroring().wanted();
-      role.role != MirrorRole::kFollowing || !role.mirror.empty() || !role.source_cluster.empty())
+  if (!partition->mirroring().wanted().follows(CopyOrigin::kTrash))
     return {kPolicyViolation, "The topic is not being undeleted."};
   const std::optional<MirrorTicket> ticket = partition->mirroring().ticket();
   if (!ticket) return reply_of_fault(not_ready);

@@ -76,9 +76,13 @@ MirrorReply list_from_image(BrokerContext& broker, const MirrorRequest& request)
   MirrorReply reply{.identity = identity_of_cluster(broker)};
   for (const auto& [name, record] : image.mirrors())
     if (request.mirror.empty() || name == request.mirror) reply.mirrors.push_back({record});
-  for (const TopicRecord* topic : selected_topics(image, request))
+  const bool pauses_all = withholds_deletion(image);
+  for (const TopicRecord* topic : selected_topics(image, request)) {
     reply.topics.push_back(
         {topic->name, topic->id, static_cast<int32_t>(topic->partitions.size()), topic->mirror});
+    if (pauses_all || is_config_true(topic->configs, kRetentionPausedConfig))
+      reply.topics.back().configs.emplace(kRetentionPausedConfig, "true");
+  }
   std::ranges::sort(reply.topics, {}, &MirrorTopic::name);
   return reply;
 }

@@ -153,7 +153,7 @@ constexpr std::array kKeys = {
                    "log ends. The schema registry sets it on its topic. Ordinary producers and "
                    "transactions cannot write to such a topic."},
     TopicConfigKey{"taffrail.retention.paused", kBoolean, "false", "", true,
-                   "If true, retention.ms and retention.bytes delete no records of this topic. "
+                   "If true, retention and compaction delete no records of this topic. "
                    "`backup restore` sets it."},
     TopicConfigKey{
         kShareHeadersConfig, kBoolean, "false", "", true,
@@ -387,7 +387,8 @@ bool validates_schema_ids(const ConfigMap& set) {
 }
 
 void TopicConfig::allow_compaction(const ConfigMap& broker) {
-  compaction_allowed = long_of(broker, "log.cleaner.threads").value_or(1) > 0;
+  compaction_allowed =
+      long_of(broker, "log.cleaner.threads").value_or(1) > 0 && !is_retention_paused;
   cleaner_backoff_ms = long_of(broker, "log.cleaner.backoff.ms").value_or(cleaner_backoff_ms);
   // Kafka's "no limit" is the largest double.
   if (const auto rate = double_of(broker, "log.cleaner.io.max.bytes.per.second");

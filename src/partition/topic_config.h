@@ -123,7 +123,7 @@ struct TopicConfig {
   int64_t local_retention_bytes = -2;  ///< -2: as `retention_bytes`.
 
   // The broker's own, by allow_compaction().
-  bool compaction_allowed = false;
+  bool compaction_allowed = false;  ///< Also false while the topic is paused.
   int64_t cleaner_backoff_ms = 15'000;
   int64_t cleaner_bytes_per_second = 0;  ///< 0: no limit.
 

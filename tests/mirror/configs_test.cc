@@ -60,6 +60,18 @@ TEST(MirrorConfigs, OwnRetentionIsSetOnceAndIsUnlimitedForARescue) {
   EXPECT_EQ(configs_to_set(mirror, "t", source, nullptr), (ConfigMap{{"retention.ms", "-1"}}));
 }
 
+TEST(MirrorConfigs, OwnRetentionTakesAPauseOnlyAgainstCompactionAndNeverEndsIt) {
+  const MirrorRecord mirror{.spec = {.has_own_retention = true}, .source = {"east", true}};
+  const ConfigMap pause{{"taffrail.retention.paused", "true"}};
+  TopicRecord copy;
+  EXPECT_EQ(configs_to_set(mirror, "t", pause, &copy), ConfigMap());
+  ConfigMap source = pause;
+  source["cleanup.policy"] = "compact";
+  EXPECT_EQ(configs_to_set(mirror, "t", source, &copy), source);
+  copy.configs = source;
+  EXPECT_EQ(configs_to_set(mirror, "t", {{"cleanup.policy", "compact"}}, &copy), ConfigMap());
+}
+
 TEST(MirrorConfigs, TheValuesOfKafka3AreTranslated) {
   const ConfigMap source{{"segment.bytes", "1024"},
                          {"message.timestamp.difference.max.ms", "5"},

@@ -61,6 +61,8 @@ struct ScriptedKafka {
   std::optional<std::string> delete_retention_ms = "86400000";
   std::string policy = "delete";
   ByteCount sent_bytes = 0;
+  /// If set, a comparison gets one batch at a time, and only when it asks for it again.
+  std::optional<Offset> loaded;
 
   ApiVersionsResponse answer(const ApiVersionsRequest&) const {
     return {.api_keys = {
@@ -117,6 +119,8 @@ struct ScriptedKafka {
       if (fetch_version >= 13 && request.topics[0].topic_id != id)
         part.error_code = ErrorCode::kUnknownTopicId;
       int64_t space = std::min<int64_t>(left, asked.partition_max_bytes);
+      if (loaded && request.isolation_level == IsolationLevel::kReadCommitted)
+        space = std::exchange(*loaded, asked.fetch_offset) == asked.fetch_offset ? 1 : 0;
       for (const Slice& batch : log.batches) {
         if (part.error_code != ErrorCode::kNone || space <= 0) break;
         if (const auto view = BatchView::of(batch);
@@ -409,6 +413,14 @@ TEST_F(ScriptedSource, NoticesAMissedTombstoneOnAnUnbrokenConnection) {
   log().end += 1;
   log().put("later");
   expect_at(2, MirrorStop::kMissedTombstones);
+}
+
+TEST_F(ScriptedSource, AComparisonGoesOnAfterASlowRead) {
+  follow_two_batches();
+  kafka.loaded = kNoOffset;
+  log().end += 10;
+  log().add(1);
+  expect_at(15);
 }
 
 TEST_F(ScriptedSource, AnUnknownEpochProvesNothing) {

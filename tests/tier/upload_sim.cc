@@ -222,6 +222,26 @@ TEST_F(Uploads, CompactionBeginsAGenerationWithoutTheReplacedRecords) {
   EXPECT_LT(uploaded(), 30);
 }
 
+// The command is that of an earlier leader, which had compacted further than this one.
+TEST_F(Uploads, NoDropEndsBeforeATombstoneThatMayBeForgotten) {
+  create_tiered("-2");
+  write(50);
+  ASSERT_TRUE(leader().tiering().droppable(Offset(29)));
+  on_leader([&](Task&, Runtime&) {
+    PartitionCommand command;
+    command.kind = PartitionCommand::Kind::kForget;
+    command.start = Offset(30);
+    Entry entry;
+    entry.meta.kind = EntryKind::kCommand;
+    entry.meta.base_offset = Offset(50);
+    entry.payload = command.encode();
+    ASSERT_TRUE(leader().group()->propose(std::span(&entry, 1)));
+  });
+  world.run_for(1_s);
+  EXPECT_FALSE(leader().tiering().droppable(Offset(29)));
+  EXPECT_GE(leader().tiering().droppable(Offset(50)).value().first, Offset(30));
+}
+
 TEST_F(Uploads, ANewLeaderUploadsAgainIfAnObjectIsMissingAndItsLogIsComplete) {
   create({{"taffrail.backup", "true"}});
   write(50);
@@ -376,6 +396,20 @@ TEST_F(Uploads, TheLocalLogAloneShowsWhichColdRecordsAreDeleted) {
     }
   });
   EXPECT_EQ(stated.value, 7);
+}
+
+// Compaction may have removed the command that moved the start, and the snapshots may be lost.
+TEST_F(Uploads, AStartThatOnlyTheLogKnowsIsNotTakenForLostObjects) {
+  create({});
+  write(30);
+  on_leader([&](Task&, Runtime&) {
+    Log& log = leader().log();
+    EXPECT_TRUE(log.set_log_start(Offset(7), log.first_index(), std::nullopt));
+  });
+  world.run_for(10_s);
+  EXPECT_EQ(set("remote.storage.enable", "true"), "");
+  world.run_for(10_s);
+  EXPECT_EQ(start(), 7);
 }
 
 // The cut stands for a log that has lost the entries of its newest tables.

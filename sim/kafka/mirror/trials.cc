@@ -33,12 +33,15 @@ Result<> Trial::run(MirrorStep what, int64_t amount) {
   using enum MirrorStep;
   if (what == kUndelete) return undelete();
   const bool is_variant = (amount & 1) != 0;
-  if (what == kLatePause) return pause_before_rejoin(is_variant);
+  // Among several brokers, the confirmation of a loss may be on its way, and end the pause.
+  const bool may_pause_cluster = sites_.replicas(from_) == 1;
+  if (what == kLatePause)
+    return pause_before_following(is_variant, (amount & 2) != 0,
+                                  (amount & 4) != 0 && may_pause_cluster);
   if ((amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
   if (what == kExpired) {
     spec_.has_own_retention = (amount & 4) != 0;
-    // Among several brokers, the confirmation of a loss may be on its way, and end the pause.
-    return keep_expired(is_variant && sites_.replicas(from_) == 1);
+    return keep_expired(is_variant && may_pause_cluster);
   }
   // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
   if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
@@ -75,6 +78,25 @@ Result<> Trial::trim(Offset start) {
   });
 }
 
+Result<> Trial::alter(Site site, std::string_view config, const std::string& value) {
+  return insist("alter a topic", [&] {
+    return client::Admin(c_.at(site))
+        .alter_topic(c_.task, at(site).topic, {{std::string(config), value}}, soon());
+  });
+}
+
+Result<> Trial::alter_cluster(Site site, std::string_view config, const std::string& value) {
+  const std::map<std::string, std::optional<std::string>> change{{std::string(config), value}};
+  return insist("alter a cluster", [&] {
+    return client::ClusterAdmin(c_.at(site)).alter_configs(c_.task, {}, change, soon());
+  });
+}
+
+Result<> Trial::pause_cluster(bool is_paused) {
+  judge_.deeds.paused = is_paused ? std::optional(from_) : std::nullopt;
+  return alter_cluster(from_, kRetentionPausedConfig, is_paused ? "true" : "false");
+}
+
 Result<> Trial::add() {
   TRY(insist("add", [&] {
     return admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout()));
@@ -107,19 +129,13 @@ Result<> Trial::end() {
 
 // Judge::check_keys() fails a copy that goes on with the deleted key.
 Result<> Trial::miss_tombstone(bool lowers) {
-  const auto keep_for = [this](const char* ms) {
-    return insist("alter a topic", [&] {
-      return client::Admin(c_.at(from_))
-          .alter_topic(c_.task, name_, {{"delete.retention.ms", ms}}, soon());
-    });
-  };
   judge_.deeds.tombstones_expire = true;
   TRY(create({{"cleanup.policy", "compact"},
               {"max.compaction.lag.ms", "1"},
               {"delete.retention.ms", lowers ? "86400000" : "100"}}));
   TRY(add());
   TRY(pause());
-  if (lowers) TRY(keep_for("100"));
+  if (lowers) TRY(alter(from_, "delete.retention.ms", "100"));
   TRY(write("a", /*are_deleted=*/true));
   const Offset after = log(from_).end;
   // The tombstone goes in the compaction after the one that allows it.
@@ -128,7 +144,7 @@ Result<> Trial::miss_tombstone(bool lowers) {
     TRY(write("b"));
     TRY(c_.sleep(300_ms));
   }
-  TRY(keep_for("86400000"));
+  TRY(alter(from_, "delete.retention.ms", "86400000"));
   TRY(catch_up(/*may_stop=*/true));
   if (log(to_).state.stop != MirrorStop::kNone) ++judge_.reached["stops for missed tombstones"];
   return end();
@@ -142,10 +158,7 @@ Result<> Trial::cross_cold_gaps() {
   TRY(pause());
   TRY(write("abab"));
   TRY(c_.sleep(600_ms));
-  TRY(insist("alter a topic", [&] {
-    return client::Admin(c_.at(from_))
-        .alter_topic(c_.task, name_, {{"cleanup.policy", "delete"}}, soon());
-  }));
+  TRY(alter(from_, "cleanup.policy", "delete"));
   for (const Site site : {from_, to_}) {
     TRY(insist("tier a topic", [&]() -> Result<> {
       if (site == to_) TRY(catch_up());
@@ -154,6 +167,9 @@ Result<> Trial::cross_cold_gaps() {
     TRY(write("d"));
     TRY(c_.sleep(600_ms));
   }
+  // The promotion needs the source's retention, although that is below the copy's local one.
+  TRY(alter(to_, "local.retention.bytes", "2000000000"));
+  TRY(alter(from_, "retention.bytes", "1000000000"));
   return end();
 }
 
@@ -300,60 +316,56 @@ Result<> Trial::delete_groups() {
   return read_at_copy(kept, Offset(2));
 }
 
-// Judge::see_start() fails a site that deletes a record. The copy's team may not pause retention.
+// The judge fails a site that deletes or compacts a record. The copy's team may set no pause.
 Result<> Trial::keep_expired(bool by_cluster) {
   const std::string paused(kRetentionPausedConfig);
-  const auto configure = [this](Site site, const std::string& name, const std::string& value) {
-    const std::map<std::string, std::optional<std::string>> change{{name, value}};
-    return insist("alter a cluster", [&] {
-      return client::ClusterAdmin(c_.at(site)).alter_configs(c_.task, {}, change, soon());
-    });
-  };
-  TRY(configure(to_, "taffrail.topic.limits." + at(to_).topic, paused + "=false"));
-  if (by_cluster) {
-    judge_.deeds.paused = from_;
-    TRY(configure(from_, paused, "true"));
-  }
-  TRY(create({{"retention.ms", "100"}, {paused, by_cluster ? "false" : "true"}}));
+  TRY(alter_cluster(to_, "taffrail.topic.limits." + at(to_).topic, paused + "=false"));
+  if (by_cluster) TRY(pause_cluster(true));
+  TRY(create({{"cleanup.policy", spec_.prefix.empty() ? "compact,delete" : "compact"},
+              {"max.compaction.lag.ms", "1"},
+              {"retention.ms", "100"},
+              {paused, by_cluster ? "false" : "true"}}));
+  judge_.find(from_, name_)->keeps_all = true;
+  TRY(write("ab"));
   TRY(add());
   TRY(end());
   if (!by_cluster) return {};
   judge_.deeds.trims[{from_, at(from_)}] = Offset(INT64_MAX);
   TRY(c_.sleep(500_ms));
-  judge_.deeds.paused.reset();
-  return configure(from_, paused, "false");
+  return pause_cluster(false);
 }
 
 // The new primary may delete the records at any time, or has done so before its own pause.
-Result<> Trial::pause_before_rejoin(bool at_both) {
-  const auto pause_at = [this](Site site) {
-    return insist("alter a topic", [&] {
-      return client::Admin(c_.at(site))
-          .alter_topic(c_.task, name_, {{std::string(kRetentionPausedConfig), "true"}}, soon());
-    });
-  };
+Result<> Trial::pause_before_following(bool at_both, bool reverses, bool by_cluster) {
+  admin::PromotionOptions options{.which = {name_}, .is_forced = !reverses};
+  if (reverses) options.source = &c_.at(from_);
   TRY(create());
   TRY(add());
-  TRY(person_.promote(c_, to_, {.which = {name_}, .is_forced = true}, person_.timeout()));
-  TRY(pause_at(from_));
+  TRY(person_.promote(c_, to_, options, person_.timeout()));
+  TRY(by_cluster ? pause_cluster(true) : alter(from_, kRetentionPausedConfig, "true"));
   if (at_both) {
     judge_.deeds.trims[{to_, at(to_)}] = Offset(1);
     TRY(insist("delete records", [&] {
       return client::ClusterAdmin(c_.at(to_)).trim(c_.task, at(to_), Offset(1), soon());
     }));
-    TRY(pause_at(to_));
+    TRY(alter(to_, kRetentionPausedConfig, "true"));
   }
-  spec_.source = name_of(to_);
-  TRY(insist("rejoin", [&] {
-    return admin::rejoin_mirror(c_.task, c_.at(from_), spec_, c_.in(person_.timeout()));
-  }));
+  if (reverses) {
+    options.reverse = fmt::format("{}-{}", name_of(to_), name_);
+    (void)admin::promote_mirror(c_.task, c_.at(to_), options, c_.in(person_.timeout()));
+  } else {
+    spec_.source = name_of(to_);
+    TRY(insist("rejoin", [&] {
+      return admin::rejoin_mirror(c_.task, c_.at(from_), spec_, c_.in(person_.timeout()));
+    }));
+  }
   // Among several brokers, a loss of metadata may have paused the new primary too.
   if (judge_.find(from_, name_)->follows() && sites_.scenario.brokers == 2)
     judge_.blame(violated("I-F2 nothing missing",
                           "{} has its retention paused, and follows a source that deletes", name_));
   for (const Site site : {from_, to_})
     (void)admin::remove_mirror(c_.task, c_.at(site), name_, soon());
-  return {};
+  return by_cluster ? pause_cluster(false) : Result<>();
 }
 
 // Faults may destroy the trash, so only an undelete that reports a whole copy is judged.

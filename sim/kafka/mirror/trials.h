@@ -38,6 +38,10 @@ class Trial {
   /// Each letter is a key.
   Result<> write(std::string_view keys, bool are_deleted = false);
   Result<> trim(Offset start);
+  Result<> alter(Site site, std::string_view config, const std::string& value);
+  Result<> alter_cluster(Site site, std::string_view config, const std::string& value);
+  /// Pauses or resumes retention in the source's cluster.
+  Result<> pause_cluster(bool is_paused);
   Result<> add();
   Result<> pause();
   Result<> catch_up(bool may_stop = false);
@@ -56,7 +60,7 @@ class Trial {
   Result<> delete_groups();
   Result<> undelete();
   Result<> keep_expired(bool by_cluster);
-  Result<> pause_before_rejoin(bool at_both);
+  Result<> pause_before_following(bool at_both, bool reverses, bool by_cluster);
 
   // mistakes.cc
   Result<> see_refused(std::string_view what, client::Cluster& by, const MirrorRequest& request);

@@ -78,4 +78,16 @@ void add_caching_to_some(Scenario& s) {
   if (draws.hits(1, s.run == RunKind::kLiveness ? 24 : 7, "write.caching")) add_caching(s);
 }
 
+void add_caching_to_sites(Scenario& s, Stream& draws, bool (*is_gentle)(const Fault&)) {
+  using enum FaultKind;
+  static constexpr FaultKind kGentle[] = {
+      kPause,    kSlowCpu,  kIsolate,   kSplit,     kOneWay,     kBridge, kLinkSlow, kConnReset,
+      kHalfOpen, kDiskSlow, kStuckSync, kClockJump, kClockDrift, kHeal,   kLookups,  kHold};
+  const auto spares_brokers = [&](const Fault& fault) {
+    return is_of_model(fault.kind) ? is_gentle(fault) : std::ranges::count(kGentle, fault.kind) > 0;
+  };
+  if (std::ranges::all_of(s.faults, spares_brokers) && draws.hits(1, 2, "write.caching"))
+    s.stated["topic.write_caching"] = std::to_underlying(CachingUse::kOn);
+}
+
 }  // namespace taffrail::sim

@@ -20,5 +20,8 @@ bool is_step_of_caching(std::string_view note);
 void add_caching(Scenario& scenario);
 /// Gives it to about one scenario in five.
 void add_caching_to_some(Scenario& scenario);
+/// Gives it to half of the scenarios with two sites in which no broker can crash, because their
+/// oracles excuse no lost record. `is_gentle` says that of the model's own faults.
+void add_caching_to_sites(Scenario& scenario, Stream& draws, bool (*is_gentle)(const Fault&));
 
 }  // namespace taffrail::sim

@@ -44,6 +44,8 @@ Result<> Operator::set_up(Client& c) {
   Changes pace = {
       {std::string(kBackupIntervalConfig), std::to_string(set.time("tier.interval").ms())},
       {std::string(kBackupRetentionConfig), std::to_string(judge_.deeds.backup_retention_ms)}};
+  // A team that may not pause its retention can still get a restored topic.
+  pace["taffrail.topic.limits.old"] = "taffrail.retention.paused=false";
   for (const char* way : {"copy", "fetch"})
     if (set.on("tier.rate_bytes"))
       pace[fmt::format("remote.log.manager.{}.max.bytes.per.second", way)] =
@@ -170,6 +172,7 @@ Result<> Operator::create(Client& c, const std::string& name) {
                          name == kOrders || name == kTable ? sites_.replicas(kEast) : int16_t{1}};
   auto& configs = topic.configs;
   configs["segment.ms"] = "100";
+  if (set.on("topic.write_caching")) configs["write.caching"] = "true";
   configs[name == kTable ? "taffrail.backup" : "remote.storage.enable"] = "true";
   if (name != kTable && set.on("tier.local_bytes"))
     configs["local.retention.bytes"] = set.word("tier.local_bytes");

@@ -11,6 +11,7 @@
 #include "admin/inquiry.h"
 #include "admin/mirror/site.h"
 #include "base/text/strings.h"
+#include "controller/image/rewinds.h"
 #include "controller/mirror/filters.h"
 #include "protocol/messages/describe_configs.h"
 #include "registry/adopt.h"
@@ -496,6 +497,25 @@ class Promoter {
     return {};
   }
 
+  /// The old source may have paused retention since the last round.
+  Result<> check_pauses(Task& task, const MirroredTopics& turning,
+                        const MirroredTopics& promoted) const {
+    if (reversed_.spec.has_own_retention) return {};
+    const MirroredTopics paused = topics_where(turning, [](const MirroredTopic& t) {
+      return is_config_true(t.configs, kRetentionPausedConfig);
+    });
+    const MirroredTopics described = mirrored_topics(TRY(source_->await_roles(task, paused)));
+    auto copies = topics_by_id(promoted);
+    for (const MirroredTopic& original : described)
+      if (needs_own_pause(original, copies[original.mirror.sealed_for]))
+        return fail(Errc::kRefused,
+                    fmt::format("the topics are promoted, but not reversed: {} keeps records of {} "
+                                "at the old source that this cluster does not keep; run `taffrail "
+                                "mirror add {} --rejoin` there",
+                                kRetentionPausedConfig, original.name, options_.reverse));
+    return {};
+  }
+
   Result<> reverse(Task& task, const MirroredTopics& promoted) {
     TRY(check_history(task, promoted));
     auto originals = topics_by_id(mirrored_topics(TRY(source_->list(task))));
@@ -516,6 +536,7 @@ class Promoter {
                         "run `taffrail mirror add {} --rejoin` there",
                         copy.name, options_.reverse));
     }
+    TRY(check_pauses(task, turning, promoted));
     // The final round may have copied what this cluster lacked at the first check.
     if (!turning.empty() && may_lose_access_) {
       MirrorReply check =

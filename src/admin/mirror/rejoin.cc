@@ -11,13 +11,19 @@
 namespace taffrail::admin {
 namespace {
 
-/// Says why the sealed topic `ours` cannot follow `copy`, unless it can. `pause` has the copy's
-/// value if following would replace a pause of retention here.
+/// Says why the sealed topic `ours` cannot follow `copy`, unless it can.
 RejoinedTopic compare_with_copy(const MirroredTopic& ours, const MirroredTopic& copy,
-                                const ConfigMap& pause) {
+                                bool has_own_retention) {
   RejoinedTopic verdict{.name = ours.name, .rescue_from = MirrorFrom::kStart};
   if (copy.mirror.source_id != ours.id) {
     verdict.why_not = "the other cluster's topic of this name is not a copy of it";
+    return verdict;
+  }
+  if (!has_own_retention && needs_own_pause(ours, copy)) {
+    verdict.why_not = fmt::format(
+        "{} keeps records here that the other cluster does not keep; if you do not need them, "
+        "remove that config and repeat the command",
+        kRetentionPausedConfig);
     return verdict;
   }
   for (size_t i = 0; i < std::min(ours.reports.size(), copy.reports.size()); ++i) {
@@ -30,12 +36,6 @@ RejoinedTopic compare_with_copy(const MirroredTopic& ours, const MirroredTopic& 
     if (theirs.missed_end > p.start) {
       verdict.why_not = fmt::format("the copy of partition {} lacks records before offset {}", i,
                                     theirs.missed_end.value);
-      return verdict;
-    }
-    if (pause.contains(kRetentionPausedConfig) &&
-        (!is_config_true(pause, kRetentionPausedConfig) || copy.reports[i].start > p.start)) {
-      verdict.why_not = fmt::format("{} keeps records here that the other cluster does not keep",
-                                    kRetentionPausedConfig);
       return verdict;
     }
     if (p.end != theirs.fork)
@@ -74,12 +74,10 @@ class Rejoiner {
     MirroredTopics sealed = TRY(topics_to_seal(task, before));
     TRY(here_.change(task, {.kind = MirrorChange::Kind::kSeal, .is_forced = true}, "", sealed));
     sealed = TRY(here_.await_seals(task, sealed));
-    std::map<TopicId, ConfigMap> pauses;
-    if (!spec_.has_own_retention)
-      for (const MirrorTopic& topic : check_.topics) pauses[topic.id] = topic.configs;
     MirroredTopics turning;
     for (const MirroredTopic& ours : sealed) {
-      const RejoinedTopic verdict = compare_with_copy(ours, copies_[ours.name], pauses[ours.id]);
+      const RejoinedTopic verdict =
+          compare_with_copy(ours, copies_[ours.name], spec_.has_own_retention);
       if (verdict.why_not.empty())
         turning.push_back(following_from_forks(ours, copies_[ours.name]));
       else

@@ -153,10 +153,10 @@ void judge_mirrors(const MirrorReply& described, Findings& findings) {
       findings.note("topic sealed", topic.name,
                     "a promotion in another cluster, or `taffrail mirror add --rejoin`, has ended "
                     "writes and paused retention");
-    else if (topic.follows() && topic.mirror.mirror.empty() && !topic.mirror.source_cluster.empty())
+    else if (topic.mirror.follows(CopyOrigin::kBackup))
       findings.note("restore unfinished", topic.name,
                     "the topic is read-only until its restore ends; see `taffrail tier status`");
-    else if (topic.follows() && topic.mirror.mirror.empty())
+    else if (topic.mirror.follows(CopyOrigin::kTrash))
       findings.note("undelete unfinished", topic.name,
                     "the topic is read-only until `taffrail topic undelete` has filled it");
     else if (topic.follows())

@@ -7,6 +7,7 @@
 #include "admin/inquiry.h"
 #include "admin/private_request.h"
 #include "base/text/strings.h"
+#include "controller/image/rewinds.h"
 #include "regex/regex.h"
 
 namespace taffrail::admin {
@@ -198,6 +199,13 @@ MirroredTopic following_from_forks(MirroredTopic sealed, const MirroredTopic& co
     if (p.key.partition < sealed.partitions)
       sealed.mirror.first_offsets.push_back(p.state.fork.value);
   return sealed;
+}
+
+bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy) {
+  if (!is_config_true(sealed.configs, kRetentionPausedConfig)) return false;
+  for (size_t i = 0; i < std::min(sealed.reports.size(), copy.reports.size()); ++i)
+    if (copy.reports[i].start > sealed.reports[i].start) return true;
+  return !is_config_true(copy.configs, kRetentionPausedConfig);
 }
 
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind) {

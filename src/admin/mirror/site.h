@@ -60,6 +60,8 @@ std::vector<std::string> names_of_topics(const MirroredTopics& topics);
 std::vector<TopicId> ids_of_topics(const MirroredTopics& topics);
 /// `sealed` as MirrorSite::follow() takes it, to follow `copy` from its forks.
 MirroredTopic following_from_forks(MirroredTopic sealed, const MirroredTopic& copy);
+/// Whether a pause of retention keeps records of `sealed` that it could lose by following `copy`.
+bool needs_own_pause(const MirroredTopic& sealed, const MirroredTopic& copy);
 /// Returns whether there were any.
 bool erase_remarks(MirrorReply& reply, MirrorRemark::Kind kind);
 /// Joins the first `most` texts, without a final stop.

@@ -123,11 +123,8 @@ std::vector<int64_t> schema_limits_for(const ClusterImage& image, std::string_vi
 
 // A mirror asks for a topic's pause by name, and may lack the right to read the cluster's. A list
 // of all configs does not inherit it, because tools store such a list as the topic's own.
-void inherit_retention_pause(BrokerContext& broker, std::string_view topic,
-                             std::vector<Config>& configs) {
-  const ClusterImage& image = broker.controller().image();
-  if (!is_retention_paused(image) || !TopicConfig::from(image.find_topic(topic)->configs).deleted)
-    return;
+void inherit_retention_pause(const ClusterImage& image, std::vector<Config>& configs) {
+  if (!withholds_deletion(image)) return;
   std::erase_if(configs, [](const Config& c) { return c.name == kRetentionPausedConfig; });
   configs.push_back({.name = std::string(kRetentionPausedConfig),
                      .value = "true",
@@ -160,7 +157,7 @@ protocol::DescribeConfigsResponse describe_resources(Pace& pace, BrokerContext& 
     // An empty list asks for all of them, as null does.
     if (auto& keys = resource.configuration_keys; keys && !keys->empty()) {
       if (resource.resource_type == ConfigResourceType::kTopic)
-        inherit_retention_pause(broker, resource.resource_name, out.configs);
+        inherit_retention_pause(broker.controller().image(), out.configs);
       std::ranges::sort(*keys);
       std::erase_if(out.configs,
                     [&](const Config& c) { return !std::ranges::binary_search(*keys, c.name); });

@@ -167,13 +167,15 @@ FetchCall begin_fetch(BrokerContext& broker, int16_t version, OffsetFetchRequest
   fetch.epoch = asked.member_epoch;
   auto& wanted = fetch.wanted;
   bool awaits_restore = false;
+  std::set<std::string_view> restores;
   if (asked.topics) {
     wanted.emplace();
     for (const auto& topic : *asked.topics) {
       const TopicRecord* record = resolve_topic(broker, topic.name, topic.topic_id, version >= 10);
-      awaits_restore |= record == nullptr
-                            ? doubts_unknown
-                            : awaits_restored_offsets(broker.controller().image(), *record);
+      if (record == nullptr)
+        awaits_restore |= doubts_unknown;
+      else if (is_being_restored(record) && restores.insert(record->mirror.source_cluster).second)
+        awaits_restore |= awaits_restored_offsets(broker.controller().image(), *record);
       for (const int32_t index : topic.partition_indexes)
         wanted->push_back({record == nullptr ? bounded_topic(topic.name) : record->name, index});
     }

@@ -14,7 +14,7 @@ std::expected<Partition::EpochEnd, protocol::ErrorCode> find_epoch_end(const Clu
   const PartitionRecord* record = image.find_partition(leader.key());
   const TopicRecord* topic = image.find_topic(leader.key().topic);
   if (record != nullptr && epoch >= 0 && epoch < record->first_term.value &&
-      topic->mirror.since > 0 && topic->mirror.mirror.empty()) {
+      topic->mirror.is_recovered()) {
     if (leader.mirroring().role() == MirrorRole::kFollowing)
       return std::unexpected(protocol::ErrorCode::kNotLeaderOrFollower);
     if (const Offset cut = leader.mirroring().latest().fork; cut != kNoOffset)

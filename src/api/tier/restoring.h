@@ -6,13 +6,8 @@
 
 namespace taffrail::handlers {
 
-inline bool comes_from_backup(const TopicRecord& topic) {
-  return topic.mirror.mirror.empty() && !topic.mirror.source_cluster.empty();
-}
-
 inline bool is_being_restored(const TopicRecord* topic) {
-  return topic != nullptr && topic->mirror.role == MirrorRole::kFollowing &&
-         comes_from_backup(*topic);
+  return topic != nullptr && topic->mirror.follows(CopyOrigin::kBackup);
 }
 
 /// Whether a restore may have created topics that `image` lacks.

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/printable.h"
+#include "base/text/strings.h"
 #include "cli/backup/archive.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
@@ -40,6 +41,19 @@ Result<> archive_tree(Task& task, Session& session, ArchiveWriter& archive, cons
   return {};
 }
 
+// The text is not parsed, because a name may also stand in a reference or a URL, and the files of a
+// source with a mistake are needed too.
+bool names_file(std::string_view text, std::string_view name) {
+  const auto continues_name = [&](size_t at) {
+    return at < text.size() && is_alphanumeric(text[at], ".-_/");
+  };
+  for (size_t at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1))
+    if (at > 0 && (text[at - 1] == '/' || !continues_name(at - 1)) &&
+        !continues_name(at + name.size()))
+      return true;
+  return false;
+}
+
 // The files through which the node reaches its bucket and its sources. A token is left out, because
 // the platform issues it. The directory of the sources may also hold unrelated files.
 Result<std::set<std::string>> find_remote_settings(Task& task, Host& host,
@@ -58,7 +72,7 @@ Result<std::set<std::string>> find_remote_settings(Task& task, Host& host,
     if (!source.ends_with(".properties") && !source.ends_with(".toml")) continue;
     const std::string text = TRY(host.read_whole_file(task, path_of(source), 1_MiB));
     for (const std::string& name : names)
-      if (name == source || text.contains(name)) paths.insert(path_of(name));
+      if (name == source || names_file(text, name)) paths.insert(path_of(name));
   }
   return paths;
 }

@@ -243,8 +243,7 @@ std::expected<Target, Refusal> target_of(const ClusterImage& image,
 
 // The next round would restore the source's value, but not the records that were deleted (I-F2).
 std::optional<std::string> why_source_decides(const TopicRecord& topic, ConfigMap after) {
-  if (topic.mirror.role != MirrorRole::kFollowing || topic.mirror.mirror.empty())
-    return std::nullopt;
+  if (!topic.mirror.follows(CopyOrigin::kMirror)) return std::nullopt;
   ConfigMap before = topic.configs;
   for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms",
                            "retention.bytes", "retention.ms", "taffrail.retention.paused"}) {

@@ -31,7 +31,7 @@ OrRefusal<AddPartitions> widen_one(const ClusterImage& image,
     return refuse(ErrorCode::kPolicyViolation,
                   fmt::format("Topic {} {}, so partitions cannot be added.", topic->name,
                               role.role == MirrorRole::kSealed ? "is sealed"
-                              : role.mirror.empty()            ? "is being undeleted or restored"
+                              : role.is_recovered()            ? "is being undeleted or restored"
                                                                : "follows mirror " + role.mirror));
   const auto present = static_cast<int32_t>(topic->partitions.size());
   if (wanted.count == present)

@@ -42,6 +42,11 @@ inline const BrokerRecord* find_registered_loss(const ClusterImage& image,
   return nullptr;
 }
 
+/// Whether the cluster deletes nothing by config or time, because of a pause or a possible loss.
+inline bool withholds_deletion(const ClusterImage& image) {
+  return is_retention_paused(image) || find_registered_loss(image) != nullptr;
+}
+
 /// A hidden cluster config that the record of a loss comes with, and that ends with the pause.
 inline constexpr std::string_view kUnconfirmedLossConfig = "taffrail.unconfirmed.loss";
 /// Whether access rules may have been lost, and no operator has confirmed the remaining ones.

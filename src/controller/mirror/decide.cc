@@ -255,6 +255,10 @@ MirrorDecision::Verdict MirrorDecision::change_roles() {
                      fmt::format("No topic has the id {}.", given.id.text())};
     if (!seen.insert(given.id).second)
       return invalid_mirror_change(fmt::format("Topic {} is named twice.", topic->name));
+    // The next round would end a pause that the sender has not seen (I-F2).
+    if (kind == MirrorKind::kFollow && is_config_true(topic->configs, kRetentionPausedConfig) &&
+        !is_config_true(given.configs, kRetentionPausedConfig))
+      return wrong_role(*topic, "has had its retention paused meanwhile. Repeat the command");
     if (auto refusal = change_role(*topic, given.mirror)) return refusal;
   }
   if (seen.empty() && (kind == MirrorKind::kPause || kind == MirrorKind::kResume))

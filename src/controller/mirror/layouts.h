@@ -1,6 +1,7 @@
 // The layouts that the records and the messages about mirrors share (controller/fields.h).
 #pragma once
 
+#include "controller/command_table.h"
 #include "controller/mirror/records.h"
 
 namespace taffrail {
@@ -48,6 +49,24 @@ inline constexpr auto kMirrorRecordFields = [](auto& self, auto& walk) {
   walk("is_paused", self.is_paused);
   walk("was_promoted", self.was_promoted);
   walk("is_finished", self.is_finished);
+};
+
+/// The part of a MirrorAccess that a backup holds too.
+inline constexpr auto kCopiedAccessFields = [](auto& self, auto& walk) {
+  walk("is_known", self.is_known);
+  walk("has_keys", self.has_keys);
+  walk.each("rules", self.rules, kRuleFields);
+  walk.each("quotas", self.quotas,
+            [](auto& one, auto& in_one) { in_one.quota("quota", one.entity, one.values); });
+  walk.each("users", self.users, [](auto& one, auto& in_one) {
+    in_one("user", one.user);
+    in_one.number("hash", one.hash);
+    in_one("keys", one.keys);
+  });
+  walk.each("logouts", self.logouts, [](auto& one, auto& in_one) {
+    in_one("principal", one.principal);
+    in_one("time", one.now);
+  });
 };
 
 }  // namespace taffrail

@@ -18,22 +18,9 @@ constexpr auto kMirrorTopicFields = [](auto& self, auto& walk) {
 };
 
 constexpr auto kMirrorAccessFields = [](auto& self, auto& walk) {
-  walk("is_known", self.is_known);
-  walk("has_keys", self.has_keys);
-  walk.each("rules", self.rules, kRuleFields);
-  walk.each("quotas", self.quotas,
-            [](auto& one, auto& in_one) { in_one.quota("quota", one.entity, one.values); });
-  walk.each("users", self.users, [](auto& one, auto& in_one) {
-    in_one("user", one.user);
-    in_one.number("hash", one.hash);
-    in_one("keys", one.keys);
-  });
+  kCopiedAccessFields(self, walk);
   walk("kept_users", self.kept_users);
   walk("salt_key", self.salt_key);
-  walk.each("logouts", self.logouts, [](auto& one, auto& in_one) {
-    in_one("principal", one.principal);
-    in_one("time", one.now);
-  });
 };
 
 constexpr auto kMirrorChangeFields = [](auto& self, auto& walk) {

@@ -17,7 +17,7 @@ struct MirrorTopic {
   int32_t partitions = 0;
   /// In a change, its serial is the one that the sender has seen.
   TopicMirror mirror = {};
-  ConfigMap configs = {};  ///< A change leaves other configs alone. A check reports the pause.
+  ConfigMap configs = {};  ///< A change leaves other configs alone. A list has only the pause.
   int16_t replicas = -1;   ///< Only for a new topic; -1: the default.
 };
 

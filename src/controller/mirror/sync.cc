@@ -10,6 +10,7 @@
 #include "controller/configs/setting_keys.h"
 #include "controller/image/rewinds.h"
 #include "controller/mirror/decide.h"
+#include "controller/tier/configs.h"
 #include "security/identity.h"
 
 namespace taffrail {
@@ -213,8 +214,9 @@ void MirrorDecision::update_copies(ClusterImage& scratch) {
     store_copied_pause(scratch, topic->id, given.configs, context_.next_index, out_);
     if (given.partitions > std::ssize(topic->partitions))
       growth.topics.push_back({topic->name, given.partitions, std::nullopt});
-    of_topics.resources.push_back(
-        merging_configs(kOfTopic, topic->name, configs_of_copy(topic->name, given.configs)));
+    const ConfigMap changes = with_fitting_local_retention(
+        image_, topic->configs, configs_of_copy(topic->name, given.configs));
+    of_topics.resources.push_back(merging_configs(kOfTopic, topic->name, changes));
   }
   include(scratch, growth);
   include(scratch, of_topics);

@@ -28,22 +28,27 @@ std::optional<std::string> why_no_bucket(const ClusterImage& image, std::string_
   return std::nullopt;
 }
 
+TopicConfig acting_tier_config(const ClusterImage& image, const ConfigMap& topic,
+                               ConfigMap defaults) {
+  for (const auto& [id, broker] : image.brokers())
+    defaults.insert(broker.settings.begin(), broker.settings.end());
+  return TopicConfig::from(with_cluster_defaults(topic, defaults));
+}
+
+bool exceeds_total(int64_t local, int64_t total) {
+  return total >= 0 && (local == -1 || local > total);
+}
+
 // Empty if there is no conflict.
 std::string_view tiering_conflict(const ClusterImage& image, const ConfigMap& topic,
                                   const ConfigMap& cluster) {
   if (!is_config_true(topic, kTieredTopicConfig)) return {};
-  ConfigMap defaults = cluster;
-  for (const auto& [id, broker] : image.brokers())
-    defaults.insert(broker.settings.begin(), broker.settings.end());
-  const TopicConfig config = TopicConfig::from(with_cluster_defaults(topic, defaults));
-  const auto exceeds = [](int64_t local, int64_t total) {
-    return total >= 0 && (local == -1 || local > total);
-  };
+  const TopicConfig config = acting_tier_config(image, topic, cluster);
   if (config.compacted)
     return "its cleanup.policy cannot include compact; taffrail.backup uploads compacted topics";
-  if (exceeds(config.local_retention_ms, config.retention_ms))
+  if (exceeds_total(config.local_retention_ms, config.retention_ms))
     return "its local.retention.ms cannot exceed its retention.ms";
-  if (exceeds(config.local_retention_bytes, config.retention_bytes))
+  if (exceeds_total(config.local_retention_bytes, config.retention_bytes))
     return "its local.retention.bytes cannot exceed its retention.bytes";
   if (config.is_copy_disabled && config.is_backed_up)
     return "remote.log.copy.disable needs taffrail.backup=false, because it stops uploads";
@@ -79,6 +84,19 @@ std::optional<std::string> unserved_tier_config(const ClusterImage& image, std::
            "set remote.log.copy.disable=true instead.";
   return new_tiering_conflict(topic, tiering_conflict(image, before, image.cluster_configs()),
                               tiering_conflict(image, after, image.cluster_configs()));
+}
+
+ConfigMap with_fitting_local_retention(const ClusterImage& image, const ConfigMap& before,
+                                       ConfigMap changes) {
+  if (!is_config_true(before, kTieredTopicConfig)) return changes;
+  ConfigMap after = changes;
+  after.insert(before.begin(), before.end());
+  const TopicConfig config = acting_tier_config(image, after, image.cluster_configs());
+  if (exceeds_total(config.local_retention_ms, config.retention_ms))
+    changes["local.retention.ms"] = std::to_string(config.retention_ms);
+  if (exceeds_total(config.local_retention_bytes, config.retention_bytes))
+    changes["local.retention.bytes"] = std::to_string(config.retention_bytes);
+  return changes;
 }
 
 Result<> check_tier_defaults(const ClusterImage& image, const ConfigMap& after) {

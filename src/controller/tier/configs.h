@@ -12,6 +12,9 @@ namespace taffrail {
 /// Why the topic's configs cannot go from `before` to `after`; nothing if they can.
 std::optional<std::string> unserved_tier_config(const ClusterImage& image, std::string_view topic,
                                                 const ConfigMap& before, const ConfigMap& after);
+/// Adds to a topic's `changes` the values that keep its local retention within its new retention.
+ConfigMap with_fitting_local_retention(const ClusterImage& image, const ConfigMap& before,
+                                       ConfigMap changes);
 /// Checks new configs for all brokers. Errors: kInvalid, with the reason.
 Result<> check_tier_defaults(const ClusterImage& image, const ConfigMap& after);
 

@@ -34,7 +34,7 @@ class Comparison {
 
   Comparison(Plan plan, Read copy, Read source);
   /// Reads each log at most once. Returns nothing until it is done. Always pass the same task.
-  /// Errors: those of the reads; kCorrupt; kCancelled.
+  /// Errors: those of the reads, after which it can go on; kCorrupt; kCancelled.
   Result<std::optional<Finding>> step(Task& task);
   /// It reads the whole log, and may hold much memory.
   bool is_long() const { return !plan_.tail; }

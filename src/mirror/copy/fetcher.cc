@@ -16,6 +16,8 @@ namespace {
 const NoteKind kNoteCopyVerified("mirror.verify");
 const NoteKind kNoteCopyCompared("mirror.compare");
 
+constexpr Duration kBusyReadTime = 30_s;
+
 // A new partition waits behind a long poll, but the source looks at all partitions for each poll.
 Duration long_poll_for(size_t partitions) {
   return std::clamp(200_us * static_cast<int64_t>(partitions), 500_ms, 2_s);
@@ -54,9 +56,23 @@ Result<LogExcerpt> read_own_log(Task& task, Partition* partition, Offset from, B
   else if (const auto last =
                batches && !batches->empty() ? BatchView::of(batches->back()) : std::nullopt)
     read.aborted = partition->producer_table().aborted().within(from, last->next_offset());
+  if (!batches && ask_to_load(*partition, from) == ColdReads::Load::kPending)
+    return fail(Errc::kBusy, "this broker's bucket has not answered yet");
   if (!batches) return fail(Errc::kUnavailable, "this broker could not read its copy");
   read.batches = *std::move(batches);
   return read;
+}
+
+// A comparison keeps its place while a read is busy. That wait is bounded, because the other long
+// comparisons wait too (I-F7).
+Comparison::Read with_bounded_wait(Runtime& runtime, Comparison::Read read) {
+  return [&runtime, read = std::move(read), limit = Instant::never()](Task& task,
+                                                                      Offset from) mutable {
+    Result<LogExcerpt> excerpt = read(task, from);
+    limit = excerpt ? Instant::never() : std::min(limit, runtime.now() + kBusyReadTime);
+    if (runtime.now() >= limit) excerpt.error().code = Errc::kUnavailable;
+    return excerpt;
+  };
 }
 
 /// Splits the whole batches below `end` into pieces of one turn's work. Offsets lie outside the
@@ -338,7 +354,8 @@ void Fetcher::begin_comparison(const CopyPtr& copy, Offset start, std::optional<
         Errc::kUnavailable,
         fmt::format("the source's records are stable only up to offset {}", read.end.value));
   };
-  comparisons_[copy->at.key] = std::make_shared<Comparison>(std::move(plan), ours, theirs);
+  comparisons_[copy->at.key] = std::make_shared<Comparison>(
+      std::move(plan), with_bounded_wait(runtime_, ours), with_bounded_wait(runtime_, theirs));
   copy->trouble = "its records are being compared with the source's";
 }
 
@@ -349,8 +366,11 @@ Result<bool> Fetcher::compare(Task& task) {
     if (comparison->is_long() ? long_comparison_.lock() == comparison : due.size() < 8)
       due.emplace_back(copies_.at(key), comparison);
   }
+  bool has_moved = false;
   for (auto& [copy, comparison] : due) {
     const auto found = comparison->step(task);
+    if (!found && found.error().code == Errc::kBusy) continue;
+    has_moved = true;
     if (!found) give_back(copy, found.error().message);
     if (!found || !*found || copy->fetcher != this) continue;
     const Comparison::Finding& finding = **found;
@@ -371,7 +391,7 @@ Result<bool> Fetcher::compare(Task& task) {
     copy->trouble.clear();
   }
   if (compared_bytes_ > 0) TRY(owner_.pace(task, std::exchange(compared_bytes_, 0)));
-  return !due.empty();
+  return has_moved;
 }
 
 // The size grows while responses come quickly and leave records behind, so a long poll holds little

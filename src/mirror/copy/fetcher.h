@@ -92,7 +92,7 @@ class Fetcher {
   void conclude(Task& task, const Check& check, Instant deadline);
   /// The copy rests until compare() has ended this.
   void begin_comparison(const CopyPtr& copy, Offset start, std::optional<Offset> tail);
-  /// Takes a step in some comparisons. Returns whether there was any. Errors: kCancelled.
+  /// Takes a step in some comparisons. Returns whether any has moved. Errors: kCancelled.
   Result<bool> compare(Task& task);
   Result<ByteCount> fetch(Task& task, Duration wait);
   void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched);

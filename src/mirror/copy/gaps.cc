@@ -46,7 +46,7 @@ Result<LogExcerpt> BrokerSource::read_stable(Task& task, const ReadPosition& at,
     rest.remove_prefix(batch->size_bytes());
   }
   if (read.batches.empty() && at.offset < read.end && !has_empty_tail(task, at, read.end))
-    return fail(Errc::kUnavailable, "the source did not return its records");
+    return fail(Errc::kBusy, "the source did not return its records");
   if (part.aborted_transactions)
     for (const auto& one : *part.aborted_transactions)
       read.aborted.push_back({one.producer_id, one.first_offset});

@@ -74,6 +74,7 @@ class RecordSource {
   /// Returns the partitions that have news, with up to `max` bytes but at least one batch.
   virtual Result<std::vector<FetchedRecords>> fetch(Task& task, ByteCount max, Duration wait) = 0;
   /// Reads one partition below its last stable offset. An error concerns only that partition.
+  /// With kBusy the source has returned nothing, as it does while it reads from its bucket.
   virtual Result<LogExcerpt> read_stable(Task& task, const ReadPosition& at, ByteCount max) = 0;
   /// The size beyond which a larger fetch would hardly raise the rate.
   virtual ByteCount efficient_size() const = 0;

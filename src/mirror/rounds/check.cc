@@ -6,7 +6,6 @@
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "consensus/driver/driver.h"
-#include "controller/image/rewinds.h"
 #include "mirror/rounds/access.h"
 #include "mirror/rounds/configs.h"
 #include "mirror/rounds/rounds.h"
@@ -124,11 +123,6 @@ class MirrorCheck {
       if (const TopicRecord* local = image().find_topic(std::string_view(topic.name))) {
         topic.id = local->id;
         check_namesake(*local, source);
-        // A rejoin learns what a round would make of the pause that the topic has here.
-        if (configs && is_config_true(local->configs, kRetentionPausedConfig))
-          topic.configs.emplace(
-              kRetentionPausedConfig,
-              is_config_true(*configs, kRetentionPausedConfig) ? "true" : "false");
       }
       reply_.topics.push_back(std::move(topic));
     }

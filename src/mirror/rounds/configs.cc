@@ -93,7 +93,9 @@ ConfigMap configs_to_set(const MirrorRecord& mirror, std::string_view name, Conf
       if (copy != nullptr) continue;
       if (mirror.spec.from == MirrorFrom::kFork) value = "-1";
     }
-    if (mirror.spec.has_own_retention && config == kRetentionPausedConfig && copy != nullptr)
+    // Such a copy ends its own pause, but it still compacts by the source's policy.
+    if (mirror.spec.has_own_retention && config == kRetentionPausedConfig && copy != nullptr &&
+        (!is_config_true(source, config) || !TopicConfig::from(source).compacted))
       continue;
     const auto set = present.find(config);
     if (set != present.end() ? set->second != value : is_inherited || value != key.default_value)

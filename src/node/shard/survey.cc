@@ -30,8 +30,7 @@ void BrokerShard::start_clearances() {
     });
   }
   clearances_.is_paused = [this] {
-    return owes_rewind_ || is_retention_paused(cluster_->image()) ||
-           find_registered_loss(cluster_->image()) != nullptr ||
+    return owes_rewind_ || withholds_deletion(cluster_->image()) ||
            awaits_settings(cluster_->image(), config_.id);
   };
   runtime_.spawn(scope_, "node/clearances", [this](Task& t) { clearances_.run(t); });

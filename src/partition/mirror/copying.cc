@@ -202,7 +202,7 @@ Result<> Mirroring::fill(Offset to, int64_t timestamp_ms) {
 // after this log was last current can be in a gap only once that time has passed. The policy does
 // not count, because the source may have compacted only for a while.
 std::optional<Fault> Mirroring::refuse_late_gap() {
-  if (wanted_.mirror.empty()) return std::nullopt;
+  if (wanted_.is_recovered()) return std::nullopt;
   const WallTime now = p_.options.clearances->agreed_time();
   const int64_t age_ms = now.ms - std::max(current_at_, latest().round_time).ms;
   if (age_ms <= p_.config.delete_retention_ms) return std::nullopt;

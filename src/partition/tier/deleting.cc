@@ -108,16 +108,20 @@ std::vector<LogPiece> Tiering::retained_rows() const {
 void Tiering::prepare_retention(Task& task) {
   if (p_.log_start.hand_over_gap()) return;
   const auto is_disabled = [this] {
-    return p_.owner.is_leader() && has_cold_records() && !p_.config.is_tiered &&
-           p_.config.deletes_on_disable;
+    if (!p_.owner.is_leader() || p_.config.is_tiered) return false;
+    if (has_cold_records()) return p_.config.deletes_on_disable;
+    // The command that moved the log's start may be lost with all snapshots. Once the topic is
+    // tiered, the deleted records would pass for cold ones that the table lacks.
+    return cold != nullptr && p_.log_start.requested().start < p_.log.start_offset() &&
+           p_.owner.log_start_is_current();
   };
   PartitionCommand command;
   command.start = local_start();
   if (is_disabled() && p_.options.clearances->obtain_to_delete(task) && is_disabled() &&
       p_.propose(command))
     p_.runtime.note(kNoteTierDisable, [&](Note& note) {
-      note.says("proposes to delete {} below offset {}, because it is no longer tiered",
-                p_.key.text(), command.start.value)
+      note.says("proposes to delete {} below offset {}, because it is not tiered", p_.key.text(),
+                command.start.value)
           .about(subject::offsets(p_.key.text(), 0, command.start.value - 1));
     });
   if (cold == nullptr || (p_.config.retention_ms < 0 && p_.config.retention_bytes < 0)) return;

@@ -228,7 +228,7 @@ class Cut {
     } else if (now.term > entry.term) {
       // After an unclean election, the same offsets may hold other records.
       fail_on(entry, "its leader changed before the upload");
-    } else if (topic->mirror.role == MirrorRole::kFollowing && topic->mirror.mirror.empty()) {
+    } else if (topic->mirror.is_being_recovered()) {
       omit(entry, "it is being restored");
     } else if (now.term != entry.term) {
       if (is_late) omit(entry, "its leader does not answer");

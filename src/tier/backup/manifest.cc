@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/printable.h"
 #include "controller/command_table.h"
+#include "controller/mirror/layouts.h"
 #include "controller/tier/layouts.h"
 
 namespace taffrail::tier {
@@ -30,20 +31,7 @@ constexpr auto kManifestFields = [](auto& self, auto& walk) {
     in_one("group", one.group);
     in_one("configs", one.configs);
   });
-  walk("has_rules", self.access.is_known);
-  walk("has_keys", self.access.has_keys);
-  walk.each("rules", self.access.rules, kRuleFields);
-  walk.each("quotas", self.access.quotas,
-            [](auto& one, auto& in_one) { in_one.quota("quota", one.entity, one.values); });
-  walk.each("users", self.access.users, [](auto& one, auto& in_one) {
-    in_one("user", one.user);
-    in_one.number("hash", one.hash);
-    in_one("keys", one.keys);
-  });
-  walk.each("logouts", self.access.logouts, [](auto& one, auto& in_one) {
-    in_one("principal", one.principal);
-    in_one("time", one.now);
-  });
+  kCopiedAccessFields(self.access, walk);
   walk("producer_id", self.floors.producer_id);
   walk("schema_id", self.floors.schema_id);
 };

@@ -20,9 +20,7 @@ Partition* BorrowedCopier::borrower(const PartitionKey& key) const {
   if (!state || state->copied_end >= state->borrowed_end) return nullptr;
   // Until its promotion, the restore may not have set the log start.
   const TopicRecord* topic = broker_.controller().image().find_topic(key.topic);
-  if (topic == nullptr ||
-      (topic->mirror.role == MirrorRole::kFollowing && topic->mirror.mirror.empty()))
-    return nullptr;
+  if (topic == nullptr || topic->mirror.is_being_recovered()) return nullptr;
   return partition;
 }
 

@@ -73,7 +73,7 @@ std::vector<MirrorTopic> topics_of_restore(const ClusterImage& image, const std:
   const std::string key = std::string(kRestoreItemPrefix) + id;
   std::vector<MirrorTopic> topics;
   for (const auto& [topic_id, topic] : image.topics())
-    if (topic.mirror.source_cluster == key && topic.mirror.mirror.empty())
+    if (topic.mirror.origin() == CopyOrigin::kBackup && topic.mirror.source_cluster == key)
       topics.push_back(
           {topic.name, topic_id, static_cast<int32_t>(topic.partitions.size()), topic.mirror});
   return topics;
@@ -174,6 +174,8 @@ Result<TierReply> Steps::preview(Task& task, const BackupReader& backup) {
     CreateTopicsCommand trial{{}, /*validate_only=*/true};
     for (const MirrorTopic& topic : piece) {
       trial.topics.push_back({topic.name, topic.partitions, topic.replicas, {}, topic.configs});
+      // As for a mirror, the limits of teams do not apply to the pause.
+      trial.topics.back().configs.erase(std::string(kRetentionPausedConfig));
       const bool has_records = backup.has({topic.mirror.source_id, 0});
       reply.topics.push_back({topic.name, {}, topic.partitions, topic.replicas, has_records});
     }

@@ -61,8 +61,8 @@ bool UploadJob::belongs_in_bucket() const {
 // A restore may yet give the partition a borrowed table.
 bool UploadJob::may_upload(const Partition& partition) const {
   const Mirroring& mirroring = partition.mirroring();
-  const bool is_restoring =
-      mirroring.role() == MirrorRole::kFollowing && mirroring.wanted().mirror.empty();
+  const bool is_restoring = mirroring.role() == MirrorRole::kFollowing &&
+                            mirroring.wanted().origin() != CopyOrigin::kMirror;
   return belongs_in_bucket() && !is_restoring &&
          !(partition.config().is_tiered && partition.config().is_copy_disabled);
 }

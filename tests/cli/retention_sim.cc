@@ -257,6 +257,19 @@ TEST(DifferingSettings, TheLongestExpiriesApply) {
   expect_kept();
 }
 
+TEST(RetentionChange, WarnsOfAPausedTopicOnlyWhenThePauseEnds) {
+  Terminal t(3);
+  t.ok({"topic", "create", "t", "-C", "retention.ms=-1"});
+  produce_ancient(t, "t");
+  const std::string pause = "taffrail.retention.paused";
+  EXPECT_EQ(t.type({"topic", "alter", "t", "-C", "retention.ms=1d", "-C", pause + "=true"}).error,
+            "");
+  EXPECT_EQ(t.type({"topic", "alter", "t", "-C", "retention.ms=1h"}).error, "");
+  EXPECT_EQ(records_after_a_while(t, "t"), "a\nb\n");
+  EXPECT_THAT(t.type({"topic", "alter", "t", "--default", pause}).error,
+              HasSubstr("up to 2 records"));
+}
+
 TEST(RetentionChange, AsksOnATerminalAndWarnsElsewhere) {
   Terminal t(3);
   t.ok({"topic", "create", "t", "-C", "retention.ms=-1"});

@@ -133,6 +133,7 @@ class RegistryClients final : public ClientActivity {
   uint32_t users_ = 0;
   Offset adopted_end_{0};
   std::vector<Attempt> attempts_;
+  uint64_t unapplied_confirmations_ = 0;
   std::vector<Post> posts_;
   std::vector<Shape> shapes_;       ///< Those that clients have sent.
   std::vector<int32_t> typed_ids_;  ///< Those that were acknowledged for kTypedSubject.

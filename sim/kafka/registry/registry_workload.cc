@@ -201,10 +201,19 @@ void RegistryClients::end_attempt(Client& c, size_t index, std::optional<Answer>
   const std::optional<uint32_t> broker =
       key.topic.is_zero() ? std::nullopt : cluster_.leader_of(key);
   const RaftGroup* leader = broker ? cluster_.replica(*broker, key) : nullptr;
-  if (leader != nullptr && leader->commit_is_current())
+  for (uint32_t i = 0; leader != nullptr && i < cluster_.broker_count(); ++i)
+    if (const RaftGroup* other = cluster_.replica(i, key); other && other->term() > leader->term())
+      leader = nullptr;
+  if (leader != nullptr && leader->commit_is_current()) {
     attempt.ended.log_end = std::max(attempt.ended.log_end, leader->log().committed_offset());
-  else if (attempt.answer->code == 200)
+    for (Attempt& earlier : attempts_)
+      if (earlier.answer && earlier.ended.log_end == Offset(INT64_MAX))
+        earlier.ended.log_end = attempt.ended.log_end;
+  } else if (attempt.answer->code == 200) {
+    if (attempt.query.may_change() && attempt.ended.log_end == attempt.sent.log_end)
+      ++unapplied_confirmations_;
     attempt.ended.log_end = Offset(INT64_MAX);
+  }
 }
 
 std::vector<Violation> RegistryClients::judge() {
@@ -224,6 +233,7 @@ void RegistryClients::count(std::map<std::string, uint64_t>& reached) const {
   ClientActivity::count(reached);
   const auto noted = [this](std::string_view name) { return world_.noted(*NoteKind::find(name)); };
   reached["schemas registered"] = noted("registry.register");
+  reached["schemas confirmed without a leader"] = unapplied_confirmations_;
   reached["appends in conflict"] = noted("registry.conflict");
   reached["schemas checked again"] = noted("registry.recheck");
   reached["unanswered appends recognised"] = noted("registry.recognize");

@@ -9,8 +9,10 @@
 namespace taffrail::cli {
 namespace {
 
-/// Starting a process costs about as much as a seed, so a process gets this much work.
+/// Starting a process costs about as much as a seed, so a process gets at least this much work.
 constexpr Duration kWorkOfAProcess = 1_s;
+/// In a long campaign it gets this part of the time that has passed, or of the time that is left.
+constexpr int64_t kPortionsOfACampaign = 20;
 constexpr uint64_t kSeedsOfAProcessMax = 256;
 /// While one seed is slow, each job runs at most so many later seeds, whose results wait in memory.
 constexpr uint64_t kSeedsAheadOfAJob = 1024;
@@ -169,6 +171,7 @@ void SimWorkers::finish(uint64_t position, sim::RunSummary run) {
 }
 
 void SimWorkers::work(Task& task) {
+  const Instant started = session_.runtime.now();
   uint64_t seeds = 1;
   while (has_work() && !task.cancelled() && !failed_ && !session_.stop.is_set()) {
     if (next_to_run_ - next_to_return_ >= options_.jobs * kSeedsAheadOfAJob) {
@@ -187,8 +190,11 @@ void SimWorkers::work(Task& task) {
       if (!next) return;
       position = *next;
     }
-    const auto took_ms = static_cast<uint64_t>((session_.runtime.now() - began).ms()) + 1;
-    seeds = std::clamp<uint64_t>(seeds * static_cast<uint64_t>(kWorkOfAProcess.ms()) / took_ms, 1,
+    const Instant now = session_.runtime.now();
+    const auto took_ms = static_cast<uint64_t>((now - began).ms()) + 1;
+    const Duration portion = std::max(
+        kWorkOfAProcess, std::min(now - started, options_.until - now) / kPortionsOfACampaign);
+    seeds = std::clamp<uint64_t>(seeds * static_cast<uint64_t>(portion.ms()) / took_ms, 1,
                                  std::min(seeds * 4, kSeedsOfAProcessMax));
   }
 }

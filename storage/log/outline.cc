@@ -15,7 +15,7 @@ void LogOutline::append(const EntryMeta& meta, const Slice& payload) {
   CHECK(meta.kind == EntryKind::kBatch || meta.offset_count == 0, "only batches take offsets");
   if (terms_.empty() || terms_.back().term != meta.term)
     terms_.push_back({meta.index, meta.term, meta.base_offset});
-  if (meta.kind == EntryKind::kConfig) configs_.push_back({meta, payload});
+  if (meta.kind == EntryKind::kConfig) configs_.push_back({meta, Slice(payload.view())});
   last_ = meta.id();
   next_offset_ = meta.next_offset();
 }
@@ -64,12 +64,15 @@ void LogOutline::reset(EntryId before, Offset offset, Offset start, std::vector<
   start_offset_ = start;
   committed_ = before.index;
   configs_ = std::move(configs);
+  for (Entry& config : configs_) config.payload = Slice(config.payload.view());
 }
 
 void LogOutline::add_config(const Entry& config) {
   const auto at = std::lower_bound(configs_.begin(), configs_.end(), config.meta.index,
                                    [](const Entry& c, LogIndex i) { return c.meta.index < i; });
-  if (at == configs_.end() || at->meta.index != config.meta.index) configs_.insert(at, config);
+  if (at != configs_.end() && at->meta.index == config.meta.index) return;
+  // I-N4: the payload is copied, because it would keep the whole buffer in which it arrived.
+  configs_.insert(at, {config.meta, Slice(config.payload.view())});
 }
 
 // The patch decides the terms of its entries, because an unclean election may have changed them.

@@ -176,7 +176,7 @@ void Segment::note_chunk(const ChunkRef& ref, const ChunkDirectory& chunk) {
     if (terms_.empty() || terms_.back().term != e.meta.term)
       terms_.push_back({e.meta.index, e.meta.term, e.meta.base_offset});
     if (e.meta.kind != EntryKind::kConfig) continue;
-    const Slice payload = chunk.header.sub(e.position - chunk.position, e.size);
+    const Slice payload(chunk.header.sub(e.position - chunk.position, e.size).view());
     if (!chunk.salvaged || crc32c(payload) == e.crc) configs_.push_back({e.meta, payload});
   }
 }
@@ -465,6 +465,7 @@ Result<std::vector<Damage>> Segment::scrub(Task& task) {
 Result<ByteCount> Segment::check_chunk(Task& task, LogIndex first) {
   last_directory_.reset();  // From the disk, not from memory.
   const auto chunk = TRY(read_directory(task, first));
+  last_directory_.reset();  // Else a scrub would leave one in memory for every segment.
   if (chunk->salvaged)
     return fail(Errc::kCorrupt,
                 fmt::format("{} at {}: {}", path_, chunk->position, kSalvagedChunk));

@@ -343,6 +343,8 @@ void SnapshotExchange::run_following(Task& task) {
     for (const PartitionKey& key : std::exchange(refusing_, {})) {
       RaftGroupState* g = driver_.find(key);
       if (g == nullptr || !g->quarantine.empty() || !g->log.disk_full()) continue;
+      // The leader would encode its whole state, and the answer would be refused.
+      if (g->log.compacted()) continue;
       const std::optional<ReplicaId> leader = g->raft.leader();
       if (!leader || leader == driver_.self || !skip_to_start(task, *g, *leader)) continue;
       driver_.runtime.note(kNoteFollowStart, [&](Note& note) {

@@ -148,7 +148,7 @@ Result<> WalFiles::lend_reserve(Task& task, ByteCount bytes, const Error& full) 
   runtime_.note(kNoteWalLend, [&](Note& note) {
     note.says("frees {} of the {} bytes in {}", bytes, reserve_size_, reserve_path(directory_));
   });
-  reserve_ = admissible_ = 0;
+  reserve_ = admissible_ = free_bytes_ = 0;
   reserve_size_ -= bytes;
   TRY(take_from_reserve(task, runtime_.disk(), directory_, bytes));
   return {};
@@ -158,9 +158,11 @@ Result<> WalFiles::lend_reserve(Task& task, ByteCount bytes, const Error& full) 
 bool WalFiles::admit_records(ByteCount queued, ByteCount bytes) {
   const ByteCount rest = current().capacity - std::min(current().capacity, current().end);
   const ByteCount room = std::max(rest, spare_ ? spare_->capacity : 0);
-  if (bytes > admissible_ ||
-      group_bytes_ + queued + bytes + options_.wal_first_segment_bytes > room)
-    return false;
+  const ByteCount needed = group_bytes_ + queued + bytes + options_.wal_first_segment_bytes;
+  // A full disk may have space for further files, which are made only when a group waits for one.
+  // Records take that space twice, because they are also written to segments.
+  if (bytes > admissible_ || needed > std::max(room, free_bytes_ / 2)) return false;
+  free_bytes_ -= std::min(free_bytes_, 2 * bytes);
   admissible_ -= bytes;
   return true;
 }
@@ -439,6 +441,7 @@ Result<ByteCount> WalFiles::free_for_us(Task& task) {
   const Result<DiskSpace> space = runtime_.disk().space(task);
   if (!space && space.error().code == Errc::kCancelled) return std::unexpected(space.error());
   if (!space) return options_.wal_segment_bytes;  // Unknown: a write will find out.
+  free_bytes_ = space->free;
   return space->free > margin ? space->free - margin : 0;
 }
 

@@ -116,6 +116,7 @@ class WalFiles {
   ByteCount reserve_size_ = 0;  ///< Its size in any case.
   ByteCount admissible_ = 0;    ///< On a full disk, the further records that it would cover.
   ByteCount group_bytes_ = 0;   ///< The group that is being written, or waits for space.
+  ByteCount free_bytes_ = 0;    ///< At the last look, less the records admitted since.
   Mutex resizing_reserve_;
   /// How many bytes the preparer may write before it waits for the next group.
   ByteCount fill_allowance_ = 0;

@@ -162,6 +162,45 @@ TEST_F(CompactedReplicas, AProducerIsKnownAfterItsBatchIsGoneAndThePowerWasCut) 
   EXPECT_EQ(replica(0)->epoch_end(epoch).end, Offset(2));
 }
 
+class RunningPass : public CompactedReplicas {
+ protected:
+  void set_for_all(const std::string& name, const std::string& value) {
+    on(0, [&](Task& task, Runtime& runtime) {
+      constexpr int8_t kBroker = 4;
+      AlterConfigsCommand command;
+      command.resources.push_back({kBroker, "", {{name, AlterConfigsCommand::Op::kSet, value}}});
+      EXPECT_TRUE(
+          cluster.node(0)->context().controller().submit(task, command, runtime.now() + 10_s));
+    });
+  }
+
+  /// Returns how many of 31 records remain, of which one is superseded.
+  size_t records_after(const std::function<void()>& during_pass) {
+    set("taffrail.retention.paused", "true");
+    set_for_all("log.cleaner.io.max.bytes.per.second", "3000");
+    put("0", "old");
+    put_many();
+    set("taffrail.retention.paused", "false");
+    world.run_for(2_s);
+    during_pass();
+    EXPECT_EQ(read(follower).size(), 31U);
+    world.run_for(40_s);
+    return read(follower).size();
+  }
+};
+
+TEST_F(RunningPass, FinishesAlthoughTheCleanerIsTurnedOff) {
+  EXPECT_EQ(records_after([&] { set_for_all("log.cleaner.threads", "0"); }), 30U);
+}
+
+TEST_F(RunningPass, IsDiscardedWhenItsTopicIsPaused) {
+  EXPECT_EQ(records_after([&] { set("taffrail.retention.paused", "true"); }), 31U);
+}
+
+TEST_F(RunningPass, IsDiscardedWhenTheClusterIsPaused) {
+  EXPECT_EQ(records_after([&] { set_for_all("taffrail.retention.paused", "true"); }), 31U);
+}
+
 TEST_F(CompactedReplicas, AnOpenTransactionReplacesNothing) {
   put("a", "good");
   put_in_transaction("a", "bad");

@@ -14,6 +14,8 @@ const NoteKind kNotePlanCompaction("partition.plan_compaction");
 const NoteKind kNoteCompact("partition.compact");
 const NoteKind kNoteForget("partition.forget_tombstones");
 
+constexpr Duration kLongPass = 1_s;
+
 /// A copy of the ranges: a snapshot may replace the table during a pass.
 std::function<bool(ProducerId, Offset)> aborted_lookup(const AbortedRanges& ranges) {
   std::map<std::pair<ProducerId, Offset>, Offset> first_by_marker;
@@ -247,7 +249,8 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
                               CompactedWriter& writer) {
   const Instant began = p_.runtime.now();
   const auto beginning = [this] {
-    return std::tuple(p_.log.prefix(), p_.log.compacted(), p_.config.compacted);
+    return std::tuple(p_.log.prefix(), p_.log.compacted(), p_.config.compacted,
+                      p_.config.is_retention_paused);
   };
   const auto before = beginning();
   const Offset end = through == p_.log.prefix().index
@@ -268,6 +271,10 @@ Result<> Compaction::run_pass(Task& task, LogIndex through, WallTime cleared,
   CompactionPass pass = TRY(compact_log(task, p_.runtime, p_.log, plan, writer));
   CHECK(pass.last.index <= through, "a pass ends within its plan");
   TRY(p_.snapshots.save_through(task, pass.last.index));
+  // The cluster may have paused deletion during a long pass.
+  if (p_.config.compacts() && p_.runtime.now() - began > kLongPass &&
+      p_.options.clearances->obtain(task).value_or(Clearance{}).is_paused)
+    return fail(Errc::kBusy);
   if (beginning() != before) return fail(Errc::kBusy);
 
   const ByteCount size_before = p_.log.size_bytes();

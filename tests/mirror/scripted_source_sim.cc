@@ -63,6 +63,8 @@ struct ScriptedKafka {
   ByteCount sent_bytes = 0;
   /// If set, a comparison gets one batch at a time, and only when it asks for it again.
   std::optional<Offset> loaded;
+  /// If set, it counts the fetches of comparisons, and five of six are throttled.
+  std::optional<int> limited_fetches;
 
   ApiVersionsResponse answer(const ApiVersionsRequest&) const {
     return {.api_keys = {
@@ -108,6 +110,9 @@ struct ScriptedKafka {
   // As in Kafka, the limits cut every batch but the first.
   FetchResponse answer(const FetchRequest& request) {
     if (request.topics.empty()) return {};
+    if (limited_fetches && request.isolation_level == IsolationLevel::kReadCommitted &&
+        ++*limited_fetches % 6 != 0)
+      return {.throttle_time_ms = 1};
     FetchResponse out{.responses = {{"t", request.topics[0].topic_id}}};
     int64_t left = request.max_bytes;
     for (const auto& asked : request.topics[0].partitions) {
@@ -418,6 +423,15 @@ TEST_F(ScriptedSource, NoticesAMissedTombstoneOnAnUnbrokenConnection) {
 TEST_F(ScriptedSource, AComparisonGoesOnAfterASlowRead) {
   follow_two_batches();
   kafka.loaded = kNoOffset;
+  log().end += 10;
+  log().add(1);
+  expect_at(15);
+}
+
+TEST_F(ScriptedSource, AComparisonGoesOnAfterThrottledFetches) {
+  follow_two_batches();
+  kafka.loaded = kNoOffset;
+  kafka.limited_fetches = 0;
   log().end += 10;
   log().add(1);
   expect_at(15);

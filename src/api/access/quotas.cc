@@ -19,6 +19,9 @@ constexpr Duration kThrottleMax = 1_s;
 constexpr Duration kForgetAfter = 60_s;
 constexpr Duration kWindow = 10_s;
 constexpr Duration kBurst = 11_s;
+// A throttle time may end before any sample has left the window. A lone client that has waited for
+// it is then still beyond its rate, but never by this much. Only then is its bucket overdrawn.
+constexpr Duration kOverdraftMax = kWindow + 2_s;
 // Under a default quota, each request may bring another client id of 32 KiB.
 constexpr size_t kQuotaBucketsMax = 20'000;
 constexpr size_t kQuotaBucketNameMax = 256;
@@ -182,7 +185,7 @@ Quotas::Taken Quotas::take(const QuotaLimit& limit, const std::vector<int64_t>& 
     } else {
       if (strictly) {
         taken.throttle = over(b, limit, 0, now);
-        if (taken.throttle >= 1_ms) break;
+        if (taken.throttle > kOverdraftMax) break;
       }
       taken.throttle = over(b, limit, amount, now);
       if (limit.kind == QuotaKind::kConnection && taken.throttle > Duration{}) {

@@ -31,7 +31,8 @@ Result<protocol::FetchResponse::Partition> BrokerSource::fetch_alone(Task& task,
     const bool is_throttled = response.throttle_time_ms > 0 && part.records.size_bytes() == 0;
     if (!is_throttled && part.preferred_read_replica == kNoBroker) return std::move(part);
   }
-  return fail(Errc::kUnavailable, "the source did not return its records");
+  return fail(is_stable ? Errc::kBusy : Errc::kUnavailable,
+              "the source did not return its records");
 }
 
 Result<LogExcerpt> BrokerSource::read_stable(Task& task, const ReadPosition& at, ByteCount max) {

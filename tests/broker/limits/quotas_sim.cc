@@ -111,6 +111,18 @@ TEST(Quotas, BucketsThatNobodyUsesAreForgotten) {
   EXPECT_LT(quotas.bucket_count(), 1100u);
 }
 
+TEST(Quotas, AConsumerThatWaitsAsItIsToldIsNeverRefused) {
+  for (const int64_t bytes : {100, 2'000, 10'000, 50'000}) {
+    Quotas quotas;
+    Instant now{};
+    for (int i = 0; i < 500; ++i) {
+      const auto taken = quotas.take({QuotaKind::kFetch, "c", 1'000'000}, {bytes}, true, now);
+      ASSERT_EQ(taken.count, 1U) << "fetch " << i << " of " << bytes << " bytes";
+      now = now + taken.throttle + 3_ms;
+    }
+  }
+}
+
 TEST(Quotas, NewClientIdsDisplaceOnlyTheBucketsThatWereUsedLongestAgo) {
   Quotas quotas;
   const std::string stem(300, 'c');

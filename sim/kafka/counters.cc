@@ -165,6 +165,7 @@ constexpr LeastRate kLeastRates[] = {
     {"unfinished records gone", 16, Among::kQueues},
     {"share groups reset", 22, Among::kQueues},
     {"share groups deleted", 12, Among::kQueues},
+    {"slow share fetches refused", 0, Among::kQueues},
     {"share sessions refused", 150, Among::kQueues},
     {"queue topics grown", 25, Among::kQueues},
     {"streams tasks assigned", 10, Among::kQueues},

@@ -6,6 +6,7 @@
 #include "client/consumer/fetched.h"
 #include "client/coordinator_link.h"
 #include "protocol/messages/share_group_heartbeat.h"
+#include "sim/kafka/audit/evidence.h"
 #include "sim/kafka/queues/queue_rules.h"
 #include "sim/world/recording.h"
 
@@ -204,12 +205,17 @@ void QueueWorker::fetch(Task& task, uint32_t broker, const std::set<int32_t>& wa
   if (answer->error_code != ErrorCode::kNone) return give_up();
   history_.calls[call].unseen.clear();
   ++session.epoch;
+  const bool outlasts_lock = history_.calls[call].answered - history_.calls[call].sent >=
+                             at_least(history_.config.lock_duration);
   for (const auto& topic : answer->responses)
     for (const auto& part : topic.partitions) {
       settle(call, acks, part.partition_index, part.acknowledge_error_code);
       if (part.error_code != ErrorCode::kNone) leaders_.erase(part.partition_index);
-      // After an error other than a change of the leader, an acquisition may still commit.
-      if (part.error_code != ErrorCode::kNone && part.error_code != ErrorCode::kNotLeaderOrFollower)
+      // After an error, an acquisition may still commit. A new leader frees it without a failure,
+      // unless its lock had run out while the response waited for another partition.
+      const bool is_deposed = part.error_code == ErrorCode::kNotLeaderOrFollower;
+      if (is_deposed && outlasts_lock) ++crew_.reached["slow share fetches refused"];
+      if (part.error_code != ErrorCode::kNone && (!is_deposed || outlasts_lock))
         history_.calls[call].unseen.insert(part.partition_index);
       take(call, terms.try_emplace(part.partition_index, -1).first->second, part);
     }

@@ -250,12 +250,14 @@ Result<> copy_logs(Task& task, Runtime& runtime, const StoreOptions& options, ui
 
 Result<> open_and_copy(Task& task, Runtime& runtime, const StoreOptions& options, uint32_t from,
                        uint32_t to, std::vector<std::unique_ptr<Store>>& old_shards,
-                       std::map<uint32_t, std::unique_ptr<NewShard>>& new_shards) {
+                       std::map<uint32_t, std::unique_ptr<NewShard>>& new_shards,
+                       std::optional<Error>& failed) {
   for (const uint32_t i : shards_here(runtime, from)) {
     StoreOptions mine = options;
     mine.directory = shard_directory(i);
     mine.owner.shard = i;
-    old_shards.push_back(TRY(Store::open(task, runtime, mine)));
+    old_shards.push_back(
+        TRY(Store::open(task, runtime, mine, [&failed](const Error& error) { failed = error; })));
   }
   return copy_logs(task, runtime, options, to, old_shards, new_shards);
 }
@@ -266,13 +268,16 @@ std::string shard_directory(uint32_t shard) { return fmt::format("shard-{}", sha
 
 Result<> prepare_reshard(Task& task, Runtime& runtime, const StoreOptions& options, uint32_t from,
                          uint32_t to) {
+  std::optional<Error> failed;
   std::vector<std::unique_ptr<Store>> old_shards;
   std::map<uint32_t, std::unique_ptr<NewShard>> new_shards;
-  Result<> done = open_and_copy(task, runtime, options, from, to, old_shards, new_shards);
+  Result<> done = open_and_copy(task, runtime, options, from, to, old_shards, new_shards, failed);
   // Closing ends their fibers before destruction and syncs the write-ahead logs.
   for (const auto& [i, shard] : new_shards)
     if (const Result<> closed = shard->close(task); done && !closed) done = closed;
   for (const auto& store : old_shards) store->close(task);
+  // I-S10: with kIo the node goes on without this data directory, unless it is the first.
+  if (failed) return fail(Errc::kIo, failed->message);
   if (done) done = runtime.disk().sync_directory(task, "");
   return done;
 }

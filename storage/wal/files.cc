@@ -157,11 +157,11 @@ Result<> WalFiles::lend_reserve(Task& task, ByteCount bytes, const Error& full) 
 // A group lies within one file. A file that was made from the reserve is too small for any record.
 bool WalFiles::admit_records(ByteCount queued, ByteCount bytes) {
   const ByteCount rest = current().capacity - std::min(current().capacity, current().end);
-  const ByteCount room = std::max(rest, spare_ ? spare_->capacity : 0);
+  const ByteCount space = std::max(rest, spare_ ? spare_->capacity : 0);
   const ByteCount needed = group_bytes_ + queued + bytes + options_.wal_first_segment_bytes;
   // A full disk may have space for further files, which are made only when a group waits for one.
   // Records take that space twice, because they are also written to segments.
-  if (bytes > admissible_ || needed > std::max(room, free_bytes_ / 2)) return false;
+  if (bytes > admissible_ || needed > std::max(space, free_bytes_ / 2)) return false;
   free_bytes_ -= std::min(free_bytes_, 2 * bytes);
   admissible_ -= bytes;
   return true;

@@ -51,6 +51,30 @@ class CopiedShards : public testing::Test {
   StoreOptions options = with_tiny_data_files(ample());
 };
 
+TEST_F(CopiedShards, AFailedStoreFailsOnlyItsDirectory) {
+  in_shard(0, [&](Task& task, Runtime&, Store& store) {
+    store.allow_data_files();
+    Log& log = **store.create_log(test_key(0));
+    ASSERT_TRUE(store.wal().wait_durable(task, append_batches(log, Term(1), 1, kBytes)));
+  });
+  ASSERT_TRUE(world.run_fiber(node, [&](Task& task, Runtime& runtime) {
+    Disk& disk = runtime.disk();
+    const std::vector<std::string> names = disk.list(task, "shard-0/data").value();
+    Scope scope;
+    runtime.spawn(scope, "damage", [&](Task& other) {
+      while (!disk.exists(other, "reshard-0").value()) ASSERT_TRUE(runtime.sleep_for(other, 10_us));
+      for (const std::string& name : names)
+        ASSERT_TRUE(
+            disk.open(other, "shard-0/data/" + name, OpenMode::kWrite).value()->truncate(other, 0));
+    });
+    const Result<> prepared = prepare_reshard(task, runtime, options, 1, 2);
+    scope.join(task);
+    ASSERT_FALSE(prepared);
+    EXPECT_EQ(prepared.error().code, Errc::kIo);
+  }));
+  EXPECT_TRUE(world.stops().empty());
+}
+
 TEST_F(CopiedShards, LoseNoRecordWhenTheyAreJoined) {
   fill_one_shard();
   reshard(1, 2);

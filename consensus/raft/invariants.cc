@@ -121,6 +121,11 @@ std::optional<Violation> GroupChecker::check(std::span<const ReplicaView> replic
     if (look != 0 && look == seen.look) continue;
     seen.look = look;
     changed.push_back(i);
+    // An unclean election may repeat a term of which only the replaced disks knew.
+    if (const Raft* raft = replicas[i].raft; raft != nullptr && raft->forces_voters())
+      std::erase_if(leaders_, [&known = raft->assignment()](const auto& led) {
+        return led.first > known.led_in && holds(known.lost, led.second.id);
+      });
     if (auto wrong = check_replica(replicas[i], replicas)) return wrong;
   }
   // Each pair of which a replica has changed is compared once.

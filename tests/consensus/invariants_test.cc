@@ -61,6 +61,35 @@ TEST(GroupChecker, TwoChangesUnderWayAtOnce) {
   EXPECT_TRUE(found(raft).starts_with("I-R10"));
 }
 
+// Replica 2 leads term 1 without the knowledge of replica 1, which then wins that term too.
+std::string leads_term_again(bool is_unclean) {
+  GroupChecker checker;
+  const LogView log({}, voters({replica(1), replica(2), replica(3)}));
+  Effects out;
+  for (const int32_t n : {2, 1}) {
+    Raft raft({.self = replica(n)}, {}, log, {}, 1, kNow);
+    const ReplicaView view{replica(n), 1, &raft, nullptr, nullptr};
+    if (n == 1 && is_unclean) {
+      raft.set_assignment({.revision = 0, .lost = {replica(2), replica(3)}});
+      raft.make_survivors_the_voters(kNow, out);
+    } else {
+      campaign(raft);
+      raft.step(replica(3), VoteReply{Term(1), true, true}, kNow, out);
+      raft.step(replica(3), VoteReply{Term(1), false, true}, kNow, out);
+    }
+    EXPECT_EQ(checker.check({&view, 1}), std::nullopt);
+    raft.step(replica(n), VoteReply{Term(1), false, true}, kNow, out);
+    EXPECT_EQ(raft.role(), Role::kLeader);
+    if (const auto wrong = checker.check({&view, 1})) return line_of(wrong);
+  }
+  return "";
+}
+
+TEST(GroupChecker, OnlyAnUncleanElectionMayRepeatATerm) {
+  EXPECT_TRUE(leads_term_again(false).starts_with("I-R1 "));
+  EXPECT_EQ(leads_term_again(true), "");
+}
+
 // Entry 2 is a membership, as one sees it who commits it; the other leads a later term, and may not
 // know what entry 2 is.
 std::string leads_afterwards(bool knows) {

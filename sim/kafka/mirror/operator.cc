@@ -66,10 +66,10 @@ Result<> Operator::set_up(Client& c) {
       {std::string(kMirrorIntervalConfig),
        std::to_string(sites_.settings.time("mirror.interval").ms())}};
   // A mirror that copies passwords has to wait for that node by itself.
-  const bool hurries =
+  const bool starts_early =
       has_late_founder(sites_.scenario) && has_logins(sites_.scenario) && has_tls(sites_.scenario);
   for (const Site site : {0u, 1u}) {
-    const size_t awaited = site == 1 && hurries ? 1 : sites_.cluster(site).broker_count();
+    const size_t awaited = site == 1 && starts_early ? 1 : sites_.cluster(site).broker_count();
     TRY(insist(c, "set the interval", [&]() -> Result<> {
       const Controller* newest = sites_.cluster(site).newest_controller();
       if (newest == nullptr || newest->image().brokers().size() < awaited)
@@ -78,7 +78,7 @@ Result<> Operator::set_up(Client& c) {
     }));
     if (site == 0) TRY(move_to(c, 0, Link::kNone));
   }
-  if (hurries) TRY(replace_user(c));
+  if (starts_early) TRY(replace_user(c));
   return change_access(c);
 }
 
@@ -180,7 +180,9 @@ Result<> Operator::change_topics(Client& c, MirrorStep what, int64_t amount) {
   if (what == MirrorStep::kTrim) {
     const client::TopicPartition of{kOrders, 0};
     TRY(insist(c, "write", [&] { return programs_.write(c, primary_, of, 3); }));
-    const Offset start = judge_.log({orders.id, 0}).end - c.draws.draw_between(0, 3, "kept");
+    // The write may not be applied yet, and -1 would mean the high watermark.
+    const Offset start =
+        std::max(Offset(0), judge_.log({orders.id, 0}).end - c.draws.draw_between(0, 3, "kept"));
     Offset& trimmed = judge_.deeds.trims[{primary_, of}];
     trimmed = std::max(trimmed, start);
     (void)client::ClusterAdmin(c.at(primary_)).trim(c.task, of, start, c.in(2_s));

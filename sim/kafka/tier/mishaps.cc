@@ -149,7 +149,7 @@ Result<> Operator::lose_end(Client& c, bool trims) {
   if (replicas.size() != 3 || east.broker_count() < 5) return {};
   sites_.world.kill(east.broker(static_cast<uint32_t>(replicas[2].node.value) - 1));
   TRY(insist(c, "write", [&] { return programs_.write(c, key, 12); }));
-  if (trims) (void)trim(c, key, judge_.log(key).end - 1);
+  if (trims) (void)trim(c, key, std::max(Offset(0), judge_.log(key).end - 1));
   (void)back_up(c, false);
   TRY(sites_.outside(c, [&] {
     for (const size_t i : {0u, 1u}) sites_.take_down(FaultKind::kWipe, replicas[i].node, 1_ms);

@@ -1,0 +1,78 @@
+// A consumer that has used up its quota, and asks again on a new connection.
+#include "client/admin/config_admin.h"
+#include "node/shard/shard.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/share_fetch.h"
+#include "sim/kafka/tier/programs.h"
+
+namespace taffrail::sim::tiers {
+namespace {
+
+constexpr const char* kLimitedClient = "limited";
+
+bool has_records_beyond_quota(const auto& response) {
+  return response.throttle_time_ms > 0 && !response.responses.empty() &&
+         response.responses[0].partitions.at(0).records.size_bytes() > 0;
+}
+
+}  // namespace
+
+template <class Request>
+Result<typename Request::Response> Programs::ask_as_limited(Client& c, uint32_t broker,
+                                                            const Request& request) {
+  client::ClusterOptions options = sites_.cluster(kEast).bootstrap();
+  options.connection.client_id = kLimitedClient;
+  const auto connection = TRY(client::KafkaConnection::dial(
+      c.task, c.runtime, options.bootstrap.at(broker), options.connection, c.in(1_s)));
+  auto answer = connection->call(c.task, request, c.in(1_s));
+  connection->close(c.task);
+  return answer;
+}
+
+// Any batch uses up this quota for ten seconds.
+Result<> Programs::exceed_quota(Client& c) {
+  SimCluster& east = sites_.cluster(kEast);
+  const Topic* topic = judge_.find(kEast, kOrders);
+  if (topic == nullptr) return fail(Errc::kNotFound);
+  const PartitionKey key{topic->id, 0};
+  const std::optional<uint32_t> leader = east.leader_of(key);
+  const auto knows_quota = [](BrokerShard* shard) {
+    const QuotaEntity entity{{"client-id", kLimitedClient}};
+    return shard != nullptr && shard->controller().image().settings().quotas.contains(entity);
+  };
+  if (!leader || !east.serving(*leader) ||
+      !std::ranges::all_of(east.node(*leader)->shards(), knows_quota))
+    return fail(Errc::kUnavailable);
+  const uint64_t life = sites_.world.incarnation(east.broker(*leader));
+  const Instant began = sites_.world.now();
+  protocol::FetchRequest fetch{.max_bytes = 1};
+  fetch.topics.emplace_back().topic_id = key.topic;
+  fetch.topics[0].partitions.push_back({.fetch_offset = judge_.log(key).owed_from()});
+  const auto first = TRY(ask_as_limited(c, *leader, fetch));
+  if (!has_records_beyond_quota(first)) return fail(Errc::kUnavailable);
+  const auto is_served = [&](const auto& request) {
+    const auto answer = ask_as_limited(c, *leader, request);
+    return answer && has_records_beyond_quota(*answer) && sites_.world.now() < began + 2_s &&
+           sites_.world.incarnation(east.broker(*leader)) == life;
+  };
+  protocol::ShareFetchRequest take{
+      .group_id = kJobs, .member_id = kLimitedClient, .max_wait_ms = 500, .max_records = 1};
+  take.topics.push_back({key.topic, {protocol::SharePartition{}}});
+  ++judge_.reached["fetches beyond a quota"];
+  if (sites_.settings.on("tier.queue") ? is_served(take) : is_served(fetch))
+    judge_.blame(violated("quota", "{} gives records to a client that has used up its quota",
+                          sites_.world.name(east.broker(*leader))),
+                 &key);
+  return {};
+}
+
+void Programs::run_limited(Client& c) {
+  const client::ConfigAdmin::QuotaChange quota{{{"client-id", kLimitedClient}},
+                                               {{"consumer_byte_rate", 1}}};
+  while (!client::ConfigAdmin(c.at(kEast)).alter_quotas(c.task, quota, c.in(2_s)))
+    if (!rest(c, 3)) return;
+  while (rest(c, 3))
+    if (exceed_quota(c)) return;
+}
+
+}  // namespace taffrail::sim::tiers

@@ -116,11 +116,7 @@ void Run::judge() {
   add_to(found, ledger().check_strays());
   if (!unavailable_) add_to(found, check_trims());
   std::vector<Violation> of_others;
-  // A broker that is cut off for good may answer with old settings.
-  const auto isolates = [](const Fault& f) {
-    return f.kind == FaultKind::kHealCore && f.amount == 2;
-  };
-  if (std::ranges::none_of(scenario_.faults, isolates)) add_to(of_others, workload_.lost_setting());
+  add_to(of_others, workload_.lost_setting());
   group_.expect_expiry(clock_spread());
   for (Violation& wrong : group_.history().check())
     of_others.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));

@@ -9,6 +9,7 @@
 #include "client/admin/cluster_admin.h"
 #include "client/consumer/consumer.h"
 #include "client/producer/producer.h"
+#include "controller/controller.h"
 #include "protocol/errors.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/describe_client_quotas.h"
@@ -319,11 +320,21 @@ std::optional<std::string> Workload::check_settings(Task& task, client::Cluster&
   request.components.push_back({"client-id", protocol::QuotaMatch::kAny, {}, {}});
   const auto connection = view.connect_any(task, deadline);
   if (!connection) return connection.error().text();
+  // The run does not wait for brokers outside the healed core. While one of them is behind, the
+  // answer may be its own, so the newest metadata counts too.
+  std::set<std::string> there;
+  const Controller* newest = cluster_.newest_controller();
+  for (uint32_t i = 0; newest != nullptr && i < cluster_.broker_count(); ++i) {
+    const Controller* its = cluster_.node(i) ? cluster_.node(i)->controller() : nullptr;
+    if (its == nullptr || its->applied() >= newest->applied()) continue;
+    for (const std::string& name : *settings_)
+      if (newest->image().settings().quotas.contains(QuotaEntity{{"client-id", name}}))
+        there.insert(name);
+  }
   const auto answer = (*connection)->call(task, request, deadline);
   if (!answer) return answer.error().text();
   if (!answer->entries)
     return fmt::format("quotas: error {}", static_cast<int>(answer->error_code));
-  std::set<std::string> there;
   for (const auto& entry : *answer->entries)
     for (const auto& entity : entry.entity) there.insert(entity.entity_name.value_or(""));
   lost_setting_.reset();

@@ -19,8 +19,17 @@ void History::lose(const Loss& loss) {
   if (loss.end) return lose_polled_end(loss);
   // A broker may serve a damaged record from memory for a while, or never again.
   const auto is_lost = [&](const Seen& seen) { return loss.takes(seen, {}); };
-  for (Poll& poll : polls_)
-    if (poll.at == loss.at) std::erase_if(poll.records, is_lost);
+  // A stand-in may have a later epoch. A reader whose last record it replaces is then told once
+  // that the log was truncated.
+  std::set<uint32_t> after_loss;
+  for (Poll& poll : polls_) {
+    if (poll.at != loss.at) continue;
+    if (poll.from == kNoOffset && after_loss.erase(poll.reader) > 0) poll.next = kNoOffset;
+    if (poll.records.empty()) continue;
+    after_loss.erase(poll.reader);
+    if (is_lost(poll.records.back())) after_loss.insert(poll.reader);
+    std::erase_if(poll.records, is_lost);
+  }
   if (finals_.contains(loss.at)) std::erase_if(finals_.at(loss.at).records, is_lost);
 }
 

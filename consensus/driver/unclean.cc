@@ -91,7 +91,6 @@ Result<std::string> give_up_damage(Task& task, DriverState& driver, RaftGroupSta
 
 // Reports damage to the metadata that no other replica has repaired, or acts on --unclean.
 std::string handle_damaged_metadata(Task& task, DriverState& driver, RaftGroupState& g) {
-  if (driver.options.unclean) g.raft.set_standby(false);
   if (!driver.options.unclean || g.raft.role() != Role::kLeader)
     return driver.owner.find(g.key)->trouble();
   const Result<std::string> lost = give_up_damage(task, driver, g);
@@ -207,6 +206,8 @@ void run_unclean_start(Task& task, DriverState& driver) {
     if (g == nullptr || driver.runtime.now() < first_check || g->raft.forces_voters()) continue;
     // A replay may meet its damage after the election.
     if (had_leader && !g->awaits_repair()) return;
+    // A replica without its snapshot may be the only one that can lead.
+    if (driver.options.unclean && g->awaits_repair()) g->raft.set_standby(false);
     std::string why = driver.doubts.trouble(*g);
     if (why.empty() && g->awaits_repair()) {
       why = handle_damaged_metadata(task, driver, *g);

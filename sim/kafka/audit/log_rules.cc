@@ -106,8 +106,8 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
   return std::nullopt;
 }
 
-// A tombstone's time begins when the pass that first keeps it ends. A few syncs and removals of
-// files lie between that moment and the new clean point, and faults can make them long.
+// A tombstone's time begins when the pass that first keeps it ends. The new clean point then waits
+// for a snapshot, and that may wait for a checkpoint. Faults can make both long.
 Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
                          const LedgerCommand& command) {
   const LedgerRecord* newest = log.find(command.below - 1);
@@ -115,8 +115,9 @@ Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
   Instant since = log.batches[newest->batch].after;
   const auto pass =
       std::ranges::lower_bound(log.clean_points, command.below, {}, &Ledger::CleanPoint::offset);
+  const Duration saving = (evidence.sync + evidence.removal + evidence.read) * 10 + 50_ms;
   if (pass != log.clean_points.end() && evidence.is_calm(since, pass->by))
-    since = std::max(since, pass->after - (evidence.sync + evidence.removal) * 10 - 50_ms);
+    since = std::max(since, pass->after - saving);
   const Duration kept = command.by - since + evidence.clock_spread(command.by);
   if (kept.ms() >= log.config.delete_retention_ms) return std::nullopt;
   return refuted(Rule::kTooEarly, log, command,

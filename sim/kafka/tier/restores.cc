@@ -78,8 +78,17 @@ Result<> Operator::restore(Client& c, int64_t amount) {
   const RestoreRecord what = TRY(plan_restore(c, amount));
   Backup& backup = judge_.backups.at(what.backup);
   has_restored_ |= site == kWest;
-  TRY(insist(c, "restore", [&] {
-    return admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
+  TRY(insist(c, "restore", [&]() -> Result<> {
+    const auto done =
+        admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
+    // A clock that jumps ahead expires the record of a finished restore. The topics are judged
+    // below.
+    if (done ||
+        (done.error().code == Errc::kNotFound &&
+         judge_.find(site, what.prefix + kOrders) != nullptr &&
+         std::ranges::count(sites_.scenario.faults, FaultKind::kClockJump, &Fault::kind) > 0))
+      return {};
+    return std::unexpected(done.error());
   }));
   ++judge_.reached["backups restored"];
   // The cluster has to spare what it still borrows from its own bucket.

@@ -198,7 +198,8 @@ void Service::describe(int16_t version, const std::string& group, Callback reply
 void Service::remove(int16_t version, const std::string& group, Callback reply) {
   protocol::DeleteGroupsResponse::Deleted blank;
   blank.group_id = group;
-  const auto drops = [](const PartitionKey&, const QueueOrder& order) { return order.drops; };
+  // If a member joins meanwhile, an opening replaces the drop, and the old queue lasts until then.
+  const auto drops = [](const PartitionKey&, const QueueOrder& order) { return !order.adopts; };
   ask(version, {.request = "DeleteGroups", .is_administrative = true},
       {std::move(blank), after_orders(group, drops, std::move(reply))},
       [&](Call call) { return coordinator_->remove(call, group); });

@@ -15,7 +15,7 @@ void LogOutline::append(const EntryMeta& meta, const Slice& payload) {
   CHECK(meta.kind == EntryKind::kBatch || meta.offset_count == 0, "only batches take offsets");
   if (terms_.empty() || terms_.back().term != meta.term)
     terms_.push_back({meta.index, meta.term, meta.base_offset});
-  if (meta.kind == EntryKind::kConfig) configs_.push_back({meta, Slice(payload.view())});
+  if (meta.kind == EntryKind::kConfig) add_config({meta, payload});
   last_ = meta.id();
   next_offset_ = meta.next_offset();
 }

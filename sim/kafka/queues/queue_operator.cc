@@ -35,6 +35,12 @@ void purge_jobs(Task& task, client::KafkaConnection& coordinator, QueueCrew& cre
   protocol::AlterShareGroupOffsetsRequest request{history.group, {{history.topic}}};
   request.mode = protocol::AlterShareGroupOffsetsRequest::Mode::kPurge;
   request.topics[0].partitions.push_back({end.partition, end.offset});
+  // This purge was meant for an earlier topic of the same name, so the history omits it.
+  auto late = request;
+  late.topics[0].topic_id = {~crew.logs.topic().high, crew.logs.topic().low};
+  late.topics[0].partitions[0].start_offset = crew.logs.end_of(end.partition);
+  (void)coordinator.call(task, late, deadline);
+  request.topics[0].topic_id = crew.logs.topic();
   const auto answer = coordinator.call(task, request, deadline);
   if (!answer || answer->error_code != protocol::ErrorCode::kNone ||
       answer->responses.at(0).partitions.at(0).error_code != protocol::ErrorCode::kNone)

@@ -45,6 +45,8 @@ Outcome<AlterShareGroupOffsetsResponse> alter_share_group_offsets(
       const int32_t index = out.partition_index = partition.partition_index;
       if (!has_partition(record, index))
         out.error_code = ErrorCode::kUnknownTopicOrPartition;
+      else if (!topic.topic_id.is_zero() && topic.topic_id != record->id)
+        out.error_code = ErrorCode::kUnknownTopicId;
       else if (partition.start_offset < least || partition.start_offset >= queue::kOffsetLimit)
         out.error_code = ErrorCode::kInvalidRequest;
       if (out.error_code != ErrorCode::kNone) continue;

@@ -52,13 +52,14 @@ Result<QueueStates> states_in(const protocol::DescribeShareGroupOffsetsResponse:
 using AlterMode = protocol::AlterShareGroupOffsetsRequest::Mode;
 
 Result<> alter_queues(Task& task, Cluster& cluster, AlterMode mode, const std::string& group,
-                      const std::map<TopicPartition, Offset>& offsets, Instant deadline) {
+                      const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                      std::map<std::string, TopicId> topic_ids = {}) {
   protocol::AlterShareGroupOffsetsRequest request;
   request.group_id = group;
   request.mode = mode;
   for (const auto& [at, offset] : offsets) {
     if (request.topics.empty() || request.topics.back().topic_name != at.topic)
-      request.topics.emplace_back().topic_name = at.topic;
+      request.topics.push_back({.topic_name = at.topic, .topic_id = topic_ids[at.topic]});
     request.topics.back().partitions.push_back({at.partition, offset, {}});
   }
   const auto attempt = [&](KafkaConnection& connection, BrokerId) -> Result<> {
@@ -185,10 +186,15 @@ Result<> QueueAdmin::purge(Task& task, const std::string& group,
                            const std::vector<TopicPartition>& partitions, Instant deadline) {
   if (!TRY(has_operations(task, group, deadline))) return needs_operations("a purge");
   std::map<TopicPartition, Offset> offsets;
-  // The order may be carried out much later, and must spare the records that arrive meanwhile.
-  for (const TopicPartition& at : partitions)
+  std::map<std::string, TopicId> topic_ids;
+  // The order may be carried out much later, and must spare the records that arrive meanwhile,
+  // also those of a new topic with the same name.
+  for (const TopicPartition& at : partitions) {
+    if (!topic_ids.contains(at.topic))
+      topic_ids[at.topic] = TRY(cluster_.topic(task, at.topic, deadline)).id;
     offsets[at] = TRY(Admin(cluster_).offsets(task, at, deadline)).end;
-  return alter_queues(task, cluster_, AlterMode::kPurge, group, offsets, deadline);
+  }
+  return alter_queues(task, cluster_, AlterMode::kPurge, group, offsets, deadline, topic_ids);
 }
 
 Result<bool> QueueAdmin::has_operations(Task& task, const std::string& group, Instant deadline) {

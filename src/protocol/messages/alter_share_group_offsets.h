@@ -24,6 +24,7 @@ struct AlterShareGroupOffsetsRequest {
   using Response = AlterShareGroupOffsetsResponse;
 
   static constexpr int16_t kModeTag = 10'010;
+  static constexpr int16_t kTopicIdTag = 10'010;
 
   /// Taffrail's own. Only kReset needs a group without members. A decoded value may be any number.
   enum class Mode : int8_t {
@@ -47,11 +48,13 @@ struct AlterShareGroupOffsetsRequest {
   struct Topic {
     std::string topic_name = {};
     std::vector<Partition> partitions = {};
+    TopicId topic_id = {};  ///< Taffrail's own. Unless it is zero, the topic must have this id.
     UnknownTags unknown_tags = {};
 
     static void fields(auto& self, auto& walk) {
       walk("topic_name", self.topic_name);
       walk("partitions", self.partitions);
+      walk("topic_id", self.topic_id, always().tag(kTopicIdTag));
     }
     bool operator==(const Topic&) const = default;
   };

@@ -290,8 +290,12 @@ Result<std::pair<EntryId, Slice>> Snapshots::make_for_member(Task& task) {
     // The start that clients see may lie further on, in the middle of what is still here:
     // DeleteRecords names any offset.
     Offset begins = p_.log.next_offset();
-    if (p_.log.first_index() <= p_.log.last_index())
-      begins = TRY(p_.log.read_meta(task, p_.log.first_index())).base_offset;
+    if (p_.log.first_index() <= p_.log.last_index()) {
+      // The entry is preferred, because versions before 0.4 could store too high a prefix offset.
+      const Result<EntryMeta> first = p_.log.read_meta(task, p_.log.first_index());
+      if (!first && first.error().code != Errc::kCorrupt) return std::unexpected(first.error());
+      begins = first ? first->base_offset : p_.log.prefix_offset();
+    }
     if (p_.log.prefix() == prefix) return std::pair{prefix, encode_state(p_, begins)};
   }
 }

@@ -142,6 +142,8 @@ Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std
   for (const client::PartitionView& partition : view.partitions) {
     TierPartition& sum =
         all.partitions.emplace_back(TierPartition{.key = {view.id, partition.index}});
+    // The first reply fixes the end, because uploads may be faster than the verification.
+    Offset end(INT64_MAX);
     do {
       const TierRequest request{
           .action = TierRequest::Action::kVerify, .timeout_ms = 30'000, .partitions = {sum}};
@@ -153,6 +155,7 @@ Result<TierReply> verify_objects(Task& task, client::Cluster& cluster, const std
       if (some.partitions.size() != 1) return client::mismatched_response("DescribeCluster");
       some.partitions.front().uploaded_bytes += sum.uploaded_bytes;
       sum = some.partitions.front();
+      sum.end = end = std::min(end, sum.end);
       std::ranges::move(some.findings, std::back_inserter(all.findings));
     } while (sum.start < sum.end);
   }

@@ -28,10 +28,6 @@ void purge_jobs(Task& task, client::KafkaConnection& coordinator, QueueCrew& cre
                 Instant deadline) {
   QueueHistory& history = crew.history;
   World& world = crew.cluster.world();
-  const size_t call = history.calls.size();
-  history.calls.push_back({.worker = "operator", .sent = world.now()});
-  for (Offset offset(0); offset < end.offset; ++offset)
-    history.stories[{end.partition, offset}].acks.push_back({.call = call});
   protocol::AlterShareGroupOffsetsRequest request{history.group, {{history.topic}}};
   request.mode = protocol::AlterShareGroupOffsetsRequest::Mode::kPurge;
   request.topics[0].partitions.push_back({end.partition, end.offset});
@@ -39,7 +35,11 @@ void purge_jobs(Task& task, client::KafkaConnection& coordinator, QueueCrew& cre
   auto late = request;
   late.topics[0].topic_id = {~crew.logs.topic().high, crew.logs.topic().low};
   late.topics[0].partitions[0].start_offset = crew.logs.end_of(end.partition);
-  (void)coordinator.call(task, late, deadline);
+  if (!coordinator.call(task, late, deadline)) return;
+  const size_t call = history.calls.size();
+  history.calls.push_back({.worker = "operator", .sent = world.now()});
+  for (Offset offset(0); offset < end.offset; ++offset)
+    history.stories[{end.partition, offset}].acks.push_back({.call = call});
   request.topics[0].topic_id = crew.logs.topic();
   const auto answer = coordinator.call(task, request, deadline);
   if (!answer || answer->error_code != protocol::ErrorCode::kNone ||

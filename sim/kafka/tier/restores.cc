@@ -78,15 +78,18 @@ Result<> Operator::restore(Client& c, int64_t amount) {
   const RestoreRecord what = TRY(plan_restore(c, amount));
   Backup& backup = judge_.backups.at(what.backup);
   has_restored_ |= site == kWest;
+  const auto has_jumped = [this](const Fault& fault) {
+    return fault.kind == FaultKind::kClockJump && fault.amount >= 60'000 &&
+           fault.at <= sites_.world.now();
+  };
   TRY(insist(c, "restore", [&]() -> Result<> {
     const auto done =
         admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
     // A clock that jumps ahead expires the record of a finished restore. The topics are judged
     // below.
-    if (done ||
-        (done.error().code == Errc::kNotFound &&
-         judge_.find(site, what.prefix + kOrders) != nullptr &&
-         std::ranges::count(sites_.scenario.faults, FaultKind::kClockJump, &Fault::kind) > 0))
+    if (done || (done.error().code == Errc::kNotFound &&
+                 judge_.find(site, what.prefix + kOrders) != nullptr &&
+                 std::ranges::any_of(sites_.scenario.faults, has_jumped)))
       return {};
     return std::unexpected(done.error());
   }));

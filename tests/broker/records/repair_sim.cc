@@ -421,17 +421,16 @@ struct GivenUpReplica : DamagedLeader {
     diverge([&] { w.world.kill(w.cluster.broker(victim)); });
   }
 
-  /// Damages the victim's files that end with `suffix`. The intact replica returns only later.
-  void damage_and_meet_given_up_replica(std::string_view suffix) {
+  /// Damages the victim's files that end with `suffix`, except the first `spared`. The intact
+  /// replica returns only later.
+  void damage_and_meet_given_up_replica(std::string_view suffix, size_t spared = 0) {
     const std::string id = w.replica(third, "t")->key().text();
     for (const uint32_t i : {victim, third}) w.world.kill(w.cluster.broker(i));
-    size_t damaged = 0;
-    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files()) {
-      if (!path.ends_with(suffix) || !path.contains(id)) continue;
-      sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
-      ++damaged;
-    }
-    ASSERT_GT(damaged, 0u);
+    size_t files = 0;
+    for (const auto& [path, file] : w.world.disk(w.cluster.broker(victim)).image().files())
+      if (path.ends_with(suffix) && path.contains(id) && ++files > spared)
+        sim::DiskImage::rot(*file, 0, 2000, w.world.stream(sim::StreamKind::kTest));
+    ASSERT_GT(files, spared);
     link(leader, victim, true);
     w.world.restart(w.cluster.broker(victim));
     w.world.run_for(8_s);
@@ -463,6 +462,13 @@ TEST_F(GivenUpReplica, ItsEntriesFillNoHole) {
   overwrite_write_ahead_logs();
   ASSERT_NO_FATAL_FAILURE(damage_and_meet_given_up_replica(".log"));
   EXPECT_FALSE(w.log_lines("has not confirmed entry").empty());
+  expect_victim_has_the_new_history();
+}
+
+TEST_F(GivenUpReplica, ItsEntriesFillNoHoleAfterAnIntactSegment) {
+  ASSERT_NO_FATAL_FAILURE(diverge());
+  overwrite_write_ahead_logs();
+  ASSERT_NO_FATAL_FAILURE(damage_and_meet_given_up_replica(".log", /*spared=*/1));
   expect_victim_has_the_new_history();
 }
 

@@ -60,9 +60,10 @@ struct Backup {
   BackupRecord record;                     ///< As the metadata last had it.
   std::optional<tier::Manifest> manifest;  ///< Once it is in the store.
   std::map<PartitionKey, const Branch*> branches;
-  bool has_expired = false;  ///< In any history of the metadata.
-  bool is_promised = false;  ///< A request to keep it was acknowledged.
-  bool is_unwanted = false;  ///< The operator has asked for its removal.
+  bool has_expired = false;    ///< In any history of the metadata.
+  bool is_promised = false;    ///< A request to keep it was acknowledged.
+  bool is_unwanted = false;    ///< The operator has asked for its removal.
+  bool predates_loss = false;  ///< The metadata had its item before Deeds::has_lost.
 
   bool counts() const { return manifest && !has_expired; }
   const TierPartition* find(const PartitionKey& key) const;

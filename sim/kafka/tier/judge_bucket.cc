@@ -190,6 +190,7 @@ void Judge::see_backups(Site site, const ClusterImage& image) {
     if (record.is_expired && !std::exchange(backup.has_expired, true)) check_expiry(backup);
     backup.site = site;
     backup.record = record;
+    backup.predates_loss |= !deeds.has_lost;
   }
 }
 
@@ -231,6 +232,12 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
     (void)log(entry.key);
     for (const Branch& truth : logs_[entry.key]) {
       const Result<> same = compare(entry, truth, truth.revived);
+      // A late PUT may bring a manifest whose item was lost. No client was told of that backup, and
+      // nothing kept its objects.
+      if (!same && same.error().code == Errc::kNotFound && deeds.has_lost && backup.predates_loss) {
+        backup.has_expired = true;
+        return;
+      }
       if (same) backup.branches.emplace(entry.key, &truth);
       if (!same && why.empty()) why = same.error().message;
     }

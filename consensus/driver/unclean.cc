@@ -35,8 +35,11 @@ Result<> await_snapshot_of(Task& task, DriverState& driver, const GroupRef& grou
     const bool may_fit = theirs ? g.raft.log().term_at(theirs->last.index) == theirs->last.term
                                 : theirs.error().cause != Cause::kDamagedSnapshot;
     if (!may_fit || (theirs ? theirs->last.index : end) < g.log.prefix().index) return {};
-    return fail(Errc::kBusy,
-                fmt::format("broker {} may hold a copy of the damaged snapshot", node.value));
+    return fail(
+        Errc::kBusy,
+        fmt::format(
+            "broker {} may hold a copy of the damaged snapshot; stop it to give that copy up",
+            node.value));
   });
 }
 

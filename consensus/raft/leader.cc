@@ -222,7 +222,9 @@ void Raft::on_snapshot_reply(ReplicaId from, const SnapshotReply& reply, Instant
   if (progress->state == Progress::State::kSnapshot) {
     progress->probe_from(std::max(reply.match, log_.prefix().index) + 1);
   }
-  on_match(from, reply.match, now, out);
+  // The reply has the replica's commit index, and no term. It must commit nothing here, because an
+  // unclean election may have given those entries up. The probe confirms the rest.
+  on_match(from, std::min(reply.match, commit_), now, out);
 }
 
 // `from` holds this log up to `match`, durably.

@@ -49,6 +49,8 @@ class LossDrillRun final : public ClientActivity {
   void damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm);
   /// Stops all brokers, damages the entry on each, and starts them again.
   void damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm);
+  /// Stops the broker, and hides the terms of the chunk with this entry.
+  void hide_chunk(uint32_t broker, LogIndex entry);
   bool scrub_finds_damage();
   Result<> send(Client& c, auto& producer, const std::string& value);
   void judge_records();
@@ -73,6 +75,7 @@ class LossDrillRun final : public ClientActivity {
   void surviving_queue();
   void lost_assignment();
   void undecided_loss();
+  void left_out_replica();
 
   const LossDrill drill_;
   Stream& draws_;
@@ -207,6 +210,14 @@ void LossDrillRun::damage_everywhere(const PartitionKey& key, LogIndex entry, Ha
     damage(i, key, entry, harm);
   }
   restart_all();
+}
+
+void LossDrillRun::hide_chunk(uint32_t broker, LogIndex entry) {
+  world_.kill(cluster_.broker(broker));
+  damage(broker, key_, entry, Harm::kHeader);
+  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
+  for (const auto& [path, file] : disk.files())
+    if (path.ends_with(".idx")) (void)disk.remove(path, /*directory=*/false);
 }
 
 bool LossDrillRun::scrub_finds_damage() {
@@ -344,13 +355,7 @@ void LossDrillRun::lagging_copy() {
   checkpoint();
   if (!write()) return;
   checkpoint();
-  for (const uint32_t i : others) {
-    world_.kill(cluster_.broker(i));
-    damage(i, key_, first, Harm::kHeader);
-    DiskImage& disk = world_.disk(cluster_.broker(i)).image();
-    for (const auto& [path, file] : disk.files())
-      if (path.ends_with(".idx")) (void)disk.remove(path, /*directory=*/false);
-  }
+  for (const uint32_t i : others) hide_chunk(i, first);
   restart_all();
   if (give_up_damage() && write()) judge_records();
 }
@@ -427,6 +432,51 @@ void LossDrillRun::undecided_loss() {
   expect(world_.run_until(deletes, 60_s), "liveness", "retention does not resume");
 }
 
+void LossDrillRun::left_out_replica() {
+  if (!create_topic() || !write() || !settle()) return;
+  checkpoint();
+  const uint32_t left_out = cluster_.leader_of(key_).value();
+  const uint32_t harmed = (left_out + 1) % 3;
+  const uint32_t intact = (left_out + 2) % 3;
+  const LogIndex first = last_entry(key_) + 1;
+  const size_t shared = written_.size();
+  world_.kill(cluster_.broker(intact));
+  if (!write()) return;
+  for (Written& record : std::span(written_).subspan(shared)) record.may_be_lost = true;
+  world_.kill(cluster_.broker(harmed));
+  checkpoint();
+  world_.kill(cluster_.broker(left_out));
+  damage(harmed, key_, first, Harm::kPayload);
+  for (const uint32_t i : {harmed, intact}) world_.restart(cluster_.broker(i));
+  as_client([this](Client& c) -> Result<> {
+    for (int orders = 0; orders < 30 && !cluster_.leader_of(key_); ++orders) {
+      (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(15_s));
+      TRY(c.runtime.sleep_for(c.task, 1_s));
+    }
+    return {};
+  });
+  for (int chunks = 0; chunks < 2; ++chunks) {
+    if (!write()) return;
+    checkpoint();
+  }
+  world_.kill(cluster_.broker(intact));
+  hide_chunk(harmed, first);
+  for (const uint32_t i : {harmed, left_out}) world_.restart(cluster_.broker(i));
+  world_.run_for(6_s);
+  world_.kill(cluster_.broker(left_out));
+  world_.restart(cluster_.broker(intact));
+  if (!settle(left_out)) return;
+  const auto has_same_term = [&] {
+    const RaftGroup* one = cluster_.replica(harmed, key_);
+    const RaftGroup* other = cluster_.replica(intact, key_);
+    return one != nullptr && other != nullptr &&
+           one->log().term_at(first) == other->log().term_at(first);
+  };
+  expect(world_.run_until(has_same_term, 30_s), "lost-write",
+         "a hole is not filled with the entries that it had");
+  judge_records();
+}
+
 void LossDrillRun::start() {
   if (!settle()) return;
   switch (drill_) {
@@ -444,6 +494,8 @@ void LossDrillRun::start() {
       return lost_assignment();
     case LossDrill::kUndecidedLoss:
       return undecided_loss();
+    case LossDrill::kLeftOutReplica:
+      return left_out_replica();
   }
 }
 

@@ -23,6 +23,8 @@ enum class LossDrill : uint8_t {
   kLostAssignment,
   /// One voter's metadata is damaged, and it cannot ask another voter about the same.
   kUndecidedLoss,
+  /// A replica returns with entries that an unclean election gave up, and meets a damaged leader.
+  kLeftOutReplica,
 };
 
 /// `world` must be empty.

@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "posix/errors.h"
+#include "posix/small_blocks.h"
 
 namespace taffrail::posix {
 
@@ -167,16 +168,20 @@ void Loop::give_back_memory() {
   constexpr Duration kEvery = 1_s;
   constexpr int64_t kIdleShare = 2'000;
   constexpr size_t kFree = 16u << 20;
+  // Smaller amounts would otherwise stay for ever, and add up with each new peak.
+  constexpr uint64_t kThoroughEvery = 60;
   constexpr size_t kStacksPerRound = 8;
   if (now_ >= trim_at_) {
     trimming_ = true;
     // The allocator walks all free chunks, even those already returned. That takes milliseconds on
     // a fragmented heap.
     const Instant began = monotonic_now();
+    const bool is_thorough = ++trims_ % kThoroughEvery == 0;
+    if (is_thorough) free_cached_blocks();
     const size_t free = mallinfo2().fordblks;
     free_after_trim_ = std::min(free_after_trim_, free);
-    if (free > free_after_trim_ + kFree) {
-      malloc_trim(kFree / 4);
+    if (is_thorough || free > free_after_trim_ + kFree) {
+      malloc_trim(is_thorough ? 0 : kFree / 4);
       free_after_trim_ = free;
     }
     trim_at_ = now_ + std::max(kEvery, (monotonic_now() - began) * kIdleShare);

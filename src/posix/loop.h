@@ -98,6 +98,7 @@ class Loop final : public Scheduler {
   Instant now_;
   Instant last_useful_;
   Instant trim_at_;
+  uint64_t trims_ = 0;
   Duration background_work_;  // Since the last yield: see share_core().
   size_t free_after_trim_ = 0;
   LargeBlocks large_blocks_;

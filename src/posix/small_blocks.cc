@@ -10,12 +10,17 @@ struct BlockCacheLife {
     for (FreeBlocks& blocks : free_blocks) blocks.space = kBlocksOfClassMax;
   }
   ~BlockCacheLife() {
-    for (FreeBlocks& blocks : free_blocks)
-      for (blocks.space = 0; blocks.first != nullptr;) std::free(blocks.pop());
+    free_cached_blocks();
+    for (FreeBlocks& blocks : free_blocks) blocks.space = 0;
   }
 };
 
 }  // namespace
+
+void free_cached_blocks() {
+  for (FreeBlocks& blocks : free_blocks)
+    for (; blocks.first != nullptr; ++blocks.space) std::free(blocks.pop());
+}
 
 void* take_new_block(size_t size) {
   if (!FreeBlocks::is_small(size)) return std::malloc(size);

@@ -29,6 +29,9 @@ inline constinit thread_local std::array<FreeBlocks, FreeBlocks::kClasses> free_
 /// As take_block(), but always from malloc.
 void* take_new_block(size_t size);
 
+/// Gives this thread's cached blocks to the C library. Each of them keeps a page in use.
+void free_cached_blocks();
+
 /// Null if there is no memory. The block may also be given to free().
 inline void* take_block(size_t size) {
   if (!FreeBlocks::is_small(size) || free_blocks[FreeBlocks::class_of(size)].first == nullptr)

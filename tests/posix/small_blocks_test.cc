@@ -27,5 +27,15 @@ TEST(SmallBlocks, AreLargeEnoughAndGivenOutOnce) {
   for (size_t size = 0; size < blocks.size(); ++size) give_back_block(blocks[size], size);
 }
 
+TEST(SmallBlocks, AreCachedAgainAfterTheCacheWasEmptied) {
+  const FreeBlocks& cached = free_blocks[FreeBlocks::class_of(100)];
+  for (int i = 0; i < 1000; ++i) {
+    give_back_block(take_block(100), 100);
+    ASSERT_NE(cached.first, nullptr);
+    free_cached_blocks();
+    ASSERT_EQ(cached.first, nullptr);
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::posix

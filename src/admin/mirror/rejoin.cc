@@ -57,6 +57,18 @@ bool was_promoted_later(const MirroredTopic& ours, const MirroredTopic& copy) {
   return false;
 }
 
+/// Whether each stopped partition had passed the comparison and copied on, and then met a gap.
+/// It has nothing to save, and its rescue would wait for ever for a copied transaction to end.
+bool has_only_fallen_behind(const MirroredTopic& ours, const MirroredTopic& copy) {
+  for (size_t i = 0; i < ours.reports.size(); ++i) {
+    const MirrorStop stop = ours.reports[i].state.stop;
+    if (stop == MirrorStop::kNone) continue;
+    if (stop != MirrorStop::kMissedTombstones && stop != MirrorStop::kMissedRecords) return false;
+    if (i < copy.reports.size() && ours.reports[i].end <= copy.reports[i].state.fork) return false;
+  }
+  return true;
+}
+
 class Rejoiner {
  public:
   Rejoiner(client::Cluster& cluster, const MirrorSpec& spec, Instant deadline)
@@ -157,10 +169,14 @@ class Rejoiner {
     const MirrorReply judged = TRY(here_.await_roles(task, following, is_judged));
     for (const MirroredTopic& topic : mirrored_topics(judged)) {
       const MirrorProgress progress = mirror_progress(topic);
-      if (progress.state == MirrorProgress::State::kStopped)
-        report({.name = topic.name, .why_not = progress.reason, .rescue_from = MirrorFrom::kStart});
-      else
+      if (progress.state != MirrorProgress::State::kStopped)
         report({.name = topic.name, .follows = true});
+      else if (has_only_fallen_behind(topic, copies_[topic.name]))
+        report({.name = topic.name,
+                .follows = true,
+                .why_not = "copying has stopped since; see `taffrail cluster health`"});
+      else
+        report({.name = topic.name, .why_not = progress.reason, .rescue_from = MirrorFrom::kStart});
     }
     return {};
   }

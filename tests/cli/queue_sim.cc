@@ -511,6 +511,21 @@ TEST(Queue, SaysThatAResetWaitsForItsDeadLetters) {
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
 }
 
+TEST(Queue, ASeekSparesAnotherTopicOfTheSameName) {
+  Terminal t(28);
+  t.ok({"queue", "create", "jobs", "-p", "1"});
+  as_queue_client(t, [](Task& task, Runtime& runtime, client::Cluster& cluster) {
+    const Instant deadline = runtime.now() + 20_s;
+    const auto seek_with_id_of = [&](const std::string& topic) {
+      return client::QueueAdmin(cluster).set_offsets(
+          task, "jobs", {{{"jobs", 0}, Offset(0)}}, deadline,
+          {{"jobs", cluster.topic(task, topic, deadline).value().id}});
+    };
+    EXPECT_TRUE(seek_with_id_of("jobs"));
+    EXPECT_FALSE(seek_with_id_of("dlq.jobs"));
+  });
+}
+
 // The config names the topic before the queue opens there.
 TEST(Queue, StallsInsteadOfLoopingThroughItsOwnDeadLetters) {
   Terminal t(25);

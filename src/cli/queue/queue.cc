@@ -263,6 +263,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
   }
   Table table{{"TOPIC", "PARTITION", "FROM", "TO"}, {}};
   std::map<client::TopicPartition, Offset> offsets;
+  std::map<std::string, TopicId> topic_ids;
   auto plan = admin::plan_reset(task, cluster, request, session.deadline());
   if (!plan && plan.error().cause == Cause::kUnknownPartition)
     session.out.suggest(queue_command("show", options.name) + " lists the partitions");
@@ -271,6 +272,7 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
     table.rows.push_back({change.at.topic, int64_t{change.at.partition},
                           known_offset(change.from.value_or(kNoOffset)), change.to.value});
     needs.push_back({security::Operation::kRead, security::ResourceType::kTopic, change.at.topic});
+    topic_ids[change.at.topic] = change.log.topic_id;
     if (change.asked)
       TRY(session.out.note(
           task, fmt::format("note: offset {} is out of range for {}; using {}", change.asked->value,
@@ -287,7 +289,8 @@ Result<ExitCode> seek_queue(Task& task, Session& session, client::Cluster& clust
       TRY(check_no_stuck_letters(options.name, partition));
   }
   if (!options.dry_run) {
-    TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets, session.deadline()));
+    TRY(client::QueueAdmin(cluster).set_offsets(task, options.name, offsets, session.deadline(),
+                                                topic_ids));
     // The coordinator itself opens the new partitions of the queue's earlier topics.
     std::vector<std::string> added = options.topics;
     for (const std::string& topic : queue.topics()) std::erase(added, topic);

@@ -172,9 +172,9 @@ Result<QueueStates> QueueAdmin::states(Task& task, const std::string& group, Ins
 }
 
 Result<> QueueAdmin::set_offsets(Task& task, const std::string& group,
-                                 const std::map<TopicPartition, Offset>& offsets,
-                                 Instant deadline) {
-  return alter_queues(task, cluster_, AlterMode::kReset, group, offsets, deadline);
+                                 const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                                 const std::map<std::string, TopicId>& topic_ids) {
+  return alter_queues(task, cluster_, AlterMode::kReset, group, offsets, deadline, topic_ids);
 }
 
 Result<> QueueAdmin::complete(Task& task, const std::string& group,

@@ -38,9 +38,10 @@ class QueueAdmin {
   /// Opens or resets queues of a group without members, and creates a missing group. The queues
   /// forget their locks and delivery counts. After an error, some may have changed. Errors: kBusy
   /// if the group has members; kInvalid if it has another type; kNotFound for a partition; as
-  /// above.
+  /// above. Taffrail refuses a topic whose id differs from that in `topic_ids`.
   Result<> set_offsets(Task& task, const std::string& group,
-                       const std::map<TopicPartition, Offset>& offsets, Instant deadline);
+                       const std::map<TopicPartition, Offset>& offsets, Instant deadline,
+                       const std::map<std::string, TopicId>& topic_ids = {});
   /// As set_offsets(), but queues that exist stay as they are, and the group may have members.
   /// Kafka and version 0.4 treat it as set_offsets().
   Result<> complete(Task& task, const std::string& group,

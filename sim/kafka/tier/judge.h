@@ -64,6 +64,7 @@ struct Backup {
   bool is_promised = false;    ///< A request to keep it was acknowledged.
   bool is_unwanted = false;    ///< The operator has asked for its removal.
   bool predates_loss = false;  ///< The metadata had its item before Deeds::has_lost.
+  bool has_item = false;       ///< In the newest metadata.
 
   bool counts() const { return manifest && !has_expired; }
   const TierPartition* find(const PartitionKey& key) const;

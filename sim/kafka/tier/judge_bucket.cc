@@ -183,6 +183,8 @@ std::set<uint64_t> Judge::lost_lines() {
 }
 
 void Judge::see_backups(Site site, const ClusterImage& image) {
+  for (auto& [id, backup] : backups)
+    if (backup.site == site) backup.has_item = false;
   for (const auto& [name, value] : image.archive_items()) {
     if (!name.starts_with("backup/")) continue;
     const BackupRecord record = decode_tier<BackupRecord>(as_bytes(value)).value();
@@ -190,6 +192,7 @@ void Judge::see_backups(Site site, const ClusterImage& image) {
     if (record.is_expired && !std::exchange(backup.has_expired, true)) check_expiry(backup);
     backup.site = site;
     backup.record = record;
+    backup.has_item = true;
     backup.predates_loss |= !deeds.has_lost;
   }
 }
@@ -234,7 +237,8 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
       const Result<> same = compare(entry, truth, truth.revived);
       // A late PUT may bring a manifest whose item was lost. No client was told of that backup, and
       // nothing kept its objects.
-      if (!same && same.error().code == Errc::kNotFound && deeds.has_lost && backup.predates_loss) {
+      if (!same && same.error().code == Errc::kNotFound && deeds.has_lost && backup.predates_loss &&
+          !backup.has_item) {
         backup.has_expired = true;
         return;
       }

@@ -20,14 +20,11 @@ constexpr size_t kPieceEntries = 1000;
 constexpr size_t kMetaBytes =
     8 + 8 + 1 + 8 + 4 + 8 + 4;  // Bytes of an entry in an answer, without its payload.
 
-// Whether replication has shown that this log and that of `other` agree up to `index`. Only an
-// accepted append compares terms. A replica answers the offer of a snapshot with its commit index,
-// even if an unclean election has given those entries up.
+// Whether replication has shown that this log and that of `other` agree up to `index`.
 bool is_matched_with(const RaftGroupState& g, const ReplicaId& other, LogIndex index) {
   if (g.raft.leader() == other) return g.raft.log().last().term == g.raft.term();
   return std::ranges::any_of(g.raft.progress(), [&](const Progress& progress) {
-    return progress.replica == other && progress.match >= index &&
-           progress.state == Progress::State::kStream;
+    return progress.replica == other && progress.match >= index;
   });
 }
 

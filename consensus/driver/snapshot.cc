@@ -440,6 +440,9 @@ Result<std::pair<EntryId, Slice>> RaftDriver::ask_for_snapshot(Task& task, const
       if (log.compacted() && !older) older = std::pair{answer->last, std::move(answer->state)};
       continue;
     }
+    // A replica that an unclean election left out must not hide the others.
+    if (answer && log.term_at(answer->last.index).value_or(answer->last.term) != answer->last.term)
+      continue;
     if (answer) return std::pair{answer->last, std::move(answer->state)};
     if (answer.error().code == Errc::kCancelled) return std::unexpected(answer.error());
   }

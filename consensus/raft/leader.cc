@@ -219,12 +219,12 @@ void Raft::on_snapshot_reply(ReplicaId from, const SnapshotReply& reply, Instant
     return out.quarantine("I-R6 match bound", from,
                           "a snapshot was acknowledged that ends after this log");
   }
-  if (progress->state == Progress::State::kSnapshot) {
-    progress->probe_from(std::max(reply.match, log_.prefix().index) + 1);
-  }
-  // The reply has the replica's commit index, and no term. It must commit nothing here, because an
-  // unclean election may have given those entries up. The probe confirms the rest.
-  on_match(from, std::min(reply.match, commit_), now, out);
+  if (progress->state == Progress::State::kSnapshot) progress->probe_from(log_.prefix().index + 1);
+  if (progress->state == Progress::State::kProbe && reply.match >= progress->next)
+    progress->probe_from(reply.match + 1);
+  // The reply has the replica's commit index, and no term. An unclean election may have given those
+  // entries up, so the reply counts for no entry of this log. The probe compares the terms.
+  on_match(from, std::min(reply.match, log_.prefix().index), now, out);
 }
 
 // `from` holds this log up to `match`, durably.

@@ -503,6 +503,16 @@ TEST(Raft, TermsThatAHoleHidesAreComparedWithNothing) {
   EXPECT_EQ(r.raft.log().last(), id(4, 2));
 }
 
+TEST(Raft, TheReplyToASnapshotCountsOnlyAfterANewProbe) {
+  Replica r(log_of({1, 1, 1}), 1, 3);
+  r.lead();
+  const auto probe = r.raft.make_append(*r.raft.next_append(replica(2)), {}, r.now).value();
+  r.step(2, SnapshotReply{Term(2), LogIndex(4)});
+  EXPECT_EQ(r.raft.progress().front().match, LogIndex(0));
+  r.step(2, AppendReply{.term = Term(2), .serial = probe.serial, .ok = true, .match = LogIndex(3)});
+  EXPECT_EQ(r.raft.next_append(replica(2)).value().prev, id(4, 2));
+}
+
 TEST(Raft, DamagedEntriesAreSentAfterRepair) {
   LogView log = log_of({2, 2, 2});
   log.hide_terms_below(LogIndex(3));

@@ -22,6 +22,13 @@ auto may_repair(const ReplicaId& other) {
                           other.node.value));
 }
 
+auto must_run(const ReplicaId& other) {
+  return fail(Errc::kBusy,
+              fmt::format("broker {} may hold the damaged data; it must be running and reachable "
+                          "from the leader, or be replaced by a node with an empty disk",
+                          other.node.value));
+}
+
 // A replica that is in quarantine, or not open yet, refuses with the same code.
 bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
   return !answer && answer.error().cause == Cause::kDamagedSnapshot;
@@ -120,11 +127,7 @@ Result<> Salvage::check_leads() const {
       g_.raft.term() != term_)
     return fail(Errc::kBusy, "the leader has changed; order the election again");
   for (const ReplicaId& other : others_)
-    if (!g_.driver.peers.connected(other.node))
-      return fail(Errc::kBusy,
-                  fmt::format("broker {} may hold the damaged data; it must be running, or be "
-                              "replaced by a node with an empty disk",
-                              other.node.value));
+    if (!g_.driver.peers.connected(other.node)) return must_run(other);
   return {};
 }
 
@@ -287,9 +290,12 @@ Result<> Salvage::check_no_snapshot(Task& task) {
     if (theirs ? theirs->last.index >= prefix || has_stored(other, prefix)
                : theirs.error().code != Errc::kNotLeader)
       return may_repair(other);
-    if (theirs) continue;
     const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
     TRY(check_leads());
+    // Its snapshot is too old only until it has applied its log.
+    if (theirs && (!end || (*end && g_.raft.log().contains((*end)->last))))
+      return may_repair(other);
+    if (theirs) continue;
     if (!end || (*end && (*end)->last.index >= prefix))
       return fail(Errc::kBusy,
                   fmt::format("broker {} may hold the state, but its replica has stopped; restart "
@@ -360,6 +366,11 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
 // hold `last`, every later leader does too, which is all that a commit guarantees.
 Result<> Salvage::check_final(Task& task, EntryId last) {
   TRY(check_leads());
+  // A node that is still opening its logs cannot be told from one that is gone.
+  for (const ReplicaId& member : g_.raft.configuration().members())
+    if (member.node != g_.driver.self.node && !holds(others_, member) &&
+        !holds(g_.raft.assignment().lost, member))
+      return must_run(member);
   if (last.term != term_ || g_.raft.durable() < last.index)
     return fail(Errc::kBusy, "the end of the log is being written");
   if (g_.raft.commit() >= last.index) return {};

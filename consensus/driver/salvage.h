@@ -43,7 +43,8 @@ class Salvage {
   /// The first part of `file` from the offset `from` on that this or another replica can read. It
   /// is empty if there is none.
   Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, Offset from);
-  /// Checks that every later leader will hold the log up to `last`, an entry of this term.
+  /// Checks that every member was asked, and that every later leader will hold the log up to
+  /// `last`, an entry of this term.
   Result<> check_final(Task& task, EntryId last);
   /// Commits the log up to such an entry, after a snapshot up to there has been installed.
   void commit_snapshot(EntryId last, const Configuration& members);

@@ -25,24 +25,6 @@ void note_unclean(const RaftGroupState& g, std::string_view step) {
   });
 }
 
-// The election drops the learners, and nobody would ask them for the metadata's snapshot
-// afterwards.
-Result<> await_snapshot_of(Task& task, DriverState& driver, const GroupRef& group, BrokerId node,
-                           LogIndex end) {
-  const auto theirs =
-      driver.snapshots.call_for_snapshot(task, node, group.key, kLogEndTimeout, LogIndex(0));
-  return driver.in_group(group, [&](RaftGroupState& g) -> Result<> {
-    const bool may_fit = theirs ? g.raft.log().term_at(theirs->last.index) == theirs->last.term
-                                : theirs.error().cause != Cause::kDamagedSnapshot;
-    if (!may_fit || (theirs ? theirs->last.index : end) < g.log.prefix().index) return {};
-    return fail(
-        Errc::kBusy,
-        fmt::format(
-            "broker {} may hold a copy of the damaged snapshot; stop it to give that copy up",
-            node.value));
-  });
-}
-
 // Learners and replicas with an older membership get no vote in that election, so all running
 // replicas are asked first. Only the furthest goes ahead, and it prefers a voter to a learner.
 Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupState& asked,
@@ -50,7 +32,6 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
   const GroupRef group{asked.key, asked.incarnation};
   const EntryId own = asked.raft.log().last();
   const Configuration members = asked.raft.promised_members();
-  const bool lacks_metadata = asked.key == kMetadataPartition && asked.events.lacks_state();
   const Assignment& assignment = asked.raft.assignment();
   // A stopped replica of a move may be part of a later membership that still has its majority.
   std::vector<ReplicaId> needed = voters_to_poll(members, assignment);
@@ -72,8 +53,6 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
       return fail(Errc::kBusy,
                   fmt::format("broker {} has {} log, and must become the leader", node.value,
                               theirs == own ? "an equally long" : "a longer"));
-    if (lacks_metadata && holds(members.learners, other))
-      TRY(await_snapshot_of(task, driver, group, node, theirs.index));
   }
   return driver.in_group(group, [&](RaftGroupState& g) -> Result<> {
     if (g.raft.leader() || g.raft.log().last() != own || !g.raft.majority_is_lost())
@@ -90,8 +69,7 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
   });
 }
 
-// Stopped members of group 0 are left out: the metadata cannot record that their disks are lost,
-// and the leader's snapshot replaces their logs when they return.
+// Group 0 is repaired from the members that are running. Salvage::check_final() waits for the rest.
 Result<std::string> give_up_damage(Task& task, DriverState& driver, RaftGroupState& g) {
   if (g.giving_up) return fail(Errc::kBusy, "an unclean election is under way");
   driver.doubts.update_assignment(g);

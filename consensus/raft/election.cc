@@ -230,11 +230,18 @@ bool Raft::majority_is_lost() const {
 void Raft::make_survivors_the_voters(Instant now, Effects& out) {
   CHECK(majority_is_lost(), "the old voters can form no quorum");
   const Configuration members = last_known_members(*this);
+  // The learners stay, because one may hold the only copy of what is damaged here.
   Configuration survivors{.voters = members.all_voters(),
+                          .learners = members.learners,
                           .revision = std::max(members.revision, options_.joined)};
-  std::erase_if(survivors.voters,
-                [this](const ReplicaId& voter) { return holds(assignment_.lost, voter); });
+  const auto is_lost = [this](const ReplicaId& member) { return holds(assignment_.lost, member); };
+  std::erase_if(survivors.voters, is_lost);
   insert(survivors.voters, options_.self);
+  std::erase_if(survivors.learners, [&](const ReplicaId& learner) {
+    const bool has_left = !assignment_.finished.empty() && !holds(assignment_.finished, learner) &&
+                          !holds(assignment_.moving, learner);
+    return is_lost(learner) || has_left || holds(survivors.voters, learner);
+  });
   // Clients and brokers ignore a leader whose epoch is not above the last that they knew.
   become_follower(std::max(term_, assignment_.led_in), std::nullopt, now, out);
   forced_ = std::move(survivors);

@@ -414,6 +414,8 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
       return fail(Errc::kBusy, "the damage is being repaired");
     if (applied.index + 1 < first) return fail(Errc::kBusy, "earlier entries are being applied");
   }
+  // No loss is announced while a member may still bring a copy.
+  TRY(salvage.check_final(task, log.last()));
   if (driver.before_metadata_loss) TRY(driver.before_metadata_loss(task));
   const EntryId last = log.last();
   TRY(salvage.check_final(task, last));

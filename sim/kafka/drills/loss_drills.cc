@@ -76,6 +76,7 @@ class LossDrillRun final : public ClientActivity {
   void lost_assignment();
   void undecided_loss();
   void left_out_replica();
+  void late_copy();
 
   const LossDrill drill_;
   Stream& draws_;
@@ -477,6 +478,34 @@ void LossDrillRun::left_out_replica() {
   judge_records();
 }
 
+void LossDrillRun::late_copy() {
+  constexpr uint32_t kLearner = 3;
+  const bool loses_voters = draws_.hits(1, 2, "two empty disks");
+  const bool is_gone = draws_.hits(1, 4, "the copy is gone");
+  const uint32_t keeper = loses_voters ? kLearner : any_broker();
+  world_.run_for(1_s);
+  const LogIndex creation = last_entry(kMetadataPartition) + 1;
+  if (!create_topic(keeper) || !write()) return;
+  checkpoint();
+  for (uint32_t i = 0; i <= kLearner; ++i) {
+    world_.kill(cluster_.broker(i));
+    cluster_.set_unclean(i, true);
+    if (i == keeper) continue;
+    damage(i, kMetadataPartition, creation, Harm::kPayload);
+    if (loses_voters && i > 0) world_.wipe(cluster_.broker(i));
+    world_.restart(cluster_.broker(i));
+  }
+  world_.run_for(1_s * draws_.draw_between(10, 18, "seconds"));
+  if (is_gone) world_.wipe(cluster_.broker(keeper));
+  world_.restart(cluster_.broker(keeper));
+  if (!await_start() || is_gone) return;
+  if (loses_voters) resume_retention(cluster_);
+  world_.run_for(300_ms);
+  if (expect(cluster_.node(0)->controller()->image().find_partition(key_) != nullptr, "lost-write",
+             "a topic is given up, although a node held its entry"))
+    judge_records();
+}
+
 void LossDrillRun::start() {
   if (!settle()) return;
   switch (drill_) {
@@ -496,12 +525,15 @@ void LossDrillRun::start() {
       return undecided_loss();
     case LossDrill::kLeftOutReplica:
       return left_out_replica();
+    case LossDrill::kLateCopy:
+      return late_copy();
   }
 }
 
 ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   ClusterOptions options;
   options.brokers = drill == LossDrill::kOnlyReplica ? 1 : 3;
+  if (drill == LossDrill::kLateCopy) options.seeds = options.brokers++;
   NodeConfig& config = options.config;
   config.storage.wal_segment_bytes = 256_KiB;
   if (drill == LossDrill::kSurvivingQueue) config.storage.memory = 32_KiB;

@@ -25,6 +25,8 @@ enum class LossDrill : uint8_t {
   kUndecidedLoss,
   /// A replica returns with entries that an unclean election gave up, and meets a damaged leader.
   kLeftOutReplica,
+  /// The only intact copy of an entry of the metadata is on a node that starts late.
+  kLateCopy,
 };
 
 /// `world` must be empty.

@@ -133,13 +133,6 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
 // Brokers without a controller take no requests, so they are told at a start.
 void Run::start_uncleanly(const std::vector<uint32_t>& brokers) {
   ++unclean_starts_;
-  // A sync may be stuck since before the heal. Its broker would count as stopped.
-  const auto opens_logs = [&](uint32_t i) {
-    const taffrail::Node* node = cluster_.node(i);
-    return node != nullptr && node->controller() == nullptr;
-  };
-  for (int i = 0; i < 300 && check() && std::ranges::any_of(brokers, opens_logs); ++i)
-    world_.run_for(100_ms);
   for (const uint32_t i : brokers) {
     if (cluster_.left(i)) continue;
     cluster_.set_unclean(i, true);

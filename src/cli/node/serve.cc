@@ -549,7 +549,7 @@ void add_serve(Subcommand root) {
   add_node_flags(c, o->serve);
   c.flag("--unclean", o->serve.unclean,
          "Elect a metadata leader although acknowledged data may be lost. Use only if the other "
-         "replicas are permanently gone");
+         "replicas are permanently gone or damaged too");
   c.flag("--new-cluster", o->serve.is_new_cluster,
          "Create a cluster without first listening for an existing one. Use only for the first "
          "start of all nodes");

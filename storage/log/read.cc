@@ -97,6 +97,10 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
       }
       Result<Slice> payload = tail_.read_payload(task, meta.index);
       if (outline_.cuts() != cuts || (compacted() && meta.index < first_index())) return false;
+      // The entry went to a segment during the read. Reading it there records the hole.
+      if (!payload && payload.error().code == Errc::kCorrupt &&
+          meta.index <= segments_.flushed_index())
+        return false;
       add_taken(out, meta, TRY(std::move(payload)));
       continue;
     }

@@ -73,6 +73,7 @@ Result<Slice> LogTail::read_placed(Task& task, const TailEntry& seen) {
   if (index < outline_.first_index())
     return fail(Errc::kOutOfRange, "the entry was deleted while it was read");
   if (data_place(index) != place) return read;
+  std::ranges::lower_bound(placed_, index, {}, &Placed::index)->is_damaged = true;
   // A committed entry becomes a hole once it is in a segment. Any other one ends the log, which
   // only recovery may do.
   if (index <= outline_.committed())
@@ -338,6 +339,8 @@ Result<> LogTail::flush_chunks(Task& task, LogIndex at_least) {
     // The batch got its place while the chunk was written with a copy of it.
     if (chunks.places[static_cast<size_t>(placed.index - first)] != placed.place)
       store_.data_files().release_after_checkpoint(placed.place.file);
+    else if (const auto segment = placed.is_damaged ? segments_.segment_of(placed.index) : nullptr)
+      segments_.record_damage(*segment, placed.index);
     return true;
   });
   drop_flushed_front();

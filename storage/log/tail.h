@@ -87,6 +87,7 @@ class LogTail {
   struct Placed {
     LogIndex index;
     DataPlace place;
+    bool is_damaged = false;
   };
 
   TailEntry* find(LogIndex index) { return const_cast<TailEntry*>(at(index)); }

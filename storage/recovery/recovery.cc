@@ -231,10 +231,11 @@ Result<> Recovery::run(Task& task) {
 
 Result<Recovery::Replay> Recovery::replay(const PartitionKey& key,
                                           std::vector<ScannedFrame*>& frames) {
-  // An entry copied forward keeps its first sequence: replay in that order.
+  // An entry copied forward keeps its first sequence: replay in that order. The newest intact copy
+  // counts, because it proves that no earlier frame, lost or not, has cut the entry.
   std::sort(frames.begin(), frames.end(), [](const ScannedFrame* a, const ScannedFrame* b) {
-    return std::tie(a->frame.original, a->damaged, a->frame.sequence) <
-           std::tie(b->frame.original, b->damaged, b->frame.sequence);
+    return std::tie(a->frame.original, a->damaged, b->frame.sequence) <
+           std::tie(b->frame.original, b->damaged, a->frame.sequence);
   });
   const bool lossy = scan_.all_damaged || scan_.all_possibly_longer ||
                      scan_.damaged.contains(key) || scan_.possibly_longer.contains(key);

@@ -102,7 +102,8 @@ void Run::rotate_leaders() {
 // The table of findings in the manual says what to do. The others have to end by themselves.
 void Run::act_on(const admin::Finding& finding) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    if (!finding.where.ends_with(fmt::format(" {}", i + 1))) continue;
+    // The path of a directory may follow the node's id.
+    if (!(finding.where + " ").contains(fmt::format(" {} ", i + 1))) continue;
     if (finding.what.ends_with(" away") && needs_new_disk(i)) replace_disk(i);
     if (const auto directory = cluster_.failed_directory(i);
         directory && finding.what == "directory failed")

@@ -32,6 +32,36 @@ Result<> extend_intact_run(Task& task, Segment& segment, const ChunkRef& ref, In
   return {};
 }
 
+// The run ends at a transaction, whose outcome the caller may have compacted away.
+Result<IntactRun> read_uncompacted_run(Task& task, const RaftGroupState& g, Offset from,
+                                       Term term) {
+  LogIndex index = g.log.first_index();
+  g.log.for_pieces([&](const LogPiece& piece) {
+    if (piece.next_offset <= from) index = std::max(index, piece.next_index);
+    return piece.next_offset <= from;
+  });
+  IntactRun run;
+  for (ByteCount bytes = 0; index <= g.log.last_index() && bytes < 256_KiB; ++index) {
+    task.scheduler().yield(task);
+    const bool is_committed = index <= g.raft.commit();
+    auto read = g.log.read_entries(task, index, 1, 1);
+    if (!read && read.error().code != Errc::kCorrupt) return std::unexpected(read.error());
+    if (!read && run.entries.empty()) continue;
+    if (!read || read->empty()) break;
+    const Entry& entry = read->front();
+    if (entry.meta.kind != EntryKind::kBatch || entry.meta.base_offset < from) continue;
+    const BatchView batch = TRY(BatchView::parse(entry.payload));
+    if (batch.is_transactional() || batch.is_control() ||
+        (!is_committed && entry.meta.term != term))
+      break;
+    if (run.entries.empty()) run.clean_point = run.first = entry.meta.base_offset;
+    run.end = entry.meta.next_offset();
+    bytes += entry.payload.size();
+    run.entries.push_back(entry);
+  }
+  return run;
+}
+
 bool is_entry_of_run(const Entry& entry, const IntactRun& run) {
   const EntryMeta& meta = entry.meta;
   if (meta.base_offset < Offset(0) || meta.base_offset > run.end ||
@@ -62,13 +92,17 @@ Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& bod
   ByteReader in(body);
   const PartitionKey key = read_key(in);
   const Offset from(in.i64());
+  const bool wants_entries = in.left() > 0;
+  const Term term(wants_entries ? in.i64() : 0);
   if (!in.done()) return fail(Errc::kCorrupt, "the request for intact records is malformed");
   const RaftGroupState* g = driver.find(key);
   if (g == nullptr || !g->quarantine.empty())
     return fail(Errc::kUnavailable, "the replica is not open, or is in quarantine");
   const GroupUse use(g->uses);
   IntactRun run;
-  if (const std::shared_ptr<CompactedFile> file = g->log.compacted())
+  if (wants_entries)
+    run = TRY(read_uncompacted_run(task, *g, from, term));
+  else if (const std::shared_ptr<CompactedFile> file = g->log.compacted())
     run = TRY(read_intact_run(task, *file, from));
   ByteWriter head;
   for (const Offset offset : {run.clean_point, run.first, run.end}) head.i64(offset.value);
@@ -78,10 +112,12 @@ Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& bod
 }
 
 Result<IntactRun> call_for_intact_run(Task& task, DriverState& driver, BrokerId node,
-                                      const PartitionKey& key, Offset from) {
+                                      const PartitionKey& key, Offset from,
+                                      std::optional<Term> term) {
   ByteWriter question;
   write_key(question, key);
   question.i64(from.value);
+  if (term) question.i64(term->value);
   const Slice answer = TRY(driver.peers.call(task, node, "intact", {Slice(question.view())},
                                              driver.runtime.now() + 10_s));
   ByteReader in(answer);

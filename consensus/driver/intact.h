@@ -23,8 +23,11 @@ Result<IntactRun> read_intact_run(Task& task, const CompactedFile& file, Offset 
 
 /// The "intact" service.
 Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& body);
-/// Calls that service. Errors: as PeerChannel::call; kCorrupt if the response is invalid.
+/// Calls that service. With `term`, the run is taken from the entries after the file instead: those
+/// that the replica knows to be committed, or that have this term. Errors: as PeerChannel::call;
+/// kCorrupt if the response is invalid.
 Result<IntactRun> call_for_intact_run(Task& task, DriverState& driver, BrokerId node,
-                                      const PartitionKey& key, Offset from);
+                                      const PartitionKey& key, Offset from,
+                                      std::optional<Term> term = {});
 
 }  // namespace taffrail

@@ -318,7 +318,7 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (!theirs) return may_repair(other);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, other)) {
-      // Only the files are merged, so the replica with the shortest file has the most to give.
+      // Only the replica with the shortest file can also keep the transactions after it.
       if (!theirs->compacted || theirs->compacted->next_offset >= g_.log.prefix_offset() ||
           !has_stored(other, g_.raft.commit()))
         continue;
@@ -339,25 +339,33 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
 }
 
 // A file that is compacted less far may hold values whose tombstones this one has forgotten.
+//
+// A replica that lags may have the records as entries. Those of the prefix's term are committed,
+// because one leader wrote them and the prefix (I-R3).
 Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
   IntactRun best = TRY(read_intact_run(task, file, from));
   const Offset damage_ends = best.first;
-  for (const ReplicaId& other : others_) {
-    if (best.first <= from) break;
-    Result<IntactRun> theirs = call_for_intact_run(task, g_.driver, other.node, g_.key, from);
+  const auto ask = [&](const ReplicaId& other, Offset least, std::optional<Term> term) -> Result<> {
+    if (best.first <= least) return {};
+    Result<IntactRun> theirs =
+        call_for_intact_run(task, g_.driver, other.node, g_.key, least, term);
     TRY(check_leads());
     // Versions before 0.5 have no such service.
-    if (!theirs && theirs.error().code == Errc::kNotFound) continue;
+    if (!theirs && theirs.error().code == Errc::kNotFound) return {};
     if (!theirs) return may_repair(other);
     if (theirs->first == theirs->end || theirs->first >= best.first ||
         theirs->clean_point < file.state().forgotten_below)
-      continue;
+      return {};
     best = *std::move(theirs);
     best.end = std::min(best.end, damage_ends);
     std::erase_if(best.entries, [&](const Entry& entry) {
       return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
     });
-  }
+    return {};
+  };
+  for (const ReplicaId& other : others_) TRY(ask(other, from, std::nullopt));
+  for (const ReplicaId& other : others_)
+    TRY(ask(other, std::max(from, file.state().forgotten_below), g_.log.prefix().term));
   return best;
 }
 

@@ -126,7 +126,10 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
     const StandIns empty = TRY(make_stand_ins(last, {}));
     TRY(writer.add(task_, empty.entries.front()));
   }
-  std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, old->state()));
+  // Another replica's records may repeat a key. This has the next pass look for such keys.
+  CompactionState state = old->state();
+  state.first_forgettable = kNoOffset;
+  std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, state));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
   for (const auto& [first, after] : lost)

@@ -244,6 +244,7 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& 
 // The old file has each key once, but for those of batches that an earlier pass could not unpack.
 // Their size shows which of them read under the present limit, whoever wrote the file.
 Result<bool> Compactor::may_repeat_keys() {
+  if (state_.first_forgettable == kNoOffset) return true;  // It was merged from several replicas.
   if (limits_.max_bytes <= plan_.unpacked_always) return false;
   CodecLimits least = limits_;
   least.max_bytes = plan_.unpacked_always;

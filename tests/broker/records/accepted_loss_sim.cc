@@ -641,6 +641,37 @@ TEST(UncleanElection, MergesCompactedFilesThatAreDamagedDifferently) {
   for (const std::string& key : keys) EXPECT_EQ(records.contains(key), key != "ROTS") << key;
 }
 
+// The third replica stops before any compaction, and misses the tombstone.
+TEST(UncleanElection, FillsACompactedFileFromEntriesAndRevivesNoKey) {
+  LossWorld w(3);
+  w.create_topic("c", 1, 3,
+                 {{"cleanup.policy", "compact"},
+                  {"delete.retention.ms", "200000"},
+                  {"min.compaction.lag.ms", "10000"},
+                  {"max.compaction.lag.ms", "10000"}});
+  const auto put = [&](std::string_view key, std::optional<ByteView> value) {
+    w.run(
+        [&](Wire& wire) {
+          BatchBuilder batch;
+          batch.add(wire.runtime().wall_now().ms, as_bytes(key), value);
+          EXPECT_EQ(wire.produce("c", batch.finish()).error_code, kAccepted);
+        },
+        w.leader_of("c"));
+  };
+  for (const char* key : {"DELETED", "ROTS"}) put(key, as_bytes("v"));
+  w.world.run_for(1_s);
+  w.world.kill(w.cluster.broker(2));
+  w.world.run_for(5_s);
+  put("DELETED", std::nullopt);
+  w.world.run_for(30_s);
+  for (const uint32_t i : {0U, 1U}) w.flip(i, ".compacted", "ROTS");
+  w.restart();
+  EXPECT_EQ(w.elect("c"), "");
+  w.world.run_for(600_s);
+  EXPECT_TRUE(w.fetch_compacted().contains("ROTS"));
+  EXPECT_FALSE(w.fetch_compacted().contains("DELETED"));
+}
+
 // A follower is down while the others compact the batch that is damaged in its log.
 TEST(UncleanElection, ReportsABatchThatSurvivesOnlyAsACompactedCopy) {
   LossWorld w(3);

@@ -40,6 +40,8 @@ Result<IntactRun> read_uncompacted_run(Task& task, const RaftGroupState& g, Offs
     if (piece.next_offset <= from) index = std::max(index, piece.next_index);
     return piece.next_offset <= from;
   });
+  const bool has_term = std::ranges::count(g.log.term_runs(), term, &Log::TermRun::term) > 0;
+  const Instant gives_up = g.driver.runtime.now() + 5_s;  // Before the call times out.
   IntactRun run;
   for (ByteCount bytes = 0; index <= g.log.last_index() && bytes < 256_KiB; ++index) {
     task.scheduler().yield(task);
@@ -51,9 +53,11 @@ Result<IntactRun> read_uncompacted_run(Task& task, const RaftGroupState& g, Offs
     const Entry& entry = read->front();
     if (entry.meta.kind != EntryKind::kBatch || entry.meta.base_offset < from) continue;
     const BatchView batch = TRY(BatchView::parse(entry.payload));
-    if (batch.is_transactional() || batch.is_control() ||
-        (!is_committed && entry.meta.term != term))
+    if (!is_committed && !(has_term && entry.meta.term <= term)) break;
+    if (batch.is_transactional() || batch.is_control()) {
+      if (run.entries.empty() && g.driver.runtime.now() < gives_up) continue;
       break;
+    }
     if (run.entries.empty()) run.clean_point = run.first = entry.meta.base_offset;
     run.end = entry.meta.next_offset();
     bytes += entry.payload.size();
@@ -100,10 +104,14 @@ Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& bod
     return fail(Errc::kUnavailable, "the replica is not open, or is in quarantine");
   const GroupUse use(g->uses);
   IntactRun run;
-  if (wants_entries)
+  if (wants_entries) {
     run = TRY(read_uncompacted_run(task, *g, from, term));
-  else if (const std::shared_ptr<CompactedFile> file = g->log.compacted())
+  } else if (const std::shared_ptr<CompactedFile> file = g->log.compacted()) {
     run = TRY(read_intact_run(task, *file, from));
+    // A merged file may hold a value beside its tombstone.
+    if (file->state().first_forgettable == kNoOffset)
+      run.clean_point = file->state().forgotten_below;
+  }
   ByteWriter head;
   for (const Offset offset : {run.clean_point, run.first, run.end}) head.i64(offset.value);
   Chain parts = encode_entries(run.entries);

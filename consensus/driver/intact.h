@@ -24,7 +24,7 @@ Result<IntactRun> read_intact_run(Task& task, const CompactedFile& file, Offset 
 /// The "intact" service.
 Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& body);
 /// Calls that service. With `term`, the run is taken from the entries after the file instead: those
-/// that the replica knows to be committed, or that have this term. Errors: as PeerChannel::call;
+/// that the replica knows to be committed, or that this term proves. Errors: as PeerChannel::call;
 /// kCorrupt if the response is invalid.
 Result<IntactRun> call_for_intact_run(Task& task, DriverState& driver, BrokerId node,
                                       const PartitionKey& key, Offset from,

@@ -316,6 +316,8 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
       continue;
     if (!theirs) return may_repair(other);
+    if (theirs->compacted)
+      forgotten_below_ = std::max(forgotten_below_, theirs->compacted->forgotten_below);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, other)) {
       // Only the replica with the shortest file can also keep the transactions after it.
@@ -338,10 +340,14 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
   return check_leads();
 }
 
-// A file that is compacted less far may hold values whose tombstones this one has forgotten.
+Offset Salvage::forgotten_below(const CompactedFile& file) const {
+  return std::clamp(forgotten_below_, file.state().forgotten_below, file.state().next_offset);
+}
+
+// A file that is compacted less far may hold values whose tombstones another one has forgotten.
 //
-// A replica that lags may have the records as entries. Those of the prefix's term are committed,
-// because one leader wrote them and the prefix (I-R3).
+// A replica that lags may have the records as entries. Those up to one of the prefix's term are
+// committed, because one leader held them and wrote the prefix (I-R3).
 Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
   IntactRun best = TRY(read_intact_run(task, file, from));
   const Offset damage_ends = best.first;
@@ -354,7 +360,7 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
     if (!theirs && theirs.error().code == Errc::kNotFound) return {};
     if (!theirs) return may_repair(other);
     if (theirs->first == theirs->end || theirs->first >= best.first ||
-        theirs->clean_point < file.state().forgotten_below)
+        theirs->clean_point < forgotten_below(file))
       return {};
     best = *std::move(theirs);
     best.end = std::min(best.end, damage_ends);
@@ -365,7 +371,7 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
   };
   for (const ReplicaId& other : others_) TRY(ask(other, from, std::nullopt));
   for (const ReplicaId& other : others_)
-    TRY(ask(other, std::max(from, file.state().forgotten_below), g_.log.prefix().term));
+    TRY(ask(other, std::max(from, forgotten_below(file)), g_.log.prefix().term));
   return best;
 }
 

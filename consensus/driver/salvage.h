@@ -40,6 +40,8 @@ class Salvage {
   Result<> check_no_snapshot(Task& task);
   /// Checks that no other replica has intact records in place of the compacted file.
   Result<> check_no_compacted_file(Task& task);
+  /// After that check: the offset of `file` below which any replica may have forgotten tombstones.
+  Offset forgotten_below(const CompactedFile& file) const;
   /// The first part of `file` from the offset `from` on that this or another replica can read. It
   /// is empty if there is none.
   Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, Offset from);
@@ -63,6 +65,7 @@ class Salvage {
   const std::vector<ReplicaId> others_;
   /// The latest run of batches from the damaged compacted file of each replica.
   std::map<ReplicaId, std::vector<Entry>> copies_;
+  Offset forgotten_below_;
 };
 
 }  // namespace taffrail

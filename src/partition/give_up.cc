@@ -114,8 +114,11 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
       // Two runs may share a no-op. One at the end could take the index of an empty last batch.
       if (meta.index <= before.index || meta.index > prefix.index || meta.term < before.term ||
           meta.base_offset < before.next_offset() ||
-          (meta.base_offset == end && before.next_offset() < end))
+          (meta.base_offset == end && before.next_offset() < end)) {
+        if (meta.offset_count > 0 && meta.base_offset >= before.next_offset())
+          lost.emplace_back(meta.base_offset, meta.next_offset());
         continue;
+      }
       before = meta;
       TRY(writer.add(task_, entry));
     }
@@ -129,6 +132,7 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   // Another replica's records may repeat a key. This has the next pass look for such keys.
   CompactionState state = old->state();
   state.first_forgettable = kNoOffset;
+  state.forgotten_below = salvage_.forgotten_below(*old);
   std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, state));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));

@@ -80,6 +80,8 @@ class Compactor {
   CompactedWriter& writer_;
   // The log as it was when the pass began: every reading has to number the same records.
   const std::shared_ptr<CompactedFile> old_ = log_.compacted();
+  /// An unclean election has made it of several replicas' records, so it may have any key twice.
+  const bool is_merged_ = old_ && old_->state().first_forgettable == kNoOffset;
   const EntryId prefix_ = log_.prefix();
   const Offset clean_point_ = log_.prefix_offset();
   const Offset start_ = log_.start_offset();
@@ -104,6 +106,9 @@ Result<CompactionPass> Compactor::run() {
   const WallTime cleared = plan_.cleared.value_or(runtime_.wall_now());
   forget_below_ =
       std::min(plan_.forget_below, state_.expired_at(cleared.ms, plan_.delete_retention_ms));
+  // A reader may have got a deleted value from a merged file, so its tombstones begin to age anew.
+  if (is_merged_)
+    forget_below_ = state_.expired_below = state_.waiting_below = state_.next_offset = Offset(0);
   runtime_.note(kNoteCompactionPass, [&](Note& note) {
     note.says(
             "compacts {} below offset {}, up to {}: offsets below {} are compacted already, and "
@@ -244,7 +249,7 @@ Result<> Compactor::for_keys(Stretch& stretch, KeyClass keys, const KeyVisitor& 
 // The old file has each key once, but for those of batches that an earlier pass could not unpack.
 // Their size shows which of them read under the present limit, whoever wrote the file.
 Result<bool> Compactor::may_repeat_keys() {
-  if (state_.first_forgettable == kNoOffset) return true;  // It was merged from several replicas.
+  if (is_merged_) return true;
   if (limits_.max_bytes <= plan_.unpacked_always) return false;
   CodecLimits least = limits_;
   least.max_bytes = plan_.unpacked_always;

@@ -174,7 +174,7 @@ class Rejoiner {
       else if (has_only_fallen_behind(topic, copies_[topic.name]))
         report({.name = topic.name,
                 .follows = true,
-                .why_not = "copying has stopped since; see `taffrail cluster health`"});
+                .why_not = "copying has stopped since: " + progress.reason});
       else
         report({.name = topic.name, .why_not = progress.reason, .rescue_from = MirrorFrom::kStart});
     }

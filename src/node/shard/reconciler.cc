@@ -359,10 +359,10 @@ Result<> Reconciler::open_partition(Task& task, const TopicRecord& topic, int32_
     return started;
   }
   // The partition had a leader before, and none is known now. Announce that, so that its leader is
-  // not guessed as for a new one.
-  if (const Term term = opened.group()->term();
-      term > Term{} && shard_.announcer.leaders().find(key) == nullptr)
-    shard_.announcer.announce(key, {term, kNoBroker, 0, {}});
+  // not guessed as for a new one. The replica's own term may exist only on this disk. If that is
+  // lost, the next leader has a lower epoch, and its announcements would be ignored.
+  if (opened.group()->term() > Term{} && shard_.announcer.leaders().find(key) == nullptr)
+    shard_.announcer.announce(key, {std::max(log->last().term, Term(1)), kNoBroker, 0, {}});
   // The preferred replica of a new partition campaigns without waiting for an election timeout.
   if (fresh && joined == 0 && record.replicas.front() == shard_.self &&
       takes_replicas(cluster_->image(), config_.id))

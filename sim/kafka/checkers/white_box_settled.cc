@@ -114,8 +114,14 @@ std::optional<Violation> check_later_producers(uint32_t broker, const Partition&
   for (const auto& [id, wanted] : replayed.applied()) {
     if (wanted.last_entry.index <= partition.log().prefix().index) continue;
     const auto found = live.applied().find(id);
-    if (found == live.applied().end() || found->second.epoch != wanted.epoch ||
-        found->second.last_entry != wanted.last_entry)
+    if (found == live.applied().end() || found->second.last_entry != wanted.last_entry)
+      return other_producers(broker, live, replayed);
+    // The leader aborts an orphan in the epoch that it knows, so that marker restores no epoch.
+    const size_t count = wanted.count();
+    const bool is_forgotten = found->second.epoch == ProducerEpoch(0) && count >= 2 &&
+                              wanted.at(count - 1).first == kNoSequence &&
+                              wanted.at(count - 2).entry.index <= partition.log().prefix().index;
+    if (found->second.epoch != wanted.epoch && !is_forgotten)
       return other_producers(broker, live, replayed);
   }
   return std::nullopt;

@@ -483,14 +483,15 @@ std::optional<Violation> GroupChecker::extend_committed(const ReplicaView& repli
   // A sole voter is its own quorum, and its recovery commits up to a damaged entry.
   const bool is_alone =
       replica.overruled && raft.configuration().all_voters() == std::vector{replica.id};
-  if (started_ && !led && !is_alone) {
+  const bool is_new = started_ && (led || raft.commit() > committed_earlier_);
+  if (is_new && !led && !is_alone) {
     return violated("I-R8 commit rule", "{} commits entry {} before any leader did",
                     at_node(replica.id), raft.commit().value)
         .about(at_entry(raft.commit()));
   }
   // Salvage::check_final() needs no quorum. I-R4 still demands the entry of every later leader.
   const bool is_given_up = replica.overruled && log.prefix().index == raft.commit();
-  if (started_ && !replica.durable_log && !is_given_up)
+  if (is_new && !replica.durable_log && !is_given_up)
     if (auto wrong = check_claimed(raft, replicas)) return wrong;
   for (const LogView::Membership& membership : log.memberships())
     if (membership.index > committed_.last().index && membership.index > log.prefix().index &&

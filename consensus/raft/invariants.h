@@ -35,6 +35,8 @@ struct ReplicaView {
 /// because the checker does not know the group's.
 class GroupChecker {
  public:
+  /// Leaders had committed the entries up to `index` before this checker began.
+  void set_committed_earlier(LogIndex index) { committed_earlier_ = index; }
   /// The time of the calls that follow. It only dates the facts of violations.
   void set_time(Instant now) { now_ = now; }
   std::optional<Violation> check(std::span<const ReplicaView> replicas);
@@ -119,6 +121,7 @@ class GroupChecker {
   LogView committed_;
   std::vector<LogView::Membership> memberships_;  ///< Committed memberships, ascending.
   bool started_ = false;
+  LogIndex committed_earlier_;
   /// Up to which index things were committed by the end of which term; both ascending.
   std::vector<std::pair<Term, LogIndex>> committed_by_;
 };

@@ -322,7 +322,9 @@ void WhiteBox::attach(Partition* partition) {
 
 void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
   checker = GroupChecker();
-  if (cut) std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
+  if (!cut) return;
+  checker.set_committed_earlier(*cut - 1);
+  std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
 }
 
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {

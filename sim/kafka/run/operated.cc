@@ -104,7 +104,11 @@ void Run::act_on(const admin::Finding& finding) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     // The path of a directory may follow the node's id.
     if (!(finding.where + " ").contains(fmt::format(" {} ", i + 1))) continue;
-    if (finding.what.ends_with(" away") && needs_new_disk(i)) replace_disk(i);
+    if (finding.what.ends_with(" away") && needs_new_disk(i)) {
+      replace_disk(i);
+      // Its last stop asks for a new disk until it serves.
+      (void)world_.run_until([&] { return cluster_.serving(i); }, 20_s);
+    }
     if (const auto directory = cluster_.failed_directory(i);
         directory && finding.what == "directory failed")
       replace_disk(i, directory);

@@ -8,6 +8,7 @@
 #include "api/context.h"
 #include "api/tiers.h"
 #include "client/admin/admin.h"
+#include "client/admin/cluster_admin.h"
 #include "client/consumer/fetched.h"
 #include "client/producer/transactional_producer.h"
 #include "client/share/consumer.h"
@@ -178,6 +179,11 @@ TEST(ColdReads, ManyReadersShareMemoryForThreeBlocks) {
   });
   site.world.run_for(40_s);
   EXPECT_LE(site.figures().memory_bytes, 3000) << "only a footer stays";
+  site.run([&](Task& task, client::Cluster& at) {
+    EXPECT_TRUE(client::ClusterAdmin(at).trim(task, {"t", 0}, Offset(240), soon(at)));
+  });
+  site.world.run_for(10_s);
+  EXPECT_EQ(site.figures().memory_bytes, 0) << "the footer goes with its records";
 }
 
 TEST(ColdReads, DamageIsAnErrorUntilTheObjectIsBack) {

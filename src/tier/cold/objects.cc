@@ -98,14 +98,17 @@ FooterSource ColdObjects::footers(Task& task, const ColdTable& table, Instant de
     const ByteCount size = 1_KiB + read->blocks.capacity() * sizeof(Block) +
                            read->rows.capacity() * sizeof(TierRow) +
                            read->aborted.size() * sizeof(AbortedRange);
-    for (; !kept_.empty() && kept_bytes_ + size > footer_bytes_max(); kept_.pop_front()) {
-      kept_bytes_ -= kept_.front().size_bytes;
-      kept_by_key_.erase(kept_.front().key);
-    }
+    while (!kept_.empty() && kept_bytes_ + size > footer_bytes_max()) drop_oldest_footer();
     kept_by_key_[key] = kept_.insert(kept_.end(), Kept{key, read, size});
     kept_bytes_ += size;
     return read;
   };
+}
+
+void ColdObjects::drop_oldest_footer() {
+  kept_bytes_ -= kept_.front().size_bytes;
+  kept_by_key_.erase(kept_.front().key);
+  kept_.pop_front();
 }
 
 Result<std::vector<Slice>> ColdObjects::block(Task& task, const ColdTable& table,
@@ -158,6 +161,8 @@ bool ColdObjects::matters(const PartitionKey& key, const ObjectId& id) const {
 }
 
 void ColdObjects::review(Task& task, Instant deadline) {
+  while (!kept_.empty() && !matters(kept_.front().key.first, kept_.front().footer->id))
+    drop_oldest_footer();
   std::erase_if(damage_, [&](const auto& one) { return !matters(one.first.first, one.second.id); });
   if (damage_.empty()) return;
   const auto next = damage_.upper_bound(reviewed_);

@@ -38,7 +38,7 @@ class ColdObjects {
   /// Waits for the uploads' memory, and allows `time` for each request.
   Result<Whole> whole(Task& task, const ColdTable& table, const ObjectId& id, Duration time);
 
-  /// Forgets damage that no longer matters, and reads one damaged part again.
+  /// Forgets footers and damage that no longer matter, and reads one damaged part again.
   void review(Task& task, Instant deadline);
   /// Tells the metadata of the damage that was found. The next call repeats what has failed.
   void record(Task& task);
@@ -70,6 +70,7 @@ class ColdObjects {
                       const std::optional<Block>& block,
                       const std::function<Result<T>(const Place&)>& read);
   bool matters(const PartitionKey& key, const ObjectId& id) const;
+  void drop_oldest_footer();
 
   Shard& shard_;
   std::list<Kept> kept_;  ///< The least recently used first.

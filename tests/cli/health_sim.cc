@@ -326,6 +326,18 @@ TEST(Elect, AllBringsBackEveryPartitionOfALostDisk) {
   EXPECT_EQ(t.cluster.await_settled(60_s), std::nullopt);
 }
 
+TEST(Elect, AllWaitsForTheNodesThatReplaceAMajority) {
+  Terminal t(22, 3);
+  t.ok({"topic", "create", "t", "-p", "6", "-r", "3"});
+  await_all(t);
+  for (const uint32_t i : {1u, 2u}) t.world.wipe(t.cluster.broker(i));
+  for (const uint32_t i : {1u, 2u}) t.world.restart(t.cluster.broker(i));
+  t.world.run_for(15_s);
+  t.ok({"topic", "elect", "__cluster_metadata", "0", "--unclean"});
+  t.ok({"topic", "elect", "--all", "--unclean"});
+  EXPECT_EQ(t.cluster.await_settled(60_s), std::nullopt);
+}
+
 TEST(Elect, NamesTheGroupsThatWouldSkipNewRecords) {
   Terminal t(22, 3);
   t.ok({"kafka-topics", "--create", "--topic", "t", "--replica-assignment", "3"});

@@ -77,6 +77,17 @@ Result<> print_unclean_report(Task& task, Session& session, admin::UncleanReport
   return {};
 }
 
+/// A node with an empty disk is listed before it serves. Until then it is named as the leader of
+/// its old partitions, and its old disk does not count as lost.
+void await_starting_brokers(Task& task, client::Cluster& cluster, Instant deadline) {
+  Runtime& runtime = cluster.runtime();
+  const Instant end = runtime.now() + std::min(10_s, (deadline - runtime.now()) / 2);
+  if (!cluster.refresh(task, {}, end)) return;
+  for (const auto& [id, broker] : std::map(cluster.brokers()))
+    while (!cluster.connect(task, id, end))
+      if (runtime.now() >= end || !runtime.sleep_for(task, 100_ms)) return;
+}
+
 /// Each election has the whole timeout, and one that fails does not keep the others from being
 /// tried.
 Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluster, bool unclean,
@@ -85,6 +96,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
   admin::UncleanReport report(cluster);
   int64_t elected = 0;
   ExitCode status = ExitCode::kOk;
+  if (unclean) await_starting_brokers(task, cluster, deadline);
   for (const Placed& p : TRY(admin::all_partitions(task, cluster, deadline))) {
     if (unclean ? p.leader != kNoBroker : p.replicas.empty() || p.leader == p.replicas.front())
       continue;
@@ -182,7 +194,8 @@ Result<ExitCode> topic_elect(Task& task, Session& session, const TopicElect& opt
                  (!options.unclean && !p.replicas.empty() && p.leader != p.replicas.front() &&
                   session.runtime.now() < soon);
         }));
-        if (!leader) return ExitCode::kOk;  // The metadata is not listed as a topic.
+        // The metadata is not listed as a topic.
+        if (!leader) return settled(task, session, 0, fmt::format("{} has a leader", at.text()));
         TRY(session.out.note(
             task, *leader == kNoBroker
                       ? fmt::format("{} has no leader yet", at.text())

@@ -128,7 +128,7 @@ Result<> parse_word(std::string_view word, Fault& fault) {
     if (!time)
       return fail(
           Errc::kInvalid,
-          fmt::format("{} is not a time: write a whole number followed by ns, us, ms or s", word));
+          fmt::format("{} is not a time: write a number followed by ns, us, ms or s", word));
     (key == "at"    ? fault.at.ns
      : key == "for" ? fault.duration.ns
                     : fault.when->delay.ns) = time->ns;

@@ -137,6 +137,11 @@ TEST(ScenarioFile, TheFaultsAtTheEndOfARunHappenOnlyIfStated) {
   EXPECT_GT(run_short("set end.lost_majority 2\n").reached.at("operator's word"), 0u);
 }
 
+TEST(ScenarioFile, MayBeShorterThanTheStartOfTheCluster) {
+  const auto scenario = Scenario::parse("taffrail scenario, format 2\nlength_ms 100\n");
+  EXPECT_EQ(line_of(run_scenario(scenario.value()).violation), "");
+}
+
 TEST(ScenarioFile, ARunThatMissesAnExpectationFails) {
   EXPECT_EQ(line_of(run_short("set end.power_cut 1\nexpect recoveries>2\n").violation), "");
   EXPECT_THAT(line_of(run_short("set end.power_cut 1\nexpect recoveries>3\n").violation),

@@ -211,7 +211,7 @@ WorkloadOptions draw_workload(const Scenario& scenario, const RunSettings& set) 
   WorkloadOptions load;
   load.operations = scenario.operations;
   load.partitions = scenario.partitions;
-  load.spread = scenario.length - 1_s;
+  load.spread = std::max(scenario.length - 1_s, 100_ms);
   if (set.on("end.quick_writers")) load.quick_from = Instant{} + scenario.length;
   // Where only a random majority of the brokers heals, every partition has to be able to go on
   // with it.

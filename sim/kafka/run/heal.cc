@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "api/trash.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/run/run.h"
 #include "storage/promises.h"
@@ -10,14 +9,6 @@
 
 namespace taffrail::sim {
 namespace {
-
-bool has_strays(SimCluster& cluster) {
-  const auto keeps_one = [](BrokerShard* shard) { return !shard->trash().strays().empty(); };
-  for (uint32_t i = 0; i < cluster.broker_count(); ++i)
-    if (cluster.serving(i) && std::ranges::any_of(cluster.node(i)->shards(), keeps_one))
-      return true;
-  return false;
-}
 
 // An internal topic that is older than the third broker has two voters until it has grown. After
 // the loss of one disk, the manual asks for an unclean election, which loses nothing.
@@ -97,9 +88,9 @@ void Run::await_cluster() {
     for (const NodeId broker : core) world_.power_cut(broker);
     for (const NodeId broker : core) world_.restart(broker);
   }
-  auto why = cluster_.await_settled(30_s, core);
+  auto why = cluster_.await_settled(10_s, core);
   // A stray may hold up a move. TrashWatch purges it in check(), if an upgrade explains it.
-  if (why && has_strays(cluster_) && check()) why = cluster_.await_settled(30_s, core);
+  if (why && check()) why = cluster_.await_settled(20_s, core);
   // A broker that lost both copies of its identity joins again as new. The others have to settle
   // without it, but replicas that waited for its answer get one.
   for (uint32_t i = 0; why && i < cluster_.broker_count(); ++i) {

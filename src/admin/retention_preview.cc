@@ -105,8 +105,8 @@ class RetentionPreview {
       parts.push_back(
           fmt::format("deletes {} {}", is_estimate_ ? "about" : "up to", deleted_.text()));
     if (!compacted_.empty())
-      parts.push_back(
-          fmt::format("keeps only the newest record of each key among {}", compacted_.text()));
+      parts.push_back(fmt::format("keeps only the newest record of each key among up to {}",
+                                  compacted_.text()));
     if (!bucket_topics_.empty())
       parts.push_back(fmt::format("may delete all records of {} that are only in the bucket",
                                   joined_up_to(5, bucket_topics_)));

@@ -284,7 +284,8 @@ TEST(RetentionChange, AsksOnATerminalAndWarnsElsewhere) {
   EXPECT_THAT(declined("-C", "retention.ms=7"), HasSubstr("up to 3 records of topic t. Continue?"));
   EXPECT_THAT(declined("--default", "retention.ms"), HasSubstr("up to 2 records"));
   EXPECT_THAT(declined("-C", "retention.bytes=0"), HasSubstr("about 3 records"));
-  EXPECT_THAT(declined("-C", "cleanup.policy=compact"), HasSubstr("each key among 3 records"));
+  EXPECT_THAT(declined("-C", "cleanup.policy=compact"),
+              HasSubstr("each key among up to 3 records"));
   t.ok({"cluster", "config", "-C", "log.retention.ms=7"});
   t.ok({"topic", "alter", "t", "-C", "cleanup.policy=", "-C", "retention.ms=7"});
   EXPECT_THAT(declined("--default", "cleanup.policy"), HasSubstr("up to 3 records"));

@@ -79,7 +79,7 @@ Result<std::vector<std::string>> unseal_topics(Task& task, client::Cluster& clus
 
 struct RejoinedTopic {
   std::string name = {};
-  bool follows = false;  ///< Otherwise it stays sealed.
+  bool follows = false;  ///< It has nothing to rescue, even if its copying has stopped since.
   std::string why_not = {};
   MirrorFrom rescue_from = MirrorFrom::kFork;  ///< Where the records begin that only it has.
   std::string source_mirror = {};              ///< The name of the other cluster's mirror.

@@ -145,7 +145,9 @@ Result<MirroredTopics> MirrorSite::await_seals(Task& task, const MirroredTopics&
     if (!topic.is_sealed() || p.state.role != MirrorRole::kSealed)
       return fail(Errc::kFenced, fmt::format("topic {} is no longer sealed", topic.name));
     if (p.open.empty()) return "";
-    return fmt::format("is sealed, but producer {} has an open transaction there", p.open[0].first);
+    return fmt::format(
+        "is sealed, but producer {} has an open transaction there; see `taffrail txn ls`",
+        p.open[0].first);
   };
   return mirrored_topics(TRY(await_roles(task, topics, is_final)));
 }

@@ -73,8 +73,8 @@ Result<> check_merge_outputs(Task& task, Session& session, const MergeArguments&
              return contains_seeds(sum, shard);
            });
   };
-  return OutputFile{"--out", arguments.out}.check_content(
-      task, session, "a result file whose runs are all part of this merge", is_part_of_sum);
+  return OutputFile{"--out", arguments.out}.check_content(task, session, "a part of this merge",
+                                                          is_part_of_sum);
 }
 
 Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& model,

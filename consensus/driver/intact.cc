@@ -5,6 +5,7 @@
 #include "base/key_bytes.h"
 #include "consensus/driver/state.h"
 #include "record/batch.h"
+#include "runtime/limit.h"
 
 namespace taffrail {
 namespace {
@@ -41,9 +42,9 @@ Result<IntactRun> read_uncompacted_run(Task& task, const RaftGroupState& g, Offs
     return piece.next_offset <= from;
   });
   const bool has_term = std::ranges::count(g.log.term_runs(), term, &Log::TermRun::term) > 0;
-  const Instant gives_up = g.driver.runtime.now() + 5_s;  // Before the call times out.
+  const auto most = drawn_limit<ByteCount>(g.driver.runtime, "log.reads", 256_KiB, 1);
   IntactRun run;
-  for (ByteCount bytes = 0; index <= g.log.last_index() && bytes < 256_KiB; ++index) {
+  for (ByteCount bytes = 0; index <= g.log.last_index() && bytes < most; ++index) {
     task.scheduler().yield(task);
     const bool is_committed = index <= g.raft.commit();
     auto read = g.log.read_entries(task, index, 1, 1);
@@ -53,14 +54,15 @@ Result<IntactRun> read_uncompacted_run(Task& task, const RaftGroupState& g, Offs
     const Entry& entry = read->front();
     if (entry.meta.kind != EntryKind::kBatch || entry.meta.base_offset < from) continue;
     const BatchView batch = TRY(BatchView::parse(entry.payload));
-    if (!is_committed && !(has_term && entry.meta.term <= term)) break;
+    if (!is_committed && term != kWithoutProof && !(has_term && entry.meta.term <= term)) break;
+    bytes += entry.payload.size();
     if (batch.is_transactional() || batch.is_control()) {
-      if (run.entries.empty() && g.driver.runtime.now() < gives_up) continue;
-      break;
+      if (!run.entries.empty()) break;
+      run.first = run.end = entry.meta.next_offset();
+      continue;
     }
     if (run.entries.empty()) run.clean_point = run.first = entry.meta.base_offset;
     run.end = entry.meta.next_offset();
-    bytes += entry.payload.size();
     run.entries.push_back(entry);
   }
   return run;
@@ -109,11 +111,12 @@ Result<Chain> serve_intact_run(Task& task, DriverState& driver, const Slice& bod
   } else if (const std::shared_ptr<CompactedFile> file = g->log.compacted()) {
     run = TRY(read_intact_run(task, *file, from));
     // A merged file may hold a value beside its tombstone.
-    if (file->state().first_forgettable == kNoOffset)
-      run.clean_point = file->state().forgotten_below;
+    if (file->state().is_merged()) run.clean_point = file->state().forgotten_below;
+    run.forgotten_below = file->state().forgotten_below;
   }
   ByteWriter head;
-  for (const Offset offset : {run.clean_point, run.first, run.end}) head.i64(offset.value);
+  for (const Offset offset : {run.clean_point, run.first, run.end, run.forgotten_below})
+    head.i64(offset.value);
   Chain parts = encode_entries(run.entries);
   parts.insert(parts.begin(), Slice(head.view()));
   return parts;
@@ -129,8 +132,9 @@ Result<IntactRun> call_for_intact_run(Task& task, DriverState& driver, BrokerId 
   const Slice answer = TRY(driver.peers.call(task, node, "intact", {Slice(question.view())},
                                              driver.runtime.now() + 10_s));
   ByteReader in(answer);
-  IntactRun run{Offset(in.i64()), Offset(in.i64()), Offset(in.i64())};
+  IntactRun run{Offset(in.i64()), Offset(in.i64()), Offset(in.i64()), Offset(in.i64())};
   if (in.ok()) run.entries = TRY(decode_entries(answer.sub(answer.size() - in.left(), in.left())));
+  run.is_unconfirmed = term == kWithoutProof;
   const auto belongs = [&](const Entry& entry) { return is_entry_of_run(entry, run); };
   if (!in.ok() || run.end < run.first || (run.first < run.end && run.first < from) ||
       !std::ranges::all_of(run.entries, belongs))

@@ -117,6 +117,32 @@ size_t count_fitting(const RaftGroupState& g, const LogGap& gap, EntryMeta befor
   return count;
 }
 
+// Ends a run of uncompacted entries where it no longer fits between the entry `before` and the run
+// `after`. It may be of another history, and must not displace an intact batch.
+void keep_fitting(IntactRun& run, const Log& log, const CompactedFile& file, EntryId before,
+                  const IntactRun& after) {
+  // A no-op from before the damage may precede the entries of `after`.
+  const auto first = std::ranges::find_if(
+      after.entries, [&](const Entry& entry) { return entry.meta.base_offset >= after.first; });
+  const EntryId next = first == after.entries.end()
+                           ? EntryId{log.prefix().index + 1, log.prefix().term}
+                           : first->meta.id();
+  const auto fits = [&](const Entry& entry) {
+    const EntryMeta& meta = entry.meta;
+    const auto replaces = [&](const auto& start) {
+      return start.first <= meta.index && start.term > meta.term;
+    };
+    // If offsets remain, the file may need an index for an empty last batch.
+    const int64_t spare = meta.next_offset() < after.first ? 1 : 0;
+    return before.index < meta.index && meta.index + spare < next.index &&
+           before.term <= meta.term && meta.term <= next.term &&
+           meta.next_offset() <= after.first &&
+           std::ranges::none_of(file.segment()->terms(), replaces);
+  };
+  run.entries.erase(std::ranges::find_if_not(run.entries, fits), run.entries.end());
+  run.end = run.entries.empty() ? run.first : run.entries.back().meta.next_offset();
+}
+
 }  // namespace
 
 Salvage::Salvage(RaftGroupState& group, std::vector<ReplicaId> others)
@@ -305,8 +331,21 @@ Result<> Salvage::check_no_snapshot(Task& task) {
   return check_leads();
 }
 
+Result<IntactRun> Salvage::read_run(Task& task, const ReplicaId& other, Offset from,
+                                    std::optional<Term> term) {
+  Result<IntactRun> run = call_for_intact_run(task, g_.driver, other.node, g_.key, from, term);
+  TRY(check_leads());
+  // Versions before 0.5 have no such service, and would take a merged file's keys for unique.
+  if (!run && run.error().code == Errc::kNotFound)
+    return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
+  if (!run) return may_repair(other);
+  return run;
+}
+
 Result<> Salvage::check_no_compacted_file(Task& task) {
   for (const ReplicaId& other : others_) {
+    const IntactRun at_end = TRY(read_run(task, other, g_.log.next_offset(), std::nullopt));
+    forgotten_below_ = std::max(forgotten_below_, at_end.forgotten_below);
     const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
                                                               kSalvageTimeout, LogIndex(0));
     TRY(check_leads());
@@ -316,8 +355,6 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
     if (has_damaged_snapshot(theirs) && (g_.events.lacks_state() || !has_stored(other, prefix)))
       continue;
     if (!theirs) return may_repair(other);
-    if (theirs->compacted)
-      forgotten_below_ = std::max(forgotten_below_, theirs->compacted->forgotten_below);
     if (theirs->last.index < prefix && !has_stored(other, prefix)) continue;
     if (has_damaged_compacted_file(task, g_, other)) {
       // Only the replica with the shortest file can also keep the transactions after it.
@@ -344,35 +381,53 @@ Offset Salvage::forgotten_below(const CompactedFile& file) const {
   return std::clamp(forgotten_below_, file.state().forgotten_below, file.state().next_offset);
 }
 
-// A file that is compacted less far may hold values whose tombstones another one has forgotten.
-//
 // A replica that lags may have the records as entries. Those up to one of the prefix's term are
-// committed, because one leader held them and wrote the prefix (I-R3).
-Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, Offset from) {
+// committed, because one leader held them and wrote the prefix (I-R3). The others are the last
+// resort, as in read_unconfirmed().
+Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file, EntryId before,
+                                          Offset from) {
   IntactRun best = TRY(read_intact_run(task, file, from));
   const Offset damage_ends = best.first;
-  const auto ask = [&](const ReplicaId& other, Offset least, std::optional<Term> term) -> Result<> {
-    if (best.first <= least) return {};
-    Result<IntactRun> theirs =
-        call_for_intact_run(task, g_.driver, other.node, g_.key, least, term);
-    TRY(check_leads());
-    // Versions before 0.5 have no such service.
-    if (!theirs && theirs.error().code == Errc::kNotFound) return {};
-    if (!theirs) return may_repair(other);
-    if (theirs->first == theirs->end || theirs->first >= best.first ||
-        theirs->clean_point < forgotten_below(file))
+  const auto take_file = [&](const ReplicaId& other) -> Result<> {
+    if (best.first <= from) return {};
+    IntactRun theirs = TRY(read_run(task, other, from, std::nullopt));
+    // That replica has compacted since the check.
+    if (theirs.forgotten_below > forgotten_below_) return may_repair(other);
+    // A file that is compacted less far may hold values whose tombstones another has forgotten.
+    if (theirs.first == theirs.end || theirs.first >= best.first ||
+        theirs.clean_point < forgotten_below(file))
       return {};
-    best = *std::move(theirs);
+    best = std::move(theirs);
     best.end = std::min(best.end, damage_ends);
     std::erase_if(best.entries, [&](const Entry& entry) {
       return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
     });
     return {};
   };
-  for (const ReplicaId& other : others_) TRY(ask(other, from, std::nullopt));
-  for (const ReplicaId& other : others_)
-    TRY(ask(other, std::max(from, forgotten_below(file)), g_.log.prefix().term));
-  return best;
+  const auto read_entries = [&](const ReplicaId& other, Term term) -> Result<IntactRun> {
+    IntactRun run;
+    for (Offset at = std::max(from, forgotten_below(file)); at < best.first; at = run.end) {
+      run = TRY(read_run(task, other, at, term));
+      if (!run.entries.empty() || run.end <= at) break;
+    }
+    keep_fitting(run, g_.log, file, before, best);
+    return run;
+  };
+  for (const ReplicaId& other : others_) TRY(take_file(other));
+  for (const ReplicaId& other : others_) {
+    IntactRun run = TRY(read_entries(other, g_.log.prefix().term));
+    if (!run.entries.empty()) best = std::move(run);
+    TRY(take_file(other));  // It may have compacted those entries just now.
+  }
+  std::vector<IntactRun> unconfirmed;
+  for (const ReplicaId& other : others_) {
+    IntactRun run = TRY(read_entries(other, kWithoutProof));
+    if (!run.entries.empty()) unconfirmed.push_back(std::move(run));
+  }
+  if (unconfirmed.empty()) return best;
+  return std::ranges::min(unconfirmed, {}, [](const IntactRun& run) {
+    return std::pair(run.first, -run.entries.back().meta.term.value);
+  });
 }
 
 // A voter that needs the damaged part can store nothing after it, so a majority may never hold

@@ -43,8 +43,9 @@ class Salvage {
   /// After that check: the offset of `file` below which any replica may have forgotten tombstones.
   Offset forgotten_below(const CompactedFile& file) const;
   /// The first part of `file` from the offset `from` on that this or another replica can read. It
-  /// is empty if there is none.
-  Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, Offset from);
+  /// is empty if there is none. `before` is the last entry that was taken.
+  Result<IntactRun> read_compacted(Task& task, const CompactedFile& file, EntryId before,
+                                   Offset from);
   /// Checks that every member was asked, and that every later leader will hold the log up to
   /// `last`, an entry of this term.
   Result<> check_final(Task& task, EntryId last);
@@ -59,6 +60,8 @@ class Salvage {
   Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
   Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& other, LogIndex first,
                                        LogIndex end);
+  Result<IntactRun> read_run(Task& task, const ReplicaId& other, Offset from,
+                             std::optional<Term> term);
 
   RaftGroupState& g_;
   const Term term_;

@@ -158,8 +158,9 @@ class Raft {
   Result<> leave_out_voters(const std::function<bool(BrokerId)>& may_answer, Instant now,
                             Effects& out);
   /// Accepts possible data loss after majority_is_lost(): this replica campaigns, needs the vote of
-  /// every surviving voter, and as leader makes them the only voters. The caller makes sure that no
-  /// other replica holds more, and tells no two learners. It ends when a leader is heard.
+  /// every surviving voter, and as leader makes them the only voters. Learners stay. The caller
+  /// makes sure that no other replica holds more, and tells no two learners. It ends when a leader
+  /// is heard.
   void make_survivors_the_voters(Instant now, Effects& out);
 
   /// Campaigns without waiting for a timeout, unless a leader is known: the first leader of a new

@@ -35,6 +35,7 @@ class GivingUp {
 
  private:
   void report(std::string loss);
+  void report_unconfirmed(Offset first, Offset end);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
   Result<bool> take_unconfirmed(const LogGap& gap);
@@ -97,6 +98,12 @@ void GivingUp::report(std::string loss) {
   losses_.push_back(std::move(loss));
 }
 
+void GivingUp::report_unconfirmed(Offset first, Offset end) {
+  report(fmt::format(
+      "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
+      first.value, end.value - 1));
+}
+
 // Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
 Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const std::shared_ptr<CompactedFile> old = p_.log.compacted();
@@ -104,11 +111,17 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const EntryId prefix = p_.log.prefix();
   TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
+  std::vector<std::pair<Offset, Offset>> unconfirmed;
   const Offset end = old->state().next_offset;
   EntryMeta before;
   for (Offset at = p_.log.start_offset(); at < end;) {
-    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, at));
+    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, before.id(), at));
     if (at < run.first) lost.emplace_back(at, run.first);
+    if (run.is_unconfirmed) {
+      if (unconfirmed.empty() || unconfirmed.back().second < run.first)
+        unconfirmed.emplace_back(run.first, run.end);
+      unconfirmed.back().second = run.end;
+    }
     for (const Entry& entry : run.entries) {
       const EntryMeta& meta = entry.meta;
       // Two runs may share a no-op. One at the end could take the index of an empty last batch.
@@ -129,9 +142,8 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
     const StandIns empty = TRY(make_stand_ins(last, {}));
     TRY(writer.add(task_, empty.entries.front()));
   }
-  // Another replica's records may repeat a key. This has the next pass look for such keys.
   CompactionState state = old->state();
-  state.first_forgettable = kNoOffset;
+  state.first_forgettable = CompactionState::kMerged;
   state.forgotten_below = salvage_.forgotten_below(*old);
   std::shared_ptr<CompactedFile> file = TRY(writer.finish(task_, state));
   if (p_.log.compacted() != old) return fail(Errc::kBusy, "the damage is being repaired");
@@ -139,6 +151,11 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   for (const auto& [first, after] : lost)
     report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
                        after.value - 1));
+  for (const auto& [first, after] : unconfirmed) report_unconfirmed(first, after);
+  // This file may have held a value whose tombstone was in the part that another replica gave.
+  if (old->state().is_merged() && old->state().forgotten_below < state.forgotten_below)
+    report(fmt::format("keys that were deleted before offset {} may return",
+                       state.forgotten_below.value));
   return p_.log.store().wal().wait_durable(task_, installed);
 }
 
@@ -209,9 +226,7 @@ Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
   last_replaced_ = std::max(last_replaced_, std::optional(entries.back().meta.index));
   TRY(salvage_.fill(task_, entries));
   if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
-    report(fmt::format(
-        "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
-        gap.base_offset.value, end.value - 1));
+    report_unconfirmed(gap.base_offset, end);
   return true;
 }
 

@@ -11,12 +11,13 @@ namespace taffrail {
 
 struct CompactionState {
   static constexpr Offset kNothingToForget{INT64_MAX};
+  static constexpr Offset kMerged = kNoOffset;
 
   int64_t number = 0;       ///< Names the file. Each new file of a log gets another number.
   uint64_t file_bytes = 0;  ///< Length of the file.
   Offset next_offset;       ///< The clean point: the file speaks for all offsets below it.
   Offset forgotten_below;   ///< Tombstones and markers below it may be gone.
-  /// The first tombstone or marker that only waits to be forgotten.
+  /// The first tombstone or marker that only waits to be forgotten, or one of those two values.
   Offset first_forgettable = kNothingToForget;
 
   // Three clean points with their ages. A tombstone's time runs from the pass that first kept it:
@@ -26,6 +27,9 @@ struct CompactionState {
   int64_t waiting_since_ms = 0;
   int64_t compacted_at_ms = 0;  ///< and the time of `next_offset`.
 
+  /// An unclean election has made the file of several replicas' records. It may have any key twice,
+  /// and its next pass is due at once.
+  bool is_merged() const { return first_forgettable == kMerged; }
   /// The highest of those clean points that is `retention_ms` old at `now_ms`.
   Offset expired_at(int64_t now_ms, int64_t retention_ms) const;
   /// Moves the clean point to `next`, at the end of a pass.

@@ -80,8 +80,7 @@ class Compactor {
   CompactedWriter& writer_;
   // The log as it was when the pass began: every reading has to number the same records.
   const std::shared_ptr<CompactedFile> old_ = log_.compacted();
-  /// An unclean election has made it of several replicas' records, so it may have any key twice.
-  const bool is_merged_ = old_ && old_->state().first_forgettable == kNoOffset;
+  const bool is_merged_ = old_ && old_->state().is_merged();
   const EntryId prefix_ = log_.prefix();
   const Offset clean_point_ = log_.prefix_offset();
   const Offset start_ = log_.start_offset();

@@ -38,6 +38,7 @@ class LossDrillRun final : public ClientActivity {
 
   static constexpr const char* kName = "drill";
   static constexpr const char* kUncommitted = "uncommitted";
+  static constexpr const char* kRotting = "rotting";
 
   uint32_t any_broker() {
     return static_cast<uint32_t>(draws_.draw(cluster_.broker_count(), "broker"));
@@ -53,7 +54,14 @@ class LossDrillRun final : public ClientActivity {
   void hide_chunk(uint32_t broker, LogIndex entry);
   bool scrub_finds_damage();
   Result<> send(Client& c, auto& producer, const std::string& value);
+  std::vector<client::ConsumedRecord> read_records();
   void judge_records();
+  /// The key kRotting may also be absent if `may_be_lost`.
+  void judge_table(bool may_be_lost);
+  /// That of an empty file, if the replica has none.
+  CompactionState compaction(uint32_t broker) const;
+  /// Stops the broker, and damages the record of kRotting.
+  void damage_compacted(uint32_t broker);
 
   // These return false once the drill has failed.
   bool expect(bool holds, std::string_view oracle, std::string_view otherwise);
@@ -62,8 +70,10 @@ class LossDrillRun final : public ClientActivity {
   bool as_client(const std::function<Result<>(Client&)>& body);
   bool transact(uint8_t version, const Transactions& body);
   /// Without `only`, every broker gets a replica.
-  bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1");
+  bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1",
+                    std::map<std::string, std::string> configs = {});
   bool write(size_t value_bytes = 0);
+  bool put(const std::string& key, const std::optional<std::string>& value);
   bool move_to(uint32_t broker);
   bool give_up_damage();
   bool leave_uncommitted_batch(uint32_t leader);
@@ -77,12 +87,14 @@ class LossDrillRun final : public ClientActivity {
   void undecided_loss();
   void left_out_replica();
   void late_copy();
+  void merged_file();
 
   const LossDrill drill_;
   Stream& draws_;
   client::TopicPartition at_{kName, 0};
   PartitionKey key_;
   std::vector<Written> written_;
+  std::map<std::string, std::optional<std::string>> table_;
 };
 
 bool LossDrillRun::expect(bool holds, std::string_view oracle, std::string_view otherwise) {
@@ -127,8 +139,10 @@ bool LossDrillRun::transact(uint8_t version, const Transactions& body) {
   });
 }
 
-bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string& retention_ms) {
-  client::NewTopic topic{.name = kName, .configs = {{"retention.ms", retention_ms}}};
+bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string& retention_ms,
+                                std::map<std::string, std::string> configs) {
+  configs["retention.ms"] = retention_ms;
+  client::NewTopic topic{.name = kName, .configs = std::move(configs)};
   std::vector<BrokerId>& replicas = topic.replicas.emplace_back();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (i == only.value_or(i)) replicas.push_back(id_of_broker(i));
@@ -156,6 +170,17 @@ bool LossDrillRun::write(size_t value_bytes) {
       done = send(c, producer, fmt::format("{:{}}", written_.size(), value_bytes + 1));
     producer.close(c.task);
     return done ? c.runtime.sleep_for(c.task, 200_ms) : done;
+  });
+}
+
+bool LossDrillRun::put(const std::string& key, const std::optional<std::string>& value) {
+  table_[key] = value;
+  return as_client([&](Client& c) -> Result<> {
+    client::Producer producer(c.view, {});
+    const auto sent = producer.send(c.task, at_.topic, at_.partition, {key, value}, 0, c.in(30_s));
+    const bool is_written = sent && sent->wait(c.task, c.in(30_s));
+    producer.close(c.task);
+    return is_written ? Result<>() : fail(Errc::kUnavailable);
   });
 }
 
@@ -221,6 +246,22 @@ void LossDrillRun::hide_chunk(uint32_t broker, LogIndex entry) {
     if (path.ends_with(".idx")) (void)disk.remove(path, /*directory=*/false);
 }
 
+CompactionState LossDrillRun::compaction(uint32_t broker) const {
+  const RaftGroup* replica = cluster_.replica(broker, key_);
+  const auto file = replica == nullptr ? nullptr : replica->log().compacted();
+  return file ? file->state() : CompactionState{};
+}
+
+void LossDrillRun::damage_compacted(uint32_t broker) {
+  world_.kill(cluster_.broker(broker));
+  for (const auto& [path, file] : world_.disk(cluster_.broker(broker)).image().files()) {
+    if (!path.ends_with(".compacted")) continue;
+    if (const size_t at = file->read_durable(0, file->size()).find(kRotting);
+        at != std::string::npos)
+      DiskImage::rot(*file, at / kPageBytes, 1, draws_, at % kPageBytes, 1);
+  }
+}
+
 bool LossDrillRun::scrub_finds_damage() {
   bool found = false;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
@@ -228,7 +269,7 @@ bool LossDrillRun::scrub_finds_damage() {
       inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
         Log& log = cluster_.node(i)->find_partition(key_)->log();
         (void)log.scrub(task, log.first_stored(), 1_GiB);
-        found = found || !log.holes().empty();
+        found = found || !log.holes().empty() || (log.compacted() && log.compacted()->damaged());
       });
   return found;
 }
@@ -245,8 +286,8 @@ bool LossDrillRun::give_up_damage() {
   return settle();
 }
 
-void LossDrillRun::judge_records() {
-  std::multiset<std::string> read;
+std::vector<client::ConsumedRecord> LossDrillRun::read_records() {
+  std::vector<client::ConsumedRecord> read;
   as_client([&](Client& c) -> Result<> {
     const client::OffsetRange range = TRY(client::Admin(c.view).offsets(c.task, at_, c.in(30_s)));
     client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
@@ -254,11 +295,28 @@ void LossDrillRun::judge_records() {
     for (int polls = 0; polls < 30 && consumer.position(at_) < range.end; ++polls)
       for (const auto& part :
            consumer.poll(c.task, c.in(1_s)).value_or(std::vector<client::Polled>{}))
-        for (const client::ConsumedRecord& record : part.records)
-          read.insert(record.value.value_or(""));
+        read.insert(read.end(), part.records.begin(), part.records.end());
     consumer.close(c.task);
     return {};
   });
+  return read;
+}
+
+void LossDrillRun::judge_table(bool may_be_lost) {
+  decltype(table_) read;
+  for (const client::ConsumedRecord& record : read_records())
+    read[record.key.value_or("")] = record.value;
+  for (const auto& [key, value] : table_)
+    expect(read[key] == value || (may_be_lost && key == kRotting),
+           value ? "lost-write" : "I-S17 no return",
+           fmt::format("key {} reads as {}, not as {}", key, read[key].value_or("deleted"),
+                       value.value_or("deleted")));
+}
+
+void LossDrillRun::judge_records() {
+  std::multiset<std::string> read;
+  for (const client::ConsumedRecord& record : read_records())
+    read.insert(record.value.value_or(""));
   expect(!read.contains(kUncommitted), "G1a", "a record is delivered that was never committed");
   for (const auto& [value, entry, may_be_lost] : written_) {
     const std::string record = fmt::format("the record of entry {}", entry.value);
@@ -506,6 +564,48 @@ void LossDrillRun::late_copy() {
     judge_records();
 }
 
+// The lagging replica gives its entries, or its own file if it has compacted them by then.
+void LossDrillRun::merged_file() {
+  if (!create_topic({}, "-1",
+                    {{"cleanup.policy", "compact"},
+                     {"delete.retention.ms", "4000"},
+                     {"min.compaction.lag.ms", "2000"},
+                     {"max.compaction.lag.ms", "2000"}}))
+    return;
+  if (draws_.hits(1, 2, "a transaction"))
+    transact(2, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+      TRY(producer.begin());
+      TRY(send(c, producer, kUncommitted));
+      return producer.abort(c.task, c.in(30_s));
+    });
+  table_["key"] = std::nullopt;
+  if (!put("deleted", "old") || !put("changed", "old") || !put(kRotting, "old")) return;
+  const uint32_t lagging = any_broker();
+  const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
+  if (!settle()) return;
+  world_.run_for(200_ms);
+  world_.kill(cluster_.broker(lagging));
+  if (!put("changed", "new") || !put("deleted", std::nullopt) || !settle(lagging)) return;
+  const Offset end = cluster_.replica(others[0], key_)->log().next_offset();
+  const auto await_compaction = [&](Offset CompactionState::* point) {
+    const auto has_passed = [&](uint32_t i) { return compaction(i).*point >= end; };
+    return expect(world_.run_until([&] { return std::ranges::all_of(others, has_passed); }, 60_s),
+                  "liveness", "compaction does not reach the tombstone");
+  };
+  if (!await_compaction(draws_.hits(1, 3, "the tombstone expires")
+                            ? &CompactionState::forgotten_below
+                            : &CompactionState::next_offset))
+    return;
+  checkpoint();
+  const bool is_forgotten =
+      std::ranges::any_of(others, [&](uint32_t i) { return compaction(i).forgotten_below >= end; });
+  for (const uint32_t i : others) damage_compacted(i);
+  restart_all();
+  if (!give_up_damage()) return;
+  judge_table(is_forgotten);
+  if (await_compaction(&CompactionState::forgotten_below)) judge_table(is_forgotten);
+}
+
 void LossDrillRun::start() {
   if (!settle()) return;
   switch (drill_) {
@@ -527,6 +627,8 @@ void LossDrillRun::start() {
       return left_out_replica();
     case LossDrill::kLateCopy:
       return late_copy();
+    case LossDrill::kMergedFile:
+      return merged_file();
   }
 }
 

@@ -27,6 +27,8 @@ enum class LossDrill : uint8_t {
   kLeftOutReplica,
   /// The only intact copy of an entry of the metadata is on a node that starts late.
   kLateCopy,
+  /// A compacted file is filled from a replica that has missed the deletion of some keys.
+  kMergedFile,
 };
 
 /// `world` must be empty.

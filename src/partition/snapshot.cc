@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
+#include "record/control.h"
 #include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
@@ -90,9 +91,15 @@ Result<> Snapshots::rebuild_machine(Task& task) {
   for (LogIndex next; file != nullptr;) {
     const std::vector<Entry> entries = TRY(file->read_entries(task, next));
     if (entries.empty()) break;
-    for (const Entry& entry : entries)
-      if (entry.meta.kind == EntryKind::kBatch)
-        p_.machine->apply(TRY(BatchView::parse(entry.payload)), entry.meta.id());
+    for (const Entry& entry : entries) {
+      if (entry.meta.kind != EntryKind::kBatch) continue;
+      const BatchView batch = TRY(BatchView::parse(entry.payload));
+      p_.machine->apply(batch, entry.meta.id());
+      if (!batch.is_transactional() || batch.is_control()) continue;
+      // Compaction keeps only committed records, but an unclean election may give up their marker.
+      const Slice marker = make_end_marker({batch.producer_id(), batch.producer_epoch(), true}, 0);
+      p_.machine->apply(TRY(BatchView::parse(marker)), entry.meta.id());
+    }
     next = entries.back().meta.index + 1;
   }
   return {};

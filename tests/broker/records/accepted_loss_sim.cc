@@ -716,8 +716,14 @@ TEST_P(GivingUp, ACoordinatorsSnapshotAndCompactedBatchKeepTheOtherOffsets) {
   config.value = "3000";
   ASSERT_EQ(w.ask(0, request, 1).responses.at(0).error_code, kAccepted);
   w.commit_offset(1, "ROTS", "other");
-  w.commit_offset(7);
+  ASSERT_EQ(w.init(), kAccepted);
+  ASSERT_EQ(w.stage(7), kAccepted);
+  ASSERT_EQ(w.commit(), kAccepted);
   w.world.run_for(20_s);
+  using namespace std::string_view_literals;
+  constexpr std::string_view kCommitMarker =
+      "\x08\0\0\0\x01\x0c"sv;  // Its key, between two lengths.
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, ".compacted", kCommitMarker);
   const std::string snapshot = w.replica(0, topic)->log().directory() + "/snapshot";
   for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
   w.flip_everywhere(".compacted", "ROTS");

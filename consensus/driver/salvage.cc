@@ -117,30 +117,48 @@ size_t count_fitting(const RaftGroupState& g, const LogGap& gap, EntryMeta befor
   return count;
 }
 
-// Ends a run of uncompacted entries where it no longer fits between the entry `before` and the run
-// `after`. It may be of another history, and must not displace an intact batch.
-void keep_fitting(IntactRun& run, const Log& log, const CompactedFile& file, EntryId before,
-                  const IntactRun& after) {
-  // A no-op from before the damage may precede the entries of `after`.
-  const auto first = std::ranges::find_if(
-      after.entries, [&](const Entry& entry) { return entry.meta.base_offset >= after.first; });
-  const EntryId next = first == after.entries.end()
-                           ? EntryId{log.prefix().index + 1, log.prefix().term}
-                           : first->meta.id();
+// A no-op from before the damage may precede the entries of a run.
+EntryId first_entry_or(const IntactRun& run, EntryId otherwise) {
+  for (const Entry& entry : run.entries)
+    if (entry.meta.base_offset >= run.first) return entry.meta.id();
+  return otherwise;
+}
+
+// Ends a run of uncompacted entries where it no longer fits between two entries, or before the
+// offset `end`. It may be of another history, and must not displace an intact batch.
+void keep_fitting(IntactRun& run, const CompactedFile& file, EntryId before, EntryId next,
+                  Offset end) {
   const auto fits = [&](const Entry& entry) {
     const EntryMeta& meta = entry.meta;
     const auto replaces = [&](const auto& start) {
       return start.first <= meta.index && start.term > meta.term;
     };
     // If offsets remain, the file may need an index for an empty last batch.
-    const int64_t spare = meta.next_offset() < after.first ? 1 : 0;
+    const int64_t spare = meta.next_offset() < end ? 1 : 0;
     return before.index < meta.index && meta.index + spare < next.index &&
-           before.term <= meta.term && meta.term <= next.term &&
-           meta.next_offset() <= after.first &&
-           std::ranges::none_of(file.segment()->terms(), replaces);
+           before.term <= meta.term && meta.term <= next.term && meta.next_offset() <= end &&
+           (!file.segment() || std::ranges::none_of(file.segment()->terms(), replaces));
   };
   run.entries.erase(std::ranges::find_if_not(run.entries, fits), run.entries.end());
   run.end = run.entries.empty() ? run.first : run.entries.back().meta.next_offset();
+}
+
+// The earliest of these runs, up to where one that reaches a later term begins.
+IntactRun choose_unconfirmed(std::vector<IntactRun> runs) {
+  std::ranges::stable_sort(runs, std::greater(),
+                           [](const IntactRun& run) { return run.entries.back().meta.term; });
+  IntactRun best = runs.front();
+  for (IntactRun& run : runs) {
+    std::erase_if(run.entries, [&](const Entry& entry) {
+      return entry.meta.next_offset() > best.first ||
+             entry.meta.index >= best.entries[0].meta.index ||
+             entry.meta.term > best.entries[0].meta.term;
+    });
+    if (run.entries.empty()) continue;
+    run.end = run.entries.back().meta.next_offset();
+    best = std::move(run);
+  }
+  return best;
 }
 
 }  // namespace
@@ -388,6 +406,7 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
                                           Offset from) {
   IntactRun best = TRY(read_intact_run(task, file, from));
   const Offset damage_ends = best.first;
+  EntryId next = first_entry_or(best, {g_.log.prefix().index + 1, g_.log.prefix().term});
   const auto take_file = [&](const ReplicaId& other) -> Result<> {
     if (best.first <= from) return {};
     IntactRun theirs = TRY(read_run(task, other, from, std::nullopt));
@@ -402,6 +421,7 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
     std::erase_if(best.entries, [&](const Entry& entry) {
       return entry.meta.next_offset() > damage_ends || entry.meta.base_offset == damage_ends;
     });
+    next = first_entry_or(best, next);
     return {};
   };
   const auto read_entries = [&](const ReplicaId& other, Term term) -> Result<IntactRun> {
@@ -410,12 +430,13 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
       run = TRY(read_run(task, other, at, term));
       if (!run.entries.empty() || run.end <= at) break;
     }
-    keep_fitting(run, g_.log, file, before, best);
+    keep_fitting(run, file, before, next, best.first);
     return run;
   };
   for (const ReplicaId& other : others_) TRY(take_file(other));
   for (const ReplicaId& other : others_) {
     IntactRun run = TRY(read_entries(other, g_.log.prefix().term));
+    next = first_entry_or(run, next);
     if (!run.entries.empty()) best = std::move(run);
     TRY(take_file(other));  // It may have compacted those entries just now.
   }
@@ -425,9 +446,7 @@ Result<IntactRun> Salvage::read_compacted(Task& task, const CompactedFile& file,
     if (!run.entries.empty()) unconfirmed.push_back(std::move(run));
   }
   if (unconfirmed.empty()) return best;
-  return std::ranges::min(unconfirmed, {}, [](const IntactRun& run) {
-    return std::pair(run.first, -run.entries.back().meta.term.value);
-  });
+  return choose_unconfirmed(std::move(unconfirmed));
 }
 
 // A voter that needs the damaged part can store nothing after it, so a majority may never hold

@@ -60,8 +60,8 @@ class LossDrillRun final : public ClientActivity {
   void judge_table(bool may_be_lost);
   /// That of an empty file, if the replica has none.
   CompactionState compaction(uint32_t broker) const;
-  /// Stops the broker, and damages the record of kRotting.
-  void damage_compacted(uint32_t broker);
+  /// Stops the broker, and damages the record of kRotting or removes its file.
+  void damage_compacted(uint32_t broker, bool removes);
 
   // These return false once the drill has failed.
   bool expect(bool holds, std::string_view oracle, std::string_view otherwise);
@@ -252,12 +252,16 @@ CompactionState LossDrillRun::compaction(uint32_t broker) const {
   return file ? file->state() : CompactionState{};
 }
 
-void LossDrillRun::damage_compacted(uint32_t broker) {
+void LossDrillRun::damage_compacted(uint32_t broker, bool removes) {
   world_.kill(cluster_.broker(broker));
-  for (const auto& [path, file] : world_.disk(cluster_.broker(broker)).image().files()) {
+  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
+  for (const auto& [path, file] : disk.files()) {
     if (!path.ends_with(".compacted")) continue;
-    if (const size_t at = file->read_durable(0, file->size()).find(kRotting);
-        at != std::string::npos)
+    const size_t at = file->read_durable(0, file->size()).find(kRotting);
+    if (at == std::string::npos) continue;
+    if (removes)
+      (void)disk.remove(path, /*directory=*/false);
+    else
       DiskImage::rot(*file, at / kPageBytes, 1, draws_, at % kPageBytes, 1);
   }
 }
@@ -599,11 +603,15 @@ void LossDrillRun::merged_file() {
   checkpoint();
   const bool is_forgotten =
       std::ranges::any_of(others, [&](uint32_t i) { return compaction(i).forgotten_below >= end; });
-  for (const uint32_t i : others) damage_compacted(i);
+  const bool loses_files = draws_.hits(1, 4, "the files are missing");
+  if (loses_files)
+    for (const char* missed : {"changed", "deleted"}) table_.erase(missed);
+  for (const uint32_t i : others) damage_compacted(i, loses_files);
   restart_all();
   if (!give_up_damage()) return;
   judge_table(is_forgotten);
-  if (await_compaction(&CompactionState::forgotten_below)) judge_table(is_forgotten);
+  if (!loses_files && await_compaction(&CompactionState::forgotten_below))
+    judge_table(is_forgotten);
 }
 
 void LossDrillRun::start() {

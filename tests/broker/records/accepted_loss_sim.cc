@@ -723,8 +723,8 @@ TEST_P(GivingUp, ACoordinatorsSnapshotAndCompactedBatchKeepTheOtherOffsets) {
   using namespace std::string_view_literals;
   constexpr std::string_view kCommitMarker =
       "\x08\0\0\0\x01\x0c"sv;  // Its key, between two lengths.
-  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, ".compacted", kCommitMarker);
   const std::string snapshot = w.replica(0, topic)->log().directory() + "/snapshot";
+  for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, ".compacted", kCommitMarker);
   for (uint32_t i = 0; i < GetParam(); ++i) w.flip(i, snapshot, "", 40);
   w.flip_everywhere(".compacted", "ROTS");
   EXPECT_THAT(w.elect(topic), HasSubstr("offsets 0 to 0"));

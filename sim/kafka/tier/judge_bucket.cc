@@ -232,13 +232,16 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
   ++reached[is_whole ? "whole backups" : "partial backups"];
   for (const TierPartition& entry : backup.manifest->partitions) {
     std::string why;
+    bool may_lack = entry.is_borrowing;
     (void)log(entry.key);
     for (const Branch& truth : logs_[entry.key]) {
       const Result<> same = compare(entry, truth, truth.revived);
+      // Old disks may bring back a table whose objects have been removed since.
+      const bool is_gone = !same && same.error().code == Errc::kNotFound && deeds.has_lost;
+      may_lack |= is_gone;
       // A late PUT may bring a manifest whose item was lost. No client was told of that backup, and
       // nothing kept its objects.
-      if (!same && same.error().code == Errc::kNotFound && deeds.has_lost && backup.predates_loss &&
-          !backup.has_item) {
+      if (is_gone && backup.predates_loss && !backup.has_item) {
         backup.has_expired = true;
         return;
       }
@@ -248,7 +251,7 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
     // Old disks may bring a deleted topic back, but not its objects.
     if (deeds.has_lost && topics[entry.key.topic].is_doomed)
       backup.branches.erase(entry.key);
-    else if ((is_whole || !entry.is_borrowing) && !backup.branches.contains(entry.key))
+    else if ((is_whole || !may_lack) && !backup.branches.contains(entry.key))
       blame(violated(kWholeBackup, "the backup {} names the offsets from {} to {}, but {}", id,
                      entry.start.value, entry.end.value, why),
             &entry.key);

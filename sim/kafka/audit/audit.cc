@@ -260,6 +260,9 @@ void Audit::add_periods() {
     const Instant over = fault.at + fault.duration + aftermath(fault, cluster_.world().knobs());
     const Period period{fault.at, lasts ? settled_ : over};
     (spares_leaders(fault.kind) ? evidence_.troubled : evidence_.stalled).push_back(period);
+    // The first read of a bad page may come at any time, and is retried.
+    if (fault.kind == FaultKind::kBadPage)
+      evidence_.troubled.push_back({fault.at, Instant::never()});
   }
 }
 

@@ -326,7 +326,6 @@ void Judge::check_restored(const PartitionKey& key) {
   for (const auto& [at, item] : truth.items)
     if (const Item* held = copy.find(at);
         at >= entry->start && held != nullptr &&
-        (topic.origin->manifest->backup.is_whole || at >= copy.table.borrowed_end) &&
         held->fate != (item.fate == Item::Fate::kOpen ? Item::Fate::kAborted : item.fate))
       same = fail(Errc::kCorrupt, fmt::format("the transaction at {} ends otherwise", at.value));
   if (!same)

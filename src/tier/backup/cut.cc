@@ -250,7 +250,9 @@ class Cut {
 
   bool accept(TierPartition& entry, TierPartition now, Offset end) {
     now.start = entry.start;
-    now.last_stable = entry.last_stable;
+    // An end below the cut may part any transaction from its marker. A restore borrows only what is
+    // stable, and so gets to see such a transaction and aborts it.
+    now.last_stable = end < entry.end ? entry.start : entry.last_stable;
     now.end = end;
     now.trouble.clear();
     entry = std::move(now);

@@ -237,6 +237,7 @@ constexpr LeastRate kLeastRates[] = {
     {"moves beside a bucket", 100, Among::kTiers},
     {"buckets claimed", 30, Among::kTiers},
     {"lines purged", 100, Among::kTiers},
+    {"lost borrowers restored", 400, Among::kTiers},
     {"tier", 2, Among::kTiers},
     {"bucket", 3, Among::kTiers},
 

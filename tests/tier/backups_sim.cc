@@ -115,6 +115,10 @@ struct BackedUp : Site {
   bool lists(const std::string& id) {
     return std::ranges::count(ask(kBackups).value().backups, id, &BackupRecord::id) > 0;
   }
+  static std::string first_line(const tier::Manifest& of) {
+    const TierPartition& p = of.partitions.at(0);
+    return fmt::format("{:016x}", tier::line_id(p.key, p.line));
+  }
   static std::string newest_object(const tier::Manifest& of) {
     const TierPartition& p = of.partitions.at(0);
     return "prod/" + tier::folder_of(of.backup.archive, p.key) + tier::name_of(p.line, p.newest);
@@ -214,8 +218,7 @@ TEST(Backups, RepeatTheEntryOfASilentPartitionAndKeepTheLastWholeOne) {
   EXPECT_THAT(site.findings(), Contains("backup old"));
   EXPECT_THAT(site.refusal(kRemove, site.ask(kBackups)->backups.at(0).id),
               HasSubstr("newest whole"));
-  EXPECT_THAT(site.refusal(kPurge, fmt::format("{:x}", partial.partitions.at(0).line)),
-              HasSubstr("has no leader"));
+  EXPECT_THAT(site.refusal(kPurge, BackedUp::first_line(partial)), HasSubstr("has no leader"));
   site.world.restart(leader);
   site.world.run_for(20_s);
   EXPECT_FALSE(site.findings().contains("backup old"));
@@ -489,7 +492,7 @@ TEST(Removal, KeepsTheLineOfALostDiskUntilItIsPurged) {
   BackedUp site;
   const TopicId topic = site.create("t", 1, 1);
   site.write("t");
-  const std::string line = fmt::format("{:016x}", site.back_up().partitions.at(0).line);
+  const std::string line = BackedUp::first_line(site.back_up());
   EXPECT_THAT(site.refusal(kPurge, line), HasSubstr("t-0 uses it"));
   const sim::NodeId leader = site.cluster.broker(*site.cluster.leader_of({topic, 0}));
   site.world.kill(leader);
@@ -511,6 +514,8 @@ TEST(Removal, KeepsTheLineOfALostDiskUntilItIsPurged) {
   EXPECT_THAT(site.ends(topic), IsEmpty());
   EXPECT_FALSE(site.store.objects.contains(site.key_of(kept)));
   EXPECT_FALSE(site.findings().contains("line kept"));
+  site.world.run_for(10_s);
+  for (const auto& [key, object] : site.store.objects) EXPECT_FALSE(key.contains("/purged/"));
 }
 
 }  // namespace

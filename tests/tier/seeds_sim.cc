@@ -26,6 +26,13 @@ TEST(TierSeeds, ALostLineStaysUntilItIsPurged) {
   EXPECT_EQ(verdict_of_tier_steps("fault 1 tier what=lose_log at=5s\nexpect lines purged>0\n"), "");
 }
 
+TEST(TierSeeds, APartitionThatIsLostWhileItBorrowsCanBeRestored) {
+  EXPECT_EQ(verdict_of_tier_steps("fault 1 tier what=lose_log at=3s amount=2\n"
+                                  "fault 2 hold at=3s for=5s when=tier.read_borrowed\n"
+                                  "expect lost borrowers restored>0\nexpect lines purged>0\n"),
+            "");
+}
+
 TEST(TierSeeds, AFileGivesTheSameRunAsItsSeed) {
   for (uint64_t seed = 0; seed < 4; ++seed) {
     const Scenario drawn = tier_scenario(seed);

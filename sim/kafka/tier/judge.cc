@@ -182,8 +182,9 @@ void Judge::check_start(const PartitionKey& key, Offset start) {
   const Branch& now = log(key);
   if (is_internal_topic(topic.name)) return;
   const bool is_orders = topic.name == kOrders && topic.origin == nullptr;
-  Offset allowed = deeds.trims[{topic.name, key.partition}];
-  if (topic.origin != nullptr) allowed = topic.origin->find({topic.source, key.partition})->start;
+  Offset allowed = topic.site == kEast ? deeds.trims[{topic.name, key.partition}] : Offset(0);
+  if (topic.origin != nullptr)
+    allowed = std::max(allowed, topic.origin->find({topic.source, key.partition})->start);
   if (is_orders && deeds.has_disabled) allowed = std::max(allowed, now.table.local_start);
   int64_t left_bytes = 0;
   for (const auto& [index, entry] : now.entries)

@@ -95,7 +95,7 @@ struct Commit {
 /// What the operator and the faults have done, as far as the oracles depend on it.
 struct Deeds {
   std::map<client::TopicPartition, Offset> trims;
-  std::set<uint64_t> purged;
+  std::set<uint64_t> purged;    ///< By tier::line_id().
   int64_t retention_bytes = 0;  ///< The limits of kOrders; 0: none.
   int64_t retention_ms = 0;
   int64_t backup_retention_ms = 0;
@@ -172,6 +172,9 @@ class Judge {
   void see_backups(Site site, const ClusterImage& image);
   void see_manifest(Site site, tier::Manifest manifest);
   void check_expiry(const Backup& backup);
+  bool is_purged(const PartitionKey& key, uint64_t line) const {
+    return deeds.purged.contains(tier::line_id(key, line));
+  }
   bool is_lost(const TierPartition& entry);
   std::string path_of(const PartitionKey& key, const TierState& table, const ObjectId& id);
   Result<TierRow> row_of(const PartitionKey& key, const TierState& table, Offset offset);

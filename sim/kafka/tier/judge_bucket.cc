@@ -54,13 +54,18 @@ void Judge::see_delete(const std::string& path) {
   for (const auto& [id, backup] : backups) {
     if (!backup.counts()) continue;
     if (path.ends_with(id)) blame(violated(kReadable, "the backup {} is removed too early", id));
-    if (!object || !backup.branches.contains(object->partition)) continue;
-    if (deeds.purged.contains(backup.find(object->partition)->line)) continue;
-    const Branch& truth = *backup.branches.at(object->partition);
-    if (const Result<> same = compare(*backup.find(object->partition), truth, truth.revived); !same)
-      blame(violated(kReadable, "the removal of {} ruins the backup {}: {}", path, id,
-                     same.error().message),
-            &object->partition);
+    if (!object) continue;
+    for (const auto& [key, truth] : backup.branches) {
+      const TierPartition& entry = *backup.find(key);
+      if (entry.line != object->line || is_purged(key, entry.line)) continue;
+      if (key != object->partition && !entry.is_borrowing) continue;
+      // A borrower does not copy what it has deleted.
+      const Offset from = key == object->partition ? truth->revived : truth->owed_from();
+      if (const Result<> same = compare(entry, *truth, from); !same)
+        blame(violated(kReadable, "the removal of {} ruins the backup {}: {}", path, id,
+                       same.error().message),
+              &key);
+    }
   }
   if (!object) return;
   ++reached["objects removed"];
@@ -71,10 +76,15 @@ void Judge::see_delete(const std::string& path) {
 
 std::string Judge::path_of(const PartitionKey& key, const TierState& table, const ObjectId& id) {
   const Site site = topics[key.topic].site;
-  const bool is_borrowed = id.end > table.copied_end && id.end <= table.borrowed_end;
-  return fmt::format("{}/{}{}", name_of(is_borrowed ? kEast : site),
-                     is_borrowed ? table.source_folder : tier::folder_of(archives[site].name, key),
-                     tier::name_of(table.line, id));
+  const std::string name = tier::name_of(table.line, id);
+  std::string own =
+      fmt::format("{}/{}{}", name_of(site), tier::folder_of(archives[site].name, key), name);
+  // The table of a backup names a lender, but does not say how much is copied.
+  const bool is_borrowed = table.borrowed_end == Offset(0)
+                               ? !table.source_folder.empty() && !holds(own)
+                               : id.end > table.copied_end && id.end <= table.borrowed_end;
+  if (!is_borrowed) return own;
+  return fmt::format("{}/{}{}", name_of(kEast), table.source_folder, name);
 }
 
 Result<TierRow> Judge::row_of(const PartitionKey& key, const TierState& table, Offset offset) {
@@ -118,6 +128,8 @@ Result<> Judge::compare(const TierPartition& entry, const Branch& truth, Offset 
   from = std::max(from, entry.start);
   if (from >= entry.end) return {};
   TierState table{.line = entry.line};
+  // East owes nothing to the backups of west.
+  if (entry.source.empty()) table.source_folder = entry.source_folder;
   const auto newest = objects_.find(path_of(entry.key, table, entry.newest));
   if (newest == objects_.end() || !newest->second.footer)
     return fail(Errc::kNotFound, "its newest object is missing or damaged");
@@ -158,7 +170,7 @@ std::set<std::string> Judge::garbage() {
     const ObjectId& id = object->id;
     const bool is_passed = id.generation < now.table.generation ||
                            (id.generation == now.table.generation && id.end <= now.start);
-    if (deeds.purged.contains(object->line) ||
+    if (is_purged(object->partition, object->line) ||
         (!now.is_unsure && object->line == now.table.line &&
          (is_passed || topics[object->partition.topic].is_doomed)))
       paths.insert(path);
@@ -168,7 +180,7 @@ std::set<std::string> Judge::garbage() {
 
 bool Judge::is_lost(const TierPartition& entry) {
   const Topic& topic = topics[entry.key.topic];
-  return entry.newest.random != 0 && !topic.is_doomed && !deeds.purged.contains(entry.line) &&
+  return entry.newest.random != 0 && !topic.is_doomed && !is_purged(entry.key, entry.line) &&
          (!topic.exists || entry.key.partition >= topic.partitions ||
           log(entry.key).table.line != entry.line);
 }
@@ -178,7 +190,7 @@ std::set<uint64_t> Judge::lost_lines() {
   for (const auto& [id, backup] : backups)
     if (backup.counts() && backup.site == kEast)
       for (const TierPartition& entry : backup.manifest->partitions)
-        if (is_lost(entry)) lines.insert(entry.line);
+        if (is_lost(entry)) lines.insert(tier::line_id(entry.key, entry.line));
   return lines;
 }
 
@@ -230,6 +242,8 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
   if (backup.has_expired) return;
   const bool is_whole = backup.manifest->backup.is_whole;
   ++reached[is_whole ? "whole backups" : "partial backups"];
+  if (backup.manifest->backup.trouble.starts_with("table-0: remote.log.copy.disable"))
+    blame(violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
   for (const TierPartition& entry : backup.manifest->partitions) {
     std::string why;
     bool may_lack = entry.is_borrowing;
@@ -268,7 +282,7 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
 bool Judge::is_restorable(const Backup& backup) {
   return backup.site == kEast && backup.counts() && !backup.is_unwanted &&
          std::ranges::all_of(backup.manifest->partitions, [&](const TierPartition& entry) {
-           return !entry.is_borrowing && backup.branches.contains(entry.key) &&
+           return backup.branches.contains(entry.key) &&
                   compare(entry, *backup.branches.at(entry.key), entry.start);
          });
 }

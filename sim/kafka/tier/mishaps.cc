@@ -27,7 +27,8 @@ Result<> Operator::inspect(Client& c) {
 Result<> Operator::make_mistakes(Client& c) {
   const Backup* backup = draw_backup(c);
   if (backup == nullptr) return {};
-  const std::string line = fmt::format("{:016x}", judge_.log(first_of(kOrders)).table.line);
+  const PartitionKey key = first_of(kOrders);
+  const std::string line = fmt::format("{:016x}", tier::line_id(key, judge_.log(key).table.line));
   const auto restoring = [&](auto RestoreRecord::* field, const char* value) {
     TierRequest request{.action = Action::kRestore,
                         .restore = {"ffffffffffffffff", "", backup->record.archive,
@@ -163,18 +164,51 @@ Result<> Operator::lose_end(Client& c, bool trims) {
   return {};
 }
 
-// A snapshot then reaches past the end of a log that is only cut.
-Result<> Operator::lose_log(Client& c, bool only_cuts) {
+Result<PartitionKey> Operator::replace_by_copy(Client& c, const PartitionKey& key) {
+  Backup* source = nullptr;
+  TRY(insist(c, "keep a backup", [&]() -> Result<> {
+    source = TRY(back_up(c, /*keeps=*/true));
+    return {};
+  }));
+  TRY(remove(c, judge_.topics[key.topic]));
+  const PartitionKey copy = TRY(restore_one(c, *source, key));
+  if (c.draws.hits(1, 2, "new records"))
+    TRY(insist(c, "write", [&] { return programs_.write(c, copy, 2); }));
+  if (c.draws.hits(1, 3, "a deletion during a cut")) {
+    const Offset start = judge_.log(copy).table.borrowed_end;
+    TRY(insist(c, "write", [&] { return programs_.write(c, copy, 2); }));
+    const Duration head_start = Duration::from_ms(c.draws.draw_between(5, 40, "head start"));
+    (void)admin::create_backup(c.task, c.at(kEast), /*keeps=*/false, c.in(head_start));
+    TRY(insist(c, "delete records", [&] { return trim(c, copy, start); }));
+  }
+  TRY(insist(c, "back the copy up", [&] {
+    (void)back_up(c, false);
+    return require(std::ranges::any_of(judge_.backups, [&](const auto& one) {
+      const Backup& backup = one.second;
+      return backup.counts() && backup.record.is_written && backup.branches.contains(copy) &&
+             backup.find(copy)->end == judge_.log(copy).end;
+    }));
+  }));
+  return copy;
+}
+
+// Amount 1 only cuts the log, so that a snapshot reaches past its end. With 2 a restored copy is
+// lost.
+Result<> Operator::lose_log(Client& c, int64_t amount) {
+  const bool only_cuts = amount == 1;
   if (sites_.cluster(kEast).broker_count() < 3) return {};
   TRY(create(c, "single"));
-  const PartitionKey key = first_of("single");
+  PartitionKey key = first_of("single");
   const Offset dropped(c.draws.draw_between(1, 10, "dropped before the loss"));
   for (int left = 40; left > 0 && judge_.log(key).dropped < dropped; --left) {
     TRY(insist(c, "write", [&] { return programs_.write(c, key, 2); }));
     TRY(c.sleep(50_ms));
   }
-  if (!only_cuts || c.draws.hits(1, 3, "a backup"))
+  if (amount == 2)
+    key = TRY(replace_by_copy(c, key));
+  else if (!only_cuts || c.draws.hits(1, 3, "a backup"))
     TRY(insist(c, "back up", [&] { return back_up(c, false); }));
+  const uint64_t line = judge_.log(key).table.line;
   Fault loss{.kind = KafkaFault::kRuin, .duration = 1_ms};
   loss.words[0] = std::to_underlying(only_cuts ? RuinIn::kWal : RuinIn::kDisk);
   for (const ReplicaId& replica : replicas_of(key))
@@ -185,7 +219,14 @@ Result<> Operator::lose_log(Client& c, bool only_cuts) {
     ruin(sites_.cluster(kEast), sites_.nemesis(), loss, key);
   }));
   TRY(elect(c, key));
-  return insist(c, "write", [&] { return programs_.write(c, key, 5); });
+  TRY(insist(c, "write", [&] { return programs_.write(c, key, 5); }));
+  if (amount != 2) return {};
+  if (c.draws.hits(1, 2, "the source's backup goes")) {
+    (void)back_up(c, false);
+    (void)remove_backup(c, &judge_.backups.at(judge_.topics[key.topic].origin->record.id));
+    TRY(c.sleep(Duration::from_ms(judge_.deeds.backup_retention_ms * 2)));
+  }
+  return restore_lost(c, key, line);
 }
 
 Result<> Operator::recover(Client& c) {

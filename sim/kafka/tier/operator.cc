@@ -160,7 +160,7 @@ Result<> Operator::take(Client& c, const Fault& step) {
     case kUnclean:
       return lose_end(c, step.amount == 1);
     case kLoseLog:
-      return lose_log(c, step.amount == 1);
+      return lose_log(c, step.amount);
   }
   return {};
 }
@@ -212,6 +212,9 @@ Result<> Operator::toggle(Client& c, const Fault& step, const char* topic, const
   Changes changes = {{config, fmt::format("{}", value)}};
   if (TierStep{step.words[0]} == TierStep::kDisable)
     changes["remote.log.delete.on.disable"] = "true";
+  // This remains set on a topic whose tiering has ended.
+  if (TierStep{step.words[0]} == TierStep::kExclude && step.amount == 2)
+    changes["remote.log.copy.disable"] = "true";
   TRY(insist(c, "change a config", [&] { return alter(c, topic, changes); }));
   TRY(c.sleep(step.duration));
   toggled_[topic].erase(config);
@@ -315,6 +318,7 @@ Result<> Operator::purge(Client& c, std::set<std::string>& garbage) {
     if (!ask(c, {.action = Action::kPurge, .name = fmt::format("{:016x}", line)})) continue;
     ++judge_.reached["lines purged"];
     garbage.merge(judge_.garbage());
+    TRY(restore_purged(c, line));
   }
   return {};
 }

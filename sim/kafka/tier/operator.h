@@ -70,6 +70,12 @@ class Operator {
   Result<> remove_backup(Client& c, Backup* backup);
   Result<RestoreRecord> plan_restore(Client& c, int64_t amount);
   Result<> restore(Client& c, int64_t amount);
+  Result<> carry_out(Client& c, Site site, const RestoreRecord& what);
+  /// Restores the topic of one partition at east, and returns the copy.
+  Result<PartitionKey> restore_one(Client& c, const Backup& backup, const PartitionKey& key);
+  /// Keeps and restores the last backup that lists the line, as `line kept` advises.
+  Result<> restore_lost(Client& c, const PartitionKey& key, uint64_t line);
+  Result<> restore_purged(Client& c, uint64_t line_id);
   Result<> cancel_restore(Client& c, Duration after);
   Result<> check_groups(Client& c, const Topic& orders);
   Result<> check_rest(Client& c, const Backup& backup);
@@ -82,7 +88,9 @@ class Operator {
   std::vector<ReplicaId> replicas_of(const PartitionKey& key);
   Result<> elect(Client& c, const PartitionKey& key);
   Result<> lose_end(Client& c, bool trims);
-  Result<> lose_log(Client& c, bool only_cuts);
+  Result<> lose_log(Client& c, int64_t amount);
+  /// Deletes the partition's topic, restores it, and backs the copy up.
+  Result<PartitionKey> replace_by_copy(Client& c, const PartitionKey& key);
   /// Repeats the deletions that a loss has undone, and starts the programs again.
   Result<> recover(Client& c);
 

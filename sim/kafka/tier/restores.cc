@@ -73,11 +73,8 @@ Result<RestoreRecord> Operator::plan_restore(Client& c, int64_t amount) {
   return what;
 }
 
-Result<> Operator::restore(Client& c, int64_t amount) {
-  const Site site = amount == 2 ? kEast : kWest;
-  const RestoreRecord what = TRY(plan_restore(c, amount));
-  Backup& backup = judge_.backups.at(what.backup);
-  has_restored_ |= site == kWest;
+Result<> Operator::carry_out(Client& c, Site site, const RestoreRecord& what) {
+  const std::string topic = what.prefix + (what.topics.empty() ? kOrders : what.topics);
   const auto has_jumped = [this](const Fault& fault) {
     return fault.kind == FaultKind::kClockJump && fault.amount >= 60'000 &&
            fault.at <= sites_.world.now();
@@ -85,15 +82,65 @@ Result<> Operator::restore(Client& c, int64_t amount) {
   TRY(insist(c, "restore", [&]() -> Result<> {
     const auto done =
         admin::restore_backup(c.task, c.at(site), what, std::nullopt, c.in(timeout()));
-    // A clock that jumps ahead expires the record of a finished restore. The topics are judged
-    // below.
-    if (done || (done.error().code == Errc::kNotFound &&
-                 judge_.find(site, what.prefix + kOrders) != nullptr &&
+    // A clock that jumps ahead expires the record of a finished restore. Callers judge the topics.
+    if (done || (done.error().code == Errc::kNotFound && judge_.find(site, topic) != nullptr &&
                  std::ranges::any_of(sites_.scenario.faults, has_jumped)))
       return {};
     return std::unexpected(done.error());
   }));
   ++judge_.reached["backups restored"];
+  return {};
+}
+
+Result<PartitionKey> Operator::restore_one(Client& c, const Backup& backup,
+                                           const PartitionKey& key) {
+  ++restores_;
+  const RestoreRecord what{.id = fmt::format("{:016x}", restores_),
+                           .archive = backup.record.archive,
+                           .backup = backup.record.id,
+                           .topics = judge_.topics[key.topic].name,
+                           .prefix = fmt::format("old{}.", restores_)};
+  TRY(carry_out(c, kEast, what));
+  return first_of(what.prefix + what.topics);
+}
+
+Result<> Operator::restore_lost(Client& c, const PartitionKey& key, uint64_t line) {
+  Backup* last = nullptr;
+  TRY(insist(c, "keep the backup of a lost line", [&]() -> Result<> {
+    for (auto& [id, backup] : judge_.backups)
+      if (backup.counts() && backup.record.is_written && backup.branches.contains(key) &&
+          backup.find(key)->line == line)
+        last = &backup;
+    TRY(require(last != nullptr));
+    TRY(ask(c, {.action = Action::kKeep, .name = last->record.id}));
+    return {};
+  }));
+  judge_.check_restored(TRY(restore_one(c, *last, key)));
+  if (last->find(key)->is_borrowing) ++judge_.reached["lost borrowers restored"];
+  return {};
+}
+
+Result<> Operator::restore_purged(Client& c, uint64_t line_id) {
+  for (const auto& [id, backup] : judge_.backups) {
+    if (!backup.counts() || backup.is_unwanted || !backup.record.is_written ||
+        !backup.record.is_kept)
+      continue;
+    for (const TierPartition& entry : backup.manifest->partitions)
+      if (tier::line_id(entry.key, entry.line) == line_id &&
+          judge_.topics[entry.key.topic].name.ends_with("single")) {
+        TRY(restore_one(c, backup, entry.key));
+        return {};
+      }
+  }
+  return {};
+}
+
+Result<> Operator::restore(Client& c, int64_t amount) {
+  const Site site = amount == 2 ? kEast : kWest;
+  const RestoreRecord what = TRY(plan_restore(c, amount));
+  Backup& backup = judge_.backups.at(what.backup);
+  has_restored_ |= site == kWest;
+  TRY(carry_out(c, site, what));
   // The cluster has to spare what it still borrows from its own bucket.
   if (site == kEast) (void)remove_backup(c, &backup);
   for (const TierTopic& old : backup.manifest->topics) {

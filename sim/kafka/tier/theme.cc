@@ -152,7 +152,13 @@ Scenario tier_scenario(uint64_t seed) {
   if (east == 5) {
     add_tier_step(play, kUnclean, play.one_of({0, 1}));
   } else if (loses && east == 3 && !play.one_in(3)) {
-    add_tier_step(play, kLoseLog, play.one_of({0, 1, 1}));
+    const int amount = play.one_of({0, 1, 1, 2, 2});
+    if (amount == 2 && !play.one_in(4)) {
+      const char* note = play.one_in(3) ? "tier.copy_borrowed" : "tier.read_borrowed";
+      play.add(FaultKind::kHold, 3_s).when.emplace().note = note;
+    }
+    add_tier_step(play, kLoseLog, amount);
+    if (amount == 2) play.wait(3_s);
   } else if (loses) {
     add_tier_step(play, kCopyDisks);
     add_tier_chores(play, 1, 2);

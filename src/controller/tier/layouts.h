@@ -63,6 +63,10 @@ inline constexpr auto kTierPartitionFields = [](auto& self, auto& walk) {
   walk("uploaded_bytes", self.uploaded_bytes);
   walk("waiting_bytes", self.waiting_bytes);
   walk("is_borrowing", self.is_borrowing);
+  if (self.is_borrowing) {
+    walk("source", self.source);
+    walk("source_folder", self.source_folder);
+  }
   walk("is_repeated", self.is_repeated);
   walk("trouble", self.trouble);
 };

@@ -30,6 +30,8 @@ struct TierPartition {
   int64_t uploaded_bytes = 0;
   int64_t waiting_bytes = 0;
   bool is_borrowing = false;
+  std::string source = {};  ///< While it is borrowing, this and the folder are those of its table.
+  std::string source_folder = {};
   bool is_repeated = false;  ///< A partial backup has taken it from an earlier one.
   std::string trouble = {};
 };

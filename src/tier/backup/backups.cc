@@ -29,7 +29,18 @@ Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> 
     one.is_written = true;
     return {};
   };
-  return steward.each(task, backups, read);
+  TRY(steward.each(task, backups, read));
+  std::map<std::string, std::map<std::string, BackupRecord*>> archives;
+  for (BackupRecord& one : backups) archives[one.archive][one.id] = &one;
+  for (const auto& [archive, by_id] : archives)
+    TRY(steward.list_purged(task, archive, [&](const std::string& id) -> Result<> {
+      if (const auto found = by_id.find(id); found != by_id.end()) {
+        found->second->is_whole = false;
+        found->second->trouble = "a line was purged";
+      }
+      return {};
+    }));
+  return {};
 }
 
 Result<TierReply> list_source(Task& task, Steward& steward, const std::string& source) {

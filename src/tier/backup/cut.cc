@@ -234,7 +234,8 @@ class Cut {
       if (is_late) omit(entry, "its leader does not answer");
     } else if (entry.start == entry.end || (reaches && fits)) {
       return accept(entry, now, entry.end);
-    } else if (is_config_true(topic->configs, "remote.log.copy.disable") &&
+    } else if (is_config_true(topic->configs, "remote.storage.enable") &&
+               is_config_true(topic->configs, "remote.log.copy.disable") &&
                (has_objects || now.uploaded_bytes == 0)) {
       lacks(steward_.place_of(entry.key) + ": remote.log.copy.disable has stopped its uploads");
       return accept(entry, now,
@@ -249,6 +250,12 @@ class Cut {
   }
 
   bool accept(TierPartition& entry, TierPartition now, Offset end) {
+    // A borrower does not copy the objects that it has deleted since the cut.
+    if (entry.is_borrowing && now.start > entry.start) {
+      now.is_borrowing = true;
+      now.source = entry.source;
+      now.source_folder = entry.source_folder;
+    }
     now.start = entry.start;
     // An end below the cut may part any transaction from its marker. A restore borrows only what is
     // stable, and so gets to see such a transaction and aborts it.
@@ -270,10 +277,11 @@ class Cut {
     std::erase_if(manifest_.queues, is_repeated);
     const std::vector<BackupRecord> usable = usable_backups(steward_.image());
     if (usable.empty()) return {};
-    const Result<Manifest> previous = read_manifest(task, *steward_.bucket, steward_.archive.name,
-                                                    usable.back().id, steward_.soon());
+    Result<Manifest> previous = read_manifest(task, *steward_.bucket, steward_.archive.name,
+                                              usable.back().id, steward_.soon());
     if (!previous && is_lost(previous.error())) return {};
     if (!previous) return std::unexpected(previous.error());
+    TRY(leave_out_purged(task, *steward_.bucket, *previous, steward_.soon()));
     for (TierPartition old : previous->partitions) {
       if (!is_repeated(old)) continue;
       old.is_repeated = true;

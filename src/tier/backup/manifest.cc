@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "base/crc32c.h"
 #include "base/printable.h"
+#include "base/random.h"
 #include "controller/command_table.h"
 #include "controller/mirror/layouts.h"
 #include "controller/tier/layouts.h"
@@ -100,6 +102,35 @@ Result<Manifest> fetch_manifest(Task& task, s3::Bucket& bucket, const std::strin
 }  // namespace
 
 std::string backups_folder(const std::string& archive) { return archive + "/backups/"; }
+
+uint64_t line_id(const PartitionKey& key, uint64_t line) {
+  return mix64(line, crc32c(as_bytes(key.topic.text())));
+}
+
+std::string purged_folder(const std::string& archive) { return archive + "/purged/"; }
+
+std::string purge_mark(const std::string& backup, uint64_t line_id) {
+  return fmt::format("{}/{:016x}", backup, line_id);
+}
+
+Result<> leave_out_purged(Task& task, s3::Bucket& bucket, Manifest& manifest, Instant deadline) {
+  const std::string folder = purged_folder(manifest.backup.archive);
+  const std::string& id = manifest.backup.id;
+  s3::Page page;
+  do {
+    page = TRY(bucket.list(task, folder + id + "/", /*by_folder=*/false, page.next, deadline));
+    std::set<std::string> marks;
+    for (const s3::Listed& one : page.objects) marks.insert(one.key);
+    if (marks.empty()) continue;
+    for (TierPartition& p : manifest.partitions) {
+      if (!marks.contains(folder + purge_mark(id, line_id(p.key, p.line)))) continue;
+      p = {.key = p.key, .is_repeated = true};
+      std::erase_if(manifest.queues, [&](const TierQueueStart& one) { return one.key == p.key; });
+      manifest.backup.is_whole = false;
+    }
+  } while (!page.next.empty());
+  return {};
+}
 
 Slice encode_manifest(const Manifest& manifest) {
   ByteWriter out;

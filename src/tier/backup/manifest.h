@@ -34,4 +34,14 @@ Result<BackupRecord> read_manifest_head(Task& task, s3::Bucket& bucket, const st
 /// "ARCHIVE/backups/".
 std::string backups_folder(const std::string& archive);
 
+/// The number by which an operator names a line. A restored topic has the lines of its source, so
+/// the topic is a part of it.
+uint64_t line_id(const PartitionKey& key, uint64_t line);
+/// "ARCHIVE/purged/". A manifest never changes, so an object there records each purge of an entry.
+std::string purged_folder(const std::string& archive);
+/// The name of such an object within the folder: "BACKUP/LINE_ID".
+std::string purge_mark(const std::string& backup, uint64_t line_id);
+/// Empties the entries that were purged. The backup is then partial.
+Result<> leave_out_purged(Task& task, s3::Bucket& bucket, Manifest& manifest, Instant deadline);
+
 }  // namespace taffrail::tier

@@ -41,12 +41,36 @@ Result<std::map<std::string, Error>> read_each(Task& task, const Steward& stewar
   return lost;
 }
 
+Result<> check_none_lost(const std::map<std::string, Error>& lost) {
+  if (lost.empty()) return {};
+  return fail(Errc::kCorrupt,
+              fmt::format("{}: put the object back, or run `taffrail backup rm {} --yes`",
+                          lost.begin()->second.message, printable(lost.begin()->first)));
+}
+
 Result<> remove_keys(Task& task, const Steward& steward, const std::vector<std::string>& keys) {
   return steward.each(task, keys, [&](Task& remover, const std::string& key) {
     steward.runtime().note(kNoteRemoveObject,
                            [&](Note& note) { note.says("removes the object {}", key); });
     return steward.bucket->remove(remover, key, steward.soon());
   });
+}
+
+Result<> remove_folder(Task& task, const Steward& steward, const std::string& folder) {
+  return steward.list(task, folder, /*by_folder=*/false, [&](s3::Page& page) {
+    std::vector<std::string> keys;
+    keys.reserve(page.objects.size());
+    for (const s3::Listed& one : page.objects) keys.push_back(one.key);
+    return remove_keys(task, steward, keys);
+  });
+}
+
+Result<bool> has_keys(Task& task, const Steward& steward, const std::string& prefix) {
+  s3::Page page;
+  do {
+    page = TRY(steward.bucket->list(task, prefix, /*by_folder=*/false, page.next, steward.soon()));
+  } while (page.objects.empty() && !page.next.empty());
+  return !page.objects.empty();
 }
 
 struct Permission {
@@ -70,6 +94,14 @@ std::string line_folder(const Steward& steward, const LineKey& line) {
   return fmt::format("{}{:016x}/", folder_of(steward.archive.name, line.first), line.second);
 }
 
+std::string mark_key(const Steward& steward, const std::string& backup, const LineKey& line) {
+  return purged_folder(steward.archive.name) + purge_mark(backup, line_id(line.first, line.second));
+}
+
+std::string text_of_line(const LineKey& line) {
+  return fmt::format("{:016x}", line_id(line.first, line.second));
+}
+
 std::string kept_folder(const Steward& steward) { return steward.archive.name + "/kept/"; }
 
 /// Makes the items say what the bucket says about keeping. Returns the kept ids that are not
@@ -87,6 +119,29 @@ Result<std::map<std::string, WallTime>> recall_kept(Task& task, const Steward& s
   return kept;
 }
 
+/// Makes the items say what the bucket says about purges, and removes the marks of former backups.
+Result<> recall_purged(Task& task, const Steward& steward, const Permission& permission) {
+  return steward.list_purged(task, steward.archive.name, [&](const std::string& id) -> Result<> {
+    Result<BackupRecord> backup = find_usable(steward.image(), id);
+    if (!backup && !permission.listed.contains(id))
+      return remove_folder(task, steward, purged_folder(steward.archive.name) + id + "/");
+    if (!backup || !backup->is_whole) return {};
+    const std::string before = encode_tier(*backup);
+    backup->is_whole = false;
+    backup->trouble = "a line was purged";
+    return steward.commit(task, Changes(1, {item_key(id), before, encode_tier(*backup)}));
+  });
+}
+
+/// The usable backups, and the others that a restore from a source could find.
+std::vector<BackupRecord> stored_backups(const Steward& steward, const Permission& permission) {
+  std::vector<BackupRecord> backups = backups_of(steward.image());
+  std::erase_if(backups, [&](const BackupRecord& one) {
+    return (one.is_expired || !one.is_written) && !permission.listed.contains(one.id);
+  });
+  return backups;
+}
+
 /// Finds the lines that only backups know, although nobody has deleted their topics.
 class Lines {
  public:
@@ -100,9 +155,12 @@ class Lines {
     const BackupRecord& backup = manifest.backup;
     if (!backup.is_claimed) deleted_.insert(manifest.deleted.begin(), manifest.deleted.end());
     if (!backup.is_written || backup.is_expired) return;
-    const std::pair place(backup.time, backup.id);
-    for (const TierPartition& p : manifest.partitions)
-      if (p.line != 0 && last_[{p.key, p.line}] < place) last_[{p.key, p.line}] = place;
+    for (const TierPartition& p : manifest.partitions) {
+      if (p.line == 0) continue;
+      Last& last = last_[{p.key, p.line}];
+      if (std::tie(last.time, last.backup) < std::tie(backup.time, backup.id))
+        last = {backup.time, backup.id, p.is_borrowing};
+    }
   }
 
   Result<std::vector<Unused>> unused(Task& task, const Steward& steward) const {
@@ -116,18 +174,28 @@ class Lines {
       const auto report = present.find(line.first);
       if (report != present.end() && report->second.line == line.second) continue;
       const bool is_certain = report == present.end() || report->second.leader != kNoBroker;
-      if (is_certain) {
-        const s3::Page page = TRY(steward.bucket->list(task, line_folder(steward, line),
-                                                       /*by_folder=*/false, "", steward.soon()));
-        if (page.objects.empty() && page.next.empty()) continue;  // It was purged.
-      }
-      found.push_back({line, last.second, is_certain});
+      if (is_certain && TRY(is_purged(task, steward, line, last))) continue;
+      found.push_back({line, last.backup, is_certain});
     }
     return found;
   }
 
  private:
-  std::map<LineKey, std::pair<WallTime, std::string>> last_;
+  struct Last {
+    WallTime time;
+    std::string backup;
+    bool is_borrowing = false;
+  };
+
+  static Result<bool> is_purged(Task& task, const Steward& steward, const LineKey& line,
+                                const Last& last) {
+    if (TRY(has_keys(task, steward, line_folder(steward, line)))) return false;
+    // A borrower may never have had an object of its own.
+    if (!last.is_borrowing) return true;
+    return has_keys(task, steward, mark_key(steward, last.backup, line));
+  }
+
+  std::map<LineKey, Last> last_;
   std::set<TopicId> deleted_;
 };
 
@@ -180,10 +248,10 @@ Result<Reasons> expire(Task& task, const Steward& steward,
   // Only an operator gives up a backup that is unreadable, or that may have to replace such a one.
   if (!lost.empty() && !is_ordered) return needed;
   for (const Lines::Unused& one : TRY(lines.unused(task, steward)))
-    needed.emplace(one.backup, fmt::format("it is the last one with line {:016x} of {}, which no "
-                                           "leader reports; see `taffrail tier "
-                                           "status`",
-                                           one.line.second, steward.place_of(one.line.first)));
+    needed.emplace(one.backup,
+                   fmt::format("it is the last one with line {} of {}, which no "
+                               "leader reports; see `taffrail tier status`",
+                               text_of_line(one.line), steward.place_of(one.line.first)));
   Changes changes;
   for (const BackupRecord& backup : chosen) {
     if (needed.contains(backup.id)) continue;
@@ -216,12 +284,44 @@ std::vector<std::string> removable_keys(Task& task, const Steward& steward, cons
 }
 
 TierFinding describe_kept(const Steward& steward, const Lines::Unused& one) {
-  const std::string line = fmt::format("{:016x}", one.line.second);
+  const std::string line = text_of_line(one.line);
   return {"line kept", line,
           fmt::format("{0} has lost the records of this line, so backup {1} does not expire: "
                       "restore them with `taffrail backup restore --id {1}`, and then run "
                       "`taffrail tier purge {2} --yes`",
                       steward.place_of(one.line.first), one.backup, line)};
+}
+
+/// Returns why a partition or a backup of another topic needs the line; empty if none does.
+Result<std::string> why_in_use(Task& task, const Steward& steward, const LineKey& line) {
+  const std::string folder = folder_of(steward.archive.name, line.first);
+  std::set<TopicId> topics = {line.first.topic};
+  std::multimap<std::string, TierPartition> borrowers;
+  const auto visit = [&](const Manifest& manifest) {
+    for (const TierPartition& p : manifest.partitions) {
+      if (p.line != line.second || p.source_folder != folder) continue;
+      borrowers.emplace(manifest.backup.id, p);
+      topics.insert(p.key.topic);
+    }
+  };
+  const auto lost = TRY(read_each(task, steward, usable_backups(steward.image()), visit));
+  TRY(check_none_lost(lost));
+  Reports reports = steward.ask_confirmed(task, topics);
+  for (const auto& [key, now] : reports) {
+    if (key.partition != line.first.partition) continue;
+    if (now.leader == kNoBroker) return steward.place_of(key) + " has no leader";
+    if (now.line == line.second && (key == line.first || now.is_borrowing))
+      return steward.place_of(key) + " uses it";
+  }
+  for (const auto& [backup, entry] : borrowers) {
+    const TierPartition& now = reports[entry.key];
+    const bool has_copied_all = now.line == entry.line && now.start <= entry.start;
+    if (!has_copied_all &&
+        !TRY(has_keys(task, steward, mark_key(steward, backup, {entry.key, entry.line}))))
+      return fmt::format("backup {} of {} borrows from it; remove that backup, or let it expire",
+                         backup, steward.place_of(entry.key));
+  }
+  return std::string();
 }
 
 }  // namespace
@@ -252,6 +352,7 @@ Result<> keep_backup(Task& task, Steward& steward, const std::string& id) {
 Result<> expire_old(Task& task, const Steward& steward) {
   const auto once_kept = TRY(recall_kept(task, steward));
   const Permission permission = TRY(obtain_permission(task, steward));
+  TRY(recall_purged(task, steward, permission));
   // Backups from before the damage was found may have the object too, so any may be the last good
   // one.
   TRY(steward.check_undamaged(task));
@@ -290,10 +391,7 @@ Result<> expire_one(Task& task, const Steward& steward, const std::string& id) {
 Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
                         const std::function<void()>& pause) {
   const Permission permission = TRY(obtain_permission(task, steward));
-  std::vector<BackupRecord> backups = backups_of(steward.image());
-  std::erase_if(backups, [&](const BackupRecord& one) {
-    return (one.is_expired || !one.is_written) && !permission.listed.contains(one.id);
-  });
+  std::vector<BackupRecord> backups = stored_backups(steward, permission);
   // A restore from a source may read this very bucket, and does not look at the items.
   const Reasons needed = needed_backups(task, steward);
   std::vector<std::string> expired;
@@ -312,10 +410,7 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
   figures.kept_lines.clear();
   for (const Lines::Unused& one : unused)
     if (one.is_certain) figures.kept_lines.push_back(describe_kept(steward, one));
-  if (!lost.empty())
-    return fail(Errc::kCorrupt,
-                fmt::format("{}: put the object back, or run `taffrail backup rm {} --yes`",
-                            lost.begin()->second.message, printable(lost.begin()->first)));
+  TRY(check_none_lost(lost));
   if (expired.empty()) return {};
   TRY(steward.list(task, steward.archive.name + "/", false, [&](s3::Page& page) -> Result<> {
     pause();
@@ -332,51 +427,53 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
   return remove_keys(task, steward, expired);
 }
 
-Result<> purge_line(Task& task, const Steward& steward, uint64_t line) {
-  TRY(obtain_permission(task, steward));
+Result<> purge_line(Task& task, const Steward& steward, uint64_t id) {
+  const Permission permission = TRY(obtain_permission(task, steward));
   const auto refuse = [&](const std::string& why) {
-    return fail(Errc::kRefused, fmt::format("line {:016x} cannot be purged: {}", line, why));
+    return fail(Errc::kRefused, fmt::format("line {:016x} cannot be purged: {}", id, why));
   };
-  std::map<PartitionKey, std::vector<BackupRecord>> listing;
-  std::set<TopicId> topics;
-  TRY(read_each(task, steward, usable_backups(steward.image()), [&](const Manifest& manifest) {
+  std::optional<LineKey> line;
+  std::vector<BackupRecord> listing;
+  const auto visit = [&](const Manifest& manifest) {
     for (const TierPartition& p : manifest.partitions) {
-      if (p.line != line) continue;
-      listing[p.key].push_back(manifest.backup);
-      topics.insert(p.key.topic);
+      if (p.line == 0 || line_id(p.key, p.line) != id) continue;
+      line = {p.key, p.line};
+      listing.push_back(manifest.backup);
     }
-  }));
-  if (listing.empty())
-    return fail(Errc::kNotFound, fmt::format("no backup has line {:016x}", line));
-  for (const auto& [key, report] : steward.ask_confirmed(task, topics)) {
-    if (!listing.contains(key)) continue;
-    if (report.leader == kNoBroker) return refuse(steward.place_of(key) + " has no leader");
-    if (report.line == line && (report.is_borrowing || listing.size() == 1))
-      return refuse(steward.place_of(key) + " uses it");
-    if (report.line == line) listing.erase(key);
-  }
-  // The backups stay for the sake of their other lines.
-  const Reasons needed = needed_backups(task, steward);
-  std::set<std::string> marked;
-  Changes changes;
-  for (auto& [key, backups] : listing)
-    for (BackupRecord& backup : backups) {
+  };
+  const auto lost = TRY(read_each(task, steward, stored_backups(steward, permission), visit));
+  TRY(check_none_lost(lost));
+  if (!line) return fail(Errc::kNotFound, fmt::format("no backup has line {:016x}", id));
+  if (const std::string why = TRY(why_in_use(task, steward, *line)); !why.empty())
+    return refuse(why);
+  const auto check_unneeded = [&]() -> Result<> {
+    const Reasons needed = needed_backups(task, steward);
+    for (const BackupRecord& backup : listing)
       if (needed.contains(backup.id))
         return refuse(fmt::format("backup {} has it, and {}", backup.id, needed.at(backup.id)));
-      if (!marked.insert(backup.id).second) continue;
-      const std::string before = encode_tier(backup);
-      backup.is_whole = false;
-      backup.trouble = fmt::format("{}: line {:016x} was purged", steward.place_of(key), line);
-      changes.push_back({item_key(backup.id), before, encode_tier(backup)});
-    }
+    return {};
+  };
+  TRY(check_unneeded());
+  // The backups stay for the sake of their other lines.
+  Changes changes;
+  for (BackupRecord& backup : listing) {
+    const std::string before = encode_tier(backup);
+    backup.is_whole = false;
+    backup.trouble = fmt::format("{}: line {:016x} was purged", steward.place_of(line->first), id);
+    changes.push_back({item_key(backup.id), before, encode_tier(backup)});
+  }
   TRY(steward.commit(task, std::move(changes)));
-  for (const auto& [key, backups] : listing)
-    TRY(steward.list(task, line_folder(steward, {key, line}), false, [&](s3::Page& page) {
-      std::vector<std::string> keys;
-      for (const s3::Listed& one : page.objects) keys.push_back(one.key);
-      return remove_keys(task, steward, keys);
-    }));
-  return {};
+  TRY(steward.each(task, listing, [&](Task& marker, const BackupRecord& backup) {
+    return steward.bucket->put(marker, mark_key(steward, backup.id, *line),
+                               Slice(as_bytes(backup.id)), steward.soon());
+  }));
+  // A restore that has begun meanwhile may not have seen its mark.
+  TRY(steward.commit(task, {}));
+  if (!check_unneeded())
+    return fail(Errc::kRefused,
+                "the backups no longer have the line, but a restore has begun during the purge: "
+                "delete that restore's topics, and repeat the purge");
+  return remove_folder(task, steward, line_folder(steward, *line));
 }
 
 }  // namespace taffrail::tier::backup

@@ -127,6 +127,17 @@ Result<std::map<std::string, WallTime>> Steward::list_ids(Task& task,
   return dates;
 }
 
+Result<> Steward::list_purged(Task& task, const std::string& archive_name,
+                              const std::function<Result<>(const std::string&)>& visit) const {
+  const std::string folder = purged_folder(archive_name);
+  return list(task, folder, /*by_folder=*/true, [&](s3::Page& page) -> Result<> {
+    for (const std::string& one : page.folders)
+      if (one.starts_with(folder) && one.size() > folder.size())
+        TRY(visit(one.substr(folder.size(), one.size() - folder.size() - 1)));
+    return {};
+  });
+}
+
 std::vector<TierFinding> Steward::recorded_damage() const {
   std::vector<TierFinding> all;
   for (const DamageItem& item : damage_items(image()))

@@ -51,6 +51,9 @@ struct Steward {
                 const std::function<Result<>(s3::Page&)>& visit) const;
   /// The ids of backups that name the objects of a folder, with their dates.
   Result<std::map<std::string, WallTime>> list_ids(Task& task, const std::string& folder) const;
+  /// Visits the id of each backup of which a line was purged.
+  Result<> list_purged(Task& task, const std::string& archive_name,
+                       const std::function<Result<>(const std::string&)>& visit) const;
   /// The recorded damage of existing partitions that is not mended.
   std::vector<TierFinding> recorded_damage() const;
   /// Errors: kCorrupt if the metadata or a broker knows that a needed object is damaged or missing.
@@ -106,6 +109,7 @@ struct RemovalFigures {
 /// One pass over the archive. It calls `pause` before each page of the listing.
 Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
                         const std::function<void()>& pause);
-Result<> purge_line(Task& task, const Steward& steward, uint64_t line);
+/// `id` is a line_id().
+Result<> purge_line(Task& task, const Steward& steward, uint64_t id);
 
 }  // namespace taffrail::tier::backup

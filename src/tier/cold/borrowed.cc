@@ -5,6 +5,7 @@
 namespace taffrail::tier {
 namespace {
 
+const NoteKind kNoteReadBorrowed("tier.read_borrowed");
 const NoteKind kNoteCopyBorrowed("tier.copy_borrowed");
 
 /// They leave half of the uploads' memory to new records.
@@ -66,6 +67,10 @@ Result<> BorrowedCopier::copy_next(Task& task, const PartitionKey& key) {
     const FooterSource footers =
         objects_.footers(task, table, runtime.now() + kBorrowedRequestTime);
     const TierRow row = TRY(find_row(table.state->rows, from, footers));
+    runtime.note(kNoteReadBorrowed, [&](Note& note) {
+      note.says("copies the borrowed object of {} with offset {}", key.text(), from.value)
+          .about(subject::log(key.text()));
+    });
     TRY(copy_object(task, table, row.object));
     end = row.end;
   }

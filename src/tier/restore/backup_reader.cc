@@ -63,6 +63,7 @@ Result<std::shared_ptr<const BackupReader>> BackupReader::open(Task& task, Shard
   const auto bucket = TRY(shard.buckets().open(task, what.source));
   const Instant deadline = shard.broker().runtime().now() + kStepTime;
   Manifest found = TRY(read_manifest(task, *bucket, what.archive, what.backup, deadline));
+  TRY(leave_out_purged(task, *bucket, found, deadline));
   return std::make_shared<const BackupReader>(shard, what, std::move(found));
 }
 
@@ -80,14 +81,27 @@ const TierPartition& BackupReader::entry(const PartitionKey& key) const {
   return has(key) ? manifest_.partitions[entries_.at(key)] : none_;
 }
 
-FooterSource BackupReader::footers(Task& task, s3::Bucket& bucket, const TierPartition& of) const {
+// A borrower goes on copying after the cut, and its lender may be gone by now.
+template <class T>
+Result<T> BackupReader::fetch(
+    Task& task, const TierPartition& of,
+    const std::function<Result<T>(s3::Bucket&, const std::string&)>& get) const {
+  const auto bucket = TRY(shard_.buckets().open(task, source_));
+  Result<T> own = get(*bucket, folder_of(archive_, of.key));
+  if (own || own.error().code != Errc::kNotFound || !of.is_borrowing) return own;
+  const auto lender = TRY(shard_.buckets().open(task, of.source.empty() ? source_ : of.source));
+  return get(*lender, of.source_folder);
+}
+
+FooterSource BackupReader::footers(Task& task, const TierPartition& of) const {
   using Shared = std::shared_ptr<const Footer>;
   return [&, this, kept = std::vector<Shared>()](const ObjectId& id) mutable -> Result<Shared> {
     for (const Shared& footer : kept)
       if (footer->id == id) return footer;
     const Instant deadline = shard_.broker().runtime().now() + kStepTime;
-    Footer found =
-        TRY(read_footer(task, bucket, folder_of(archive_, of.key), of.line, id, deadline));
+    Footer found = TRY(fetch<Footer>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
+      return read_footer(task, bucket, folder, of.line, id, deadline);
+    }));
     if (kept.size() == kKeptFootersMax) kept.clear();
     return kept.emplace_back(std::make_shared<const Footer>(std::move(found)));
   };
@@ -97,8 +111,7 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
                             const Visit& visit) const {
   if (from >= of.end) return {};
   if (of.start >= of.end) return visit(empty_batch_before(of.end, 0));
-  const auto bucket = TRY(shard_.buckets().open(task, source_));
-  const FooterSource footer_of = footers(task, *bucket, of);
+  const FooterSource footer_of = footers(task, of);
   const auto newest = TRY(footer_of(of.newest));
   for (Offset at = std::max(from, of.start); at < of.end;) {
     const TierRow row = TRY(find_row(newest->rows, at, footer_of));
@@ -114,7 +127,10 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
     const ByteCount size = blocks.back().position + blocks.back().size_bytes - first;
     const std::shared_ptr<void> memory = TRY(shard_.reserve(task, size));
     const s3::Part got =
-        TRY(bucket->get(task, key, first, size, shard_.broker().runtime().now() + kStepTime));
+        TRY(fetch<s3::Part>(task, of, [&](s3::Bucket& bucket, const std::string& folder) {
+          return bucket.get(task, folder + name_of(of.line, row.object), first, size,
+                            shard_.broker().runtime().now() + kStepTime);
+        }));
     if (got.bytes.size() != size) return fail(Errc::kCorrupt, key + " is too short");
     for (const Block& block : blocks) {
       const Slice bytes = got.bytes.sub(block.position - first, block.size_bytes);
@@ -129,9 +145,9 @@ Result<> BackupReader::read(Task& task, const TierPartition& of, Offset from,
 // A later object would show a transaction as committed that the promotion has to abort (I-O3).
 Result<TierState> BackupReader::borrowable(Task& task, const TierPartition& of) const {
   Offset end = std::min(of.last_stable, of.end);
-  if (end <= of.start) return TierState{};
-  const auto bucket = TRY(shard_.buckets().open(task, source_));
-  const FooterSource footer_of = footers(task, *bucket, of);
+  // A table can borrow from only one folder.
+  if (end <= of.start || of.is_borrowing) return TierState{};
+  const FooterSource footer_of = footers(task, of);
   const auto newest = TRY(footer_of(of.newest));
   if (end < of.newest.end) end = TRY(find_row(newest->rows, end, footer_of)).base;
   if (end <= of.start) return TierState{};

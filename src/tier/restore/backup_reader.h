@@ -37,7 +37,11 @@ class BackupReader {
   Result<TierState> borrowable(Task& task, const TierPartition& of) const;
 
  private:
-  FooterSource footers(Task& task, s3::Bucket& bucket, const TierPartition& of) const;
+  /// Calls `get` with the bucket and the folder that have an object of the partition.
+  template <class T>
+  Result<T> fetch(Task& task, const TierPartition& of,
+                  const std::function<Result<T>(s3::Bucket&, const std::string&)>& get) const;
+  FooterSource footers(Task& task, const TierPartition& of) const;
 
   Shard& shard_;
   const std::string source_;

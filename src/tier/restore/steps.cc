@@ -147,9 +147,14 @@ Result<std::vector<MirrorTopic>> Steps::plan_topics(const BackupReader& backup) 
     for (int32_t p = 0;
          topic.is_uploaded && p < std::min<int64_t>(topic.partitions, kNewPartitionsMax); ++p) {
       const std::string name = fmt::format("{}-{}", topic.name, p);
-      if (backup.entry({topic.id, p}).is_borrowing)
-        return fail(Errc::kInvalid, name + " was itself being restored; choose a whole backup");
-      if (!backup.has({topic.id, p}) || backup.entry({topic.id, p}).is_repeated)
+      const TierPartition& entry = backup.entry({topic.id, p});
+      if (!entry.source.empty())
+        odd[fmt::format("partitions that may need the earlier cluster's bucket as the source {}",
+                        escaped(entry.source))]
+            .push_back(name);
+      if (entry.is_borrowing)
+        odd["partitions that were borrowing, and are copied to the brokers' disks"].push_back(name);
+      if (!backup.has({topic.id, p}) || entry.is_repeated)
         odd["partitions that the backup has in an older state, or empty"].push_back(name);
     }
   }

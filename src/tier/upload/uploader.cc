@@ -252,6 +252,10 @@ TierPartition describe_partition(const Partition& partition) {
   out.line = table->line;
   out.generation = table->generation;
   out.is_borrowing = std::max(table->copied_end, view.log_start) < table->borrowed_end;
+  if (out.is_borrowing) {
+    out.source = table->source;
+    out.source_folder = table->source_folder;
+  }
   if (table->rows.empty() || tiering.is_unsure()) return out;
   out.uploaded_start = table->rows.front().base;
   out.compacted_end = table->compacted_end;

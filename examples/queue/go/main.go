@@ -39,6 +39,11 @@ func main() {
 			log.Print(err)
 		}
 		for _, job := range fetches.Records() {
+			// The library sometimes fetches one job ahead, whose lock may have expired by now.
+			if time.Now().After(job.AcquisitionDeadline()) {
+				job.Ack(kgo.AckRelease)
+				continue
+			}
 			outcome := runAndRenew(client, job)
 			fmt.Println(outcome, string(job.Value))
 			job.Ack(outcome)

@@ -14,6 +14,7 @@
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/workloads/client_activity.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/segment/segment.h"
 
 namespace taffrail::sim {

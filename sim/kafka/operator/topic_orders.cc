@@ -5,6 +5,7 @@
 #include "controller/configs/features.h"
 #include "controller/configs/setting_keys.h"
 #include "controller/coordinator_partitions.h"
+#include "controller/image/rewinds.h"
 #include "controller/roles.h"
 #include "protocol/messages.h"
 #include "sim/kafka/operator/order.h"
@@ -141,6 +142,10 @@ Order OrderDraws::add_partitions() {
     const int64_t present = std::ssize(topic->partitions);
     r.refuse_if(count <= present, ErrorCode::kInvalidPartitions);
     r.refuse_if(!brokers.empty() && count != present + 1, ErrorCode::kInvalidReplicaAssignment);
+    // Below level 5, a new partition could not tell its own log from that of a forgotten one.
+    r.refuse_if(
+        feature_level(r.image, kFormatVersion) < 5 && find_registered_loss(r.image) != nullptr,
+        ErrorCode::kPolicyViolation);
     if (is_internal_topic(name)) {
       r.refuse_if(feature_level(r.image, kFormatVersion) < 3, ErrorCode::kPolicyViolation);
       r.facts.emplace(fmt::format("topic {}/config {}", name, kCoordinatorPartitions),

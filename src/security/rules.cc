@@ -162,4 +162,23 @@ bool Rules::covers(ResourceType type, std::string_view name) const {
   return found;
 }
 
+std::string Rules::find_example(ResourceType type,
+                                const std::function<bool(std::string_view)>& test) const {
+  const Patterns<size_t>& all = types_.at(static_cast<size_t>(type)).counts;
+  // No longer pattern may apply to the example of a prefix.
+  const auto extended = [&](const std::string& prefix) {
+    std::string name = prefix + '*';
+    while (name.back() != 0 &&
+           (all.prefixed.contains(name) || (name != kWildcard && all.literal.contains(name))))
+      --name.back();
+    return name;
+  };
+  if (std::string name = extended(""); test(name)) return name;
+  for (const auto& [name, count] : all.literal)
+    if (test(name)) return name;
+  for (const auto& [prefix, count] : all.prefixed)
+    if (std::string name = extended(prefix); test(name)) return name;
+  return {};
+}
+
 }  // namespace taffrail::security

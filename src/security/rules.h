@@ -52,6 +52,10 @@ class Rules {
   std::string_view next_principal(ResourceType type, std::string_view after) const;
   /// Whether a rule of any principal applies to the resource.
   bool covers(ResourceType type, std::string_view name) const;
+  /// The first name that passes `test`, among one name for each pattern and one for all other
+  /// resources; empty if none does. Every possible resource has the rules of one of these names.
+  std::string find_example(ResourceType type,
+                           const std::function<bool(std::string_view)>& test) const;
 
   bool operator==(const Rules&) const = default;
 

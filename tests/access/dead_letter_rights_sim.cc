@@ -93,6 +93,18 @@ TEST_F(DeadLetterRights, CopyingFromListedTopicsNeedsReadOnThose) {
   EXPECT_EQ(alter({{kDeadLetterCopyConfig, "true"}}), Codes{29});
 }
 
+TEST_F(DeadLetterRights, ARuleProtectsATopicThatDoesNotExistYet) {
+  for (const auto pattern : {security::PatternType::kLiteral, security::PatternType::kPrefixed}) {
+    security::Rule secret = on(kRead, "later");
+    secret.permission = security::Permission::kDeny;
+    secret.pattern = pattern;
+    grant({on(kRead, "*"), secret});
+    EXPECT_EQ(alter({{kDeadLetterCopyConfig, "true"}}), Codes{29});
+    EXPECT_EQ(alter({{kDeadLetterCopyConfig, "true"}, {kCopiedTopicsConfig, "later"}}), Codes{29});
+  }
+  EXPECT_EQ(alter({{kDeadLetterCopyConfig, "true"}, {kCopiedTopicsConfig, "t"}}), Codes{});
+}
+
 TEST_F(DeadLetterRights, OpeningAQueueNeedsReadInAStrictCluster) {
   grant({on(kDescribe, "t"), allow(kRead, security::ResourceType::kGroup, "g")});
   ShareGroupHeartbeatRequest join{"g", "member"};

@@ -56,6 +56,16 @@ class StreamsGroups : public testing::Test {
   StreamThread b{"b"};
 };
 
+TEST_F(StreamsGroups, AMemberWithAStaleTopologyCreatesNoTopics) {
+  bench.topics.drop("log");
+  Request newer = a.request();
+  newer.topology->epoch = 1;
+  EXPECT_EQ(bench.get<StreamsBeatReply>(bench.streams_beat(newer)).missing_topics.size(), 1u);
+  ASSERT_EQ(b.beat(bench), ErrorCode::kNone);
+  EXPECT_THAT(b.statuses(), testing::IsSupersetOf({kStaleTopology, kMissingInternalTopics}));
+  EXPECT_TRUE(b.last.missing_topics.empty());
+}
+
 TEST_F(StreamsGroups, WaitForTheirTopicsAndTheInitialDelay) {
   bench.topics.streams->initial_rebalance_delay = 3_s;
   bench.topics.drop("t");

@@ -99,7 +99,7 @@ class DeadLetterRights {
     if (!directs) return std::nullopt;
     if (!topic.empty())
       if (auto denial = guard_.check(on_topic(Operation::kWrite, topic))) return denial;
-    if (unreadable_topic().empty()) return std::nullopt;
+    if (guard_.access.is_super_user() || unreadable_topic().empty()) return std::nullopt;
     if (copies)
       if (auto denial = check_copied_topics(after)) return denial;
     const std::string_view limit = copies ? kCopiedTopicsConfig : kDeadLetterCopyConfig;
@@ -130,16 +130,13 @@ class DeadLetterRights {
     return guard_.broker.controller().image().settings().configs_of_group(group);
   }
 
-  /// A topic that the client may not read, or "*" for the topics to come; empty if there is none.
+  /// A topic that the client may not read, and that need not exist yet; empty if there is none.
   const std::string& unreadable_topic() {
     if (unreadable_) return *unreadable_;
-    const auto may_read = [this](std::string_view name) {
-      return guard_.access.has(on_topic(Operation::kRead, name));
-    };
-    if (!may_read("*")) return unreadable_.emplace("*");
-    for (const auto& [name, id] : guard_.broker.controller().image().names())
-      if (!may_read(name)) return unreadable_.emplace(name);
-    return unreadable_.emplace();
+    return unreadable_.emplace(guard_.broker.controller().image().rules().find_example(
+        security::ResourceType::kTopic, [this](std::string_view name) {
+          return !guard_.access.has(on_topic(Operation::kRead, name));
+        }));
   }
 
   // Another client may allow more copies before the controller decides this change, and they

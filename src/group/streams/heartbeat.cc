@@ -195,7 +195,8 @@ void StreamsGroup::tell_tasks(const std::string& member, bool news,
 void StreamsGroup::tell_statuses(const std::string& member, std::string_view delay,
                                  StreamsBeatReply& reply) {
   std::vector<protocol::StreamsStatus>& statuses = reply.status.emplace();
-  if (const int32_t own = meta_of(member).topology_epoch; own < state_.topology->epoch)
+  const int32_t own = meta_of(member).topology_epoch;
+  if (own < state_.topology->epoch)
     statuses.push_back({StreamsStatusCode::kStaleTopology,
                         fmt::format("The member's topology has epoch {}, and the group's has {}.",
                                     own, state_.topology->epoch)});
@@ -203,7 +204,8 @@ void StreamsGroup::tell_statuses(const std::string& member, std::string_view del
     statuses.push_back({StreamsStatusCode::kAssignmentDelayed,
                         fmt::format("The assignment is delayed by {}.", delay)});
   if (layout().obstacle) statuses.push_back(*layout().obstacle);
-  reply.missing_topics = layout().missing;
+  // They are created with this member's rights, so it must have asked for them itself.
+  if (own == state_.topology->epoch) reply.missing_topics = layout().missing;
   if (stopped_by_)
     statuses.push_back(
         {StreamsStatusCode::kShutdownApplication,

@@ -7,6 +7,7 @@
 #include "controller/tier/messages.h"
 #include "net/s3/bucket.h"
 #include "partition/tier/tiering.h"
+#include "runtime/sync.h"
 #include "tier/service.h"
 
 namespace taffrail::tier {
@@ -45,6 +46,8 @@ class Shard {
   virtual BrokerContext& broker() = 0;
   virtual Buckets& buckets() = 0;
   virtual Cold& cold() = 0;
+  /// It is held while a restore begins, and while a line is purged.
+  virtual Mutex& restore_gate() = 0;
   /// These work on this shard, by way of shard 0.
   virtual const Files& files() = 0;
   /// Takes bytes of the uploads' half of the memory while the result lives. More than that half is

@@ -108,6 +108,7 @@ class ShardService final : public Service, public Shard {
   BrokerContext& broker() override { return broker_; }
   Buckets& buckets() override { return *buckets_; }
   Cold& cold() override { return *cold_; }
+  Mutex& restore_gate() override { return restore_gate_; }
   const Files& files() override { return files_; }
   Result<std::shared_ptr<void>> reserve(Task& task, ByteCount bytes) override;
   TierReply ask_all(Task& task, const TierRequest& request) override;
@@ -140,6 +141,7 @@ class ShardService final : public Service, public Shard {
   Mutex
       reserving_;  ///< It is held during the wait, so that small objects cannot starve large ones.
   WaitQueue released_;
+  Mutex restore_gate_;
 
   std::unique_ptr<Buckets> buckets_;
   std::unique_ptr<Cold> cold_;

@@ -315,10 +315,12 @@ Result<> Operator::purge(Client& c, std::set<std::string>& garbage) {
       lines.insert(parse_number<uint64_t>(finding.subject, 16).value());
   for (const uint64_t line : lines) {
     judge_.deeds.purged.insert(line);
-    if (!ask(c, {.action = Action::kPurge, .name = fmt::format("{:016x}", line)})) continue;
+    if (!TRY(purge_beside_restore(c, line))) continue;
     ++judge_.reached["lines purged"];
     garbage.merge(judge_.garbage());
-    TRY(restore_purged(c, line));
+    const std::optional<PartitionKey> copy = TRY(restore_line(c, line));
+    if (copy && judge_.log(*copy).end > Offset(0))
+      judge_.blame(violated(kWholeBackup, "the restore of a purged line is not empty"), &*copy);
   }
   return {};
 }

@@ -75,7 +75,10 @@ class Operator {
   Result<PartitionKey> restore_one(Client& c, const Backup& backup, const PartitionKey& key);
   /// Keeps and restores the last backup that lists the line, as `line kept` advises.
   Result<> restore_lost(Client& c, const PartitionKey& key, uint64_t line);
-  Result<> restore_purged(Client& c, uint64_t line_id);
+  /// Returns the copy, if a kept backup lists the line.
+  Result<std::optional<PartitionKey>> restore_line(Client& c, uint64_t line_id);
+  /// Returns whether the purge succeeded. The restore has to end in either case.
+  Result<bool> purge_beside_restore(Client& c, uint64_t line_id);
   Result<> cancel_restore(Client& c, Duration after);
   Result<> check_groups(Client& c, const Topic& orders);
   Result<> check_rest(Client& c, const Backup& backup);

@@ -120,19 +120,36 @@ Result<> Operator::restore_lost(Client& c, const PartitionKey& key, uint64_t lin
   return {};
 }
 
-Result<> Operator::restore_purged(Client& c, uint64_t line_id) {
+Result<std::optional<PartitionKey>> Operator::restore_line(Client& c, uint64_t line_id) {
   for (const auto& [id, backup] : judge_.backups) {
     if (!backup.counts() || backup.is_unwanted || !backup.record.is_written ||
         !backup.record.is_kept)
       continue;
     for (const TierPartition& entry : backup.manifest->partitions)
       if (tier::line_id(entry.key, entry.line) == line_id &&
-          judge_.topics[entry.key.topic].name.ends_with("single")) {
-        TRY(restore_one(c, backup, entry.key));
-        return {};
-      }
+          judge_.topics[entry.key.topic].name.ends_with("single"))
+        return TRY(restore_one(c, backup, entry.key));
   }
-  return {};
+  return std::nullopt;
+}
+
+Result<bool> Operator::purge_beside_restore(Client& c, uint64_t line_id) {
+  Result<std::optional<PartitionKey>> copy;
+  Scope beside;
+  if (c.draws.hits(1, 2, "a restore meanwhile"))
+    c.runtime.spawn(beside, "sites/restorer", [&](Task& task) {
+      client::Cluster east(c.runtime, sites_.cluster(kEast).bootstrap());
+      Client other{task, c.runtime, c.draws, {&east, &c.at(kWest)}};
+      const int64_t latest_ms = int64_t{1} << c.draws.draw_between(2, 8, "scale of the delay");
+      (void)other.sleep(Duration::from_ms(c.draws.draw_between(0, latest_ms, "delay")));
+      copy = restore_line(other, line_id);
+      east.close(task);
+    });
+  const bool is_purged =
+      ask(c, {.action = Action::kPurge, .name = fmt::format("{:016x}", line_id)}).has_value();
+  beside.join(c.task);
+  if (!copy) return std::unexpected(copy.error());
+  return is_purged;
 }
 
 Result<> Operator::restore(Client& c, int64_t amount) {

@@ -55,6 +55,8 @@ struct RestoreRecord {
   std::string failure = {};  ///< Why it has ended without a promotion.
   WallTime changed_at = {};
   std::vector<std::string> remarks = {};  ///< What was not restored as the backup has it.
+  /// The ids of the lines that were purged when it began. A later mark must not split its readers.
+  std::vector<std::string> purged = {};
 
   bool has_ended() const { return is_promoted || !failure.empty(); }
 };

@@ -42,6 +42,7 @@ inline constexpr auto kRestoreRecordFields = [](auto& self, auto& walk) {
   walk("failure", self.failure);
   walk("changed_at", self.changed_at);
   walk("remarks", self.remarks);
+  walk("purged", self.purged);
 };
 
 inline constexpr auto kTierPartitionFields = [](auto& self, auto& walk) {

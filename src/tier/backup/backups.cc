@@ -225,7 +225,8 @@ class Backups final : public Part {
     TRY(steward.commit(task, {}));
     for (const BackupRecord& one : backups_of(image())) listed.erase(one.id);
     reign_.unknown = std::move(listed);
-    if (TRY(take_backup(task, steward, name, keeps, cuts_))) reign_.no_whole_since = runtime_.now();
+    if (TRY(take_backup(task, steward, name, keeps, decisions_, cuts_)))
+      reign_.no_whole_since = runtime_.now();
     return {};
   }
 
@@ -243,7 +244,7 @@ class Backups final : public Part {
     Steward steward{shard_, reign_.term};
     TRY(steward.open(task));
     {
-      const Mutex::Lock turn = TRY(deciding_.lock(task));
+      const Mutex::Lock turn = TRY(decisions_.turn.lock(task));
       TRY(expire_old(task, steward));
     }
     // A long pass lets backups through, but gets at least half of the time.
@@ -289,7 +290,7 @@ class Backups final : public Part {
 
   Result<> change(Task& task, Steward& steward, const TierRequest& request) {
     if (request.action == Action::kKeep) return keep_backup(task, steward, request.name);
-    const Mutex::Lock turn = TRY(deciding_.lock(task, steward.give_up));
+    const Mutex::Lock turn = TRY(decisions_.turn.lock(task, steward.give_up));
     if (request.action == Action::kClaim) {
       TRY(claim(task, steward));
       reign_.unknown.clear();
@@ -300,7 +301,7 @@ class Backups final : public Part {
       const uint64_t line = parse_number<uint64_t>(request.name, 16).value_or(0);
       if (line == 0) return fail(Errc::kInvalid, "a line is named by 16 hexadecimal digits");
       TRY(steward.open(task));
-      TRY(purge_line(task, steward, line));
+      TRY(purge_line(task, steward, line, decisions_));
     }
     reign_.removed.reset();
     reign_.removal_error.reset();
@@ -369,7 +370,7 @@ class Backups final : public Part {
   std::vector<std::pair<std::string, bool>> wanted_;  ///< By kCreate: names, and whether to keep.
   CutFigures cuts_;
   RemovalFigures removal_;
-  Mutex deciding_;  ///< It is held from the reading of manifests to the commit that rests on them.
+  Decisions decisions_;
   WaitQueue wake_;
   WaitQueue attempted_;
   Scope scope_;

@@ -140,7 +140,10 @@ class Cut {
     return {};
   }
 
-  Result<Manifest> finish(Task& task) {
+  Result<Manifest> finish(Task& task, const std::set<uint64_t>& purged) {
+    for (auto& [key, entry] : entries_)
+      if (purged.contains(line_id(key, entry.line)))
+        omit(entry, "its line was purged during the cut");
     if (!flaw_.empty()) TRY(repeat_previous(task));
     if (const Result<> sound = steward_.check_undamaged(task); !sound) lacks(sound.error().message);
     // A topic that is no longer uploaded may still have objects, and gain orphans.
@@ -281,7 +284,9 @@ class Cut {
                                               usable.back().id, steward_.soon());
     if (!previous && is_lost(previous.error())) return {};
     if (!previous) return std::unexpected(previous.error());
-    TRY(leave_out_purged(task, *steward_.bucket, *previous, steward_.soon()));
+    const auto purged = TRY(read_purged(task, *steward_.bucket, steward_.archive.name,
+                                        usable.back().id, steward_.soon()));
+    leave_out_purged(*previous, purged);
     for (TierPartition old : previous->partitions) {
       if (!is_repeated(old)) continue;
       old.is_repeated = true;
@@ -301,7 +306,7 @@ class Cut {
   bool has_failed_ = false;
 };
 
-Result<Manifest> cut_and_upload(Task& task, const Steward& steward, CutFigures& figures) {
+Result<Cut> cut_and_upload(Task& task, const Steward& steward, CutFigures& figures) {
   Runtime& runtime = steward.runtime();
   const Duration interval = backup_interval(steward.image());
   const Instant give_up = runtime.now() + std::min(interval * 4, 60_min);
@@ -312,7 +317,7 @@ Result<Manifest> cut_and_upload(Task& task, const Steward& steward, CutFigures& 
     Cut cut(steward, ++figures.begun);
     TRY(cut.read_offsets(task, kHoldsMs[attempt], figures));
     TRY(cut.await_uploads(task, std::max(give_up, runtime.now() + least), is_last));
-    if (is_last || !cut.has_failed()) return cut.finish(task);
+    if (is_last || !cut.has_failed()) return cut;
     TRY(runtime.sleep_for(task,
                           std::clamp(interval / 2, 100_ms, 500_ms) * (int64_t{1} << attempt)));
   }
@@ -321,11 +326,14 @@ Result<Manifest> cut_and_upload(Task& task, const Steward& steward, CutFigures& 
 }  // namespace
 
 Result<bool> take_backup(Task& task, const Steward& steward, const std::string& name, bool keeps,
-                         CutFigures& figures) {
+                         Decisions& decisions, CutFigures& figures) {
   Changes outlived;
   for (const DamageItem& one : damage_items(steward.image()))
     outlived.push_back({one.name(), one.encode(), ""});
-  Manifest manifest = TRY(cut_and_upload(task, steward, figures));
+  decisions.purged.clear();
+  Cut cut = TRY(cut_and_upload(task, steward, figures));
+  const Mutex::Lock turn = TRY(decisions.turn.lock(task));
+  Manifest manifest = TRY(cut.finish(task, decisions.purged));
   BackupRecord& head = manifest.backup;
   // The newest backup is the last one in time, even if the clocks have been set back.
   for (const BackupRecord& earlier : backups_of(steward.image()))

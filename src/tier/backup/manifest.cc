@@ -113,23 +113,28 @@ std::string purge_mark(const std::string& backup, uint64_t line_id) {
   return fmt::format("{}/{:016x}", backup, line_id);
 }
 
-Result<> leave_out_purged(Task& task, s3::Bucket& bucket, Manifest& manifest, Instant deadline) {
-  const std::string folder = purged_folder(manifest.backup.archive);
-  const std::string& id = manifest.backup.id;
+Result<std::vector<std::string>> read_purged(Task& task, s3::Bucket& bucket,
+                                             const std::string& archive, const std::string& backup,
+                                             Instant deadline) {
+  const std::string folder = purged_folder(archive) + backup + "/";
+  std::vector<std::string> purged;
   s3::Page page;
   do {
-    page = TRY(bucket.list(task, folder + id + "/", /*by_folder=*/false, page.next, deadline));
-    std::set<std::string> marks;
-    for (const s3::Listed& one : page.objects) marks.insert(one.key);
-    if (marks.empty()) continue;
-    for (TierPartition& p : manifest.partitions) {
-      if (!marks.contains(folder + purge_mark(id, line_id(p.key, p.line)))) continue;
-      p = {.key = p.key, .is_repeated = true};
-      std::erase_if(manifest.queues, [&](const TierQueueStart& one) { return one.key == p.key; });
-      manifest.backup.is_whole = false;
-    }
+    page = TRY(bucket.list(task, folder, /*by_folder=*/false, page.next, deadline));
+    for (const s3::Listed& one : page.objects)
+      if (one.key.starts_with(folder)) purged.push_back(one.key.substr(folder.size()));
   } while (!page.next.empty());
-  return {};
+  return purged;
+}
+
+void leave_out_purged(Manifest& manifest, const std::vector<std::string>& purged) {
+  const std::set<std::string> ids(purged.begin(), purged.end());
+  for (TierPartition& p : manifest.partitions) {
+    if (!ids.contains(fmt::format("{:016x}", line_id(p.key, p.line)))) continue;
+    p = {.key = p.key, .is_repeated = true};
+    std::erase_if(manifest.queues, [&](const TierQueueStart& one) { return one.key == p.key; });
+    manifest.backup.is_whole = false;
+  }
 }
 
 Slice encode_manifest(const Manifest& manifest) {

@@ -41,7 +41,11 @@ uint64_t line_id(const PartitionKey& key, uint64_t line);
 std::string purged_folder(const std::string& archive);
 /// The name of such an object within the folder: "BACKUP/LINE_ID".
 std::string purge_mark(const std::string& backup, uint64_t line_id);
-/// Empties the entries that were purged. The backup is then partial.
-Result<> leave_out_purged(Task& task, s3::Bucket& bucket, Manifest& manifest, Instant deadline);
+/// The ids of the backup's purged lines, as the marks spell them.
+Result<std::vector<std::string>> read_purged(Task& task, s3::Bucket& bucket,
+                                             const std::string& archive, const std::string& backup,
+                                             Instant deadline);
+/// Empties the entries of those lines. The backup is then partial.
+void leave_out_purged(Manifest& manifest, const std::vector<std::string>& purged);
 
 }  // namespace taffrail::tier

@@ -80,6 +80,12 @@ inline bool is_lost(const Error& error) {
   return error.code == Errc::kNotFound || error.code == Errc::kCorrupt;
 }
 
+/// What keeps the changes of the set of backups apart.
+struct Decisions {
+  Mutex turn;  ///< It is held from the reading of manifests to the commit that rests on them.
+  std::set<uint64_t> purged;  ///< The line_id() of each purge since the last backup began.
+};
+
 // cut_steps.cc
 /// kStarts, kHold, kEnds and kRelease, for the partitions that this shard leads.
 TierReply serve_cut_step(Task& task, BrokerContext& broker, const TierRequest& request,
@@ -90,13 +96,16 @@ struct CutFigures {
   uint32_t begun = 0;
   int64_t hold_ms = -1;
 };
-/// Writes the backup "TIME-`name`", and returns whether it is whole.
+/// Writes the backup "TIME-`name`", and returns whether it is whole. It holds the turn from the
+/// end of the uploads, so that no entry which it repeats is purged or removed meanwhile.
 Result<bool> take_backup(Task& task, const Steward& steward, const std::string& name, bool keeps,
-                         CutFigures& figures);
+                         Decisions& decisions, CutFigures& figures);
 
-// removal.cc
+// removal_steps.cc
 /// Why this cluster may remove nothing; empty if the archive is its own.
 std::string why_shared(const ClusterImage& image, const std::map<std::string, WallTime>& listed);
+
+// removal.cc
 /// Records it in the bucket too, because the metadata may go back in time.
 Result<> keep_backup(Task& task, Steward& steward, const std::string& id);
 /// Callers of these two take turns, because each relies on the backups that it leaves.
@@ -109,7 +118,9 @@ struct RemovalFigures {
 /// One pass over the archive. It calls `pause` before each page of the listing.
 Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
                         const std::function<void()>& pause);
+
+// purge.cc
 /// `id` is a line_id().
-Result<> purge_line(Task& task, const Steward& steward, uint64_t id);
+Result<> purge_line(Task& task, const Steward& steward, uint64_t id, Decisions& decisions);
 
 }  // namespace taffrail::tier::backup

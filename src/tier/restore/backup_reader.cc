@@ -63,7 +63,7 @@ Result<std::shared_ptr<const BackupReader>> BackupReader::open(Task& task, Shard
   const auto bucket = TRY(shard.buckets().open(task, what.source));
   const Instant deadline = shard.broker().runtime().now() + kStepTime;
   Manifest found = TRY(read_manifest(task, *bucket, what.archive, what.backup, deadline));
-  TRY(leave_out_purged(task, *bucket, found, deadline));
+  leave_out_purged(found, what.purged);
   return std::make_shared<const BackupReader>(shard, what, std::move(found));
 }
 

@@ -39,7 +39,7 @@ class Restorer final : public Part {
     const RestoreRecord& given = request.restore;
     if (request.is_dry_run || !find(given)) {
       // A repetition would otherwise find the names taken by its first attempt.
-      const Mutex::Lock alone = TRY(beginning_.lock(task, deadline));
+      const Mutex::Lock alone = TRY(shard_.restore_gate().lock(task, deadline));
       if (request.is_dry_run || !find(given)) {
         Result<TierReply> begun = begin(task, given, request.is_dry_run);
         if (!begun && begun.error().code == Errc::kExists)
@@ -95,11 +95,14 @@ class Restorer final : public Part {
     if (restores_in(image()).size() >= kRestoresMax)
       return fail(Errc::kInvalid,
                   fmt::format("at most {} restores may begin in an hour", kRestoresMax));
-    const RestoreRecord what{given.id,     given.source, given.archive,
-                             given.backup, given.topics, given.prefix};
-    const auto backup = TRY(BackupReader::open(task, shard_, what));
+    RestoreRecord what{given.id,     given.source, given.archive,
+                       given.backup, given.topics, given.prefix};
     const std::optional<Term> term = mirror::rounds::leading_term(broker_);
     if (!term) return fail(Errc::kNotLeader, "the metadata has another leader");
+    const auto bucket = TRY(shard_.buckets().open(task, what.source));
+    what.purged =
+        TRY(read_purged(task, *bucket, what.archive, what.backup, runtime().now() + kStepTime));
+    const auto backup = TRY(BackupReader::open(task, shard_, what));
     Steps steps(shard_, *term, what);
     TierReply reply = TRY(steps.preview(task, *backup));
     if (!is_dry_run) TRY(steps.begin(task));
@@ -223,7 +226,6 @@ class Restorer final : public Part {
   bool has_unfinished_ = false;
   bool is_filling_ = false;
   bool is_leading_ = false;
-  Mutex beginning_;
   WaitQueue changed_;
   Scope scope_;
 };

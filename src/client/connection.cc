@@ -99,6 +99,9 @@ Result<> KafkaConnection::authenticate(Task& task, Instant deadline) {
 
 // If it fails, the requests are repeated on a new connection, whose login reports the reason.
 void KafkaConnection::run_reauthentication(Task& task) {
+  if (options_.latest_security && options_.security &&
+      (*options_.latest_security)->mechanism != options_.security->mechanism)
+    return shut({Errc::kClosed, "a login with another SASL mechanism needs a new connection"});
   const Result<> renewed = authenticate(task, Instant::never());
   if (!renewed) return shut(fail(renewed.error(), peer_.text()).error());
   reauthenticating_ = false;
@@ -193,11 +196,13 @@ Result<std::shared_ptr<PendingAnswer>> KafkaConnection::submit_any(AnyRequest re
   pending->version = version;
   pending->correlation = correlation;
   pending->answered = answered;
+  const bool is_handshake = spoken_.empty() || is_sasl(key);
+  const bool is_due =
+      (reauthenticate_at_ != Instant::never() && runtime_.now() >= reauthenticate_at_) ||
+      (options_.latest_security && *options_.latest_security != options_.security);
   // A broker accepts a re-authentication even after the session's end, so an idle connection waits
   // until it is used.
-  if (!reauthenticating_ && reauthenticate_at_ != Instant::never() &&
-      (runtime_.now() >= reauthenticate_at_ ||
-       (options_.latest_security && *options_.latest_security != options_.security))) {
+  if (!reauthenticating_ && !is_handshake && is_due) {
     reauthenticating_ = true;
     runtime_.spawn(scope_, "client/login " + peer_.text(),
                    [this](Task& t) { run_reauthentication(t); });

@@ -81,7 +81,7 @@ struct ConnectionOptions {
   /// dropped, and its request fails as MemoryCharge::resize() does.
   std::shared_ptr<MemoryAccount> memory = nullptr;
   /// If set, each login uses its present value in place of `security`. After a change of the value,
-  /// a connection whose session has a lifetime re-authenticates before its next request.
+  /// a connection re-authenticates before its next request.
   std::shared_ptr<const std::shared_ptr<const ClientSecurity>> latest_security = nullptr;
 };
 

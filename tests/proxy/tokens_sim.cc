@@ -25,12 +25,37 @@ struct TokenWorld : ProxyWorld {
         security::Mechanism::kOauthBearer);
     options.config.security.oauth = security::test::Issuer::config();
     options.config.security.oauth.clock_skew = {};
+    options.config.security.oauth.groups_claim = "groups";
     keys.oauth_keys = security::test::Issuer{"one"}.key_set();
     keys.token_key = "the key of delegation tokens";
   }
   std::string token(int64_t lifetime_s, std::string_view user = "app") {
     const int64_t now_s = world.runtime(broker(0)).wall_now().ms / 1000;
     return "Bearer " + security::test::Issuer{"one"}.token(user, now_s + lifetime_s);
+  }
+  std::string delegation_token() {
+    std::string login;
+    with_kafka([&](Task& task, client::Cluster& kafka) {
+      const auto made =
+          client::TokenAdmin(kafka).create(task, "User:app", {}, -1, Instant::never());
+      login = basic(made.value().token.id, to_base64(made->hmac));
+    });
+    world.run_for(1_s);
+    return login;
+  }
+  void open_queue() {
+    with_kafka([](Task& task, client::Cluster& kafka) {
+      EXPECT_TRUE(client::QueueAdmin(kafka).set_offsets(task, "g", {{{"t", 0}, Offset(0)}},
+                                                        Instant::never()));
+    });
+  }
+  // The rule applies to every delegation token, and to no password.
+  void deny_reading_to_a_group() {
+    add_rule({.type = security::ResourceType::kTopic,
+              .name = "t",
+              .principal = "Group:interns",
+              .operation = security::Operation::kRead,
+              .permission = security::Permission::kDeny});
   }
 };
 
@@ -53,10 +78,7 @@ TEST(TokenUsers, KeepAConsumerFromOneTokenToTheNext) {
 
 TEST(TokenUsers, FinishAJobThatOutlastsItsToken) {
   TokenWorld w;
-  w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    EXPECT_TRUE(client::QueueAdmin(kafka).set_offsets(task, "g", {{{"t", 0}, Offset(0)}},
-                                                      Instant::never()));
-  });
+  w.open_queue();
   w.write("t", 0, {"a"});
   const Reply job = w.send("POST", "/api/v1/queues/g/take?wait_ms=3000", "", w.token(5));
   const std::string accept = "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
@@ -64,6 +86,33 @@ TEST(TokenUsers, FinishAJobThatOutlastsItsToken) {
   EXPECT_EQ(w.send("POST", accept, "", w.token(30, "other")).code(), 40301);
   const Reply accepted = w.send("POST", accept, "", w.token(30));
   EXPECT_EQ(accepted.code(), 204) << accepted.body;
+}
+
+TEST(TokenUsers, DoNotCommitWithTheRightsOfAnEarlierPassword) {
+  TokenWorld w;
+  w.set_user("app", "secret");
+  w.deny_reading_to_a_group();
+  const std::string offsets = w.consumer("g", "a", "", w.basic("app")) + "/offsets";
+  const std::string body = R"({"offsets":[{"topic":"t","partition":0,"offset":0}]})";
+  EXPECT_EQ(w.post(offsets, body, {}, w.basic("app")).code(), 200);
+  EXPECT_EQ(w.post(offsets, body, {}, w.delegation_token()).code(), 40301);
+  EXPECT_EQ(w.post(offsets, body, {}, w.basic("app")).code(), 200);
+}
+
+TEST(TokenUsers, DoNotTakeJobsWithTheRightsOfAnEarlierPassword) {
+  TokenWorld w;
+  w.set_user("app", "secret");
+  w.deny_reading_to_a_group();
+  const std::string token = w.delegation_token();
+  w.open_queue();
+  w.write("t", 0, {"a", "b"});
+  const std::string take = "/api/v1/queues/g/take?wait_ms=3000";
+  const Reply job = w.send("POST", take, "", w.basic("app"));
+  const std::string accept = "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
+  const Reply refused = w.send("POST", accept, "", token);
+  EXPECT_EQ(refused.code(), 410);
+  EXPECT_THAT(refused.body, testing::HasSubstr("another SASL mechanism"));
+  EXPECT_EQ(w.send("POST", take, "", token).code(), 40301);
 }
 
 TEST(TokenUsers, HaveOneShareOfTheQueriesForAllTheirTokens) {
@@ -97,12 +146,7 @@ TEST(TokenUsers, LoseTheirTokensAndSessionsAtALogout) {
   const auto new_session = [&] {
     return "Session " + at(w.send("POST", "/api/v1/session", "", w.basic("app")), "session");
   };
-  Texts logins{w.token(3600), new_session()};
-  w.with_kafka([&](Task& task, client::Cluster& kafka) {
-    const auto made = client::TokenAdmin(kafka).create(task, "User:app", {}, -1, Instant::never());
-    logins.push_back(w.basic(made.value().token.id, to_base64(made->hmac)));
-  });
-  w.world.run_for(1_s);
+  const Texts logins{w.token(3600), new_session(), w.delegation_token()};
   // This route asks the brokers for nothing but the login.
   for (const std::string& login : logins) EXPECT_EQ(w.get("/schemas/types", login).code(), 200);
   w.with_kafka([&](Task& task, client::Cluster& kafka) {

@@ -313,8 +313,10 @@ void add_tier(Subcommand root) {
       .option("LINE", sends_tier_request(purge, BucketAction::kPurge).name,
               "Their line, from `tier status`")
       .required();
-  purge.confirms("Confirm that the objects are deleted permanently",
-                 [] { return "this permanently deletes the last copy of these records"; });
+  purge.confirms("Confirm that the objects are deleted permanently", [] {
+    return "this permanently deletes the last copy of these records, even if another cluster still "
+           "borrows them";
+  });
 }
 
 }  // namespace taffrail::cli

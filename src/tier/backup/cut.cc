@@ -16,6 +16,7 @@
 #include "runtime/limit.h"
 #include "security/identity.h"
 #include "tier/backup/steward.h"
+#include "tier/object/object.h"
 
 namespace taffrail::tier::backup {
 namespace {
@@ -140,9 +141,10 @@ class Cut {
     return {};
   }
 
-  Result<Manifest> finish(Task& task, const std::set<uint64_t>& purged) {
+  Result<Manifest> finish(Task& task, const PurgedLines& purged) {
     for (auto& [key, entry] : entries_)
-      if (purged.contains(line_id(key, entry.line)))
+      if (purged.contains({folder_of(steward_.archive.name, key), entry.line}) ||
+          (entry.is_borrowing && purged.contains({entry.source_folder, entry.line})))
         omit(entry, "its line was purged during the cut");
     if (!flaw_.empty()) TRY(repeat_previous(task));
     if (const Result<> sound = steward_.check_undamaged(task); !sound) lacks(sound.error().message);

@@ -87,7 +87,7 @@ Result<> purge_line(Task& task, const Steward& steward, uint64_t id, Decisions& 
       return refuse(fmt::format("backup {} has it, and {}", backup.id, needed.at(backup.id)));
     changes.push_back(making_partial(backup, trouble));
   }
-  decisions.purged.insert(id);
+  decisions.purged.emplace(folder_of(steward.archive.name, line->first), line->second);
   TRY(steward.commit(task, std::move(changes)));
   TRY(steward.each(task, listing, [&](Task& marker, const BackupRecord& backup) {
     return steward.bucket->put(marker, mark_key(steward, backup.id, *line),

@@ -154,8 +154,8 @@ TierFinding describe_kept(const Steward& steward, const Lines::Unused& one) {
   const std::string line = text_of_line(one.line);
   return {"line kept", line,
           fmt::format("{0} has lost the records of this line, so backup {1} does not expire: "
-                      "restore them with `taffrail backup restore --id {1}`, and then run "
-                      "`taffrail tier purge {2} --yes`",
+                      "restore them with `taffrail backup restore --id {1}`, wait until no "
+                      "cluster borrows them, and then run `taffrail tier purge {2} --yes`",
                       steward.place_of(one.line.first), one.backup, line)};
 }
 

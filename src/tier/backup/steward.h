@@ -80,10 +80,12 @@ inline bool is_lost(const Error& error) {
   return error.code == Errc::kNotFound || error.code == Errc::kCorrupt;
 }
 
+/// Each has the folder of its partition, and its number.
+using PurgedLines = std::set<std::pair<std::string, uint64_t>>;
 /// What keeps the changes of the set of backups apart.
 struct Decisions {
   Mutex turn;  ///< It is held from the reading of manifests to the commit that rests on them.
-  std::set<uint64_t> purged;  ///< The line_id() of each purge since the last backup began.
+  PurgedLines purged;  ///< Since the last backup began.
 };
 
 // cut_steps.cc

@@ -405,7 +405,8 @@ std::optional<Violation> GroupChecker::check_memberships(const ReplicaView& repl
   size_t uncommitted = 0;
   for (size_t i = 1; i < memberships.size(); ++i) {
     // A new leader may not know yet how much of what it holds is committed.
-    if (memberships[i].index > std::max(raft.commit(), committed_.last().index)) ++uncommitted;
+    if (memberships[i].index > std::max({raft.commit(), committed(), committed_earlier_}))
+      ++uncommitted;
     if (unchanged || memberships[i - 1].value.empty()) continue;
     // Damage may hide some of them, which were committed, as all that a hole hides: these two do
     // not follow one another.

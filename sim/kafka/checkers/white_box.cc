@@ -587,8 +587,8 @@ std::optional<Violation> WhiteBox::check_names(uint32_t broker) {
   return std::nullopt;
 }
 
-// How many replicas in sync could lead now: their brokers run, the two hear each other, and their
-// disks are well.
+// How many replicas in sync could lead now: their brokers run, the two hear each other, their
+// disks are well, and their logs are not in doubt.
 std::ptrdiff_t WhiteBox::successors(uint32_t broker, const Partition& partition) const {
   World& world = cluster_.world();
   const NodeId me = cluster_.broker(broker);
@@ -605,7 +605,8 @@ std::ptrdiff_t WhiteBox::successors(uint32_t broker, const Partition& partition)
         if (world.net().blocked(me.value, it.value) || world.net().blocked(it.value, me.value))
           return false;
         const Partition* replica = cluster_.node(other)->find_partition(partition.key());
-        return replica != nullptr && !replica->log().disk_full() && !replica->log().disk_slow();
+        return replica != nullptr && !replica->log().disk_full() && !replica->log().disk_slow() &&
+               replica->group() != nullptr && !replica->group()->raft().in_doubt();
       });
 }
 
@@ -638,17 +639,19 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
     return std::nullopt;
   }
   const std::ptrdiff_t fit = successors(broker, partition);
+  if (partition.group()->raft().transferring_to()) bad.has_tried = true;
+  const bool has_grown = now.end > std::exchange(bad.end, now.end);
   if (fit == 0)
-    bad.takes.reset(), bad.end = now.end;
-  else if (now.end > bad.end && !bad.takes)
+    bad.takes.reset();
+  else if (has_grown && !bad.takes)
     bad.takes = world.now();
-  // The first transfer targets may be unfit, and each attempt takes four timeouts.
+  // The first transfer targets may be unfit. Each attempt needs a write, and takes four timeouts.
   const Delay& latency = world.knobs().net.latency;
   const std::ptrdiff_t unfit = std::ssize(partition.group()->members()) - 1 - fit;
   const Duration allowed =
       partition.group()->raft().options().election_timeout_max * (6 + 4 * unfit) +
       (latency.base + latency.jitter) * 8 + 1_s;
-  if (prompt_ && bad.takes && world.now() > *bad.takes + allowed)
+  if (prompt_ && bad.takes && world.now() > *bad.takes + allowed && (has_grown || !bad.has_tried))
     return violated("I-S11 a bad disk",
                     "broker {} leads {} on a disk that has been slow for {} ms, and takes "
                     "records",

@@ -38,6 +38,11 @@ protocol::ApiVersionsRequest versions_request(const ConnectionOptions& options) 
   return request;
 }
 
+bool is_token_login(const std::shared_ptr<const ClientSecurity>& login) {
+  return login &&
+         (login->is_delegation_token || login->mechanism == security::Mechanism::kOauthBearer);
+}
+
 }  // namespace
 
 KafkaConnection::KafkaConnection(Key, Runtime& runtime, std::unique_ptr<Connection> stream,
@@ -99,11 +104,17 @@ Result<> KafkaConnection::authenticate(Task& task, Instant deadline) {
 
 // If it fails, the requests are repeated on a new connection, whose login reports the reason.
 void KafkaConnection::run_reauthentication(Task& task) {
-  if (options_.latest_security && options_.security &&
-      (*options_.latest_security)->mechanism != options_.security->mechanism)
-    return shut({Errc::kClosed, "a login with another SASL mechanism needs a new connection"});
-  const Result<> renewed = authenticate(task, Instant::never());
-  if (!renewed) return shut(fail(renewed.error(), peer_.text()).error());
+  const auto latest = options_.latest_security ? *options_.latest_security : options_.security;
+  const bool has_lifetime = reauthenticate_at_ != Instant::never();
+  if (has_lifetime && latest->mechanism == options_.security->mechanism) {
+    const Result<> renewed = authenticate(task, Instant::never());
+    if (!renewed) return shut(fail(renewed.error(), peer_.text()).error());
+  } else if (!has_lifetime && !is_token_login(latest) && !is_token_login(options_.security)) {
+    // Brokers renew no such session, but all passwords of a user have the same rights.
+    options_.security = latest;
+  } else {
+    return shut({Errc::kClosed, "another kind of login needs a new connection"});
+  }
   reauthenticating_ = false;
   for (Outgoing& request : std::exchange(held_, {})) release(std::move(request));
 }

@@ -111,8 +111,19 @@ TEST(TokenUsers, DoNotTakeJobsWithTheRightsOfAnEarlierPassword) {
   const std::string accept = "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
   const Reply refused = w.send("POST", accept, "", token);
   EXPECT_EQ(refused.code(), 410);
-  EXPECT_THAT(refused.body, testing::HasSubstr("another SASL mechanism"));
+  EXPECT_THAT(refused.body, testing::HasSubstr("another kind of login"));
   EXPECT_EQ(w.send("POST", take, "", token).code(), 40301);
+}
+
+TEST(TokenUsers, FinishAJobWithANewPassword) {
+  TokenWorld w;
+  w.set_user("app", "secret");
+  w.open_queue();
+  w.write("t", 0, {"a"});
+  const Reply job = w.send("POST", "/api/v1/queues/g/take?wait_ms=3000", "", w.basic("app"));
+  w.set_user("app", "newer");
+  const std::string accept = "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
+  EXPECT_EQ(w.send("POST", accept, "", w.basic("app", "newer")).code(), 204);
 }
 
 TEST(TokenUsers, HaveOneShareOfTheQueriesForAllTheirTokens) {

@@ -69,15 +69,15 @@ bool Decider::may_examine(const Conditions& at) const {
 Stall Decider::stall(const Conditions& at) const {
   if (!rules_->filter_error.empty()) return Stall::kFilter;
   const bool has_backlog = examined_ < readable_end(at);
-  if (is_crowded() && (has_backlog || !ready_.empty())) return Stall::kWaiting;
+  const bool has_more = has_backlog || !ready_.empty() || !last_attempts_.empty();
+  if (is_crowded() && has_more) return Stall::kWaiting;
   if (has_backlog && examined_ < queue_.next) {
     if (awaits_unknown_key()) return Stall::kUnknownKey;
     if (!may_examine(at)) return Stall::kWaiting;
   } else if ((has_backlog || queue_.parking.is_on()) && (space(at) <= 0 || awaited_key_ != 0)) {
     return waiting_limit(at) < config_.waiting_max ? Stall::kMemory : Stall::kWaiting;
   }
-  if (locks_.offsets() >= config_.locks_max && (has_backlog || !ready_.empty()))
-    return Stall::kLocks;
+  if (locks_.offsets() >= config_.locks_max && has_more) return Stall::kLocks;
   if (!last_attempts_.empty() && settling_until_ <= at.now && has_holders())
     return Stall::kLastAttempt;
   return !has_backlog && examined_ < at.high_watermark ? Stall::kTransaction : Stall::kNone;

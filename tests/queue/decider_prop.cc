@@ -132,7 +132,9 @@ class ListModel {
   std::vector<int64_t> fetch(const std::string& member) {
     const FetchLimits limits{1 + below(6), one_in(2), one_in(3) ? 150_B : 1_MiB};
     const bool had_work = w_.has_work(member);
-    const Delivery got = w_.fetch(member, limits);
+    Delivery got = w_.fetch(member, limits);
+    // A pass may free work behind its cursor. The leader then wakes the fetch for another pass.
+    if (got.acquired.empty() && w_.has_work(member)) got = w_.fetch(member, limits);
     const std::vector<int64_t> offsets = got.offsets();
     RC_ASSERT(std::ranges::is_sorted(offsets));
     RC_ASSERT(!limits.is_exact || std::ssize(offsets) <= limits.records);

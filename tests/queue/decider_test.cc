@@ -37,6 +37,19 @@ TEST(Fetching, DueRecordsComeBeforeNewOnesWithTheirDeliveryCounts) {
   EXPECT_EQ(w.finished(Reason::kRejected), 1u);
 }
 
+TEST(Fetching, ALastAttemptThatWaitsForALockIsAStall) {
+  Config config{.locks_max = 1};
+  config.delivery_limit = 2;
+  config.backoff = config.backoff_max = 1_s;
+  QueueWorld w(config);
+  w.produce_many(2);
+  ASSERT_EQ(w.take("a", 1), "0");
+  ASSERT_EQ(w.acknowledge("a", 0, 0, kRelease), "ok");
+  ASSERT_EQ(w.take("a", 1), "1");
+  w.pass(2_s);
+  EXPECT_EQ(w.stall(), Stall::kLocks);
+}
+
 TEST(Fetching, ASlowRecordDoesNotStopThePartitionButTheNumberOfLocksDoes) {
   QueueWorld w({.locks_max = 100});
   for (int i = 0; i < 100; ++i) w.produce_many(99);

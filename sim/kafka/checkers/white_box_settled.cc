@@ -421,10 +421,12 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
               (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
             report(other_producers(i, live, replayed));
           const LogIndex at = partition->applied().index;
-          // Each replica drops aborted ranges when it has compacted their records.
-          const Offset from = was_compacted(cluster_, *partition)
-                                  ? Offset(INT64_MAX)
-                                  : partition->tiering().local_start();
+          // Each replica drops aborted ranges when it has compacted their records. After a lost
+          // end, one may also have a later log start than the others.
+          const Offset from =
+              was_compacted(cluster_, *partition) || ledger_.ends_lost(partition->key()) > 0
+                  ? Offset(INT64_MAX)
+                  : partition->tiering().local_start();
           const AppliedLog& history = (*applied_)[partition->key()];
           if (may_be_replaying(*partition, history)) continue;
           if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) {

@@ -71,8 +71,14 @@ std::set<PartitionKey> NodeStrikes::transferable(uint32_t broker) const {
 }
 
 void NodeStrikes::on_sent(const PartitionKey& key, const RaftSent& sent) {
-  if (std::holds_alternative<TimeoutNow>(sent.message))
-    to_hand_over_[static_cast<uint32_t>(sent.from.node.value) - 1].erase(key);
+  const uint32_t broker = static_cast<uint32_t>(sent.from.node.value) - 1;
+  const auto owed = to_hand_over_.find(broker);
+  if (owed == to_hand_over_.end() || !owed->second.contains(key)) return;
+  // A move may shrink the group during the stop, so that no successor could commit.
+  const RaftGroup* group = stage_.cluster.replica(broker, key);
+  if (std::holds_alternative<TimeoutNow>(sent.message) ||
+      (group != nullptr && group->configuration().voters.size() <= 2))
+    owed->second.erase(key);
 }
 
 void NodeStrikes::stop(const Fault& fault) {

@@ -293,7 +293,9 @@ void SimNet::deliver(Conn& conn, int to) {
   Segment segment = std::move(side.coming.front());
   side.coming.pop_front();
   if (on_segment && segment.kind == Kind::kData) on_segment(from.node, side.node, segment.data);
-  if (on_the_way && segment.kind == Kind::kData) on_the_way(from.node, side.node, segment.data);
+  // The hook judges by the process that runs now, which may not be the sender of older bytes.
+  if (on_the_way && segment.kind == Kind::kData && from.state == State::kOpen)
+    on_the_way(from.node, side.node, segment.data);
   ++stats_.segments;
   stats_.bytes += segment.data.size();
   engine_.trace.add(TraceKind::kDeliver, side.node,

@@ -34,7 +34,8 @@ func write(brokers kgo.Opt, topic, codec, path string) {
 	if codec != "snappy" {
 		golib.Fail("this driver has only the library's default codec, snappy")
 	}
-	client, err := kgo.NewClient(brokers)
+	// By default franz-go gives up if a fault closes a new connection.
+	client, err := kgo.NewClient(brokers, kgo.AlwaysRetryEOF())
 	must(err)
 	defer client.Close()
 	var failed kgo.FirstErrPromise

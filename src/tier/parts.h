@@ -12,6 +12,9 @@
 
 namespace taffrail::tier {
 
+/// A store accepts a signed request for 15 minutes, so a PUT or a DELETE may land that late.
+inline constexpr Duration kLateRequestMax = 20_min;
+
 class Part {
  public:
   virtual ~Part() = default;

@@ -196,7 +196,7 @@ struct ObjectStore::State {
         store.objects.erase(key);
       }
     };
-    if (strikes(Trouble::kLate)) {
+    if (strikes(Trouble::kLate) || (!is_put && has(Trouble::kLateRemovals))) {
       world.after(1_ms * draw(10'000), std::move(land));
       return {504, "<html>Gateway Timeout</html>"};
     }

@@ -12,7 +12,16 @@ namespace taffrail::sim {
 
 class ObjectStore {
  public:
-  enum class Trouble : uint8_t { kAway, kSlow, kThrottle, kErrors, kLostReplies, kLate, kGarble };
+  enum class Trouble : uint8_t {
+    kAway,
+    kSlow,
+    kThrottle,
+    kErrors,
+    kLostReplies,
+    kLate,
+    kGarble,
+    kLateRemovals
+  };
   enum class Checks : uint8_t { kCrc32c, kMd5, kNothing };
   struct Object {
     std::string bytes;

@@ -10,6 +10,7 @@
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
+#include "sim/kafka/tier/object_store.h"
 
 namespace taffrail::sim {
 namespace {
@@ -149,6 +150,11 @@ Scenario tier_scenario(uint64_t seed) {
   add_tier_chores(play, 1, 3);
   if (east == 4) add_tier_step(play, kMove, play.one_of({0, 1}));
   const bool loses = east == 5 || play.one_in(east == 3 ? 4 : 7);
+  if (loses && play.one_in(2)) {
+    // Removals are on their way when an older table returns.
+    play.add(KafkaFault::kBucket, 8_s).words[0] =
+        std::to_underlying(ObjectStore::Trouble::kLateRemovals);
+  }
   if (east == 5) {
     add_tier_step(play, kUnclean, play.one_of({0, 1}));
   } else if (loses && east == 3 && !play.one_in(3)) {
@@ -162,7 +168,7 @@ Scenario tier_scenario(uint64_t seed) {
   } else if (loses) {
     add_tier_step(play, kCopyDisks);
     add_tier_chores(play, 1, 2);
-    play.wait(play.ms(0, 2'000));
+    play.wait(play.ms(0, 4'000));
     add_tier_step(play, kRewind, 0, play.ms(1, 2'000));
   } else if (play.one_in(5)) {
     add_tier_step(play, play.one_of({kRestore, kRestore, kCancel}), 2, play.ms(1, 100));

@@ -13,9 +13,6 @@ namespace {
 
 const NoteKind kNoteExpireBackup("tier.expire");
 
-/// A store accepts a signed request for 15 minutes, so a PUT may land that late.
-constexpr Duration kLatePutMax = 20_min;
-
 std::string text_of_line(const LineKey& line) {
   return fmt::format("{:016x}", line_id(line.first, line.second));
 }
@@ -192,7 +189,7 @@ Result<> expire_old(Task& task, const Steward& steward) {
   Changes forgotten;
   for (const BackupRecord& one : backups_of(steward.image()))
     if (one.is_expired && !permission.listed.contains(one.id) &&
-        one.time.ms < limit.ms - kLatePutMax.ms())
+        one.time.ms < limit.ms - kLateRequestMax.ms())
       forgotten.push_back({item_key(one.id), encode_tier(one), ""});
   return forgotten.empty() ? Result<>() : steward.commit(task, std::move(forgotten));
 }

@@ -36,7 +36,8 @@ UploadJob::UploadJob(UploadContext& context, Partition& partition)
       broker_(context.shard.broker()),
       runtime_(broker_.runtime()),
       key_(partition.key()),
-      term_(partition.epoch()) {}
+      term_(partition.epoch()),
+      began_(runtime_.now()) {}
 
 Result<Partition*> UploadJob::led() const {
   Partition* partition = broker_.find_partition(key_);
@@ -45,7 +46,8 @@ Result<Partition*> UploadJob::led() const {
   return partition;
 }
 
-void UploadJob::want(Offset cut) {
+void UploadJob::want(Offset start, Offset cut) {
+  cut_start_ = start;
   cut_ = cut;
   cut_asked_ = runtime_.now();
 }
@@ -83,9 +85,25 @@ bool UploadJob::needs_repair(const Partition& partition) const {
          partition.tiering().has_cold_records() && item.start >= partition.tiering().local_start();
 }
 
+// Whether a lost history may be removing objects that the table or the present cut needs.
+bool UploadJob::is_passed(const Partition& partition) const {
+  if (!furthest_) return false;
+  const auto table = partition.tiering().applied();
+  return table && !table->rows.empty() &&
+         Reach(table->generation, std::min(cut_start_, partition.view().log_start)) < *furthest_;
+}
+
+// Damage keeps backups partial and records local by itself, and may make the renewal impossible.
+bool UploadJob::needs_renewal(const Partition& partition) const {
+  return !is_renewed_ && is_passed(partition) && damage_.empty() && may_upload(partition);
+}
+
 bool UploadJob::is_provisional(const Partition& partition) const {
+  if (!is_renewed_ && (!furthest_ || is_passed(partition)) && damage_.empty() &&
+      runtime_.now() < began_ + kLateRequestMax)
+    return true;
   return may_upload(partition) &&
-         (checked_in_ != context_.archive ||
+         (checked_in_ != context_.archive || needs_renewal(partition) ||
           (is_damaged(partition) && !partition.tiering().has_cold_records()));
 }
 
@@ -157,7 +175,8 @@ bool UploadJob::needs_drop(const Partition& partition) const {
 }
 
 bool UploadJob::needs_check(const Partition& partition) const {
-  return (checked_in_ != context_.archive || !damage_.empty()) &&
+  const bool may_lose_objects = checks_from_ < began_ + kLateRequestMax && is_passed(partition);
+  return (checked_in_ != context_.archive || !damage_.empty() || may_lose_objects) &&
          runtime_.now() >= std::max(checks_from_, rests_until_) &&
          partition.log_start_is_current() && partition.tiering().applied();
 }
@@ -174,7 +193,7 @@ bool UploadJob::is_due(Partition& partition) {
   const auto object_bytes = static_cast<int64_t>(broker_.config().tier.object_bytes);
   tiering.wake_bytes = std::max(object_bytes, tiering.waiting_bytes + object_bytes / 8);
 
-  const bool uploads = tiering.is_unsure() || needs_upload(partition);
+  const bool uploads = tiering.is_unsure() || needs_renewal(partition) || needs_upload(partition);
   const bool is_held_up = may_upload(partition) && from == partition.view().last_stable &&
                           from < high && tiering.waiting_bytes >= object_bytes;
   if (!uploads && !is_held_up && !(from < std::min(cut_, high) && may_upload(partition)))
@@ -222,6 +241,8 @@ void UploadJob::run(Task& task) {
 Result<> UploadJob::work(Task& task) {
   if (TRY(led())->tiering().is_unsure()) TRY(trim(task));
   if (needs_retirement(*TRY(led()))) return retire(task);
+  if (!furthest_ && needs_check(*TRY(led()))) TRY(learn_reach(task));
+  if (needs_renewal(*TRY(led()))) TRY(renew(task));
   if (needs_check(*TRY(led()))) {
     TRY(check(task));
     // Local records need not wait for a lost object. That fails if it also holds cold ones.
@@ -244,6 +265,29 @@ Result<> UploadJob::work(Task& task) {
   return {};
 }
 
+Result<> UploadJob::learn_reach(Task& task) {
+  const Result<> read = context_.precedents.refresh(task, context_.shard, began_);
+  // A manifest that the store keeps refusing must not stop the uploads for good.
+  if (!read && runtime_.now() < began_ + kLateRequestMax) return read;
+  furthest_ = context_.precedents.furthest(describe_partition(*TRY(led())));
+  return {};
+}
+
+// I-O1: the local records get new objects. Cold records cannot, but the history that removes their
+// objects has deleted them.
+Result<> UploadJob::renew(Task& task) {
+  const Result<> trimmed = trim(task);
+  // The source of a borrowed object may stay away. All removals have landed by now.
+  if (!trimmed && runtime_.now() >= began_ + kLateRequestMax) {
+    furthest_ = Reach();
+    checked_in_.clear();
+  }
+  if (trimmed || !means_damage(trimmed.error())) return trimmed;
+  checks_from_ = runtime_.now() + context_.pause() * 10;
+  note_damage(task, TRY(led())->tiering().local_start() - 1, trimmed.error());
+  return {};
+}
+
 // I-O1: the applied table names the objects, and their footers are read now. The marker shows that
 // the bucket is still that bucket, and the clearance that the topic is still tiered.
 Result<> UploadJob::drop(Task& task) {
@@ -254,7 +298,9 @@ Result<> UploadJob::drop(Task& task) {
   TRY(context_.shard.buckets().own(task, runtime_.now(), deadline()));
   const Clearance cleared = TRY(broker_.shard_clearances().obtain_to_delete(task));
   Partition* partition = TRY(led());
-  if (checked_in_ != context_.archive || is_damaged(*partition) || has_recorded_damage()) return {};
+  if (checked_in_ != context_.archive || needs_renewal(*partition) || is_damaged(*partition) ||
+      has_recorded_damage())
+    return {};
   const Offset still = std::min(wanted, wanted_local_start(*partition, cleared.time));
   return partition->tiering().drop(task, term_, still, deadline());
 }

@@ -6,6 +6,7 @@
 
 #include "tier/object/writer.h"
 #include "tier/parts.h"
+#include "tier/upload/precedents.h"
 
 namespace taffrail::tier {
 
@@ -20,6 +21,7 @@ struct UploadContext {
   uint64_t uploaded_bytes = 0;
   /// Full objects reuse these, because fresh pages cost more than the copy into them.
   std::vector<Slice> buffers = {};
+  Precedents precedents = {};
 
   void free_idle_buffers() { std::erase_if(buffers, std::mem_fn(&Slice::unique)); }
   /// The time between two looks at a partition, two drops, or two attempts.
@@ -33,8 +35,8 @@ class UploadJob {
 
   /// Errors: kNotLeader once the leadership has ended.
   Result<Partition*> led() const;
-  /// A backup needs the records below `cut`.
-  void want(Offset cut);
+  /// A backup needs the records from `start` to `cut`.
+  void want(Offset start, Offset cut);
   /// Whether run() has something to do, other than the check of an idle partition.
   bool is_due(Partition& partition);
   bool needs_check(const Partition& partition) const;
@@ -46,7 +48,7 @@ class UploadJob {
   std::string trouble(const Partition& partition) const;
   bool is_behind() const;
   bool belongs_in_bucket() const;
-  /// The table has yet to be checked in this leadership, or to be replaced because of damage.
+  /// The table has yet to be checked in this leadership, or to be replaced.
   bool is_provisional(const Partition& partition) const;
   /// Empty unless the last check has found an object damaged or missing.
   const std::string& damage() const { return damage_; }
@@ -66,6 +68,8 @@ class UploadJob {
   bool is_damaged(const Partition& partition) const;
   bool has_recorded_damage() const;
   bool needs_repair(const Partition& partition) const;
+  bool is_passed(const Partition& partition) const;
+  bool needs_renewal(const Partition& partition) const;
   bool needs_generation(const Partition& partition) const;
   bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
   bool needs_upload(const Partition& partition) const;
@@ -74,6 +78,8 @@ class UploadJob {
   Offset wanted_local_start(const Partition& partition, WallTime time) const;
   bool needs_drop(const Partition& partition) const;
   Result<> work(Task& task);
+  Result<> learn_reach(Task& task);
+  Result<> renew(Task& task);
   Result<> drop(Task& task);
   Result<> retire(Task& task);
 
@@ -103,6 +109,10 @@ class UploadJob {
   Runtime& runtime_;
   const PartitionKey key_;
   const Term term_;
+  const Instant began_;
+  std::optional<Reach> furthest_;  ///< By the backups from before this leadership.
+  bool is_renewed_ = false;        ///< The objects of all local records stem from this leadership.
+  Offset cut_start_ = Offset(INT64_MAX);
   Offset cut_;
   Instant cut_asked_;
   int64_t moved_revision_ = 0;

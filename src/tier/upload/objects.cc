@@ -119,9 +119,8 @@ Result<> UploadJob::check(Task& task) {
   checked_in_ = archive;
   damaged_at_ = kNoOffset;
   damage_.clear();
-  if (found) return {};
-  checks_from_ = runtime_.now() + context_.pause() * 10;
-  note_damage(task, at, found.error());
+  if (!found || is_passed(*TRY(led()))) checks_from_ = runtime_.now() + context_.pause() * 10;
+  if (!found) note_damage(task, at, found.error());
   return {};
 }
 
@@ -362,6 +361,7 @@ Result<> UploadJob::commit(Task& task, const TierState& table, bool settles) {
   Result<> done = settles ? tiering.settle(task, term_, edit, deadline())
                           : tiering.change(task, term_, edit, deadline());
   if (settles) is_counted_ = false;
+  if (done && (settles || is_new)) is_renewed_ = true;
   // I-O3: until the new table is applied, a backup would be given the damaged one.
   if (done && is_new) {
     damage_.clear();

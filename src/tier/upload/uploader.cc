@@ -156,8 +156,8 @@ void Uploader::run_rounds(Task& task) {
 }
 
 Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
-  std::map<PartitionKey, Offset> named;
-  for (const TierPartition& partition : request.partitions) named[partition.key] = partition.end;
+  std::map<PartitionKey, const TierPartition*> named;
+  for (const TierPartition& partition : request.partitions) named[partition.key] = &partition;
   const std::set<TopicId> topics(request.topics.begin(), request.topics.end());
   const bool uploads = request.action == TierRequest::Action::kUpload;
   TierReply reply;
@@ -169,7 +169,7 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
       continue;
     on_partition(*partition);
     const auto job = jobs_.find(key);
-    if (job != jobs_.end() && uploads) job->second->want(named[key]);
+    if (job != jobs_.end() && uploads) job->second->want(named[key]->start, named[key]->end);
     if (job != jobs_.end()) consider(job->second, uploads);
     TierPartition& out = reply.partitions.emplace_back(describe_partition(*partition));
     out.trouble = job != jobs_.end() ? job->second->trouble(*partition)

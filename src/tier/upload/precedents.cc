@@ -1,0 +1,87 @@
+#include "tier/upload/precedents.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "controller/image/rewinds.h"
+#include "tier/backup/steward.h"
+
+namespace taffrail::tier {
+namespace {
+
+// Ids begin with their time, as in 20260101T000006026Z-NAME, and so sort by it.
+bool is_id_of_backup(std::string_view name) { return name.find("Z-") == 18; }
+
+}  // namespace
+
+Result<> Precedents::refresh(Task& task, Shard& shard, Instant since) {
+  const Mutex::Lock turn = TRY(turn_.lock(task));
+  if (read_at_ > since) return {};
+  Runtime& runtime = shard.broker().runtime();
+  const Instant began = runtime.now();
+  if (began < rests_until_) return outcome_;
+  auto found = read(task, shard);
+  if (!found) {
+    // The callers are the uploader's workers, which other partitions need too.
+    rests_until_ = runtime.now() + (runtime.now() - began);
+    return outcome_ = std::unexpected(found.error());
+  }
+  all_ = *std::move(found);
+  read_at_ = began;
+  return {};
+}
+
+// It reads this cluster's newest backup, its newest whole one, and the newest of another history.
+Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& shard) {
+  backup::Steward steward{shard, Term{}};
+  TRY(steward.open(task));
+  const auto listed = TRY(steward.list_ids(task, backups_folder(steward.archive.name)));
+  const WallTime now = shard.broker().shard_clearances().agreed_time();
+  std::map<std::string, BackupRecord> own;
+  for (const BackupRecord& one : backup::backups_of(steward.image()))
+    if (!one.is_claimed) own[one.id] = one;
+  std::vector<Precedent> found;
+  bool has_own = false;
+  bool has_foreign = false;
+  for (const auto& [id, dated] : listed | std::views::reverse) {
+    const auto item = own.find(id);
+    const bool is_foreign = item == own.end();
+    // No table lay behind the backups before such a one, or their removals have landed.
+    const bool is_last = !is_foreign && (item->second.is_whole ||
+                                         now.ms - item->second.time.ms > kLateRequestMax.ms());
+    if (!is_id_of_backup(id) || (is_foreign ? has_foreign : has_own && !is_last)) continue;
+    has_foreign |= is_foreign;
+    Precedent& one = found.emplace_back(Precedent{dated, is_foreign});
+    const Result<Manifest> manifest =
+        read_manifest(task, *steward.bucket, steward.archive.name, id, steward.soon());
+    if (!manifest) {
+      if (backup::is_lost(manifest.error()) || manifest.error().code == Errc::kUnsupported)
+        continue;
+      return std::unexpected(manifest.error());
+    }
+    has_own |= !is_foreign;
+    one.time = manifest->backup.time;
+    for (const TierPartition& entry : manifest->partitions)
+      if (entry.line != 0 && shard.broker().find_partition(entry.key) != nullptr)
+        one.partitions[entry.key] = {entry.line, {entry.generation, entry.start}};
+    if (is_last) break;
+  }
+  return found;
+}
+
+Reach Precedents::furthest(const TierPartition& partition) const {
+  Reach reach;
+  for (const Precedent& one : all_) {
+    const auto seen = one.partitions.find(partition.key);
+    const bool is_listed = seen != one.partitions.end();
+    if (is_listed && seen->second.line == partition.line) {
+      reach = std::max(reach, seen->second.reach);
+    } else if ((is_listed || one.is_foreign) && !partition.is_borrowing) {
+      // The line may have been purged, or its topic deleted, unless it is newer than the backup.
+      reach = std::max(reach, {wide_floor(one.time), Offset(0)});
+    }
+  }
+  return reach;
+}
+
+}  // namespace taffrail::tier

@@ -19,7 +19,7 @@ constexpr ExitMeaning kExits[] = {
     {ExitCode::kTimedOut, "The command did not finish within --timeout."},
     {ExitCode::kUnhealthy, "The check found a problem, such as damaged data or missing brokers."},
     {ExitCode::kViolated, "A simulated run violated an invariant or a promise: a bug was found."},
-    {ExitCode::kNoProgress, "An application under test did not connect, or did not end."},
+    {ExitCode::kNoProgress, "An application under test did not end in time, or failed too often."},
     {ExitCode::kNotDeterministic,
      "An application's runs without faults are empty, fail or disagree."},
     {ExitCode::kCrashed,

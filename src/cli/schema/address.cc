@@ -173,7 +173,7 @@ class RegistryProperties {
     else if (!own->is_delegation_token)
       into.login = basic_login(own->user + ":" + own->password);
     else
-      into.login_advice = "a delegation token is no login for a registry; " + into.login_advice;
+      into.login_advice = "a delegation token is not sent to a registry; " + into.login_advice;
     return {};
   }
 

@@ -134,7 +134,7 @@ class Rejoiner {
 
   Result<MirroredTopics> topics_to_seal(Task& task, const MirrorReply& before) {
     auto with_roles = topics_by_id(mirrored_topics(before));
-    const auto views = TRY(here_.cluster().list_topics(task, here_.deadline()));
+    const auto views = TRY(here_.list_topics(task));
     MirroredTopics topics;
     for (const client::TopicView& view : views) {
       if (!names_.contains(view.name)) continue;

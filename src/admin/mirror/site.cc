@@ -66,6 +66,20 @@ Result<MirrorReply> MirrorSite::list(Task& task, const std::string& mirror) cons
   return ask(task, {.action = MirrorRequest::Action::kList, .mirror = mirror, .timeout_ms = 4000});
 }
 
+// A broker catches up before it lists the mirrors, but answers Metadata from what it has.
+Result<std::vector<client::TopicView>> MirrorSite::list_topics(Task& task) const {
+  std::vector<client::TopicView> topics;
+  TRY(await(task, [&]() -> Result<std::string> {
+    const auto chosen = TRY(cluster_.connect_any(task, deadline_));
+    cluster_.prefer(chosen->peer());
+    TRY(list(task));
+    topics = TRY(cluster_.list_topics(task, deadline_));
+    if (TRY(cluster_.connect_any(task, deadline_)) == chosen) return "";
+    return "no broker with current metadata has listed the topics";
+  }));
+  return topics;
+}
+
 Result<MirrorReply> MirrorSite::change(Task& task, MirrorChange wanted) const {
   return ask(task, {.action = MirrorRequest::Action::kChange, .change = std::move(wanted)});
 }

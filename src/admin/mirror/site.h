@@ -28,6 +28,8 @@ class MirrorSite {
   Result<MirrorReply> ask(Task& task, MirrorRequest request) const;
   /// An empty `mirror` stands for all. Otherwise the reply has exactly that mirror.
   Result<MirrorReply> list(Task& task, const std::string& mirror = {}) const;
+  /// All topics, from a broker that has just caught up with the metadata.
+  Result<std::vector<client::TopicView>> list_topics(Task& task) const;
   Result<MirrorReply> change(Task& task, MirrorChange wanted) const;
   /// Adds `mirror` and `topics` to `wanted`. Without topics it sends nothing.
   Result<MirroredTopics> change(Task& task, MirrorChange wanted, const std::string& mirror,

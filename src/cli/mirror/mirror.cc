@@ -106,7 +106,7 @@ Result<> run_rejoin(Task& task, Out& out, client::Cluster& cluster, const Mirror
   MirrorRequest request{.action = MirrorRequest::Action::kForks};
   request.change.mirror.spec = spec;
   const MirrorReply other = TRY(admin::ask_about_mirrors(task, cluster, request, deadline));
-  const auto own = TRY(cluster.list_topics(task, deadline));
+  const auto own = TRY(admin::MirrorSite(cluster, deadline).list_topics(task));
   auto roles = admin::topics_by_id(
       admin::mirrored_topics(TRY(admin::MirrorSite(cluster, deadline).list(task))));
   Table table{{"TOPIC", "FOLLOWS", "REASON"}, {}};

@@ -9,6 +9,7 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/checkers/txn_replicas.h"
+#include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/topic_names.h"
@@ -92,9 +93,11 @@ bool Run::is_excused(const Violation& violation) {
   // Lost metadata leaves strays, which the ledger judges.
   if (violation.invariant == "I-M20" && violation.title == "no strays")
     return ledger().ends_lost(kMetadataPartition) > 0;
+  // A snapshot holds the queues, and may be lost although no entry is.
+  const bool has_lost = ledger().lost_count() > 0 ||
+                        (violation.invariant.starts_with("I-Q") && ledger().has_gaps(kJobsTopic));
   // All clients that run beside the bookkeeper read the ledger.
-  if (ledger().lost_count() == 0 || settings_.on("clients.books") || is_inexcusable(violation))
-    return false;
+  if (!has_lost || settings_.on("clients.books") || is_inexcusable(violation)) return false;
   ++excused_;
   return true;
 }

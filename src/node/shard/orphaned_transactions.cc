@@ -69,7 +69,8 @@ TopicId OrphanedTransactions::state_topic() const {
   return topic == nullptr ? TopicId{} : topic->id;
 }
 
-// Only a transaction that stays open for long is asked about, and only once.
+// Only a transaction that stays open for long is asked about. The question is repeated, because a
+// coordinator that has lost entries may end the producer's transaction without this partition.
 Result<> OrphanedTransactions::check(Task& task) {
   const auto before = std::exchange(seen_, {});
   const Instant now = broker_.runtime().now();
@@ -83,21 +84,18 @@ Result<> OrphanedTransactions::check(Task& task) {
       if (state.open == kNoOffset) continue;
       const Open open{partition->key(), state.open};
       const auto known = before.find(open);
-      const Seen& seen = seen_[open] = known == before.end() ? Seen{now} : known->second;
-      if (now - seen.since < drawn_limit(broker_.runtime(), "txn.suspects", kSuspectAfter, {}) ||
-          seen.vouched == state_topic())
-        continue;
+      const Instant since = seen_[open] = known == before.end() ? now : known->second;
+      if (now - since < drawn_limit(broker_.runtime(), "txn.suspects", kSuspectAfter, {})) continue;
       suspects.emplace(open, producer);
       producers.insert(producer);
     }
   }
   if (suspects.empty()) return {};
   TRY(clearances_.obtain(task));
-  const TopicId topic = state_topic();
-  const std::set<ProducerId> unfinished = TRY(find_unfinished(task, topic, producers));
+  const std::set<ProducerId> unfinished = TRY(find_unfinished(task, state_topic(), producers));
   for (const auto& [open, producer] : suspects) {
     if (unfinished.contains(producer))
-      seen_[open].vouched = topic;
+      seen_[open] = now;
     else
       abort(open, producer);
   }

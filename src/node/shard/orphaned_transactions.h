@@ -1,5 +1,5 @@
 // Aborts transactions that no coordinator will ever end, because __transaction_state was deleted
-// while they were open. They would hold back readers and retention for ever.
+// or lost entries while they were open. They would hold back readers and retention for ever.
 //
 // A partition knows only the producer id of a transaction, so it asks every coordinator. A batch is
 // appended only after its coordinator has committed the transaction (I-T4), and that stays
@@ -43,11 +43,9 @@ class OrphanedTransactions {
   BrokerContext& broker_;
   PeerChannel& peers_;
   Clearances& clearances_;
-  struct Seen {
-    Instant since;
-    std::optional<TopicId> vouched = {};  ///< The topic whose coordinator knew it.
-  };
-  std::map<Open, Seen> seen_;  ///< The transactions that were open at the last check.
+  /// The transactions that were open at the last check, and when each was found or last asked
+  /// about.
+  std::map<Open, Instant> seen_;
 };
 
 }  // namespace taffrail

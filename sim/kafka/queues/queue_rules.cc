@@ -327,10 +327,13 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
                                   const Delivery& delivery) {
   const Call& got = call(delivery);
   // A new leader knows the end of a back-off only as a wall time, which its predecessor estimated.
-  const bool has_same_leader = std::ranges::any_of(story.deliveries, [&](const Delivery& other) {
-    return other.count + 1 == delivery.count && is_within(call(other)) && other.term_before >= 0 &&
-           other.term_before == delivery.term_after;
-  });
+  const auto has_same_leader = [&](const Ack& ack) {
+    return std::ranges::any_of(story.deliveries, [&](const Delivery& other) {
+      return other.count + 1 == delivery.count && call(other).answered <= call(ack).sent &&
+             is_within(call(other)) && other.term_before >= 0 &&
+             other.term_before == delivery.term_after;
+    });
+  };
   int32_t failures = 0;
   const auto reaches_limit = [](int32_t attempts) {
     return [attempts](const queue::Config& config) { return attempts >= config.delivery_limit; };
@@ -352,7 +355,7 @@ void QueueJudge::check_after_acks(const QueuePlace& at, const Story& story,
     else if (always(during(at, call(ack)), reaches_limit(failures)))
       wrong = report(kAcceptanceIsFinal, at,
                      fmt::format("is acquired after {} failures, which is the limit", failures));
-    else if (has_same_leader && waited < at_least(backoff))
+    else if (waited < at_least(backoff) && has_same_leader(ack))
       wrong = report(kNothingTooSoon, at,
                      fmt::format("is acquired {} ms after a failure whose back-off is {} ms",
                                  waited.ms(), backoff.ms()));

@@ -418,6 +418,9 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
         (raft.role() == Role::kLeader || group.leaderships.contains({view.id, raft.term()})))
       group.members = log.configuration_at(raft.commit());
     if (raft.role() != Role::kLeader) continue;
+    if (raft.transferring_to())
+      group.rests_until[view.id.node] =
+          cluster_.world().now() + raft.options().election_timeout_max * 5;
     if (!group.leaderships.insert({view.id, raft.term()}).second) continue;
     LogIndex from = agreed_up_to(log, group.checker.committed_log()) + 1;
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
@@ -639,7 +642,8 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
     return std::nullopt;
   }
   const std::ptrdiff_t fit = successors(broker, partition);
-  if (partition.group()->raft().transferring_to()) bad.has_tried = true;
+  if (world.now() < groups_[partition.key()].rests_until[id_of_broker(broker)])
+    bad.has_tried = true;
   const bool has_grown = now.end > std::exchange(bad.end, now.end);
   if (fit == 0)
     bad.takes.reset();

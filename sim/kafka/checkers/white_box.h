@@ -80,6 +80,8 @@ class WhiteBox {
     GroupChecker checker;
     Configuration members;  ///< At the last committed entry.
     std::set<std::pair<ReplicaId, Term>> leaderships;
+    /// A broker begins no transfer for four timeouts of its own clock after the last one.
+    std::map<BrokerId, Instant> rests_until;
     std::map<ReplicaId, Claim> claimed;
     /// Incarnation, and the entry that was looked at last.
     std::map<ReplicaId, std::pair<uint64_t, EntryId>> on_medium;

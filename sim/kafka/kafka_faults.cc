@@ -41,7 +41,7 @@ constexpr std::string_view kTierStepNames[] = {
     "misdirect", "copy_disks", "rewind",  "unclean", "lose_log", "cancel"};
 constexpr FaultWord kTierWords[] = {{"what", kTierStepNames}};
 constexpr std::string_view kBucketNames[] = {"away",         "slow", "throttle", "errors",
-                                             "lost_replies", "late", "garble",   "late_removals"};
+                                             "lost_replies", "late", "garble"};
 constexpr FaultWord kBucketWords[] = {{"how", kBucketNames}};
 constexpr FaultWord kRuinWords[] = {{"in", kRuinNames}};
 constexpr FaultWord kLaneWords[] = {{"how", kLaneBreakNames}};

@@ -95,6 +95,8 @@ struct ObjectStore::State {
   World& world;
   NodeId machine;
   std::map<Trouble, Instant> until = {};
+  std::map<std::string, Instant> removals_from = {};
+  Instant last_removal = {};
   std::set<std::string> buckets = {};
 
   WallTime clock() const {
@@ -196,8 +198,13 @@ struct ObjectStore::State {
         store.objects.erase(key);
       }
     };
-    if (strikes(Trouble::kLate) || (!is_put && has(Trouble::kLateRemovals))) {
-      world.after(1_ms * draw(10'000), std::move(land));
+    const auto delayed = is_put ? removals_from.end() : removals_from.find(key);
+    const bool is_delayed = delayed != removals_from.end() && world.now() < delayed->second;
+    if (is_delayed || strikes(Trouble::kLate)) {
+      const Duration delay =
+          is_delayed ? delayed->second - world.now() + 1_ms * draw(3'000) : 1_ms * draw(10'000);
+      if (!is_put) last_removal = std::max(last_removal, world.now() + delay);
+      world.after(delay, std::move(land));
       return {504, "<html>Gateway Timeout</html>"};
     }
     land();
@@ -285,6 +292,12 @@ void ObjectStore::suffer(Trouble trouble, Duration time) {
   for (const Duration delay : {Duration(), time})
     world.after(delay, [this] { state_->come_or_go(); });
 }
+
+void ObjectStore::delay_removal(const std::string& key, Duration time) {
+  state_->removals_from[key] = state_->world.now() + time;
+}
+
+bool ObjectStore::has_late_removal() const { return state_->world.now() <= state_->last_removal; }
 
 void ObjectStore::heal() {
   state_->until.clear();

@@ -12,16 +12,7 @@ namespace taffrail::sim {
 
 class ObjectStore {
  public:
-  enum class Trouble : uint8_t {
-    kAway,
-    kSlow,
-    kThrottle,
-    kErrors,
-    kLostReplies,
-    kLate,
-    kGarble,
-    kLateRemovals
-  };
+  enum class Trouble : uint8_t { kAway, kSlow, kThrottle, kErrors, kLostReplies, kLate, kGarble };
   enum class Checks : uint8_t { kCrc32c, kMd5, kNothing };
   struct Object {
     std::string bytes;
@@ -36,6 +27,10 @@ class ObjectStore {
   /// its own name. The sizes and the source of credentials in `options.config.tier` stay.
   void equip(ClusterOptions& options, const std::string& bucket);
   void suffer(Trouble trouble, Duration time);
+  /// For `time`, a removal of this object times out. It lands within three seconds after that.
+  void delay_removal(const std::string& key, Duration time);
+  /// Whether a removal that has timed out is yet to land.
+  bool has_late_removal() const;
   void heal();
 
   std::map<std::string, Object> objects;  ///< By "BUCKET/KEY".

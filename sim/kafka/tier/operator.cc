@@ -152,7 +152,7 @@ Result<> Operator::take(Client& c, const Fault& step) {
       return misdirect(c, step);
     case kCopyDisks:
       TRY(insist(c, "see the marker", [&] { return require(judge_.archives[kEast].is_marked); }));
-      return sites_.outside(c, [this] { sites_.copy_disks(); });
+      return sites_.outside(c, [this, delay = step.duration] { sites_.copy_disks(delay); });
     case kRewind:
       if (!sites_.has_copy() || judge_.deeds.has_lost) return {};
       ++judge_.reached["rewinds beside a bucket"];

@@ -60,6 +60,9 @@ Result<RestoreRecord> Operator::plan_restore(Client& c, int64_t amount) {
   }
   TRY(insist(c, "keep a backup", [&]() -> Result<> {
     if (judge_.deeds.has_lost || !toggled_.empty()) (void)tend(c);
+    // No backup owes the cold records that a lost history has deleted, so their fate must be known.
+    TRY(require(!judge_.deeds.has_lost || !sites_.store().has_late_removal(),
+                "a removal may still land"));
     Backup* backup = c.draws.hits(1, 4, "a new backup") ? nullptr : draw_backup(c);
     if (backup == nullptr)
       backup = TRY(back_up(c, /*keeps=*/true));

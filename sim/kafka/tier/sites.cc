@@ -170,7 +170,10 @@ void Sites::restart_east() {
   for (uint32_t i = 0; i < sizes_[kEast]; ++i) take_down(FaultKind::kKill, id_of_broker(i), 1_ms);
 }
 
-void Sites::copy_disks() {
+void Sites::copy_disks(Duration delay) {
+  for (const auto& [id, topic] : judge.topics)
+    for (int32_t p = 0; p < topic.partitions && topic.site == kEast; ++p)
+      for (const std::string& path : judge.paths_of({id, p})) store_->delay_removal(path, delay);
   copies_.clear();
   copied_metadata_ = judge.metadata_seen[kEast];
   for (uint32_t i = 0; i < sizes_[kEast]; ++i)

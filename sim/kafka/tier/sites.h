@@ -34,7 +34,8 @@ class Sites {
   void restart_east();
   /// The same, and any partition may have lost its end.
   void restart_after_loss();
-  void copy_disks();
+  /// Removals of the objects that the copy names land only after `delay`.
+  void copy_disks(Duration delay);
   /// East starts from the copied disks.
   void rewind();
   /// Restarts east, whose address then leads to an empty bucket, or again to its own.

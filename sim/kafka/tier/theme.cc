@@ -10,7 +10,6 @@
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
-#include "sim/kafka/tier/object_store.h"
 
 namespace taffrail::sim {
 namespace {
@@ -66,6 +65,17 @@ void add_tier_chores(themes::Script& play, int64_t least, int64_t most) {
     const Duration time = lasts ? play.ms(100, 1'200) : Duration{};
     add_tier_step(play, step, play.one_of({0, 1, 2}), time);
   }
+}
+
+// A table is replaced and its backups expire. It returns while its objects are being removed.
+void add_rewind_during_removal(themes::Script& play) {
+  using enum TierStep;
+  const Duration expiry = Duration{play.s.stated.at("tier.interval")} * 8;
+  add_tier_step(play, kCopyDisks);
+  play.s.faults.back().duration = expiry + play.ms(1'500, 3'500);
+  add_tier_step(play, play.one_of({kDisable, kExclude}), 0, play.ms(300, 900));
+  play.wait(expiry);
+  add_tier_step(play, kRewind, 0, play.ms(1'000, 3'000));
 }
 
 void add_faults_at_tier_notes(themes::Script& play, Instant from) {
@@ -150,11 +160,6 @@ Scenario tier_scenario(uint64_t seed) {
   add_tier_chores(play, 1, 3);
   if (east == 4) add_tier_step(play, kMove, play.one_of({0, 1}));
   const bool loses = east == 5 || play.one_in(east == 3 ? 4 : 7);
-  if (loses && play.one_in(2)) {
-    // Removals are on their way when an older table returns.
-    play.add(KafkaFault::kBucket, 8_s).words[0] =
-        std::to_underlying(ObjectStore::Trouble::kLateRemovals);
-  }
   if (east == 5) {
     add_tier_step(play, kUnclean, play.one_of({0, 1}));
   } else if (loses && east == 3 && !play.one_in(3)) {
@@ -165,10 +170,12 @@ Scenario tier_scenario(uint64_t seed) {
     }
     add_tier_step(play, kLoseLog, amount);
     if (amount == 2) play.wait(3_s);
+  } else if (loses && play.one_in(3)) {
+    add_rewind_during_removal(play);
   } else if (loses) {
     add_tier_step(play, kCopyDisks);
     add_tier_chores(play, 1, 2);
-    play.wait(play.ms(0, 4'000));
+    play.wait(play.ms(0, 2'000));
     add_tier_step(play, kRewind, 0, play.ms(1, 2'000));
   } else if (play.one_in(5)) {
     add_tier_step(play, play.one_of({kRestore, kRestore, kCancel}), 2, play.ms(1, 100));

@@ -84,18 +84,21 @@ Result<> OrphanedTransactions::check(Task& task) {
       if (state.open == kNoOffset) continue;
       const Open open{partition->key(), state.open};
       const auto known = before.find(open);
-      const Instant since = seen_[open] = known == before.end() ? now : known->second;
-      if (now - since < drawn_limit(broker_.runtime(), "txn.suspects", kSuspectAfter, {})) continue;
+      const Seen& seen = seen_[open] = known == before.end() ? Seen{now} : known->second;
+      if (now - seen.since < drawn_limit(broker_.runtime(), "txn.suspects", kSuspectAfter, {}) ||
+          (seen.vouched == state_topic() && now < seen.vouched_until))
+        continue;
       suspects.emplace(open, producer);
       producers.insert(producer);
     }
   }
   if (suspects.empty()) return {};
   TRY(clearances_.obtain(task));
-  const std::set<ProducerId> unfinished = TRY(find_unfinished(task, state_topic(), producers));
+  const TopicId topic = state_topic();
+  const std::set<ProducerId> unfinished = TRY(find_unfinished(task, topic, producers));
   for (const auto& [open, producer] : suspects) {
     if (unfinished.contains(producer))
-      seen_[open] = now;
+      seen_[open] = {seen_[open].since, topic, now + kSuspectAfter};
     else
       abort(open, producer);
   }

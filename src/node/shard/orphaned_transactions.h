@@ -43,9 +43,12 @@ class OrphanedTransactions {
   BrokerContext& broker_;
   PeerChannel& peers_;
   Clearances& clearances_;
-  /// The transactions that were open at the last check, and when each was found or last asked
-  /// about.
-  std::map<Open, Instant> seen_;
+  struct Seen {
+    Instant since;
+    std::optional<TopicId> vouched = {};  ///< The topic whose coordinator knew it.
+    Instant vouched_until = {};
+  };
+  std::map<Open, Seen> seen_;  ///< The transactions that were open at the last check.
 };
 
 }  // namespace taffrail

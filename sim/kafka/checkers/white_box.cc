@@ -642,7 +642,8 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
     return std::nullopt;
   }
   const std::ptrdiff_t fit = successors(broker, partition);
-  if (world.now() < groups_[partition.key()].rests_until[id_of_broker(broker)])
+  const bool rests = world.now() < groups_[partition.key()].rests_until[id_of_broker(broker)];
+  if (partition.group()->raft().transferring_to() || (rests && now.end > bad.end))
     bad.has_tried = true;
   const bool has_grown = now.end > std::exchange(bad.end, now.end);
   if (fit == 0)

@@ -94,8 +94,8 @@ bool Run::is_excused(const Violation& violation) {
   if (violation.invariant == "I-M20" && violation.title == "no strays")
     return ledger().ends_lost(kMetadataPartition) > 0;
   // A snapshot holds the queues, and may be lost although no entry is.
-  const bool has_lost = ledger().lost_count() > 0 ||
-                        (violation.invariant.starts_with("I-Q") && ledger().has_gaps(kJobsTopic));
+  const bool has_lost =
+      ledger().lost_count() > 0 || (violation.invariant == "I-Q7" && ledger().has_gaps(kJobsTopic));
   // All clients that run beside the bookkeeper read the ledger.
   if (!has_lost || settings_.on("clients.books") || is_inexcusable(violation)) return false;
   ++excused_;

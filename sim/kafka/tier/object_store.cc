@@ -189,7 +189,8 @@ struct ObjectStore::State {
     const bool is_put = request.method == "PUT";
     garble(body);
     if (has_wrong_checksum(request, body)) return store_error(400, "BadDigest");
-    auto land = [this, key, is_put, bytes = std::move(body)] {
+    auto land = [this, key, is_put, bytes = std::move(body), was_swapped = store.is_swapped] {
+      if (store.is_swapped != was_swapped) return;
       if (is_put) {
         if (store.on_put) store.on_put(key, bytes);
         store.objects[key] = {bytes, clock()};

@@ -35,6 +35,8 @@ class ObjectStore {
 
   std::map<std::string, Object> objects;  ///< By "BUCKET/KEY".
   Checks checks = Checks::kCrc32c;
+  /// The objects are those of another bucket, in which no late request to the first one lands.
+  bool is_swapped = false;
   size_t page_keys = 1000;
   /// Called before the change takes effect.
   std::function<void(const std::string& key, const std::string& bytes)> on_put;

@@ -207,7 +207,7 @@ void Sites::swap_bucket() {
   auto back = std::exchange(aside_, decltype(aside_)(first, end));
   objects.erase(first, end);
   objects.merge(back);
-  judge.deeds.is_misdirected = !judge.deeds.is_misdirected;
+  store_->is_swapped = judge.deeds.is_misdirected = !judge.deeds.is_misdirected;
 }
 
 void Sites::destroy_east() {

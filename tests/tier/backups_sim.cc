@@ -454,6 +454,34 @@ TEST(Removal, StopsAtAnotherClustersBackupUntilItIsClaimedAndExpired) {
   EXPECT_EQ(site.ends(topic), Ends{20});
 }
 
+TEST(Removal, ByALostHistoryKeepsBackupsPartialUntilEachColdObjectIsFound) {
+  for (const bool loses_object : {false, true}) {
+    BackedUp site(1);
+    site.create_tiered();
+    site.alter("local.retention.ms", "1");
+    site.configure("taffrail.backup.retention.ms", "3600000");
+    site.configure("taffrail.backup.interval.ms", "600000");
+    std::vector<tier::Manifest> made;
+    for (int i = 0; i < 4; ++i) {
+      site.write("t");
+      made.push_back(site.back_up());
+    }
+    site.world.run_for(30_s);
+    tier::Manifest lost = site.back_up();
+    lost.backup.id += "twin";
+    lost.partitions.at(0).start = Offset(30);
+    site.store.objects[site.key_of(lost.backup)].bytes = as_text(tier::encode_manifest(lost));
+    site.world.kill(site.cluster.broker(0));
+    site.world.restart(site.cluster.broker(0));
+    site.world.run_for(19_min);
+    EXPECT_THAT(site.back_up().backup.trouble, HasSubstr("may still be removed"));
+    if (loses_object) site.store.objects.erase(BackedUp::newest_object(made[1]));
+    site.world.run_for(2_min);
+    EXPECT_EQ(site.back_up().backup.is_whole, !loses_object);
+    EXPECT_EQ(site.findings().contains("object damaged"), loses_object);
+  }
+}
+
 TEST(Removal, StopsAfterARewindUntilTheClaimAndTheEndOfThePause) {
   for (const bool claims_first : {false, true}) {
     BackedUp site(1);

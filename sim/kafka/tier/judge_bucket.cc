@@ -59,8 +59,9 @@ void Judge::see_delete(const std::string& path) {
       const TierPartition& entry = *backup.find(key);
       if (entry.line != object->line || is_purged(key, entry.line)) continue;
       if (key != object->partition && !entry.is_borrowing) continue;
+      Offset from = backup.manifest->backup.is_whole ? entry.start : truth->revived;
       // A borrower does not copy what it has deleted.
-      const Offset from = key == object->partition ? truth->revived : truth->owed_from();
+      if (key != object->partition) from = truth->owed_from();
       if (const Result<> same = compare(entry, *truth, from); !same)
         blame(violated(kReadable, "the removal of {} ruins the backup {}: {}", path, id,
                        same.error().message),
@@ -249,7 +250,7 @@ void Judge::see_manifest(Site site, tier::Manifest manifest) {
     bool may_lack = entry.is_borrowing;
     (void)log(entry.key);
     for (const Branch& truth : logs_[entry.key]) {
-      const Result<> same = compare(entry, truth, truth.revived);
+      const Result<> same = compare(entry, truth, is_whole ? entry.start : truth.revived);
       // Old disks may bring back a table whose objects have been removed since.
       const bool is_gone = !same && same.error().code == Errc::kNotFound && deeds.has_lost;
       may_lack |= is_gone;

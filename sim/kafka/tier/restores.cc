@@ -16,6 +16,12 @@ Result<Backup*> Operator::back_up(Client& c, bool keeps) {
   Backup& backup = judge_.backups[made.id];
   if (!backup.manifest)
     judge_.blame(violated(kWholeBackup, "the store lacks the backup {}", made.id));
+  // A run cannot wait 20 minutes for the doubt to pass, so the operator deletes those records.
+  for (const auto& [key, end] : ends)
+    if (judge_.deeds.has_lost &&
+        made.trouble.starts_with(
+            fmt::format("{}-{}: it was reset", judge_.topics[key.topic].name, key.partition)))
+      TRY(trim(c, key, judge_.log(key).dropped));
   TRY(require(backup.manifest && made.is_whole, "the backup is partial: " + made.trouble));
   for (const auto& [key, end] : ends) {
     const auto& listed = backup.manifest->topics;
@@ -38,6 +44,9 @@ Backup* Operator::draw_backup(Client& c) {
         std::ranges::count(backup.manifest->topics, kOrders, &TierTopic::name) > 0)
       fit.push_back(&backup);
   const auto is_whole = [](const Backup* backup) { return backup->manifest->backup.is_whole; };
+  // A partial backup does not owe the cold records that a lost history has deleted.
+  if (judge_.deeds.has_lost && sites_.store().has_late_removal())
+    std::erase_if(fit, std::not_fn(is_whole));
   if (!std::ranges::all_of(fit, is_whole) && c.draws.hits(1, 2, "a partial one"))
     std::erase_if(fit, is_whole);
   return fit.empty() ? nullptr : fit[c.draws.draw(fit.size(), "which backup")];
@@ -60,9 +69,6 @@ Result<RestoreRecord> Operator::plan_restore(Client& c, int64_t amount) {
   }
   TRY(insist(c, "keep a backup", [&]() -> Result<> {
     if (judge_.deeds.has_lost || !toggled_.empty()) (void)tend(c);
-    // No backup owes the cold records that a lost history has deleted, so their fate must be known.
-    TRY(require(!judge_.deeds.has_lost || !sites_.store().has_late_removal(),
-                "a removal may still land"));
     Backup* backup = c.draws.hits(1, 4, "a new backup") ? nullptr : draw_backup(c);
     if (backup == nullptr)
       backup = TRY(back_up(c, /*keeps=*/true));

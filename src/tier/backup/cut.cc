@@ -130,7 +130,10 @@ class Cut {
           request.topics.push_back(key.topic);
         request.partitions.push_back(entries_.at(key));
       }
-      Reports reports = steward_.ask(task, request);
+      TierReply doubts;
+      Reports reports = steward_.ask(task, request, &doubts);
+      for (const TierFinding& one : doubts.findings)
+        if (one.name == "objects in doubt") lacks(one.subject + ": " + one.text);
       const bool is_late = runtime.now() >= give_up;
       std::erase_if(awaited, [&](const PartitionKey& key) {
         return settle(entries_.at(key), reports[key], is_late);

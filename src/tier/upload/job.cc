@@ -93,15 +93,23 @@ bool UploadJob::is_passed(const Partition& partition) const {
          Reach(table->generation, std::min(cut_start_, partition.view().log_start)) < *furthest_;
 }
 
+bool UploadJob::may_lose_objects(const Partition& partition) const {
+  return (checks_from_ < late_until() || doubted_end_ > Offset(0)) && is_passed(partition);
+}
+
+bool UploadJob::doubts_cold_records(const Partition& partition) const {
+  return cut_start_ < doubted_end_ && is_passed(partition);
+}
+
 // Damage keeps backups partial and records local by itself, and may make the renewal impossible.
 bool UploadJob::needs_renewal(const Partition& partition) const {
   return !is_renewed_ && is_passed(partition) && damage_.empty() && may_upload(partition);
 }
 
 bool UploadJob::is_provisional(const Partition& partition) const {
-  if (!is_renewed_ && (!furthest_ || is_passed(partition)) && damage_.empty() &&
-      runtime_.now() < began_ + kLateRequestMax)
-    return true;
+  const bool may_be_passed = furthest_ ? !is_renewed_ && is_passed(partition)
+                                       : !is_renewed_ || checked_in_ != context_.archive;
+  if (may_be_passed && damage_.empty() && runtime_.now() < late_until()) return true;
   return may_upload(partition) &&
          (checked_in_ != context_.archive || needs_renewal(partition) ||
           (is_damaged(partition) && !partition.tiering().has_cold_records()));
@@ -175,8 +183,7 @@ bool UploadJob::needs_drop(const Partition& partition) const {
 }
 
 bool UploadJob::needs_check(const Partition& partition) const {
-  const bool may_lose_objects = checks_from_ < began_ + kLateRequestMax && is_passed(partition);
-  return (checked_in_ != context_.archive || !damage_.empty() || may_lose_objects) &&
+  return (checked_in_ != context_.archive || !damage_.empty() || may_lose_objects(partition)) &&
          runtime_.now() >= std::max(checks_from_, rests_until_) &&
          partition.log_start_is_current() && partition.tiering().applied();
 }
@@ -268,8 +275,12 @@ Result<> UploadJob::work(Task& task) {
 Result<> UploadJob::learn_reach(Task& task) {
   const Result<> read = context_.precedents.refresh(task, context_.shard, began_);
   // A manifest that the store keeps refusing must not stop the uploads for good.
-  if (!read && runtime_.now() < began_ + kLateRequestMax) return read;
-  furthest_ = context_.precedents.furthest(describe_partition(*TRY(led())));
+  if (!read && runtime_.now() < late_until()) return read;
+  const Partition* partition = TRY(led());
+  const TierPartition own = describe_partition(*partition);
+  furthest_ = context_.precedents.furthest(own);
+  const Reach cold = std::min(*furthest_, Reach(own.generation, own.local_start));
+  if (cold > Reach(own.generation, std::min(cut_start_, own.start))) doubted_end_ = cold.second;
   return {};
 }
 
@@ -278,7 +289,7 @@ Result<> UploadJob::learn_reach(Task& task) {
 Result<> UploadJob::renew(Task& task) {
   const Result<> trimmed = trim(task);
   // The source of a borrowed object may stay away. All removals have landed by now.
-  if (!trimmed && runtime_.now() >= began_ + kLateRequestMax) {
+  if (!trimmed && runtime_.now() >= late_until()) {
     furthest_ = Reach();
     checked_in_.clear();
   }

@@ -50,6 +50,8 @@ class UploadJob {
   bool belongs_in_bucket() const;
   /// The table has yet to be checked in this leadership, or to be replaced.
   bool is_provisional(const Partition& partition) const;
+  /// The present cut needs cold records whose objects a lost history may still be removing.
+  bool doubts_cold_records(const Partition& partition) const;
   /// Empty unless the last check has found an object damaged or missing.
   const std::string& damage() const { return damage_; }
 
@@ -69,6 +71,9 @@ class UploadJob {
   bool has_recorded_damage() const;
   bool needs_repair(const Partition& partition) const;
   bool is_passed(const Partition& partition) const;
+  bool may_lose_objects(const Partition& partition) const;
+  /// By then, the requests from before this leadership have landed.
+  Instant late_until() const { return began_ + kLateRequestMax; }
   bool needs_renewal(const Partition& partition) const;
   bool needs_generation(const Partition& partition) const;
   bool needs_object(const Partition& partition, Offset from, int64_t waiting_bytes) const;
@@ -112,6 +117,7 @@ class UploadJob {
   const Instant began_;
   std::optional<Reach> furthest_;  ///< By the backups from before this leadership.
   bool is_renewed_ = false;        ///< The objects of all local records stem from this leadership.
+  Offset doubted_end_;             ///< A lost history has deleted the cold records below it.
   Offset cut_start_ = Offset(INT64_MAX);
   Offset cut_;
   Instant cut_asked_;

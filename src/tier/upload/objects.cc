@@ -106,7 +106,10 @@ Result<> UploadJob::check(Task& task) {
   const std::string archive = context_.archive;
   const FooterSource footers = footers_of(task, *table);
   const auto look_up = [&](Offset offset) -> Result<> {
-    TRY(footers(TRY(find_row(table->rows, offset, footers)).object));
+    const bool is_final = runtime_.now() >= late_until();
+    const TierRow row = TRY(find_row(table->rows, offset, footers));
+    TRY(footers(row.object));
+    if (is_final && row.end >= doubted_end_) doubted_end_ = std::min(doubted_end_, row.base);
     return {};
   };
   // An object that was the last one stays damaged when others follow it.
@@ -114,6 +117,12 @@ Result<> UploadJob::check(Task& task) {
   Offset at;
   for (const Offset offset : {damaged_at_, end - 1, first})
     if (found && first <= offset && offset < end) found = look_up(at = offset);
+  // Once the removals of a lost history have landed, each object that they may have hit is sought.
+  if (const Instant now = runtime_.now(); now >= late_until()) {
+    while (found && doubted_end_ > first && runtime_.now() < now + kDropSearchTime)
+      found = look_up(at = doubted_end_ - 1);
+    if (doubted_end_ <= first) doubted_end_ = Offset(0);
+  }
   if (!found && (!means_damage(found.error()) || TRY(led())->view().log_start != start))
     return found;
   checked_in_ = archive;

@@ -175,7 +175,14 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
     out.trouble = job != jobs_.end() ? job->second->trouble(*partition)
                                      : "its leader does not have the setting tier.url";
     // A backup must not call itself whole on the word of a table whose objects may be gone.
-    if (uploads && job != jobs_.end() && job->second->is_provisional(*partition)) out.newest = {};
+    if (!uploads || job == jobs_.end()) continue;
+    if (job->second->is_provisional(*partition))
+      out.newest = {};
+    else if (job->second->doubts_cold_records(*partition))
+      reply.findings.push_back(
+          {.name = "objects in doubt",
+           .subject = fmt::format("{}-{}", partition->topic_name(), key.partition),
+           .text = "it was reset to an earlier state, so its oldest objects may still be removed"});
   }
   return reply;
 }

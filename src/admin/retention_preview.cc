@@ -16,6 +16,8 @@
 namespace taffrail::admin {
 namespace {
 
+constexpr Duration kPreviewCatchUpMax = 10_s;
+
 using protocol::ConfigSource;
 
 // The changes that concern retention, by the names of topic configs. Empty if one is invalid.
@@ -245,6 +247,7 @@ Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
                                          const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "");
   if (relevant.empty()) return std::string();
+  TRY(choose_current_broker(task, cluster, cluster.runtime().now() + kPreviewCatchUpMax));
   Inquiry inquiry(cluster);
   RetentionPreview preview(inquiry);
   const client::TopicView view = TRY(survey_topic(task, inquiry, topic));
@@ -256,6 +259,8 @@ Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
                                           std::optional<BrokerId> broker,
                                           const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "log.");
+  if (!relevant.empty() || changes.contains(std::string(kRetentionPausedConfig)))
+    TRY(choose_current_broker(task, cluster, cluster.runtime().now() + kPreviewCatchUpMax));
   const bool resumes = !broker && TRY(resumes_retention(task, cluster, changes));
   if (relevant.empty() && !resumes) return std::string();
   Inquiry inquiry(cluster);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text/strings.h"
+#include "protocol/messages/catch_up_tag.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_log_dirs.h"
@@ -114,6 +115,36 @@ Result<> choose_broker(Task& task, Inquiry& inquiry) {
     inquiry.cluster().prefer(connection->peer());
     return {};
   });
+}
+
+Result<> choose_current_broker(Task& task, client::Cluster& cluster, Instant deadline) {
+  Runtime& runtime = cluster.runtime();
+  protocol::DescribeClusterRequest request;
+  request.unknown_tags.add(protocol::kCatchUpTag, "");
+  std::optional<BrokerId> broker;
+  for (Duration time = 2_s;; time = time + 500_ms) {
+    const auto soon = [&] { return std::min(deadline, runtime.now() + time); };
+    const auto connection =
+        broker ? cluster.connect(task, *broker, soon()) : TRY(cluster.connect_any(task, deadline));
+    if (connection) {
+      const auto response = (*connection)->call(task, request, soon());
+      if (response ? response->error_code != protocol::ErrorCode::kRequestTimedOut
+                   : response.error().code == Errc::kUnsupported) {
+        cluster.prefer((*connection)->peer());
+        return cluster.refresh(task, {}, deadline);
+      }
+      if (!response && !is_temporary(response.error())) return std::unexpected(response.error());
+    }
+    TRY(runtime.sleep_for(task, 100_ms));
+    if (!broker) (void)cluster.refresh(task, {}, soon());
+    if (runtime.now() + 100_ms >= deadline)
+      return fail(Errc::kUnavailable, "no broker can confirm that its metadata is current");
+    const auto& all = cluster.brokers();
+    const auto next = std::find_if(
+        all.upper_bound(broker.value_or(kNoBroker)), all.end(),
+        [&](const auto& one) { return !connection || one.second.at != (*connection)->peer(); });
+    broker = next == all.end() ? std::nullopt : std::optional(next->first);
+  }
 }
 
 Result<std::vector<client::TopicView>> survey_topics(Task& task, Inquiry& inquiry) {

@@ -740,7 +740,7 @@ TEST(GroupRoutes, SendAsManyRequestsForManyGroupsAndPartitionsAsForFew) {
     EXPECT_EQ(cost(s.post("hanging-transactions/abort",
                           R"({"topic": "t", "partition": 0, "first_offset": 0, "producer_id": 0})"),
                    409),
-              6);
+              8);
     EXPECT_EQ(cost(s.post("transactions/open/abort", abort)), 3);
   }
 }

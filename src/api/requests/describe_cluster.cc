@@ -9,6 +9,8 @@
 #include "api/routing/partition_view.h"
 #include "api/tier/request.h"
 #include "consensus/driver/driver.h"
+#include "partition/cleanup/clearance.h"
+#include "protocol/messages/catch_up_tag.h"
 #include "protocol/messages/mirror_tags.h"
 #include "runtime/remote.h"
 
@@ -41,6 +43,17 @@ protocol::DescribeClusterResponse with_contacts(BrokerContext& first_shard,
   return response;
 }
 
+// It needs no right, because all requests of a shard share one question to the metadata's leader.
+Outcome<protocol::DescribeClusterResponse> after_catching_up(
+    BrokerContext& broker, protocol::DescribeClusterResponse response) {
+  return Outcome<protocol::DescribeClusterResponse>::later(
+      [&broker, response = std::move(response)](Task& task) mutable {
+        if (!broker.shard_clearances().obtain(task))
+          response.error_code = ErrorCode::kRequestTimedOut;
+        return std::move(response);
+      });
+}
+
 }  // namespace
 
 Outcome<protocol::DescribeClusterResponse> describe_cluster(
@@ -57,6 +70,8 @@ Outcome<protocol::DescribeClusterResponse> describe_cluster(
         "this endpoint belongs to a broker, but the request is for another type of endpoint";
     return response;
   }
+  if (message.unknown_tags.contains(protocol::kCatchUpTag))
+    return after_catching_up(broker, std::move(response));
   if (message.unknown_tags.contains(protocol::kMirrorTag))
     return Outcome<protocol::DescribeClusterResponse>::later(
         [request, response, tags = std::move(message.unknown_tags)](Task& task) mutable {

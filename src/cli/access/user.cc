@@ -5,6 +5,7 @@
 #include "admin/access/grants.h"
 #include "admin/access/rules.h"
 #include "admin/access/users.h"
+#include "admin/survey.h"
 #include "base/base64.h"
 #include "cli/access/every_broker.h"
 #include "cli/access/login_file.h"
@@ -93,6 +94,7 @@ Result<ExitCode> set_password(Task& task, Session& session, const SetPassword& o
         const std::string text =
             path.empty() ? ""
                          : TRY(login_file_text(task, session, cluster.options(), name, password));
+        TRY(admin::choose_current_broker(task, cluster, deadline));
         const bool exists =
             TRY(client::AccessAdmin(cluster).users(task, name, deadline)).contains(name);
         if (exists == options.is_new) {

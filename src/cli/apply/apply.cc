@@ -88,9 +88,7 @@ Result<> check_right_to_change_access(Task& task, Plan& plan) {
 
 Result<ExitCode> plan_and_run(Task& task, Plan& plan, bool dry_run) {
   Out& out = plan.session.out;
-  TRY(plan.cluster.refresh(task, {}, plan.session.deadline()));
-  admin::Inquiry inquiry(plan.cluster);
-  TRY(admin::choose_broker(task, inquiry));
+  TRY(admin::choose_current_broker(task, plan.cluster, plan.session.deadline()));
   TRY(await_format_level(task, plan));
   for (const Section& section : kSections) {
     const YamlNode& node = plan.file[section.name];
@@ -134,6 +132,10 @@ Result<ExitCode> export_file(Task& task, Session& session, const ExportOptions& 
   return with_cluster(
       task, session, needs, [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         TRY(cluster.refresh(task, {}, deadline));
+        // An operator may want to save what is left of a cluster without a majority.
+        if (const Result<> chosen = admin::choose_current_broker(task, cluster, deadline); !chosen)
+          TRY(session.out.note(task,
+                               "warning: the export may be outdated: " + chosen.error().message));
         if (options.sections.empty()) TRY(refuse_partial_view(task, cluster));
         Target from{session, cluster, options.registry};
         const auto chosen = options.sections.empty() ? section_names() : options.sections;

@@ -4,6 +4,7 @@
 
 #include "admin/placement.h"
 #include "admin/retiring.h"
+#include "admin/survey.h"
 #include "admin/unclean_report.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
@@ -121,6 +122,7 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
 /// asked first, and a script gets a warning. Errors: kRefused unless the answer is yes.
 Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& cluster,
                                 const TopicMove& options, Instant deadline) {
+  TRY(admin::choose_current_broker(task, cluster, deadline));
   const Result<client::TopicView> topic = cluster.topic(task, options.name, deadline);
   if (!topic && topic.error().code == Errc::kNotFound) return {};
   if (!topic) return std::unexpected(topic.error());

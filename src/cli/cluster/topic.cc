@@ -374,6 +374,11 @@ Result<ExitCode> topic_trim(Task& task, Session& session, const TopicTrim& optio
         Table table{{"PARTITION", "BEGIN"}, {}};
         Result<> going;
         for (const auto& [at, offset] : cuts) {
+          if (const auto* now = cluster.find_topic(options.name); !now || now->id != topic.id) {
+            going =
+                fail(Errc::kNotFound, fmt::format("topic {} was deleted meanwhile", options.name));
+            break;
+          }
           const auto begin = client::ClusterAdmin(cluster).trim(task, at, offset, deadline);
           if (!begin) {
             going = std::unexpected(begin.error());

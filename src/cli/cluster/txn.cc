@@ -1,6 +1,7 @@
 // taffrail txn ls | show | hanging | abort.
 #include <fmt/core.h>
 
+#include "admin/survey.h"
 #include "admin/transactions.h"
 #include "admin/words.h"
 #include "cli/access/refusals.h"
@@ -100,6 +101,7 @@ Result<ExitCode> txn_abort(Task& task, Session& session, const TxnAbort& options
                        : needs_on_txn(security::Operation::kWrite, options.id),
       [&](client::Cluster& cluster, Instant deadline) -> Result<ExitCode> {
         if (!options.producer) return abort_by_id(task, session, cluster, options.id, deadline);
+        TRY(admin::choose_current_broker(task, cluster, deadline));
         TxnAdmin admin(cluster);
         std::vector<OpenTxn> hanging = TRY(admin.hanging(task, deadline));
         std::erase_if(hanging, [&](const auto& t) { return t.producer.value != options.producer; });

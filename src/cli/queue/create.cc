@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "admin/survey.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
@@ -127,6 +128,7 @@ Result<ExitCode> create_queue(Task& task, Session& session, client::Cluster& clu
   const std::string& name = options.name;
   const std::set<std::string> named(options.topics.begin(), options.topics.end());
   const auto topics = named.empty() ? std::vector{name} : std::vector(named.begin(), named.end());
+  TRY(admin::choose_current_broker(task, cluster, session.deadline()));
   const EarlierQueue earlier = TRY(find_earlier_queue(task, session, cluster, name, topics, given));
   const bool makes_topic = TRY(check_queue_topics(task, session, cluster, options));
   ConfigChanges configs = earlier.configs;

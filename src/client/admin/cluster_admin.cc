@@ -206,6 +206,9 @@ std::string why_not_trimmed(ErrorCode code) {
 
 Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset before,
                                   Instant deadline) {
+  // The offset belongs to the topic that the caller knows, and not to a later one of that name.
+  const TopicView* known = cluster_.find_topic(of.topic);
+  const TopicId id = known == nullptr ? TopicId{} : known->id;
   return until_settled(task, cluster_, deadline, [&]() -> Result<Offset> {
     const LeaderView leader = TRY(cluster_.leader(task, of, deadline));
     const auto connected = cluster_.connect(task, leader.broker, deadline);
@@ -217,6 +220,7 @@ Result<Offset> ClusterAdmin::trim(Task& task, const TopicPartition& of, Offset b
     request.timeout_ms = timeout_ms(cluster_.runtime(), deadline);
     auto& topic = request.topics.emplace_back();
     topic.name = of.topic;
+    topic.expected_id = id;
     topic.partitions.push_back({of.partition, before, {}});
     const auto answer = TRY((*connected)->call(task, request, deadline));
     if (answer.topics.size() != 1 || answer.topics[0].partitions.size() != 1)

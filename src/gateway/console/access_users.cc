@@ -4,6 +4,7 @@
 #include <map>
 
 #include "admin/access/users.h"
+#include "admin/survey.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/config_admin.h"
 #include "gateway/console/access.h"
@@ -157,6 +158,7 @@ Outcome<http::Response> set_password(Task& task, Call& call, const std::string& 
   TRY(or_refusal(admin::check_new_password(change.password)));
   client::Cluster& cluster = call.caller->cluster();
   const auto brokers = TRY(reach_brokers(task, call));
+  TRY(or_refusal(admin::choose_current_broker(task, cluster, call.deadline)));
   const bool exists =
       TRY(or_refusal(client::AccessAdmin(cluster).users(task, name, call.deadline))).contains(name);
   if (!exists && !is_new) return refuse_unstored(name);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "admin/survey.h"
 #include "admin/transactions.h"
 #include "base/internal_topics.h"
 #include "base/subject.h"
@@ -266,6 +267,9 @@ Outcome<http::Response> abort_hanging(Task& task, Call& call) {
                           static_cast<int32_t>(TRY(count_in(call.body, "partition", INT32_MAX)))};
   const ProducerId producer(TRY(count_in(call.body, "producer_id")));
   const Offset first(TRY(count_in(call.body, "first_offset")));
+  TRY(needing(kRightsForHanging,
+              admin::choose_current_broker(task, call.caller->cluster(),
+                                           call.services.runtime.now() + kTransactionCallTime)));
   for (const client::OpenTxn& open : TRY(hanging_transactions(task, call))) {
     if (open.in != at || open.producer != producer || open.first != first) continue;
     const Result<> aborted =

@@ -105,8 +105,8 @@ void Run::await_cluster() {
       // The cluster settles without a directory that has no replicas. No restart brings that back,
       // and the operator's endless attempts would keep the balancer paused.
       if (!why && !(settings_.on("balance") && asks_to_empty_a_directory(cluster_, i))) break;
-      // Its operator may have started it again just now.
-      for (int k = 0; k < 50 && !cluster_.serving(i); ++k) world_.run_for(100_ms);
+      // Its operator may have started it again just now, with other shards on a slow disk.
+      for (int k = 0; k < 300 && !cluster_.serving(i); ++k) world_.run_for(100_ms);
       const auto directory = cluster_.failed_directory(i);
       if (!directory) break;
       replace_disk(i, directory);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "admin/survey.h"
 #include "base/text/strings.h"
 #include "client/admin/admin.h"
 #include "controller/configs/setting_keys.h"
@@ -39,6 +40,7 @@ Result<> check_reads_committed(const QueueReport& queue) {
 
 Result<> check_not_compacted(Task& task, client::Cluster& cluster, const std::string& topic,
                              Instant deadline) {
+  TRY(choose_current_broker(task, cluster, deadline));
   for (const auto& config : TRY(client::Admin(cluster).describe_topic(task, topic, deadline)))
     if (config.name == "cleanup.policy" && config.value.value_or("").contains("compact"))
       return fail(Errc::kInvalid, fmt::format("topic {} is compacted, so a copy would replace the "

@@ -471,10 +471,12 @@ TEST(Removal, ByALostHistoryKeepsBackupsPartialUntilEachColdObjectIsFound) {
     lost.backup.id += "twin";
     lost.partitions.at(0).start = Offset(30);
     site.store.objects[site.key_of(lost.backup)].bytes = as_text(tier::encode_manifest(lost));
-    site.world.kill(site.cluster.broker(0));
-    site.world.restart(site.cluster.broker(0));
-    site.world.run_for(19_min);
-    EXPECT_THAT(site.back_up().backup.trouble, HasSubstr("may still be removed"));
+    for (int election = 0; election < 3; ++election) {
+      site.world.kill(site.cluster.broker(0));
+      site.world.restart(site.cluster.broker(0));
+      site.world.run_for(19_min);
+      EXPECT_THAT(site.back_up().backup.trouble, HasSubstr("may still be removed"));
+    }
     if (loses_object) site.store.objects.erase(BackedUp::newest_object(made[1]));
     site.world.run_for(2_min);
     EXPECT_EQ(site.back_up().backup.is_whole, !loses_object);

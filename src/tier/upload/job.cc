@@ -94,12 +94,10 @@ bool UploadJob::is_passed(const Partition& partition) const {
 }
 
 bool UploadJob::may_lose_objects(const Partition& partition) const {
-  return (checks_from_ < late_until() || doubted_end_ > Offset(0)) && is_passed(partition);
+  return doubted_end_ > Offset(0) || (checks_from_ < late_until() && is_passed(partition));
 }
 
-bool UploadJob::doubts_cold_records(const Partition& partition) const {
-  return cut_start_ < doubted_end_ && is_passed(partition);
-}
+bool UploadJob::doubts_cold_records() const { return cut_start_ < doubted_end_; }
 
 // Damage keeps backups partial and records local by itself, and may make the renewal impossible.
 bool UploadJob::needs_renewal(const Partition& partition) const {

@@ -51,7 +51,7 @@ class UploadJob {
   /// The table has yet to be checked in this leadership, or to be replaced.
   bool is_provisional(const Partition& partition) const;
   /// The present cut needs cold records whose objects a lost history may still be removing.
-  bool doubts_cold_records(const Partition& partition) const;
+  bool doubts_cold_records() const;
   /// Empty unless the last check has found an object damaged or missing.
   const std::string& damage() const { return damage_; }
 

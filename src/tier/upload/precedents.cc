@@ -36,7 +36,6 @@ Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& s
   backup::Steward steward{shard, Term{}};
   TRY(steward.open(task));
   const auto listed = TRY(steward.list_ids(task, backups_folder(steward.archive.name)));
-  const WallTime now = shard.broker().shard_clearances().agreed_time();
   std::map<std::string, BackupRecord> own;
   for (const BackupRecord& one : backup::backups_of(steward.image()))
     if (!one.is_claimed) own[one.id] = one;
@@ -46,9 +45,8 @@ Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& s
   for (const auto& [id, dated] : listed | std::views::reverse) {
     const auto item = own.find(id);
     const bool is_foreign = item == own.end();
-    // No table lay behind the backups before such a one, or their removals have landed.
-    const bool is_last = !is_foreign && (item->second.is_whole ||
-                                         now.ms - item->second.time.ms > kLateRequestMax.ms());
+    // No table lay behind the backups before such a one, or its objects were found.
+    const bool is_last = !is_foreign && item->second.is_whole;
     if (!is_id_of_backup(id) || (is_foreign ? has_foreign : has_own && !is_last)) continue;
     has_foreign |= is_foreign;
     Precedent& one = found.emplace_back(Precedent{dated, is_foreign});

@@ -178,7 +178,7 @@ Result<TierReply> Uploader::serve(Task&, const TierRequest& request, Instant) {
     if (!uploads || job == jobs_.end()) continue;
     if (job->second->is_provisional(*partition))
       out.newest = {};
-    else if (job->second->doubts_cold_records(*partition))
+    else if (job->second->doubts_cold_records())
       reply.findings.push_back(
           {.name = "objects in doubt",
            .subject = fmt::format("{}-{}", partition->topic_name(), key.partition),

@@ -44,7 +44,8 @@ void Raft::campaign(Instant now, Effects& out) {
 bool Raft::may_campaign() const {
   if (standby_ || (doubt_ && !reaches(log_.last(), doubt_->claim))) return false;
   if (forced_) return true;
-  if (doubt_) return has_joined();  // Only its membership is missing (doubt.cc).
+  // Only its membership is missing (doubt.cc).
+  if (doubt_ && promised_members().is_voter(options_.self)) return has_joined();
   return has_joined() && (log_.is_voter_since(commit_, options_.self) || asked_as_voter_);
 }
 

@@ -84,6 +84,17 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
       .about(entry_at(view.configuration_index().value));
 }
 
+// A broker that does not serve may hold the entry too.
+bool is_only_holder(SimCluster& cluster, uint32_t broker, const PartitionKey& key, EntryId entry) {
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    if (i == broker) continue;
+    if (!cluster.serving(i)) return false;
+    const RaftGroup* other = cluster.node(i)->find_group(key);
+    if (other != nullptr && other->raft().log().term_at(entry.index) == entry.term) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 std::optional<Violation> WhiteBox::check_partition(uint32_t broker, Partition& partition) {
@@ -129,6 +140,11 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
     return false;
   const auto [same, fresh] =
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
+  // An unclean election may repeat a term that only lost disks knew.
+  if (same->second != found.frame->payload_crc && ledger_.is_ordered() &&
+      raft.role() == Role::kLeader && same->first.term == raft.term() &&
+      is_only_holder(cluster_, broker, replica.key(), same->first))
+    same->second = found.frame->payload_crc;
   // An unclean election replaces a lost entry by a stand-in.
   if (same->second != found.frame->payload_crc && !ledger_.has_missed(replica.key(), index))
     blame(violated("I-R2 entry identity",

@@ -80,7 +80,6 @@ constexpr Excuse kUnvariedFields[] = {
      "Fetch.topics.partitions.replica_directory_id Fetch.topics.partitions.high_watermark "
      "Fetch.topics.partitions.last_fetched_epoch ListOffsets.replica_id",
      "Kafka's replicas send these, and ours do not replicate by Fetch."},
-    {"DeleteRecords.topics.expected_id", "Only the console sends it, and its tests cover it."},
     {"Fetch.forgotten_topics_data",
      "A consumer sends it when it stops reading a partition, which the recorded runs do not "
      "reach. Written tests of fetch sessions cover it."},

@@ -12,8 +12,10 @@ namespace {
 
 const NoteKind kNoteHandshake("net.handshake");
 
-// The most bytes in one write, unless a single answer is larger: a peer has idle_max for each.
+// The most bytes in one write, unless a single answer is larger.
 constexpr size_t kWriteMax = 4_MiB;
+// A peer that reads so many bytes in each second is not idle, however large its answers are.
+constexpr size_t kSlowestRead = 16_KiB;
 constexpr uint32_t kReadsPerTurn = 8;
 // A request with this much buffered is large. It is read in steps of this size, since other fibers
 // wait for each.
@@ -422,16 +424,32 @@ void ServerConnection::write_answers(Task& task) {
   if (parked_since() != Instant::never()) account();
 }
 
+// The peer has idle_max for each piece.
 Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
-  const Instant deadline = runtime_.now() + options_.idle_max;
-  const std::span<const Slice> chain = answers.chain;
+  const size_t piece = kSlowestRead * std::max<size_t>(options_.idle_max.ms() / 1000, 1);
+  const auto deadline = [this] { return runtime_.now() + options_.idle_max; };
   size_t sent = 0;
+  const auto write_before = [&](size_t end) -> Result<> {
+    const std::span<const Slice> chain = answers.chain;
+    while (sent < end) {
+      const size_t first = sent;
+      size_t size = chain[sent++].size();
+      while (sent < end && size + chain[sent].size() <= piece) size += chain[sent++].size();
+      if (size <= piece)
+        TRY(socket_->write(task, chain.subspan(first, sent - first), deadline()));
+      else
+        for (size_t at = 0; at < size; at += piece)
+          TRY(socket_->write(task, chain[first].sub(at, std::min(piece, size - at)), deadline()));
+    }
+    return {};
+  };
   for (const auto& [after, range] : answers.ranges) {
-    if (sent < after) TRY(socket_->write(task, chain.subspan(sent, after - sent), deadline));
-    sent = after;
-    TRY(socket_->send_file(task, *range.file, range.position, range.size, deadline));
+    TRY(write_before(after));
+    for (size_t at = 0; at < range.size; at += piece)
+      TRY(socket_->send_file(task, *range.file, range.position + at,
+                             std::min<size_t>(piece, range.size - at), deadline()));
   }
-  return sent < chain.size() ? socket_->write(task, chain.subspan(sent), deadline) : Result<>();
+  return write_before(answers.chain.size());
 }
 
 // Moves the answers that are due to `sending_`. Returns what they and their requests count as in

@@ -202,6 +202,7 @@ constexpr LeastRate kLeastRates[] = {
     {"unclean elections at a source", 250, Among::kMirrors},
     {"moves beside a mirror", 60, Among::kMirrors},
     {"transactions at a copy", 60, Among::kMirrors},
+    {"transactions ended without their markers", 200, Among::kMirrors},
     {"stops for missed tombstones", 60, Among::kMirrors},
     {"jobs kept across a gap", 60, Among::kMirrors},
     {"consumers moved with their topic", 80, Among::kMirrors},

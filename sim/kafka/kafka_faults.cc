@@ -27,11 +27,11 @@ constexpr std::string_view kErrandNames[] = {"configs", "rights", "topics", "bac
                                              "moves",   "voters", "drain",  "roll",   "restore"};
 constexpr FaultWord kErrandWords[] = {{"what", kErrandNames}};
 constexpr std::string_view kMirrorStepNames[] = {
-    "add",      "pause",  "trim",       "grow",      "create",    "recreate", "uncompact",
-    "access",   "queue",  "move_group", "misdirect", "switch",    "cancel",   "promote",
-    "force",    "rejoin", "rewind",     "unclean",   "demote",    "move",     "stray",
-    "tier",     "untier", "tombstone",  "jobs",      "consumers", "mistakes", "rights",
-    "undelete", "cold",   "expired",    "late_pause"};
+    "add",      "pause",  "trim",       "grow",       "create",    "recreate", "uncompact",
+    "access",   "queue",  "move_group", "misdirect",  "switch",    "cancel",   "promote",
+    "force",    "rejoin", "rewind",     "unclean",    "demote",    "move",     "stray",
+    "tier",     "untier", "tombstone",  "jobs",       "consumers", "mistakes", "rights",
+    "undelete", "cold",   "expired",    "late_pause", "marker"};
 constexpr FaultWord kMirrorWords[] = {{"what", kMirrorStepNames}};
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};

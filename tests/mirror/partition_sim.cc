@@ -255,6 +255,13 @@ TEST_F(MirroredPartition, StopsAtAGapThatMayHideATombstone) {
   EXPECT_FALSE(copy({at(7)}));
 }
 
+TEST_F(MirroredPartition, DatesItsFirstRecordsByTheirFetch) {
+  compact("3000");
+  follow();
+  EXPECT_FALSE(ask([&](Task&, Instant) { return mirroring().append(ticket(), at(0), 4_s); }));
+  EXPECT_EQ(copy({at(2)}), kReadOnly);
+}
+
 TEST_F(MirroredPartition, ALostStateIsRestatedAndKeepsTheProducers) {
   follow();
   EXPECT_FALSE(copy({at(0), at(1, transactional_batch(2, 0, 0))}));

@@ -64,11 +64,21 @@ Result<std::vector<Entry>> read_for_replay(Task& task, Log& log, LogIndex last) 
 
 KeyedLog::KeyedLog(const AppliedLog& applied) {
   std::map<ProducerId, std::vector<Item*>> open;
+  std::map<ProducerId, LogIndex> last_batch;
+  bool follows = false;
+  const auto apply = [&](const PartitionCommand& command) {
+    using enum PartitionCommand::Kind;
+    if (command.kind == kForget) forget_below_ = std::max(forget_below_, command.start);
+    if (command.kind == kMirror) follows = command.mirror->role == MirrorRole::kFollowing;
+    if (command.kind != kExpireProducers || !follows) return;
+    // The judge of mirrors checks that the source has committed these (I-F1).
+    for (const auto& [id, newest] : command.producers)
+      if (last_batch[id] == newest.index)
+        for (Item* ended : std::exchange(open[id], {})) ended->fate = Fate::kCommitted;
+  };
   for (const auto& [index, entry] : applied) {
     if (entry.meta.kind == EntryKind::kCommand)
-      if (const auto command = PartitionCommand::decode(entry.payload);
-          command && command->kind == PartitionCommand::Kind::kForget)
-        forget_below_ = std::max(forget_below_, command->start);
+      if (const auto command = PartitionCommand::decode(entry.payload)) apply(*command);
     for (auto& [offset, record] : records_in(entry)) {
       const BatchView batch = *BatchView::parse(entry.payload);
       Item& item = items_[offset] = {std::move(record)};
@@ -81,6 +91,7 @@ KeyedLog::KeyedLog(const AppliedLog& applied) {
       } else if (batch.is_transactional()) {
         item.fate = Fate::kOpen;
         open[batch.producer_id()].push_back(&item);
+        last_batch[batch.producer_id()] = index;
       }
     }
   }

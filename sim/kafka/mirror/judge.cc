@@ -79,6 +79,8 @@ void Judge::apply(Site site, const PartitionKey& key, const Entry& entry) {
   const PartitionCommand command = PartitionCommand::decode(entry.payload).value();
   if (command.kind == Kind::kForget) log.forget_below = std::max(log.forget_below, command.start);
   if (command.kind == Kind::kSetLogStart) see_start(key, command.start);
+  if (command.kind == Kind::kExpireProducers && log.state.role == MirrorRole::kFollowing)
+    for (const auto& [producer, newest] : command.producers) see_expiry(key, producer, newest);
   if (command.kind == Kind::kMirror) see_state(key, *command.mirror);
   if (command.kind != Kind::kTier || command.tier->local_start <= log.local_start) return;
   log.local_start = command.tier->local_start;
@@ -160,12 +162,32 @@ void Judge::check_copied(const PartitionKey& key, Offset from, Offset end,
                      text_of(original)),
             &key, at);
   }
-  for (const Offset at : ended)
-    if (const Item* there = source.find(at);
-        !deeds.rewound && at >= log.start && there != nullptr && there->fate != log.find(at)->fate)
-      blame(violated(kSameRecords, "{} at offset {} ends the transaction at offset {} only here",
-                     text_of(log.find(from)), from.value, at.value),
+  if (!ended.empty())
+    check_ended(key, ended, fmt::format("{} at offset {}", text_of(log.find(from)), from.value));
+}
+
+// If compaction has removed a committed record and its marker, the producer's next abort hides the
+// record here. No reader can tell that from a copy that was made after the compaction.
+void Judge::check_ended(const PartitionKey& key, const std::vector<Offset>& ended,
+                        const std::string& by) {
+  const LogHistory& log = logs_[key];
+  const LogHistory& source = logs_[source_of(key)];
+  for (const Offset at : ended) {
+    const Item* there = source.find(at);
+    if (deeds.rewound || at < log.start || there == nullptr || there->fate == log.find(at)->fate)
+      continue;
+    if (there->fate != Item::Fate::kCommitted || at >= source.forget_below ||
+        !may_lack(source_of(key), at))
+      blame(violated(kSameRecords, "{} ends the transaction at offset {} only here", by, at.value),
             &key, at);
+  }
+}
+
+void Judge::see_expiry(const PartitionKey& key, ProducerId producer, EntryId newest) {
+  const std::vector<Offset> ended = logs_[key].forget(producer, newest.index);
+  if (ended.empty()) return;
+  ++reached["transactions ended without their markers"];
+  check_ended(key, ended, "the expiry of its producer");
 }
 
 // A copy may go on with a restored source only if it holds nothing that the source has lost. If the
@@ -260,7 +282,8 @@ void Judge::check_keys(const PartitionKey& key) {
   const Offset from = std::max(log.start, first_offset_of(period_of(key), key.partition));
   std::map<std::optional<std::string>, Offset> missed;
   for (const auto& [at, item] : source.items)
-    if (at >= from && at < log.end && item.fate == Item::Fate::kCommitted && !log.find(at))
+    if (at >= from && at < log.end && item.fate == Item::Fate::kCommitted &&
+        (!log.find(at) || log.find(at)->fate == Item::Fate::kAborted))
       missed[item.record.key] = at;
   for (const auto& [name, at] : missed) {
     const Offset held = log.newest(name);

@@ -133,6 +133,9 @@ class Judge {
   void apply(Site site, const PartitionKey& key, const Entry& entry);
   void see_own(const PartitionKey& key, Items items);
   void see_copied(const PartitionKey& key, Items items, Offset end);
+  void check_ended(const PartitionKey& key, const std::vector<Offset>& ended,
+                   const std::string& by);
+  void see_expiry(const PartitionKey& key, ProducerId producer, EntryId newest);
   void see_rewritten(const PartitionKey& key, Offset offset, const Item& item);
   void see_start(const PartitionKey& key, Offset start);
   void see_state(const PartitionKey& key, const MirrorState& state);

@@ -22,6 +22,7 @@ Items items_in(const Entry& entry) {
     item.record.timestamp_ms = stored->timestamp;
     item.producer = batch.producer_id();
     item.term = entry.meta.term;
+    item.index = entry.meta.index;
     if (batch.is_transactional()) item.fate = marker ? Item::Fate::kMarker : Item::Fate::kOpen;
     item.commits = marker && marker->commit;
   }
@@ -33,14 +34,25 @@ const Item* LogHistory::find(Offset offset) const {
   return found == items.end() ? nullptr : &found->second;
 }
 
+std::vector<Offset> LogHistory::end_transaction(ProducerId producer, bool commits) {
+  std::vector<Offset> ended;
+  for (auto& [at, item] : items) {
+    if (item.fate != Item::Fate::kOpen || item.producer != producer) continue;
+    item.fate = commits ? Item::Fate::kCommitted : Item::Fate::kAborted;
+    ended.push_back(at);
+  }
+  return ended;
+}
+
+std::vector<Offset> LogHistory::forget(ProducerId producer, LogIndex last) {
+  for (const auto& [at, item] : items)
+    if (item.producer == producer && item.index > last) return {};
+  return end_transaction(producer, /*commits=*/true);
+}
+
 std::vector<Offset> LogHistory::add(Offset offset, Item item) {
   std::vector<Offset> ended;
-  if (item.fate == Item::Fate::kMarker)
-    for (auto& [at, earlier] : items) {
-      if (earlier.fate != Item::Fate::kOpen || earlier.producer != item.producer) continue;
-      earlier.fate = item.commits ? Item::Fate::kCommitted : Item::Fate::kAborted;
-      ended.push_back(at);
-    }
+  if (item.fate == Item::Fate::kMarker) ended = end_transaction(item.producer, item.commits);
   items[offset] = std::move(item);
   return ended;
 }

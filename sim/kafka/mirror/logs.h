@@ -19,6 +19,7 @@ struct Item {
   client::Record record = {};
   ProducerId producer = kNoProducer;
   Term term = {};
+  LogIndex index = {};
   Fate fate = Fate::kCommitted;
   bool commits = false;  ///< For a marker.
   bool replaces = true;  ///< False if it was written after compaction was switched off.
@@ -49,6 +50,9 @@ struct LogHistory {
   const Item* find(Offset offset) const;
   /// Returns the offsets of the records whose transaction the item ends.
   std::vector<Offset> add(Offset offset, Item item);
+  /// The same for the expiry of a producer, which counts if it has no item after that entry.
+  std::vector<Offset> forget(ProducerId producer, LogIndex last);
+  std::vector<Offset> end_transaction(ProducerId producer, bool commits);
   /// The last committed record of the key; kNoOffset if there is none.
   Offset newest(const std::optional<std::string>& key) const;
   /// Whether compaction may have removed the item. `is_strict` heeds Item::replaces.

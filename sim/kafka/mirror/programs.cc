@@ -152,12 +152,20 @@ Result<Offset> Programs::write_key(Client& c, Site site, const std::string& topi
 
 // By the older protocol, a partition joins the transaction before it can refuse the batch.
 Result<> Programs::transact_at_copy(Client& c, Site site) {
-  client::TransactionalProducer producer(c.at(site), {"stray", 1_s, 1, draw_producer(c)});
+  return transact_key(c, site, kOrders, "0", /*commits=*/false);
+}
+
+Result<> Programs::transact_key(Client& c, Site site, const std::string& topic,
+                                const std::string& key, bool commits) {
+  client::TransactionalProducer producer(c.at(site),
+                                         {"stray", commits ? 10_s : 1_s, 1, draw_producer(c)});
   const auto attempt = [&]() -> Result<> {
     TRY(producer.init(c.task, c.in(2_s)));
     TRY(producer.begin());
-    TRY(producer.send(c.task, kOrders, 0, draw_record(c, site, kOrders), 0, c.in(1_s)));
-    return producer.abort(c.task, c.in(2_s));
+    client::Record record = draw_record(c, site, topic);
+    record.key = key;
+    TRY(producer.send(c.task, topic, 0, record, 0, c.in(1_s)));
+    return commits ? producer.commit(c.task, c.in(2_s)) : producer.abort(c.task, c.in(2_s));
   };
   const Result<> done = attempt();
   producer.close(c.task);

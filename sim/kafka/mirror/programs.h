@@ -30,6 +30,9 @@ class Programs final : private client::ClientObserver {
   /// Writes a value or a tombstone to partition 0.
   Result<Offset> write_key(Client& c, Site site, const std::string& topic, const std::string& key,
                            bool is_deleted);
+  /// Writes a value to partition 0, in a transaction. All calls share one producer id.
+  Result<> transact_key(Client& c, Site site, const std::string& topic, const std::string& key,
+                        bool commits);
   /// Begins a transaction in a copy and aborts it, so that the coordinator orders a marker there.
   Result<> transact_at_copy(Client& c, Site site);
   Result<> commit(Client& c, Site site, std::vector<std::string> outputs);

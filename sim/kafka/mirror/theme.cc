@@ -80,8 +80,8 @@ void add_mirror_trial(themes::Script& play) {
       has_logins(play.s) ? play.one_of({kRights, kDemote})
       : play.one_in(8)   ? play.one_of({kExpired, kLatePause})
                        : play.one_of({kTombstone, kTombstone, kJobs, kJobs, kConsumers, kConsumers,
-                                      kConsumers, kMistakes, kMistakes, kUndelete});
-  if (step == kTombstone) let_tombstones_expire(play);
+                                      kConsumers, kMistakes, kMistakes, kUndelete, kMarker});
+  if (step == kTombstone || step == kMarker) let_tombstones_expire(play);
   if (step == kUndelete) play.s.stated["trash.retention_ms"] = 86'400'000;
   // The second queue stays opening meanwhile.
   if (step == kJobs && play.one_in(2)) {

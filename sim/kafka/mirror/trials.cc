@@ -43,6 +43,8 @@ Result<> Trial::run(MirrorStep what, int64_t amount) {
     spec_.has_own_retention = (amount & 4) != 0;
     return keep_expired(is_variant && may_pause_cluster);
   }
+  // Kafka keeps such a marker, so the source is not disguised.
+  if (what == kMarker) return miss_marker(is_variant);
   // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
   if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
   if (what == kTombstone) return miss_tombstone(is_variant);
@@ -127,6 +129,18 @@ Result<> Trial::end() {
   return {};
 }
 
+Result<> Trial::expire_tombstone_of(std::string_view key) {
+  TRY(write(key, /*are_deleted=*/true));
+  const Offset after = log(from_).end;
+  // The tombstone goes in the compaction after the one that allows it.
+  for (int turn = 0, since = 0; turn < 20 && since < 2; ++turn) {
+    if (log(from_).forget_below >= after) ++since;
+    TRY(write("b"));
+    TRY(c_.sleep(300_ms));
+  }
+  return alter(from_, "delete.retention.ms", "86400000");
+}
+
 // Judge::check_keys() fails a copy that goes on with the deleted key.
 Result<> Trial::miss_tombstone(bool lowers) {
   judge_.deeds.tombstones_expire = true;
@@ -136,17 +150,36 @@ Result<> Trial::miss_tombstone(bool lowers) {
   TRY(add());
   TRY(pause());
   if (lowers) TRY(alter(from_, "delete.retention.ms", "100"));
-  TRY(write("a", /*are_deleted=*/true));
-  const Offset after = log(from_).end;
-  // The tombstone goes in the compaction after the one that allows it.
-  for (int turn = 0, since = 0; turn < 20 && since < 2; ++turn) {
-    if (log(from_).forget_below >= after) ++since;
-    TRY(write("b"));
-    TRY(c_.sleep(300_ms));
-  }
-  TRY(alter(from_, "delete.retention.ms", "86400000"));
+  TRY(expire_tombstone_of("a"));
   TRY(catch_up(/*may_stop=*/true));
   if (log(to_).state.stop != MirrorStop::kNone) ++judge_.reached["stops for missed tombstones"];
+  return end();
+}
+
+// The rate holds the first copy between a record and its old marker, until the source drops both.
+Result<> Trial::miss_marker(bool aborts_next) {
+  const auto transact = [&](const std::string& key, bool commits) {
+    return insist("end a transaction",
+                  [&] { return programs_.transact_key(c_, from_, name_, key, commits); });
+  };
+  TRY(person_.create(c_, name_,
+                     {{"cleanup.policy", "compact"},
+                      {"max.compaction.lag.ms", "1"},
+                      {"delete.retention.ms", "100"}}));
+  TRY(transact("a", /*commits=*/true));
+  TRY(write("c"));
+  TRY(expire_tombstone_of("c"));
+  spec_.rate_bytes = 1;
+  TRY(insist("begin a slow copy", [&]() -> Result<> {
+    TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
+    return require(judge_.find(to_, at(to_).topic) != nullptr);
+  }));
+  TRY(c_.sleep(500_ms));
+  TRY(write("a"));
+  if (aborts_next) TRY(transact("d", /*commits=*/false));
+  TRY(c_.sleep(1_s));
+  spec_.rate_bytes = 0;
+  TRY(add());
   return end();
 }
 

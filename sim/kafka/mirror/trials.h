@@ -51,7 +51,9 @@ class Trial {
   /// A worker accepts records until at most `left` of `jobs` remain.
   Result<> work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left);
   std::set<Offset> offsets_at(Site site);
+  Result<> expire_tombstone_of(std::string_view key);
   Result<> miss_tombstone(bool lowers);
+  Result<> miss_marker(bool aborts_next);
   Result<> cross_cold_gaps();
   Result<> keep_jobs(bool is_compacted);
   Result<> read_at_source(const std::string& group, Offset until);

@@ -186,8 +186,13 @@ Result<std::vector<FetchedRecords>> BrokerSource::fetch(Task& task, ByteCount ma
       if (member == members_.end()) continue;
       const ReadPosition& at = member->second;
       if (by_id_ && topic.topic_id != at.id) continue;
-      all.push_back(
-          {at.key, at.offset, {}, part.records.flat(), part.log_start_offset, part.high_watermark});
+      all.push_back({at.key,
+                     at.offset,
+                     {},
+                     part.records.flat(),
+                     part.log_start_offset,
+                     part.high_watermark,
+                     is_kafka_ ? kNoOffset : part.last_stable_offset});
       Result<> valid = client::check_code(part.error_code, "Fetch");
       if (valid && !by_id_) valid = check_id(ids, at);
       if (!valid) all.back().error = valid.error();

@@ -414,7 +414,7 @@ Result<ByteCount> Fetcher::fetch(Task& task, Duration wait) {
     const auto found = copies_.find(fetched.key);
     if (found == copies_.end() || !found->second->is_verified || comparisons_.contains(fetched.key))
       continue;
-    append(task, served.emplace_back(found->second), fetched);
+    append(task, served.emplace_back(found->second), fetched, began);
     if (served.size() % 64 == 0) give_way(task);
   }
   memory_.release(max);
@@ -433,7 +433,7 @@ Result<ByteCount> Fetcher::fetch(Task& task, Duration wait) {
   return bytes;
 }
 
-void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched) {
+void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, Instant asked) {
   if (fetched.error) return give_back(copy, fetched.error->message);
   note_ends(*copy, fetched.start, fetched.end);
   const bool has_batch = BatchView::of(fetched.records).has_value();
@@ -453,13 +453,18 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched) {
     if (start >= partition->view().log_end) copy->may_cross_gaps = true;
     if (fetched.delete_retention_ms && !copy->may_cross_gaps)
       return begin_comparison(copy, start, std::nullopt);
-    const auto fault = partition->mirroring().append(*partition->mirroring().ticket(), piece);
+    const auto fault = partition->mirroring().append(*partition->mirroring().ticket(), piece,
+                                                     runtime_.now() - asked);
     if (partition->view().log_end > end) memory_.charge(*partition, piece.size());
     end = std::max(end, partition->view().log_end);
     if (fault && (fault->what != PartitionFault::kOverloaded || end == fetched.from))
       return give_back(copy, fault->message);
     if (fault) break;
   }
+  if (end >= fetched.end)
+    if (const Partition* partition = find_ready(*copy))
+      partition->mirroring().note_level(*partition->mirroring().ticket(), fetched.start,
+                                        fetched.stable);
   if (end > fetched.from) {
     copy->failures = 0;
     copy->trouble.clear();

@@ -95,7 +95,7 @@ class Fetcher {
   /// Takes a step in some comparisons. Returns whether any has moved. Errors: kCancelled.
   Result<bool> compare(Task& task);
   Result<ByteCount> fetch(Task& task, Duration wait);
-  void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched);
+  void append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, Instant asked);
 
   BrokerContext& broker_;
   Runtime& runtime_;

@@ -48,6 +48,8 @@ struct FetchedRecords {
   Slice records = {};               ///< The last batch may be cut.
   Offset start = kNoOffset;
   Offset end = kNoOffset;
+  /// Unset for Kafka, where a missing marker does not show that its transaction was committed.
+  Offset stable = kNoOffset;
   /// If the records have a gap: the source's delete.retention.ms, as it was after their fetch.
   std::optional<int64_t> delete_retention_ms = {};
 };

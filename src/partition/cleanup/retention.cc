@@ -146,6 +146,7 @@ void Retention::check(Task& task) {
   checked_at_ = runtime.now();
   due_at_ = Instant::never();
   space_bytes_ = UINT64_MAX;
+  p_.mirroring.forget_unmarked();
   p_.mirroring.follow_source_start(task);
   p_.tiering.prepare_retention(task);
   std::optional<RetentionScan> scan = scan_log(task, runtime.wall_now(), /*has_all_queues=*/true);

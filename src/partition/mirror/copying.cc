@@ -150,18 +150,18 @@ bool Mirroring::has_records() const {
   return std::max(p_.log_start.visible(), skipped_to_) < p_.log.next_offset();
 }
 
-std::optional<Fault> Mirroring::append(MirrorTicket given, const Slice& records) {
+std::optional<Fault> Mirroring::append(MirrorTicket given, const Slice& records, Duration age) {
   if (auto refused = refuse_copy(given)) return refused;
   if (!p_.appender.has_space(p_.log.uncommitted_bytes(), records.size()))
     return awaiting_replicas();
   const SourceBatches found = check_source_batches(records, p_.log.next_offset());
   // A log without records holds no value that a missed tombstone would have deleted.
   const bool had_records = has_records();
-  if (!had_records) current_at_ = p_.options.clearances->agreed_time();
+  if (!had_records) current_at_ = WallTime{p_.options.clearances->agreed_time().ms - age.ms()};
   bool has_gap = false;
   for (const auto& [bytes, batch] : found.batches) {
     if (shows_gap(batch, p_.log.next_offset()) && !std::exchange(has_gap, true)) {
-      if (auto refused = had_records ? refuse_late_gap() : std::nullopt) return refused;
+      if (auto refused = had_records ? refuse_late_gap(age) : std::nullopt) return refused;
       if (!write(with_gap(latest(), found.gap_end), "a gap")) return p_.not_leader();
     }
     if (!put(bytes, batch)) return p_.not_leader();
@@ -201,7 +201,7 @@ Result<> Mirroring::fill(Offset to, int64_t timestamp_ms) {
 // I-F2: the source keeps a tombstone or a marker for delete.retention.ms. One that was written
 // after this log was last current can be in a gap only once that time has passed. The policy does
 // not count, because the source may have compacted only for a while.
-std::optional<Fault> Mirroring::refuse_late_gap() {
+std::optional<Fault> Mirroring::refuse_late_gap(Duration fetch_age) {
   if (wanted_.is_recovered()) return std::nullopt;
   const WallTime now = p_.options.clearances->agreed_time();
   const int64_t age_ms = now.ms - std::max(current_at_, latest().round_time).ms;
@@ -211,7 +211,7 @@ std::optional<Fault> Mirroring::refuse_late_gap() {
       fmt::format("the source has compacted records from offset {} on, and may have removed "
                   "tombstones: this copy was last current {} ms ago, and delete.retention.ms is {}",
                   p_.log.next_offset().value, age_ms, p_.config.delete_retention_ms));
-  if (!refused) current_at_ = now;
+  if (!refused) current_at_ = WallTime{now.ms - fetch_age.ms()};
   return refused;
 }
 
@@ -224,6 +224,30 @@ std::optional<Fault> Mirroring::refuse_unless_accepted(MirrorStop why, const std
   return halt(why, fmt::format("{}; the gap cannot be accepted, because a transaction is open from "
                                "offset {}",
                                text, open->value));
+}
+
+void Mirroring::note_level(MirrorTicket given, Offset start, Offset stable) {
+  const Offset below = std::min(stable, latest().gap_end);
+  marked_ = {given, start, below};
+  if (p_.producers.oldest_open().value_or(below) < below) p_.retention.check_soon();
+}
+
+// An old commit marker is removed together with the last record of its transaction, which may have
+// been copied a moment before. Without its producer the record reads as committed. That is right
+// (I-F1), because an abort marker outlives its records by the time that refuse_late_gap() allows.
+// If that time was lower for a while, a Comparison has shown only that the record is replaced.
+void Mirroring::forget_unmarked() {
+  if (!marked_ || !p_.config.compacted) return;
+  const auto [given, start, below] = *marked_;
+  if (p_.producers.oldest_open().value_or(below) >= below || refuse_copy(given)) return;
+  PartitionCommand command;
+  command.kind = PartitionCommand::Kind::kExpireProducers;
+  for (const auto& [id, producer] : p_.producers.applied())
+    if (producer.open >= std::max(start, Offset(0)) && producer.newest() != nullptr &&
+        producer.newest()->base_offset < below && command.producers.size() < kForeignProducersMax)
+      command.producers.emplace_back(id, producer.last_entry);
+  // The command spares a producer whose marker or next batch is still to be applied.
+  if (!command.producers.empty()) (void)p_.propose(command);
 }
 
 // --- Stops.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include "partition/mirror/history.h"
 #include "partition/partition.h"
@@ -49,7 +50,10 @@ class Mirroring {
   /// cut batch at the end. Only their leader epochs change, in place. After a fault a part may be
   /// appended; the log's end is the position. Faults: kBatch for a wrong CRC; kOverloaded and those
   /// of any append; kReadOnly if the partition is stopped, which this call may have decided.
-  std::optional<Fault> append(MirrorTicket ticket, const Slice& records);
+  /// `age` is the time since the source was asked for them.
+  std::optional<Fault> append(MirrorTicket ticket, const Slice& records, Duration age = {});
+  /// The log has all that the source had when these were its start and its last stable offset.
+  void note_level(MirrorTicket ticket, Offset start, Offset stable);
   /// The source has nothing below `to`, which begins a batch or ends its log. Fills up to there,
   /// and does what the topic's retention requires. Faults: as append(); kTimedOut.
   std::optional<Fault> skip_to(Task& task, MirrorTicket ticket, Offset to, Instant deadline);
@@ -119,6 +123,8 @@ class Mirroring {
   Result<> fill(Offset to, int64_t timestamp_ms);
   /// Proposes the log start that a completed round has reported, if there is one.
   void follow_source_start(Task& task);
+  /// Ends the transactions whose markers note_level() has shown to be missing.
+  void forget_unmarked();
   /// Call it before proposing `start`. If that empties a copy, this stores the CRC of its last
   /// batch for the divergence check (I-F1). Only then does it wait.
   void remember_tail(Task& task, Offset start);
@@ -144,7 +150,7 @@ class Mirroring {
   // copying.cc
   std::optional<Fault> refuse_ticket(MirrorTicket given) const;
   std::optional<Fault> refuse_copy(MirrorTicket given);
-  std::optional<Fault> refuse_late_gap();
+  std::optional<Fault> refuse_late_gap(Duration fetch_age);
   std::optional<Fault> refuse_unless_accepted(MirrorStop why, const std::string& text);
   Fault halt(MirrorStop why, const std::string& text);
   bool has_records() const;
@@ -166,6 +172,8 @@ class Mirroring {
   WallTime current_at_;    ///< No tombstone from before this time remains to be copied.
   Offset skipped_to_;      ///< A log start that may not be applied yet.
   std::optional<std::pair<MirrorTicket, Offset>> source_start_;
+  /// No further marker will come for a transaction between these offsets.
+  std::optional<std::tuple<MirrorTicket, Offset, Offset>> marked_;
 };
 
 }  // namespace taffrail

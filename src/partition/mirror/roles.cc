@@ -198,6 +198,7 @@ void Mirroring::end_leadership() {
   current_at_ = {};
   skipped_to_ = {};
   source_start_.reset();
+  marked_.reset();
 }
 
 Result<> Mirroring::write(const MirrorState& state, std::string_view why, bool forgets_producers) {

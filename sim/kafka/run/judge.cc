@@ -55,13 +55,18 @@ std::optional<Violation> Run::look() {
   return std::nullopt;
 }
 
-std::optional<Violation> Run::check_trims() const {
+std::optional<Violation> Run::check_trims() {
   for (int32_t p = 0; p < scenario_.partitions; ++p) {
     const std::optional<PartitionKey> key = strikes_.key_of(p);
     const std::optional<uint32_t> leader = key ? cluster_.leader_of(*key) : std::nullopt;
     if (!leader) continue;
     const Log& log = cluster_.replica(*leader, *key)->log();
-    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes()))
+    // Retention has counted the batches that were lost afterwards.
+    ByteCount size = log.size_bytes();
+    if (ledger().ends_lost(*key) > 0)
+      for (const Entry& lost : ledger().lost_entries(workload_.options().topic))
+        size += lost.payload.size();
+    if (auto wrong = workload_.trims().check(p, log.start_offset(), size))
       return in_partition(*wrong, key->text());
   }
   return std::nullopt;

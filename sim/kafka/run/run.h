@@ -132,7 +132,7 @@ class Run {
   bool is_excused(const Violation& violation);
   void excuse_verdict();
   std::optional<Violation> look();
-  std::optional<Violation> check_trims() const;
+  std::optional<Violation> check_trims();
   void sample_clocks();
   Duration clock_spread() const;
 

@@ -179,8 +179,8 @@ void return_over_a_very_slow_link(Script& play) {
   play.add(KafkaFault::kBloat).amount = 400;
   play.wait(6_s);
   for (uint32_t other = 0; other < s.brokers; ++other)
-    if (other != away) play.add(FaultKind::kLinkSlow, {away, other}, 93_s, 180);
-  play.wait(93_s);
+    if (other != away) play.add(FaultKind::kLinkSlow, {away, other}, 106_s, 180);
+  play.wait(106_s);
 }
 
 }  // namespace

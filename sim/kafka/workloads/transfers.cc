@@ -151,7 +151,8 @@ void Transfers::on_sent(const PartitionKey& key, const RaftSent& sent) {
 }
 
 // Nothing if other faults or other data may delay a start. The snapshot may travel twice, because
-// the leader may have taken a newer one since it made its offer.
+// the leader may have taken a newer one since it made its offer. Encoding and heartbeats add a
+// fifth to each transfer, and the second waits for the next offer.
 std::optional<Duration> Transfers::time_for_a_start() const {
   constexpr int64_t kFactorMax = 200;  // Beyond it, heartbeats do not get through in time.
   int64_t kib = 0;
@@ -165,7 +166,7 @@ std::optional<Duration> Transfers::time_for_a_start() const {
       return std::nullopt;
   }
   if (scenario_.link_rate == 0 || factor > kFactorMax) return std::nullopt;
-  return 10_s + Duration::from_ms(kib * 1024 * factor * 2'200 / scenario_.link_rate);
+  return 15_s + Duration::from_ms(kib * 1024 * factor * 2'400 / scenario_.link_rate);
 }
 
 std::optional<Violation> Transfers::look() {

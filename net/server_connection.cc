@@ -14,7 +14,7 @@ const NoteKind kNoteHandshake("net.handshake");
 
 // The most bytes in one write, unless a single answer is larger.
 constexpr size_t kWriteMax = 4_MiB;
-// A peer that reads so many bytes in each second is not idle, however large its answers are.
+// A piece of an answer has so many bytes for each second of idle_max.
 constexpr size_t kSlowestRead = 16_KiB;
 constexpr uint32_t kReadsPerTurn = 8;
 // A request with this much buffered is large. It is read in steps of this size, since other fibers
@@ -427,7 +427,15 @@ void ServerConnection::write_answers(Task& task) {
 // The peer has idle_max for each piece.
 Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
   const size_t piece = kSlowestRead * std::max<size_t>(options_.idle_max.ms() / 1000, 1);
-  const auto deadline = [this] { return runtime_.now() + options_.idle_max; };
+  auto deadline = [&, left = piece,
+                   until = runtime_.now() + options_.idle_max](size_t size) mutable {
+    if (size > left) {
+      left = piece;
+      until = runtime_.now() + options_.idle_max;
+    }
+    left -= std::min(size, left);
+    return until;
+  };
   size_t sent = 0;
   const auto write_before = [&](size_t end) -> Result<> {
     const std::span<const Slice> chain = answers.chain;
@@ -436,10 +444,11 @@ Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
       size_t size = chain[sent++].size();
       while (sent < end && size + chain[sent].size() <= piece) size += chain[sent++].size();
       if (size <= piece)
-        TRY(socket_->write(task, chain.subspan(first, sent - first), deadline()));
+        TRY(socket_->write(task, chain.subspan(first, sent - first), deadline(size)));
       else
         for (size_t at = 0; at < size; at += piece)
-          TRY(socket_->write(task, chain[first].sub(at, std::min(piece, size - at)), deadline()));
+          TRY(socket_->write(task, chain[first].sub(at, std::min(piece, size - at)),
+                             deadline(size - at)));
     }
     return {};
   };
@@ -447,7 +456,7 @@ Result<> ServerConnection::send(Task& task, const AnswerBytes& answers) {
     TRY(write_before(after));
     for (size_t at = 0; at < range.size; at += piece)
       TRY(socket_->send_file(task, *range.file, range.position + at,
-                             std::min<size_t>(piece, range.size - at), deadline()));
+                             std::min<size_t>(piece, range.size - at), deadline(range.size - at)));
   }
   return write_before(answers.chain.size());
 }

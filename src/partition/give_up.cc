@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "partition/stand_ins.h"
@@ -23,6 +24,53 @@ const NoteKind kNoteGiveUp("partition.give_up");
 /// A response names at most so many losses. The broker's log has them all.
 constexpr size_t kLossesNamed = 20;
 
+/// A compacted file has only committed records, but a restore, an undelete or a mirror takes their
+/// outcome from the next marker. Batches whose marker may be lost therefore leave their
+/// transaction.
+class UnmarkedBatches {
+ public:
+  /// Call it for each entry of the file in turn.
+  Result<Entry> pass(Entry entry) {
+    if (entry.meta.kind != EntryKind::kBatch) return entry;
+    const BatchView batch = TRY(BatchView::parse(entry.payload));
+    if (batch.is_control()) open_.erase(batch.producer_id());
+    if (batch.is_control() || !batch.is_transactional()) return entry;
+    if (unmarked_.contains(batch.base_offset()))
+      entry.payload = without_transaction(entry.payload.view(), batch.attributes());
+    else
+      open_[batch.producer_id()].push_back(batch.base_offset());
+    return entry;
+  }
+  void note_loss() {
+    for (const auto& [producer, batches] : std::exchange(open_, {})) {
+      unmarked_.insert(batches.begin(), batches.end());
+      has_news_ = true;
+    }
+  }
+  /// Call it at the end of the file. True if that must be written again.
+  bool starts_over() {
+    open_.clear();
+    return std::exchange(has_news_, false);
+  }
+
+ private:
+  static Slice without_transaction(ByteView batch, uint16_t attributes) {
+    ByteWriter head;
+    head.u16(static_cast<uint16_t>(attributes & ~BatchAttributes::kTransactional));
+    const ByteView rest = batch.subspan(BatchLayout::kLastOffsetDelta);
+    ByteWriter out;
+    out.bytes(batch.first(BatchLayout::kCrc));
+    out.u32(crc32c(rest, crc32c(head.view())));
+    out.bytes(head.view());
+    out.bytes(rest);
+    return Slice(out.view());
+  }
+
+  std::map<ProducerId, std::vector<Offset>> open_;
+  std::set<Offset> unmarked_;
+  bool has_news_ = false;
+};
+
 class GivingUp {
  public:
   GivingUp(Task& task, PartitionState& replica, Salvage& salvage)
@@ -36,7 +84,8 @@ class GivingUp {
  private:
   void report(std::string loss);
   void report_unconfirmed(Offset first, Offset end);
-  Result<> rewrite_compacted_file(CompactedWriter& writer);
+  /// Returns false if it must be called again with a new writer.
+  Result<bool> rewrite_compacted_file(CompactedWriter& writer, UnmarkedBatches& unmarked);
   Result<> fill_first_hole();
   Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
@@ -58,10 +107,12 @@ Result<> GivingUp::run() {
   if (p_.log.compacted() && p_.log.compacted()->damaged()) {
     TRY(salvage_.check_no_compacted_file(task_));
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task_));
-    CompactedWriter writer(p_.log);
-    const Result<> done = rewrite_compacted_file(writer);
-    writer.close(task_);
-    TRY(done);
+    for (UnmarkedBatches unmarked;;) {
+      CompactedWriter writer(p_.log);
+      const Result<bool> done = rewrite_compacted_file(writer, unmarked);
+      writer.close(task_);
+      if (TRY(done)) break;
+    }
   }
   if (p_.snapshots.is_state_missing()) {
     TRY(salvage_.check_no_snapshot(task_));
@@ -105,18 +156,22 @@ void GivingUp::report_unconfirmed(Offset first, Offset end) {
 }
 
 // Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
-Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
+Result<bool> GivingUp::rewrite_compacted_file(CompactedWriter& writer, UnmarkedBatches& unmarked) {
   const std::shared_ptr<CompactedFile> old = p_.log.compacted();
-  if (!old || !old->damaged()) return {};
+  if (!old || !old->damaged()) return true;
   const EntryId prefix = p_.log.prefix();
   TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
+  const auto lose = [&](Offset first, Offset after) {
+    lost.emplace_back(first, after);
+    unmarked.note_loss();
+  };
   std::vector<std::pair<Offset, Offset>> unconfirmed;
   const Offset end = old->state().next_offset;
   EntryMeta before;
   for (Offset at = p_.log.start_offset(); at < end;) {
     const IntactRun run = TRY(salvage_.read_compacted(task_, *old, before.id(), at));
-    if (at < run.first) lost.emplace_back(at, run.first);
+    if (at < run.first) lose(at, run.first);
     if (run.is_unconfirmed) {
       if (unconfirmed.empty() || unconfirmed.back().second < run.first)
         unconfirmed.emplace_back(run.first, run.end);
@@ -129,14 +184,16 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
           meta.base_offset < before.next_offset() ||
           (meta.base_offset == end && before.next_offset() < end)) {
         if (meta.offset_count > 0 && meta.base_offset >= before.next_offset())
-          lost.emplace_back(meta.base_offset, meta.next_offset());
+          lose(meta.base_offset, meta.next_offset());
         continue;
       }
       before = meta;
-      TRY(writer.add(task_, entry));
+      Entry kept = TRY(unmarked.pass(entry));
+      TRY(writer.add(task_, std::move(kept)));
     }
     at = run.end;
   }
+  if (unmarked.starts_over()) return false;
   if (before.next_offset() < end) {
     const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
     const StandIns empty = TRY(make_stand_ins(last, {}));
@@ -156,7 +213,8 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   if (old->state().is_merged() && old->state().forgotten_below < state.forgotten_below)
     report(fmt::format("keys that were deleted before offset {} may return",
                        state.forgotten_below.value));
-  return p_.log.store().wal().wait_durable(task_, installed);
+  TRY(p_.log.store().wal().wait_durable(task_, installed));
+  return true;
 }
 
 // Compaction may have dropped a tombstone of such a batch, whose earlier record this log still has.

@@ -96,7 +96,7 @@ Result<> Snapshots::rebuild_machine(Task& task) {
       const BatchView batch = TRY(BatchView::parse(entry.payload));
       p_.machine->apply(batch, entry.meta.id());
       if (!batch.is_transactional() || batch.is_control()) continue;
-      // Compaction keeps only committed records, but an unclean election may give up their marker.
+      // Compaction keeps only committed records, but older versions may have given up their marker.
       const Slice marker = make_end_marker({batch.producer_id(), batch.producer_epoch(), true}, 0);
       p_.machine->apply(TRY(BatchView::parse(marker)), entry.meta.id());
     }

@@ -259,6 +259,13 @@ std::vector<Entry> LossLedger::holes_of(const PartitionKey& key) const {
   return entries;
 }
 
+ByteCount LossLedger::bytes_lost(const PartitionKey& key) const {
+  ByteCount bytes = 0;
+  for (const End& end : ends_of(key))
+    for (const Entry& entry : end.entries) bytes += entry.payload.size();
+  return bytes;
+}
+
 std::vector<Entry> LossLedger::lost_entries(std::string_view topic) const {
   std::vector<Entry> lost;
   for (const PartitionKey& key : partitions_of(topic)) {

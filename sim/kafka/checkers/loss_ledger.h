@@ -66,6 +66,8 @@ class LossLedger {
   bool has_gaps(const PartitionKey& key) const;
   /// The number of times that the log has lost its end.
   size_t ends_lost(const PartitionKey& key) const;
+  /// The bytes of the entries in those ends.
+  ByteCount bytes_lost(const PartitionKey& key) const;
   /// Whether no voter has kept its log of the metadata.
   bool is_cluster_lost() const { return is_cluster_lost_; }
   uint64_t lost_count() const;

@@ -8,9 +8,11 @@
 #include "client/consumer/consumer.h"
 #include "client/producer/transactional_producer.h"
 #include "node/shard/shard.h"
+#include "partition/producers/producers.h"
 #include "partition/queues/queues.h"
 #include "record/builder.h"
 #include "sim/kafka/checkers/inspect.h"
+#include "sim/kafka/checkers/keyed_log.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/workloads/client_activity.h"
@@ -62,7 +64,7 @@ class LossDrillRun final : public ClientActivity {
   /// That of an empty file, if the replica has none.
   CompactionState compaction(uint32_t broker) const;
   /// Stops the broker, and damages the record of kRotting or removes its file.
-  void damage_compacted(uint32_t broker, bool removes);
+  void damage_compacted(uint32_t broker, bool removes, std::string_view needle = kRotting);
 
   // These return false once the drill has failed.
   bool expect(bool holds, std::string_view oracle, std::string_view otherwise);
@@ -89,6 +91,7 @@ class LossDrillRun final : public ClientActivity {
   void left_out_replica();
   void late_copy();
   void merged_file();
+  void lost_commit();
 
   const LossDrill drill_;
   Stream& draws_;
@@ -253,12 +256,12 @@ CompactionState LossDrillRun::compaction(uint32_t broker) const {
   return file ? file->state() : CompactionState{};
 }
 
-void LossDrillRun::damage_compacted(uint32_t broker, bool removes) {
+void LossDrillRun::damage_compacted(uint32_t broker, bool removes, std::string_view needle) {
   world_.kill(cluster_.broker(broker));
   DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
   for (const auto& [path, file] : disk.files()) {
     if (!path.ends_with(".compacted")) continue;
-    const size_t at = file->read_durable(0, file->size()).find(kRotting);
+    const size_t at = file->read_durable(0, file->size()).find(needle);
     if (at == std::string::npos) continue;
     if (removes)
       (void)disk.remove(path, /*directory=*/false);
@@ -615,6 +618,35 @@ void LossDrillRun::merged_file() {
     judge_table(is_forgotten);
 }
 
+// A restore, an undelete and a mirror all replay the file, as this does.
+void LossDrillRun::lost_commit() {
+  constexpr std::string_view kKeyOfCommit("\x08\0\0\0\x01\x0c", 6);
+  if (!create_topic({}, "-1", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "2000"}}))
+    return;
+  transact(2, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(send(c, producer, "committed"));
+    return producer.commit(c.task, c.in(30_s));
+  });
+  world_.run_for(1_s);
+  if (draws_.hits(1, 2, "a later record") && !put("later", "new")) return;
+  world_.run_for(8_s);
+  checkpoint();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) damage_compacted(i, false, kKeyOfCommit);
+  restart_all();
+  if (!give_up_damage()) return;
+  judge_records();
+  const uint32_t broker = any_broker();
+  ProducerTable replayed;
+  inspect_on(world_, cluster_.broker(broker), [&](Task& task, Runtime&) {
+    Log& log = cluster_.node(broker)->find_partition(key_)->log();
+    for (const Entry& entry :
+         read_for_replay(task, log, log.committed()).value_or(std::vector<Entry>{}))
+      replayed.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
+  });
+  expect(!replayed.oldest_open(), "lost-write", "a copy of the log would abort a committed record");
+}
+
 void LossDrillRun::start() {
   if (!settle()) return;
   switch (drill_) {
@@ -637,7 +669,8 @@ void LossDrillRun::start() {
     case LossDrill::kLateCopy:
       return late_copy();
     case LossDrill::kMergedFile:
-      return merged_file();
+      return world_.stream(StreamKind::kKnobs, 1).hits(1, 4, "a commit marker") ? lost_commit()
+                                                                                : merged_file();
   }
 }
 

@@ -176,6 +176,7 @@ void Judge::check_ended(const PartitionKey& key, const std::vector<Offset>& ende
     const Item* there = source.find(at);
     if (deeds.rewound || at < log.start || there == nullptr || there->fate == log.find(at)->fate)
       continue;
+    ++reached["transactions ended without their markers"];
     if (there->fate != Item::Fate::kCommitted || at >= source.forget_below ||
         !may_lack(source_of(key), at))
       blame(violated(kSameRecords, "{} ends the transaction at offset {} only here", by, at.value),
@@ -185,8 +186,7 @@ void Judge::check_ended(const PartitionKey& key, const std::vector<Offset>& ende
 
 void Judge::see_expiry(const PartitionKey& key, ProducerId producer, EntryId newest) {
   const std::vector<Offset> ended = logs_[key].forget(producer, newest.index);
-  if (ended.empty()) return;
-  ++reached["transactions ended without their markers"];
+  if (!ended.empty()) ++reached["transactions ended without their markers"];
   check_ended(key, ended, "the expiry of its producer");
 }
 

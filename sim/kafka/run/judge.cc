@@ -62,10 +62,7 @@ std::optional<Violation> Run::check_trims() {
     if (!leader) continue;
     const Log& log = cluster_.replica(*leader, *key)->log();
     // Retention has counted the batches that were lost afterwards.
-    ByteCount size = log.size_bytes();
-    if (ledger().ends_lost(*key) > 0)
-      for (const Entry& lost : ledger().lost_entries(workload_.options().topic))
-        size += lost.payload.size();
+    const ByteCount size = log.size_bytes() + ledger().bytes_lost(*key);
     if (auto wrong = workload_.trims().check(p, log.start_offset(), size))
       return in_partition(*wrong, key->text());
   }

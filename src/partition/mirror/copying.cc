@@ -235,7 +235,8 @@ void Mirroring::note_level(MirrorTicket given, Offset start, Offset stable) {
 // An old commit marker is removed together with the last record of its transaction, which may have
 // been copied a moment before. Without its producer the record reads as committed. That is right
 // (I-F1), because an abort marker outlives its records by the time that refuse_late_gap() allows.
-// If that time was lower for a while, a Comparison has shown only that the record is replaced.
+// If that time was lower for a while, or the source was damaged or far behind with compaction on
+// one replica, a Comparison has shown only that the record is replaced.
 void Mirroring::forget_unmarked() {
   if (!marked_ || !p_.config.compacted) return;
   const auto [given, start, below] = *marked_;

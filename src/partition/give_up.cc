@@ -29,7 +29,7 @@ constexpr size_t kLossesNamed = 20;
 /// transaction.
 class UnmarkedBatches {
  public:
-  /// Call it for each entry of the file in turn.
+  /// Call it for each entry of the file in turn. Only a second reading changes batches.
   Result<Entry> pass(Entry entry) {
     if (entry.meta.kind != EntryKind::kBatch) return entry;
     const BatchView batch = TRY(BatchView::parse(entry.payload));
@@ -47,11 +47,12 @@ class UnmarkedBatches {
       has_news_ = true;
     }
   }
-  /// Call it at the end of the file. True if that must be written again.
-  bool starts_over() {
+  void start_over() {
     open_.clear();
-    return std::exchange(has_news_, false);
+    has_news_ = false;
   }
+  /// Whether this reading has passed a batch unchanged that then lost its marker.
+  bool has_news() const { return has_news_; }
 
  private:
   static Slice without_transaction(ByteView batch, uint16_t attributes) {
@@ -84,8 +85,15 @@ class GivingUp {
  private:
   void report(std::string loss);
   void report_unconfirmed(Offset first, Offset end);
-  /// Returns false if it must be called again with a new writer.
-  Result<bool> rewrite_compacted_file(CompactedWriter& writer, UnmarkedBatches& unmarked);
+  struct Merged {
+    std::vector<std::pair<Offset, Offset>> lost;
+    std::vector<std::pair<Offset, Offset>> unconfirmed;
+    EntryMeta last;
+  };
+  /// Without a writer it only reads.
+  Result<Merged> merge(const CompactedFile& old, UnmarkedBatches& unmarked,
+                       CompactedWriter* writer);
+  Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
   Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
@@ -107,12 +115,10 @@ Result<> GivingUp::run() {
   if (p_.log.compacted() && p_.log.compacted()->damaged()) {
     TRY(salvage_.check_no_compacted_file(task_));
     const Mutex::Lock turn = TRY(p_.log.store().lock_compaction(task_));
-    for (UnmarkedBatches unmarked;;) {
-      CompactedWriter writer(p_.log);
-      const Result<bool> done = rewrite_compacted_file(writer, unmarked);
-      writer.close(task_);
-      if (TRY(done)) break;
-    }
+    CompactedWriter writer(p_.log);
+    const Result<> done = rewrite_compacted_file(writer);
+    writer.close(task_);
+    TRY(done);
   }
   if (p_.snapshots.is_state_missing()) {
     TRY(salvage_.check_no_snapshot(task_));
@@ -156,21 +162,19 @@ void GivingUp::report_unconfirmed(Offset first, Offset end) {
 }
 
 // Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
-Result<bool> GivingUp::rewrite_compacted_file(CompactedWriter& writer, UnmarkedBatches& unmarked) {
-  const std::shared_ptr<CompactedFile> old = p_.log.compacted();
-  if (!old || !old->damaged()) return true;
+Result<GivingUp::Merged> GivingUp::merge(const CompactedFile& old, UnmarkedBatches& unmarked,
+                                         CompactedWriter* writer) {
   const EntryId prefix = p_.log.prefix();
-  TRY(writer.open(task_));
   std::vector<std::pair<Offset, Offset>> lost;
   const auto lose = [&](Offset first, Offset after) {
     lost.emplace_back(first, after);
     unmarked.note_loss();
   };
   std::vector<std::pair<Offset, Offset>> unconfirmed;
-  const Offset end = old->state().next_offset;
+  const Offset end = old.state().next_offset;
   EntryMeta before;
   for (Offset at = p_.log.start_offset(); at < end;) {
-    const IntactRun run = TRY(salvage_.read_compacted(task_, *old, before.id(), at));
+    const IntactRun run = TRY(salvage_.read_compacted(task_, old, before.id(), at));
     if (at < run.first) lose(at, run.first);
     if (run.is_unconfirmed) {
       if (unconfirmed.empty() || unconfirmed.back().second < run.first)
@@ -189,11 +193,24 @@ Result<bool> GivingUp::rewrite_compacted_file(CompactedWriter& writer, UnmarkedB
       }
       before = meta;
       Entry kept = TRY(unmarked.pass(entry));
-      TRY(writer.add(task_, std::move(kept)));
+      if (writer != nullptr) TRY(writer->add(task_, std::move(kept)));
     }
     at = run.end;
   }
-  if (unmarked.starts_over()) return false;
+  return Merged{std::move(lost), std::move(unconfirmed), before};
+}
+
+Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
+  const std::shared_ptr<CompactedFile> old = p_.log.compacted();
+  if (!old || !old->damaged()) return {};
+  const EntryId prefix = p_.log.prefix();
+  const Offset end = old->state().next_offset;
+  TRY(writer.open(task_));
+  UnmarkedBatches unmarked;
+  TRY(merge(*old, unmarked, nullptr));
+  unmarked.start_over();
+  const auto [lost, unconfirmed, before] = TRY(merge(*old, unmarked, &writer));
+  if (unmarked.has_news()) return fail(Errc::kBusy, "further damage has appeared");
   if (before.next_offset() < end) {
     const LogGap last{prefix.index, prefix.index + 1, end - 1, end, prefix.term};
     const StandIns empty = TRY(make_stand_ins(last, {}));
@@ -213,8 +230,7 @@ Result<bool> GivingUp::rewrite_compacted_file(CompactedWriter& writer, UnmarkedB
   if (old->state().is_merged() && old->state().forgotten_below < state.forgotten_below)
     report(fmt::format("keys that were deleted before offset {} may return",
                        state.forgotten_below.value));
-  TRY(p_.log.store().wal().wait_durable(task_, installed));
-  return true;
+  return p_.log.store().wal().wait_durable(task_, installed);
 }
 
 // Compaction may have dropped a tombstone of such a batch, whose earlier record this log still has.

@@ -60,6 +60,7 @@ TEST(MirrorComparison, AValueThatOneSideLacksNeedsASuccessor) {
       {"b1", "b..3+", kMissedTombstones},
       {"b1", "b..3+3-", kMissedTombstones},
       {"ab.", ".bA", kMissedTombstones},
+      {"b1", "ba.3-", kDiverged},
       {"abc", "ad.c", kDiverged},
       {"a.b", "ac.b", kDiverged},
       {"ab.", "abA", kMissedTombstones}};

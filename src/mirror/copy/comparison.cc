@@ -94,12 +94,16 @@ void Comparison::note_unmatched(Unmatched& all, const Item& item, ProducerId ope
   if (only_ours_.size() + only_theirs_.size() >= plan_.keys_max) covered_ = item.offset + 1;
 }
 
+bool Comparison::is_open(const Item& item) const {
+  const auto open = plan_.open.find(item.producer);
+  return open != plan_.open.end() && item.offset >= open->second;
+}
+
 // If the abort marker of an open transaction is gone, its producer's next commit would apply its
 // tombstones too.
 void Comparison::take_ours(const Item& item, bool is_common) {
   if (item.kind > Item::Kind::kTombstone) return;
-  const auto open = plan_.open.find(item.producer);
-  if (open != plan_.open.end() && item.offset >= open->second) {
+  if (is_open(item)) {
     if (!is_common) note_unmatched(only_ours_, item, item.producer);
     return;
   }
@@ -179,6 +183,9 @@ Result<std::optional<Comparison::Finding>> Comparison::step(Task& task) {
       return end_pass();
     if (here == there) {
       if (ours_.item->key != theirs_.item->key || ours_.item->content != theirs_.item->content)
+        return other_records_at(at);
+      // The source has given up the marker that the copy waits for.
+      if (is_open(*ours_.item) && theirs_.item->producer == kNoProducer)
         return other_records_at(at);
       if (plan_.tail) return Finding{};
     }

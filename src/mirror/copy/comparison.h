@@ -68,6 +68,7 @@ class Comparison {
   void begin_pass(Offset from);
   std::optional<Finding> end_pass();
   void note_unmatched(Unmatched& all, const Item& item, ProducerId open);
+  bool is_open(const Item& item) const;
   void take_ours(const Item& item, bool is_common);
   void take_theirs(const Item& item, bool is_common);
 

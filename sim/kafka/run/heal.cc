@@ -27,6 +27,16 @@ bool has_lost_one_of_two(SimCluster& cluster) {
   return false;
 }
 
+// The only node that had entered the cluster has lost its disk. Those that it has dialled cannot
+// tell that from a cluster whose other members are down, and ask to be restarted.
+bool has_lost_its_only_member(SimCluster& cluster) {
+  return cluster.world().noted(*NoteKind::find("node.enter_cluster")) == 1 &&
+         std::ranges::all_of(std::views::iota(0u, cluster.broker_count()), [&](uint32_t i) {
+           return cluster.node(i) != nullptr &&
+                  cluster.node(i)->find_group(kMetadataPartition) == nullptr;
+         });
+}
+
 Cause cause_of_last_stop(const World& world, NodeId broker) {
   const auto stops = world.stops() | std::views::reverse;
   const auto last = std::ranges::find(stops, broker, &Stop::node);
@@ -65,6 +75,7 @@ void Run::heal() {
 void Run::await_writers() {
   const Instant limit = world_.now() + 60_s + scenario_.length;
   const auto brokers = std::views::iota(0u, cluster_.broker_count());
+  Instant patience = world_.now() + 20_s;
   std::vector<bool> replaced(cluster_.broker_count());
   while (check() && !workload_.writers_done() && world_.now() < limit) {
     world_.run_for(100_ms);
@@ -77,6 +88,12 @@ void Run::await_writers() {
       if (replaced[i] || !(asks || needs_new_disk(i))) continue;
       replaced[i] = true;
       replace_disk(i);
+    }
+    if (world_.now() < patience || !has_lost_its_only_member(cluster_)) continue;
+    patience = Instant::never();
+    for (const uint32_t i : brokers) {
+      world_.kill(cluster_.broker(i));
+      world_.restart(cluster_.broker(i));
     }
   }
 }

@@ -126,7 +126,7 @@ void Judge::begin_branch(const PartitionKey& key, LogIndex at) {
     if (offset < fresh.end && fresh.items.emplace(offset, item).second)
       given_up_.emplace(key, offset);
   fresh.revived = std::min(old.owed_from(), fresh.end);
-  fresh.forget_below = std::min(old.forget_below, fresh.end);
+  fresh.forget_below = std::max(fresh.forget_below, std::min(old.forget_below, fresh.end));
   fresh.delivered.insert(old.delivered.begin(), old.delivered.lower_bound(fresh.end));
 }
 

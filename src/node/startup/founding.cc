@@ -83,7 +83,7 @@ FoundingDecision ask_callers(Task& task, Runtime& runtime, Peers& peers, const N
   FoundingDecision wait;
   wait.waiting_for = fmt::format(
       "an address of cluster {}, whose node {} is trying to connect to this node: name a running "
-      "broker in cluster.seeds",
+      "broker in cluster.seeds. If no node of that cluster has kept its data, restart this node",
       callers.front().cluster.text(), callers.front().node.value);
   return wait;
 }

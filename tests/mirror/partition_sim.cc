@@ -258,6 +258,7 @@ TEST_F(MirroredPartition, StopsAtAGapThatMayHideATombstone) {
 TEST_F(MirroredPartition, DatesItsFirstRecordsByTheirFetch) {
   compact("3000");
   follow();
+  world.run_for(5_s);
   EXPECT_FALSE(ask([&](Task&, Instant) { return mirroring().append(ticket(), at(0), 4_s); }));
   EXPECT_EQ(copy({at(2)}), kReadOnly);
 }

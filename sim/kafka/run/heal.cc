@@ -75,7 +75,7 @@ void Run::heal() {
 void Run::await_writers() {
   const Instant limit = world_.now() + 60_s + scenario_.length;
   const auto brokers = std::views::iota(0u, cluster_.broker_count());
-  Instant patience = world_.now() + 20_s;
+  Instant restart_at = world_.now() + 20_s;
   std::vector<bool> replaced(cluster_.broker_count());
   while (check() && !workload_.writers_done() && world_.now() < limit) {
     world_.run_for(100_ms);
@@ -89,8 +89,8 @@ void Run::await_writers() {
       replaced[i] = true;
       replace_disk(i);
     }
-    if (world_.now() < patience || !has_lost_its_only_member(cluster_)) continue;
-    patience = Instant::never();
+    if (world_.now() < restart_at || !has_lost_its_only_member(cluster_)) continue;
+    restart_at = Instant::never();
     for (const uint32_t i : brokers) {
       world_.kill(cluster_.broker(i));
       world_.restart(cluster_.broker(i));

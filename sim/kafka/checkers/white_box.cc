@@ -658,7 +658,9 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
     return std::nullopt;
   }
   const std::ptrdiff_t fit = successors(broker, partition);
-  const bool rests = world.now() < groups_[partition.key()].rests_until[id_of_broker(broker)];
+  // New records may have come at any time since the last look.
+  const Instant looked = std::exchange(bad.looked, world.now());
+  const bool rests = looked < groups_[partition.key()].rests_until[id_of_broker(broker)];
   if (partition.group()->raft().transferring_to() || (rests && now.end > bad.end))
     bad.has_tried = true;
   const bool has_grown = now.end > std::exchange(bad.end, now.end);
@@ -672,7 +674,9 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   const Duration allowed =
       partition.group()->raft().options().election_timeout_max * (6 + 4 * unfit) +
       (latency.base + latency.jitter) * 8 + 1_s;
-  if (prompt_ && bad.takes && world.now() > *bad.takes + allowed && (has_grown || !bad.has_tried))
+  if (prompt_ && bad.takes &&
+      (bad.has_tried ? has_grown && looked > *bad.takes + allowed
+                     : world.now() > *bad.takes + allowed))
     return violated("I-S11 a bad disk",
                     "broker {} leads {} on a disk that has been slow for {} ms, and takes "
                     "records",

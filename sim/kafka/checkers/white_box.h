@@ -173,6 +173,7 @@ class WhiteBox {
     uint32_t grew = 0;             ///< Looks that found more, though full.
     std::optional<Instant> takes;  ///< Since when it has taken more, and somebody could take over.
     bool has_tried = false;        ///< A transfer of the leadership was seen.
+    Instant looked = since;
   };
   /// Bad disks of leaders, while it lasts.
   std::map<std::pair<uint32_t, PartitionKey>, BadDisk> bad_disks_;

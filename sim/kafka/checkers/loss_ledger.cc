@@ -262,7 +262,8 @@ std::vector<Entry> LossLedger::holes_of(const PartitionKey& key) const {
 ByteCount LossLedger::bytes_lost(const PartitionKey& key) const {
   ByteCount bytes = 0;
   for (const End& end : ends_of(key))
-    for (const Entry& entry : end.entries) bytes += entry.payload.size();
+    for (const Entry& entry : end.entries)
+      if (entry.meta.kind == EntryKind::kBatch) bytes += entry.payload.size();
   return bytes;
 }
 

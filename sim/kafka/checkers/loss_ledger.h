@@ -66,7 +66,7 @@ class LossLedger {
   bool has_gaps(const PartitionKey& key) const;
   /// The number of times that the log has lost its end.
   size_t ends_lost(const PartitionKey& key) const;
-  /// The bytes of the entries in those ends.
+  /// The bytes of the batches in those ends.
   ByteCount bytes_lost(const PartitionKey& key) const;
   /// Whether no voter has kept its log of the metadata.
   bool is_cluster_lost() const { return is_cluster_lost_; }

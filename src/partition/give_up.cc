@@ -98,7 +98,7 @@ class GivingUp {
   Result<bool> take_unconfirmed(const LogGap& gap);
   Result<> for_batches(LogIndex from, LogIndex end,
                        const std::function<bool(const BatchView&, EntryId)>& visit,
-                       const std::function<void(ProducerId)>& on_begin = {});
+                       const std::function<void(const PartitionCommand&)>& on_command);
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
   void rank_by_later_batches(const LogGap& gap, LostMarkers& lost);
 
@@ -306,7 +306,7 @@ Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
 
 Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
                                const std::function<bool(const BatchView&, EntryId)>& visit,
-                               const std::function<void(ProducerId)>& on_begin) {
+                               const std::function<void(const PartitionCommand&)>& on_command) {
   while (from < end) {
     const auto most = static_cast<size_t>(std::min<int64_t>(end - from, 1024));
     const std::vector<Entry> entries = TRY(p_.log.read_entries(task_, from, 1_MiB, most));
@@ -315,10 +315,8 @@ Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
       if (entry.meta.kind == EntryKind::kBatch &&
           !visit(TRY(BatchView::parse(entry.payload)), entry.meta.id()))
         return {};
-      if (entry.meta.kind != EntryKind::kCommand || !on_begin) continue;
-      const auto command = PartitionCommand::decode(entry.payload);
-      if (command && command->kind == PartitionCommand::Kind::kBeginTransaction)
-        on_begin(command->producer);
+      if (entry.meta.kind != EntryKind::kCommand) continue;
+      if (const auto command = PartitionCommand::decode(entry.payload)) on_command(*command);
     }
     from = entries.back().meta.index + 1;
   }
@@ -332,11 +330,16 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
   ProducerTable before = p_.producers;
   before.drop_speculation();
   if (is_applied) before.cut(p_.log.prefix(), p_.log.prefix_offset());
+  const auto on_batch = [&](const BatchView& batch, EntryId entry) {
+    before.apply(batch, entry);
+    return true;
+  };
+  const auto on_command = [&](const PartitionCommand& command) {
+    if (command.kind != PartitionCommand::Kind::kExpireProducers) return;
+    for (const auto& [id, newest] : command.producers) before.apply_expiry(id, newest);
+  };
   TRY(for_batches(is_applied ? p_.log.first_index() : p_.applier.last().index + 1, gap.first,
-                  [&](const BatchView& batch, EntryId entry) {
-                    before.apply(batch, entry);
-                    return true;
-                  }));
+                  on_batch, on_command));
   const auto marker_of = [&](ProducerId id, bool commit) {
     const ProducerState* state = before.find(id);
     return EndMarker{id, state == nullptr ? ProducerEpoch(0) : state->epoch, commit, 0};
@@ -372,8 +375,9 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
     unseen[marker.producer] = marker.epoch;
     next[marker.producer] = Next::kUnknown;
   }
-  const auto on_begin = [&](ProducerId producer) {
-    if (unseen.erase(producer) > 0) next[producer] = Next::kNewEpoch;
+  const auto on_command = [&](const PartitionCommand& command) {
+    if (command.kind != PartitionCommand::Kind::kBeginTransaction) return;
+    if (unseen.erase(command.producer) > 0) next[command.producer] = Next::kNewEpoch;
   };
   const auto on_batch = [&](const BatchView& batch, EntryId) {
     const auto found = unseen.extract(batch.producer_id());
@@ -387,7 +391,7 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
     return !unseen.empty();
   };
   // Further damage only leaves the rest unknown.
-  (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_begin);
+  (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_command);
   const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
   std::ranges::stable_sort(markers, {}, rank);
   lost.certain = static_cast<size_t>(std::ranges::count(markers, Next::kNewEpoch, rank));

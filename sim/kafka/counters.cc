@@ -203,6 +203,7 @@ constexpr LeastRate kLeastRates[] = {
     {"moves beside a mirror", 60, Among::kMirrors},
     {"transactions at a copy", 60, Among::kMirrors},
     {"transactions ended without their markers", 200, Among::kMirrors},
+    {"commit markers given up at a source", 400, Among::kMirrors},
     {"stops for missed tombstones", 60, Among::kMirrors},
     {"jobs kept across a gap", 60, Among::kMirrors},
     {"consumers moved with their topic", 80, Among::kMirrors},

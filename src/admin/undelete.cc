@@ -25,6 +25,7 @@ struct CopyPlan {
     const ClosedLog* log = nullptr;
     Offset from;
     Offset end;
+    bool splits_transaction = false;
   };
   std::vector<const ClosedLog*> logs;  ///< The most up-to-date first.
   /// Both readings take a batch from the same log, because replicas compact at different times.
@@ -35,6 +36,17 @@ struct CopyPlan {
   Offset start;  ///< It may lie within a batch.
   UndeletedPartition result;
 
+  /// Whether one log may give a record whose tombstone or marker a later one has forgotten, or has
+  /// given up in an unclean election.
+  bool may_mix_states() const {
+    Offset least(INT64_MAX);
+    for (const Stretch& stretch : stretches) {
+      if (stretch.log->forgotten_below > std::max(stretch.from, least)) return true;
+      if (stretch.splits_transaction && stretch.from < stretch.log->clean_point) return true;
+      least = std::min(least, stretch.log->forgotten_below);
+    }
+    return false;
+  }
   void note(const BatchView& batch) {
     if (!batch.is_control() && batch.record_count() > 0) {
       if (batch.is_transactional()) open.try_emplace(batch.producer_id(), batch.base_offset());
@@ -97,6 +109,8 @@ class Undeletion {
   Result<std::optional<Offset>> walk(Task& task, CopyPlan::Stretch& stretch, const Visit& visit);
   bool is_prefix(Task& task, const ClosedLog& log, ClosedLog best);
   Result<> plan(Task& task, size_t partition);
+  Result<> choose_stretches(Task& task, size_t partition,
+                            const std::vector<const ClosedLog*>& preferred);
   Result<> append(Task& task, MirrorRequest& request);
   Result<> copy(Task& task, const PartitionKey& key);
   Result<MirrorTopic> create(Task& task, const client::NewTopic& topic);
@@ -226,10 +240,6 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   CopyPlan& made = plans_[partition];
   if (made.logs.empty()) return {};
   const ClosedLog& best = *made.logs.front();
-  const Visit note = [&](const BatchView& batch) {
-    made.note(batch);
-    return Result<>();
-  };
   Offset at = best.start;
   for (const ClosedLog* log : made.logs)
     if (log->last.term == best.last.term) at = std::max(at, log->start);
@@ -240,17 +250,45 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
         fmt::format("the topic was tiered, and the trash begins at offset {} (`taffrail backup "
                     "restore --topics {} --at TIME` restores the earlier records)",
                     at.value, options_.name)));
-  while (at < best.end) {
+  const CopyPlan blank = made;
+  std::optional<CopyPlan> first;
+  std::vector<const ClosedLog*> preferred = made.logs;
+  for (size_t turn = 0; turn < preferred.size(); ++turn) {
+    std::swap(preferred.front(), preferred[turn]);
+    made = blank;
+    const Result<> chosen = choose_stretches(task, partition, preferred);
+    if (!chosen && first && options_.partial) continue;
+    TRY(chosen);
+    if (!made.may_mix_states()) return {};
+    if (!first) first = made;
+  }
+  made = first.value_or(blank);
+  const std::string earlier = std::exchange(made.result.incomplete, {});
+  return note_incomplete(partition,
+                         (earlier.empty() ? "" : earlier + ", and ") +
+                             "its damaged logs may be compacted differently, so deleted keys or "
+                             "aborted records may return");
+}
+
+Result<> Undeletion::choose_stretches(Task& task, size_t partition,
+                                      const std::vector<const ClosedLog*>& preferred) {
+  CopyPlan& made = plans_[partition];
+  const ClosedLog& best = *made.logs.front();
+  const Visit note = [&](const BatchView& batch) {
+    made.note(batch);
+    return Result<>();
+  };
+  for (Offset at = made.start; at < best.end;) {
     const Offset from = at;
     Offset readable = best.end;
     // Another log stands in only for damage.
-    for (const ClosedLog* log : made.logs) {
+    for (const ClosedLog* log : preferred) {
       if (at > from) break;
       if (log->start > from || !is_prefix(task, *log, best)) continue;
-      CopyPlan::Stretch rest{log, from, std::min(log->end, readable)};
+      CopyPlan::Stretch rest{log, from, std::min(log->end, readable), !made.open.empty()};
       readable = std::min(readable, TRY(walk(task, rest, note)).value_or(readable));
       at = rest.from;
-      if (at > from) made.stretches.push_back({log, from, at});
+      if (at > from) made.stretches.push_back({log, from, at, rest.splits_transaction});
     }
     if (at > from) continue;
     TRY(note_incomplete(partition, fmt::format("no log can be read at offset {}", from.value)));

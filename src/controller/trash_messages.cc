@@ -31,6 +31,8 @@ constexpr auto kClosedLogFields = [](auto& self, auto& walk) {
   walk("committed", self.committed.value);
   walk("end", self.end.value);
   walk("is_founder", self.is_founder);
+  walk("clean_point", self.clean_point.value);
+  walk("forgotten_below", self.forgotten_below.value);
   walk("can_vote", self.can_vote);
   walk("voters", self.voters);
   walk("old_voters", self.old_voters);

@@ -32,6 +32,8 @@ struct ClosedLog {
   Offset start = {};
   Offset committed = {};
   Offset end = {};
+  Offset clean_point = {};      ///< The end of its compacted file.
+  Offset forgotten_below = {};  ///< Compaction has removed tombstones or markers below it.
   bool is_founder = false;
   /// It has every entry that its replica has ever acknowledged.
   bool can_vote = false;

@@ -35,7 +35,8 @@ Comparison::Read written_log(std::string_view log) {
 
 MirrorStop compared(Task& task, std::string_view copy, std::string_view source, size_t keys_max) {
   Comparison::Plan plan{.end = Offset(std::ssize(copy)), .keys_max = keys_max};
-  if (copy.ends_with('1')) plan.open[kWriter] = plan.end - 1;
+  if (const size_t last = copy.find_last_of("1+-"); last != copy.npos && copy[last] == '1')
+    plan.open[kWriter] = Offset(static_cast<int64_t>(last));
   Comparison comparison(plan, written_log(copy), written_log(source));
   for (int steps = 0; steps < 100; ++steps)
     if (const auto finding = comparison.step(task).value()) return finding->stop;
@@ -55,6 +56,7 @@ TEST(MirrorComparison, AValueThatOneSideLacksNeedsASuccessor) {
       {"b1", "b.-", kNone},
       {"b1", "b.+a", kNone},
       {"b.", "b1-", kNone},
+      {"1.Ab", "...b", kNone},
       {"abc", "...ab.", kMissedTombstones},
       {"ab", ".b.1-", kMissedTombstones},
       {"b1", "b..3+", kMissedTombstones},
@@ -68,6 +70,25 @@ TEST(MirrorComparison, AValueThatOneSideLacksNeedsASuccessor) {
     for (const auto& [copy, source, stop] : cases)
       for (const size_t keys_max : {1, 100})
         EXPECT_EQ(compared(task, copy, source, keys_max), stop) << copy << " " << source;
+  });
+}
+
+TEST(MirrorComparison, ItWaitsForAnAbortThatAnotherTransactionHides) {
+  std::string_view stable = "b.";
+  const auto source = [&](Task& task, Offset from) {
+    Result<LogExcerpt> read = written_log(stable)(task, from);
+    read->high_watermark = Offset(4);
+    return read;
+  };
+  test::Sites(1, {.brokers = 1, .config = {}}).run([&](Task& task, auto&, auto&) {
+    Comparison comparison({.end = Offset(2), .open = {{kWriter, Offset(1)}}}, written_log("b1"),
+                          source);
+    std::optional<Comparison::Finding> finding;
+    for (int steps = 0; steps < 40 && !finding; ++steps) {
+      if (steps == 20) stable = "b.c-";
+      finding = comparison.step(task).value_or(std::nullopt);
+    }
+    EXPECT_TRUE(finding && finding->stop == MirrorStop::kNone);
   });
 }
 

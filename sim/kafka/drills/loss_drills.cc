@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "admin/undelete.h"
 #include "api/trash.h"
 #include "client/admin/cluster_admin.h"
 #include "client/admin/queue_admin.h"
@@ -79,6 +80,7 @@ class LossDrillRun final : public ClientActivity {
   bool put(const std::string& key, const std::optional<std::string>& value);
   bool move_to(uint32_t broker);
   bool give_up_damage();
+  bool trash_topic();
   bool leave_uncommitted_batch(uint32_t leader);
 
   void only_replica();
@@ -91,6 +93,8 @@ class LossDrillRun final : public ClientActivity {
   void left_out_replica();
   void late_copy();
   void merged_file();
+  void mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_enough);
+  void undelete_before_repair();
   void lost_commit();
 
   const LossDrill drill_;
@@ -150,6 +154,8 @@ bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string&
   std::vector<BrokerId>& replicas = topic.replicas.emplace_back();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (i == only.value_or(i)) replicas.push_back(id_of_broker(i));
+  // An undelete prefers the first broker, which is to be a follower there.
+  if (drill_ == LossDrill::kLostCommit) std::ranges::reverse(replicas);
   if (!as_client(
           [&](Client& c) { return create(c, topic) ? Result<>() : fail(Errc::kUnavailable); }))
     return false;
@@ -588,23 +594,31 @@ void LossDrillRun::merged_file() {
     });
   table_["key"] = std::nullopt;
   if (!put("deleted", "old") || !put("changed", "old") || !put(kRotting, "old")) return;
-  const uint32_t lagging = any_broker();
+  const auto change = [this] { return put("changed", "new") && put("deleted", std::nullopt); };
+  const bool has_all = drill_ == LossDrill::kMixedTrash && draws_.hits(1, 3, "it has all records");
+  if (has_all && !change()) return;
+  // An undelete can seldom use a log that has missed an election.
+  const uint32_t lagging = drill_ == LossDrill::kMixedTrash ? 2 : any_broker();
   const std::array others{(lagging + 1) % 3, (lagging + 2) % 3};
   if (!settle()) return;
   world_.run_for(200_ms);
+  const Term term = cluster_.replica(lagging, key_)->term();
   world_.kill(cluster_.broker(lagging));
-  if (!put("changed", "new") || !put("deleted", std::nullopt) || !settle(lagging)) return;
+  if ((!has_all && !change()) || !settle(lagging)) return;
   const Offset end = cluster_.replica(others[0], key_)->log().next_offset();
   const auto await_compaction = [&](Offset CompactionState::* point) {
     const auto has_passed = [&](uint32_t i) { return compaction(i).*point >= end; };
     return expect(world_.run_until([&] { return std::ranges::all_of(others, has_passed); }, 60_s),
                   "liveness", "compaction does not reach the tombstone");
   };
-  if (!await_compaction(draws_.hits(1, 3, "the tombstone expires")
+  if (!await_compaction(drill_ == LossDrill::kMixedTrash ||
+                                draws_.hits(1, 3, "the tombstone expires")
                             ? &CompactionState::forgotten_below
                             : &CompactionState::next_offset))
     return;
   checkpoint();
+  if (drill_ == LossDrill::kMixedTrash)
+    return mixed_trash(others, has_all && cluster_.replica(others[0], key_)->term() == term);
   const bool is_forgotten =
       std::ranges::any_of(others, [&](uint32_t i) { return compaction(i).forgotten_below >= end; });
   const bool loses_files = draws_.hits(1, 4, "the files are missing");
@@ -618,9 +632,57 @@ void LossDrillRun::merged_file() {
     judge_table(is_forgotten);
 }
 
+bool LossDrillRun::trash_topic() {
+  return as_client([](Client& c) -> Result<> {
+    client::Admin admin(c.view);
+    // A topic with this config bypasses the trash.
+    const std::string unlimited = std::to_string(INT64_MAX);
+    TRY(admin.alter_topic(c.task, kName, {{"max.compaction.lag.ms", unlimited}}, c.in(30_s)));
+    TRY(admin.delete_topic(c.task, kName, c.in(30_s)));
+    return c.runtime.sleep_for(c.task, 1_s);
+  });
+}
+
+void LossDrillRun::mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_enough) {
+  if (!trash_topic()) return;
+  checkpoint();
+  const uint64_t spared = draws_.hits(1, 2, "both files") ? 2 : draws_.draw(2, "the intact file");
+  for (size_t i = 0; i < compacted.size(); ++i)
+    if (i != spared) damage_compacted(compacted[i], /*removes=*/false);
+  restart_all();
+  if (!await_start() || !settle()) return;
+  bool is_back = false;
+  as_client([&](Client& c) -> Result<> {
+    const auto done = admin::undelete(c.task, c.view, {.name = kName});
+    is_back = done.has_value();
+    const bool may_fail = spared == compacted.size() && !is_third_enough;
+    if (done || (may_fail && done.error().code == Errc::kCorrupt)) return {};
+    return std::unexpected(done.error());
+  });
+  if (is_back) judge_table(/*may_be_lost=*/false);
+}
+
+// The first broker stops when another has given up the damage, and returns after the deletion.
+void LossDrillRun::undelete_before_repair() {
+  if (!await_start() || !scrub_finds_damage()) return;
+  spawn("drill/order",
+        [this](Client& c) { (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(5_s)); });
+  const auto has_merged = [this] { return compaction(1).is_merged() || compaction(2).is_merged(); };
+  const bool is_given_up = world_.run_until(has_merged, 5_s);
+  world_.kill(cluster_.broker(0));
+  blame(await_clients());
+  if (!is_given_up || !trash_topic()) return;
+  world_.restart(cluster_.broker(0));
+  if (!await_start() || !settle()) return;
+  const auto undelete = [](Client& c) -> Result<> {
+    TRY(admin::undelete(c.task, c.view, {.name = kName}));
+    return {};
+  };
+  if (as_client(undelete)) judge_records();
+}
+
 // A restore, an undelete and a mirror all replay the file, as this does.
 void LossDrillRun::lost_commit() {
-  constexpr std::string_view kKeyOfCommit("\x08\0\0\0\x01\x0c", 6);
   if (!create_topic({}, "-1", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "2000"}}))
     return;
   transact(2, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
@@ -634,14 +696,16 @@ void LossDrillRun::lost_commit() {
   checkpoint();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) damage_compacted(i, false, kKeyOfCommit);
   restart_all();
+  if (draws_.hits(1, 2, "an undelete")) return undelete_before_repair();
   if (!give_up_damage()) return;
   judge_records();
   const uint32_t broker = any_broker();
   ProducerTable replayed;
   inspect_on(world_, cluster_.broker(broker), [&](Task& task, Runtime&) {
     Log& log = cluster_.node(broker)->find_partition(key_)->log();
-    for (const Entry& entry :
-         read_for_replay(task, log, log.committed()).value_or(std::vector<Entry>{}))
+    const auto entries = read_for_replay(task, log, log.committed());
+    if (!expect(entries.has_value(), "unrepaired", "the log cannot be replayed")) return;
+    for (const Entry& entry : *entries)
       replayed.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
   });
   expect(!replayed.oldest_open(), "lost-write", "a copy of the log would abort a committed record");
@@ -669,8 +733,10 @@ void LossDrillRun::start() {
     case LossDrill::kLateCopy:
       return late_copy();
     case LossDrill::kMergedFile:
-      return world_.stream(StreamKind::kKnobs, 1).hits(1, 4, "a commit marker") ? lost_commit()
-                                                                                : merged_file();
+    case LossDrill::kMixedTrash:
+      return merged_file();
+    case LossDrill::kLostCommit:
+      return lost_commit();
   }
 }
 
@@ -685,6 +751,7 @@ ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   config.transactions.partitions = 1;
   config.groups.offsets_partitions = 1;
   config.housekeeping_interval = 500_ms;
+  if (drill >= LossDrill::kLostCommit) config.security.super_users = {"User:ANONYMOUS"};
   config.security.acls = security::AclMode::kEnforce;
   config.security.allow_without_rules = true;
   return options;

@@ -29,7 +29,14 @@ enum class LossDrill : uint8_t {
   kLateCopy,
   /// A compacted file is filled from a replica that has missed the deletion of some keys.
   kMergedFile,
+  /// A compacted commit marker is damaged on all replicas.
+  kLostCommit,
+  /// An undelete meets damaged compacted files, and a replica that has missed a deletion.
+  kMixedTrash,
 };
+
+/// The bytes by which a commit marker is found in a file.
+inline constexpr std::string_view kKeyOfCommit("\x08\0\0\0\x01\x0c", 6);
 
 /// `world` must be empty.
 std::optional<Violation> run_loss_drill(LossDrill drill, World& world);

@@ -188,6 +188,11 @@ void Judge::see_expiry(const PartitionKey& key, ProducerId producer, EntryId new
   const std::vector<Offset> ended = logs_[key].forget(producer, newest.index);
   if (!ended.empty()) ++reached["transactions ended without their markers"];
   check_ended(key, ended, "the expiry of its producer");
+  // A copy of this log would end them with the producer's next marker.
+  for (const Offset at : ended)
+    if (logs_[source_of(key)].has_lost_commit && !may_lack(source_of(key), at))
+      blame(violated(kSameRecords, "the live record at offset {} stays without a marker", at.value),
+            &key, at);
 }
 
 // A copy may go on with a restored source only if it holds nothing that the source has lost. If the
@@ -315,7 +320,8 @@ void Judge::check_stop(const PartitionKey& key) {
   topic.was_outside = true;
   ++reached["mirrored partitions stopped"];
   const bool is_true =
-      (stop == kOtherCluster && deeds.has_misdirected) || (stop == kDiverged && deeds.rewound) ||
+      (stop == kOtherCluster && deeds.has_misdirected) ||
+      (stop == kDiverged && (deeds.rewound || logs_[source_of(key)].has_lost_commit)) ||
       ((stop == kTopicDeleted || stop == kTopicRecreated) &&
        topics_[source_of(key).topic].is_deleted) ||
       (stop == kMissedTombstones && topic.was_compacted &&

@@ -65,7 +65,8 @@ Offset LogHistory::newest(const std::optional<std::string>& key) const {
 
 bool LogHistory::is_obsolete(Offset offset, bool is_strict) const {
   const Item& item = items.at(offset);
-  if (item.fate == Item::Fate::kMarker) return offset < forget_below;
+  if (item.fate == Item::Fate::kMarker)
+    return offset < forget_below || (has_lost_commit && item.commits);
   if (item.fate != Item::Fate::kCommitted) return item.fate == Item::Fate::kAborted;
   if (!item.record.value && offset < forget_below) return true;
   return std::any_of(items.upper_bound(offset), items.end(), [&](const auto& later) {

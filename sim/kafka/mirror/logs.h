@@ -39,6 +39,7 @@ struct LogHistory {
   Offset end;
   Offset local_start;  ///< By its last kTier.
   Offset forget_below;
+  bool has_lost_commit = false;   ///< A trial has damaged a commit marker of its only replica.
   MirrorState state;              ///< By its last kMirror.
   Offset copied_from;             ///< Its end when it last began to follow.
   Offset owed;                    ///< The source's end when a planned promotion began.

@@ -90,7 +90,7 @@ void add_mirror_trial(themes::Script& play) {
     when.count = 2;
   }
   int64_t amount = play.one_of({0, 1});
-  amount += play.one_of({0, 0, 2, 4});
+  amount += step == kMarker ? play.one_of({0, 2, 4, 4}) : play.one_of({0, 0, 2, 4});
   add_mirror_step(play, step, step == kDemote ? play.ms(800, 2'000) : Duration{}, amount);
   play.wait(1'500_ms);
 }

@@ -53,7 +53,8 @@ enum class MirrorStep : uint8_t {
   /// The old primary pauses retention before it rejoins. Variant: so does the new. Here 2 reverses
   /// the mirror instead, and 4 pauses the whole cluster.
   kLatePause,
-  kMarker,  ///< An old one is removed during the first copy. Variant: an abort follows.
+  /// An old one is removed during the first copy. Variant: an abort follows. Here 4 damages it.
+  kMarker,
 };
 
 inline constexpr uint32_t kSeedsPerMirror = 10;

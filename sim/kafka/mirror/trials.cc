@@ -8,6 +8,7 @@
 #include "client/consumer/group_member.h"
 #include "client/share/consumer.h"
 #include "controller/image/rewinds.h"
+#include "sim/kafka/drills/loss_drills.h"
 
 namespace taffrail::sim::mirrors {
 namespace {
@@ -43,8 +44,8 @@ Result<> Trial::run(MirrorStep what, int64_t amount) {
     spec_.has_own_retention = (amount & 4) != 0;
     return keep_expired(is_variant && may_pause_cluster);
   }
-  // Kafka keeps such a marker, so the source is not disguised.
-  if (what == kMarker) return miss_marker(is_variant);
+  if (what == kMarker)
+    return miss_marker(is_variant, (amount & 4) != 0 && sites_.replicas(from_) == 1);
   // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
   if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
   if (what == kTombstone) return miss_tombstone(is_variant);
@@ -156,8 +157,26 @@ Result<> Trial::miss_tombstone(bool lowers) {
   return end();
 }
 
-// The rate holds the first copy between a record and its old marker, until the source drops both.
-Result<> Trial::miss_marker(bool aborts_next) {
+Result<> Trial::give_up_commit() {
+  const PartitionKey key{judge_.find(from_, name_)->id, 0};
+  SimDisk& disk = sites_.world.disk(sites_.cluster(from_).broker(0));
+  for (const auto& [path, file] : disk.image().files()) {
+    if (!path.contains(key.topic.text()) || !path.ends_with(".compacted")) continue;
+    const size_t position = file->read_durable(0, file->size()).find(kKeyOfCommit);
+    if (position != std::string::npos && disk.rot_at(path, position, 1, 1, c_.draws))
+      log(from_).has_lost_commit = true;
+  }
+  // The read makes the broker notice the damage.
+  return insist("give up a marker", [&]() -> Result<> {
+    if (programs_.read_all(c_, key, /*committed=*/true)) return {};
+    TRY(client::Admin(c_.at(from_)).elect_unclean(c_.task, at(from_), soon()));
+    ++judge_.reached["commit markers given up at a source"];
+    return programs_.read_all(c_, key, /*committed=*/true);
+  });
+}
+
+// The rate holds the first copy between a record and its old marker, until the source drops that.
+Result<> Trial::miss_marker(bool aborts_next, bool by_damage) {
   const auto transact = [&](const std::string& key, bool commits) {
     return insist("end a transaction",
                   [&] { return programs_.transact_key(c_, from_, name_, key, commits); });
@@ -175,12 +194,14 @@ Result<> Trial::miss_marker(bool aborts_next) {
     return require(judge_.find(to_, at(to_).topic) != nullptr);
   }));
   TRY(c_.sleep(500_ms));
-  TRY(write("a"));
+  TRY(by_damage ? give_up_commit() : write("a"));
   if (aborts_next) TRY(transact("d", /*commits=*/false));
   TRY(c_.sleep(1_s));
   spec_.rate_bytes = 0;
   TRY(add());
-  return end();
+  TRY(end());
+  // The checker of compaction knows nothing of this damage.
+  return by_damage ? person_.remove(c_, *judge_.find(from_, name_)) : Result<>();
 }
 
 // The copy is compared with cold records, and then moves its own fillers to its bucket.

@@ -53,7 +53,8 @@ class Trial {
   std::set<Offset> offsets_at(Site site);
   Result<> expire_tombstone_of(std::string_view key);
   Result<> miss_tombstone(bool lowers);
-  Result<> miss_marker(bool aborts_next);
+  Result<> give_up_commit();
+  Result<> miss_marker(bool aborts_next, bool by_damage);
   Result<> cross_cold_gaps();
   Result<> keep_jobs(bool is_compacted);
   Result<> read_at_source(const std::string& group, Offset until);

@@ -85,6 +85,7 @@ void Comparison::begin_pass(Offset from) {
   only_ours_.clear();
   only_theirs_.clear();
   ended_.clear();
+  awaited_.reset();
   covered_ = plan_.end;
 }
 
@@ -92,6 +93,11 @@ void Comparison::note_unmatched(Unmatched& all, const Item& item, ProducerId ope
   if (plan_.tail || item.offset >= covered_) return;
   all[{item.key, open}] = item.offset;
   if (only_ours_.size() + only_theirs_.size() >= plan_.keys_max) covered_ = item.offset + 1;
+}
+
+void Comparison::replace_ours(uint64_t key) {
+  only_ours_.erase(only_ours_.lower_bound({key, ProducerId(INT64_MIN)}),
+                   only_ours_.upper_bound({key, ProducerId(INT64_MAX)}));
 }
 
 bool Comparison::is_open(const Item& item) const {
@@ -107,7 +113,7 @@ void Comparison::take_ours(const Item& item, bool is_common) {
     if (!is_common) note_unmatched(only_ours_, item, item.producer);
     return;
   }
-  only_ours_.erase({item.key, kNoProducer});
+  replace_ours(item.key);
   if ((!is_common || deleted_.contains(item.key)) && item.kind == Item::Kind::kValue &&
       !plan_.accepts_gap)
     note_unmatched(only_ours_, item, kNoProducer);
@@ -128,12 +134,22 @@ void Comparison::take_theirs(const Item& item, bool is_common) {
   only_theirs_.erase({item.key, kNoProducer});
   // A record that the copy will never have replaces nothing here.
   if (is_common || is_uncopied)
-    only_ours_.erase(only_ours_.lower_bound({item.key, ProducerId(INT64_MIN)}),
-                     only_ours_.upper_bound({item.key, ProducerId(INT64_MAX)}));
+    replace_ours(item.key);
   else if (item.kind == kValue)
     note_unmatched(only_theirs_, item, kNoProducer);
   else if (tombstones_.size() < plan_.keys_max)
     tombstones_.insert(item.key);
+}
+
+// The source may have removed an aborted record whose marker another transaction still hides.
+bool Comparison::awaits_marker() {
+  if (!awaited_) awaited_ = theirs_.excerpt->high_watermark;
+  return theirs_.excerpt->end < *awaited_ && std::ranges::any_of(
+                                                 only_ours_,
+                                                 [this](const auto& one) {
+                                                   return one.first.second != kNoProducer &&
+                                                          !ended_.contains(one.first.second);
+                                                 });
 }
 
 // Both logs are compacted during a pass, so a record may have gone with its tombstone after it was
@@ -179,6 +195,10 @@ Result<std::optional<Comparison::Finding>> Comparison::step(Task& task) {
     const Offset here =
         ours_.item && ours_.item->offset < theirs_.excerpt->end ? ours_.item->offset : kEnded;
     const Offset at = std::min(here, there);
+    if (at == kEnded && awaits_marker()) {
+      theirs_.excerpt.reset();
+      return fail(Errc::kBusy);
+    }
     if (at == kEnded || (at >= covered_ && only_ours_.empty() && only_theirs_.empty()))
       return end_pass();
     if (here == there) {

@@ -34,10 +34,11 @@ class Comparison {
 
   Comparison(Plan plan, Read copy, Read source);
   /// Reads each log at most once. Returns nothing until it is done. Always pass the same task.
-  /// Errors: those of the reads, after which it can go on; kCorrupt; kCancelled.
+  /// Errors: kBusy and those of the reads, after which it can go on; kCorrupt; kCancelled.
   Result<std::optional<Finding>> step(Task& task);
   /// It reads the whole log, and may hold much memory.
   bool is_long() const { return !plan_.tail; }
+  Offset end() const { return plan_.end; }
 
  private:
   struct Item {
@@ -66,8 +67,10 @@ class Comparison {
   using Unmatched = std::map<std::pair<uint64_t, ProducerId>, Offset>;
 
   void begin_pass(Offset from);
+  bool awaits_marker();
   std::optional<Finding> end_pass();
   void note_unmatched(Unmatched& all, const Item& item, ProducerId open);
+  void replace_ours(uint64_t key);
   bool is_open(const Item& item) const;
   void take_ours(const Item& item, bool is_common);
   void take_theirs(const Item& item, bool is_common);
@@ -86,8 +89,9 @@ class Comparison {
   Cursor theirs_;
   Unmatched only_ours_;
   Unmatched only_theirs_;
-  std::set<ProducerId> ended_;  ///< Those of Plan::open of which the source has shown a marker.
-  Offset covered_;              ///< Records from here on are left to the next pass.
+  std::set<ProducerId> ended_;     ///< Those of Plan::open of which the source has shown a marker.
+  std::optional<Offset> awaited_;  ///< The source's high watermark when it was read to its end.
+  Offset covered_;                 ///< Records from here on are left to the next pass.
 };
 
 }  // namespace taffrail::mirror

@@ -63,15 +63,22 @@ Result<LogExcerpt> read_own_log(Task& task, Partition* partition, Offset from, B
   return read;
 }
 
+std::unexpected<Error> stable_only_until(Offset end) {
+  return fail(Errc::kUnavailable,
+              fmt::format("the source's records are stable only up to offset {}", end.value));
+}
+
 // A comparison keeps its place while a read is busy. That wait is bounded, because the other long
 // comparisons wait too (I-F7).
 Comparison::Read with_bounded_wait(Runtime& runtime, Comparison::Read read) {
-  return [&runtime, read = std::move(read), limit = Instant::never()](Task& task,
-                                                                      Offset from) mutable {
+  return [&runtime, read = std::move(read), limit = Instant::never()](
+             Task& task, Offset from) mutable -> Result<LogExcerpt> {
     Result<LogExcerpt> excerpt = read(task, from);
-    limit = excerpt ? Instant::never() : std::min(limit, runtime.now() + kBusyReadTime);
-    if (runtime.now() >= limit) excerpt.error().code = Errc::kUnavailable;
-    return excerpt;
+    const bool waits = !excerpt || (from >= excerpt->end && from < excerpt->high_watermark);
+    limit = waits ? std::min(limit, runtime.now() + kBusyReadTime) : Instant::never();
+    if (runtime.now() < limit) return excerpt;
+    return excerpt ? stable_only_until(excerpt->end)
+                   : fail(Errc::kUnavailable, excerpt.error().message);
   };
 }
 
@@ -181,8 +188,30 @@ void Fetcher::go_on(PartitionCopy& copy) {
     copy.level_at = std::max(copy.level_at.value_or(copy.goal_at), copy.goal_at);
     copy.goal = kNoOffset;
   }
+  if (!report_level(copy, *partition)) return rest(copy);
   if (!memory_.admits(copy.at.key) || !source_->seek(copy.at)) return rest(copy);
   resting_.erase(copy.at.key);
+}
+
+// I-F1: the partition may forget a transaction only if its records are replaced. If the source has
+// given up just the marker, a copy of this log would lose them at the producer's next abort.
+bool Fetcher::report_level(PartitionCopy& copy, const Partition& partition) {
+  if (!copy.level) return true;
+  const auto [start, stable] = *copy.level;
+  Mirroring& mirroring = partition.mirroring();
+  if (const Offset below = std::min(stable, mirroring.latest().gap_end); copy.checked_end < below) {
+    const ReadView view = partition.view();
+    if (view.high_watermark < view.log_end || !partition.leads_with_all_applied()) return false;
+    const Offset from = std::max(start, first_comparable(partition));
+    if (from < below && partition.producer_table().oldest_open().value_or(below) < below) {
+      begin_comparison(copies_.at(copy.at.key), from, std::nullopt);
+      return false;
+    }
+    copy.checked_end = below;
+  }
+  mirroring.note_level(*mirroring.ticket(), start, stable);
+  copy.level.reset();
+  return true;
 }
 
 void Fetcher::note_ends(PartitionCopy& copy, Offset start, Offset end) {
@@ -350,9 +379,7 @@ void Fetcher::begin_comparison(const CopyPtr& copy, Offset start, std::optional<
     heard_ = runtime_.now();
     for (const Slice& batch : read.batches) compared_bytes_ += batch.size();
     if (read.end >= view.last_stable) return read;
-    return fail(
-        Errc::kUnavailable,
-        fmt::format("the source's records are stable only up to offset {}", read.end.value));
+    return stable_only_until(read.end);
   };
   comparisons_[copy->at.key] = std::make_shared<Comparison>(
       std::move(plan), with_bounded_wait(runtime_, ours), with_bounded_wait(runtime_, theirs));
@@ -388,6 +415,7 @@ Result<bool> Fetcher::compare(Task& task) {
     }
     copy->has_common_tail = true;
     copy->may_cross_gaps = comparison->is_long();
+    if (comparison->is_long()) copy->checked_end = comparison->end();
     copy->trouble.clear();
   }
   if (compared_bytes_ > 0) TRY(owner_.pace(task, std::exchange(compared_bytes_, 0)));
@@ -450,8 +478,15 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, I
       return give_back(copy, "the source's lower delete.retention.ms has not been copied yet");
     // I-F2: the config may have been lower for a while, when nobody here could see it.
     const Offset start = std::max(fetched.start, first_comparable(*partition));
+    // I-F1: the source may have given up a commit marker in the gap since the last comparison.
+    std::set<Offset> aborts;
+    if (fetched.stable != kNoOffset) aborts = partition->mirroring().aborts_across_gaps(piece);
+    if (!std::ranges::includes(copy->doubted, aborts)) {
+      copy->doubted = aborts;
+      copy->may_cross_gaps = false;
+    }
     if (start >= partition->view().log_end) copy->may_cross_gaps = true;
-    if (fetched.delete_retention_ms && !copy->may_cross_gaps)
+    if ((fetched.delete_retention_ms || !aborts.empty()) && !copy->may_cross_gaps)
       return begin_comparison(copy, start, std::nullopt);
     const auto fault = partition->mirroring().append(*partition->mirroring().ticket(), piece,
                                                      runtime_.now() - asked);
@@ -461,10 +496,7 @@ void Fetcher::append(Task& task, const CopyPtr& copy, FetchedRecords& fetched, I
       return give_back(copy, fault->message);
     if (fault) break;
   }
-  if (end >= fetched.end)
-    if (const Partition* partition = find_ready(*copy))
-      partition->mirroring().note_level(*partition->mirroring().ticket(), fetched.start,
-                                        fetched.stable);
+  if (end >= fetched.end) copy->level = {fetched.start, std::min(fetched.stable, fetched.end)};
   if (end > fetched.from) {
     copy->failures = 0;
     copy->trouble.clear();

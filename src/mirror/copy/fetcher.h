@@ -29,6 +29,10 @@ struct PartitionCopy {
   bool has_common_tail = false;  ///< A Comparison has stood in for the last batch.
   /// It was empty or compared, and has been catching up without a break since.
   bool may_cross_gaps = false;
+  std::set<Offset> doubted = {};  ///< The abort markers that last called for a Comparison.
+  Offset checked_end = {};        ///< No open transaction has had its marker given up below this.
+  /// The source's start and last stable offset when the log had all its records.
+  std::optional<std::pair<Offset, Offset>> level = {};
   int failures = 0;  ///< Since the last progress.
   std::string trouble = {};
   std::optional<Instant> suspected_since = {};  ///< The source has shown a reason to stop.
@@ -84,6 +88,8 @@ class Fetcher {
   void give_back(CopyPtr copy, const std::string& why);
   void rest(PartitionCopy& copy);
   void go_on(PartitionCopy& copy);
+  /// Tells the partition of PartitionCopy::level. Returns false if the copy must rest first.
+  bool report_level(PartitionCopy& copy, const Partition& partition);
   void note_ends(PartitionCopy& copy, Offset start, Offset end);
 
   Result<> step(Task& task);

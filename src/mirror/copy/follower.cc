@@ -60,6 +60,7 @@ void SourceFollower::put(PartitionCopy copy) {
   }
   copy.fetcher = nullptr;
   copy.is_verified = copy.has_common_tail = copy.may_cross_gaps = false;
+  copy.level.reset();
   slot = std::make_shared<PartitionCopy>(std::move(copy));
   seek_soon(*slot);
 }

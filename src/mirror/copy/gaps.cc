@@ -41,7 +41,9 @@ Result<LogExcerpt> BrokerSource::read_stable(Task& task, const ReadPosition& at,
     const auto ids = TRY(read_ids(task, {at.topic}));
     TRY(check_id(ids, at));
   }
-  LogExcerpt read{.start = part.log_start_offset, .end = part.last_stable_offset};
+  LogExcerpt read{.start = part.log_start_offset,
+                  .end = part.last_stable_offset,
+                  .high_watermark = part.high_watermark};
   for (Slice rest = part.records.flat(); const auto batch = BatchView::of(rest);) {
     read.batches.push_back(rest.sub(0, batch->size_bytes()));
     rest.remove_prefix(batch->size_bytes());

@@ -60,6 +60,7 @@ struct LogExcerpt {
   std::vector<AbortedTransaction> aborted = {};
   Offset start = {};  ///< The bounds of what can be read.
   Offset end = {};
+  Offset high_watermark = {};
 };
 
 /// One fiber uses it. After an error of verify() or fetch() itself, it can only be closed.

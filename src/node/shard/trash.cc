@@ -6,6 +6,7 @@
 #include "consensus/raft/configuration.h"
 #include "node/balance/balancer_status.h"
 #include "storage/checkpointer.h"
+#include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
 namespace taffrail {
@@ -372,6 +373,10 @@ ClosedLog ShardTrash::describe(const Log& log, const Item& item) const {
                 .committed = log.committed_offset(),
                 .end = log.next_offset(),
                 .is_founder = log.promise().joined() == 0};
+  if (const auto file = log.compacted()) {
+    out.clean_point = file->state().next_offset;
+    out.forgotten_below = file->state().forgotten_below;
+  }
   if (const std::optional<Configuration> members = newest_members(log)) {
     out.can_vote = !log.promise().possibly_longer() && members->revision >= log.promise().joined();
     out.voters = members->voters;

@@ -8,6 +8,7 @@
 
 #include "partition/partition_state.h"
 #include "record/builder.h"
+#include "record/control.h"
 #include "runtime/limit.h"
 
 namespace taffrail {
@@ -170,6 +171,26 @@ std::optional<Fault> Mirroring::append(MirrorTicket given, const Slice& records,
   if (found.stop != MirrorStop::kNone) return halt(found.stop, found.flaw);
   if (!found.flaw.empty()) return invalid_source_batch(found.flaw);
   return std::nullopt;
+}
+
+std::set<Offset> Mirroring::aborts_across_gaps(const Slice& records) const {
+  std::set<Offset> aborts;
+  Offset gap_end = latest().gap_end;
+  Offset end = p_.log.next_offset();
+  std::set<ProducerId> ended;
+  BatchWalk walk(records.view());
+  while (const auto batch = walk.next().value_or(std::nullopt)) {
+    if (batch->is_control() && batch->codec() != Codec::kNone) break;  // append() refuses it.
+    if (batch->next_offset() <= end) continue;
+    if (shows_gap(*batch, end)) gap_end = batch->next_offset();
+    end = batch->next_offset();
+    const std::optional<EndMarker> marker = read_end_marker(*batch);
+    if (!marker || !ended.insert(marker->producer).second || marker->commit) continue;
+    const ProducerState* producer = p_.producers.find(marker->producer);
+    if (producer != nullptr && producer->open != kNoOffset && producer->open < gap_end)
+      aborts.insert(batch->base_offset());
+  }
+  return aborts;
 }
 
 Result<> Mirroring::put(const Slice& bytes, const BatchView& batch) {

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 
@@ -52,6 +53,8 @@ class Mirroring {
   /// of any append; kReadOnly if the partition is stopped, which this call may have decided.
   /// `age` is the time since the source was asked for them.
   std::optional<Fault> append(MirrorTicket ticket, const Slice& records, Duration age = {});
+  /// The markers in `records` that abort a transaction which has been open since before a gap.
+  std::set<Offset> aborts_across_gaps(const Slice& records) const;
   /// The log has all that the source had when these were its start and its last stable offset.
   void note_level(MirrorTicket ticket, Offset start, Offset stable);
   /// The source has nothing below `to`, which begins a batch or ends its log. Fills up to there,

@@ -103,6 +103,9 @@ void LogOutline::restore(const LogState& state, const RecoveredFiles& files) {
   if (state.flushed.index > state.prefix.index) {
     last_ = state.flushed;
     next_offset_ = state.flushed_offset;
+    // A patch may have given that entry a later term since the checkpoint.
+    for (const auto& patch : files.patches)
+      if (!patch->terms().empty()) last_.term = std::max(last_.term, patch->terms().back().term);
     // A hole at the end hides where its terms began, but the last term is still known.
     if (terms_.empty() || terms_.back().term != last_.term)
       terms_.push_back({last_.index, last_.term, next_offset_});

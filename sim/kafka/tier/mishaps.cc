@@ -229,13 +229,22 @@ Result<> Operator::lose_log(Client& c, int64_t amount) {
   return restore_lost(c, key, line);
 }
 
-Result<> Operator::recover(Client& c) {
-  TRY(insist(c, "see leaders", [&]() -> Result<> {
+Result<> Operator::recover(Client& c, const Fault& loss) {
+  const auto has_leaders = [&]() -> Result<> {
     TRY(ask(c, {Action::kStatus}));
     return require(std::ranges::none_of(judge_.partitions(kEast), [&](const PartitionKey& key) {
       return judge_.log(key).is_unsure;
     }));
-  }));
+  };
+  TRY(insist(c, "see leaders", has_leaders));
+  // Around a repeated rewind, backups see the old disks before the operator has corrected anything.
+  if (TierStep{loss.words[0]} == TierStep::kRewind && loss.amount == 1 && sites_.has_copy()) {
+    TRY(c.sleep(loss.duration));
+    ++judge_.reached["second rewinds"];
+    TRY(sites_.outside(c, [this] { sites_.rewind(); }));
+    TRY(insist(c, "see leaders again", has_leaders));
+    TRY(c.sleep(loss.duration));
+  }
   for (const char* name : {kOrders, kTable}) {
     if (Topic* topic = judge_.find(kEast, name); topic && topic->is_doomed) TRY(remove(c, *topic));
     TRY(create(c, name));
@@ -244,7 +253,7 @@ Result<> Operator::recover(Client& c) {
     if (const Branch& log = judge_.log(key); log.revived > log.start)
       TRY(insist(c, "delete records again", [&] { return trim(c, key, log.revived); }));
   programs_.start();
-  return {};
+  return c.sleep(loss.duration);
 }
 
 }  // namespace taffrail::sim::tiers

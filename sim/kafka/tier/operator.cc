@@ -93,7 +93,7 @@ Result<> Operator::take_steps(Client& c) {
     if (loses) {
       // A new client knows no epoch that the cluster has lost.
       sites_.spawn("sites/operator", [this, step](Client& fresh) {
-        if (recover(fresh) && fresh.sleep(step.duration)) (void)take_steps(fresh);
+        if (recover(fresh, step)) (void)take_steps(fresh);
       });
       return {};
     }

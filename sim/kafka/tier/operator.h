@@ -95,7 +95,7 @@ class Operator {
   /// Deletes the partition's topic, restores it, and backs the copy up.
   Result<PartitionKey> replace_by_copy(Client& c, const PartitionKey& key);
   /// Repeats the deletions that a loss has undone, and starts the programs again.
-  Result<> recover(Client& c);
+  Result<> recover(Client& c, const Fault& loss);
 
   Sites& sites_;
   Judge& judge_;

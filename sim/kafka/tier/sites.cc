@@ -186,8 +186,11 @@ void Sites::rewind() {
   restart_after_loss();
   auto image = copies_.begin();
   for (uint32_t i = 0; i < sizes_[kEast]; ++i)
-    for (uint32_t d = 0; d < scenario.directories; ++d)
-      std::swap(world.disk(cluster(kEast).broker(i), d).image(), *image++);
+    for (uint32_t d = 0; d < scenario.directories; ++d) {
+      SimDisk& disk = world.disk(cluster(kEast).broker(i), d);
+      disk.image() = std::move(*image);
+      *image++ = copy_of(disk, knob(world, Knob::kTiers));
+    }
   judge.metadata_seen[kEast] = copied_metadata_;
 }
 

@@ -72,10 +72,11 @@ void add_rewind_during_removal(themes::Script& play) {
   using enum TierStep;
   const Duration expiry = Duration{play.s.stated.at("tier.interval")} * 8;
   add_tier_step(play, kCopyDisks);
-  play.s.faults.back().duration = expiry + play.ms(1'500, 3'500);
+  const bool is_repeated = play.one_in(2);
+  play.s.faults.back().duration = expiry + play.ms(1'500, 3'500) + (is_repeated ? 2_s : 0_s);
   add_tier_step(play, play.one_of({kDisable, kExclude}), 0, play.ms(300, 900));
   play.wait(expiry);
-  add_tier_step(play, kRewind, 0, play.ms(1'000, 3'000));
+  add_tier_step(play, kRewind, is_repeated ? 1 : 0, play.ms(1'000, 3'000));
 }
 
 void add_faults_at_tier_notes(themes::Script& play, Instant from) {

@@ -9,6 +9,10 @@
 namespace taffrail::tier {
 namespace {
 
+// Every election reads the cluster's own backups, but only a loss leaves those of other histories.
+constexpr size_t kRecentOwnMax = 16;
+constexpr size_t kRecentForeignMax = 256;
+
 // Ids begin with their time, as in 20260101T000006026Z-NAME, and so sort by it.
 bool is_id_of_backup(std::string_view name) { return name.find("Z-") == 18; }
 
@@ -32,6 +36,8 @@ Result<> Precedents::refresh(Task& task, Shard& shard, Instant since) {
 }
 
 // It reads this cluster's newest backup, its newest whole one, and the newest of another history.
+// A second loss may undo what those backups rest on, so it also reads each that was still the
+// newest when a late removal may have been sent.
 Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& shard) {
   backup::Steward steward{shard, Term{}};
   TRY(steward.open(task));
@@ -42,12 +48,20 @@ Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& s
   std::vector<Precedent> found;
   bool has_own = false;
   bool has_foreign = false;
+  bool has_last = false;
+  WallTime newest;
+  std::optional<WallTime> replaced;
   for (const auto& [id, dated] : listed | std::views::reverse) {
+    if (!is_id_of_backup(id)) continue;
     const auto item = own.find(id);
     const bool is_foreign = item == own.end();
+    newest = std::max(newest, dated);
+    const bool is_recent = found.size() < (is_foreign ? kRecentForeignMax : kRecentOwnMax) &&
+                           newest.ms - replaced.value_or(newest).ms < kLateRequestMax.ms();
+    replaced = dated;
     // No table lay behind the backups before such a one, or its objects were found.
     const bool is_last = !is_foreign && item->second.is_whole;
-    if (!is_id_of_backup(id) || (is_foreign ? has_foreign : has_own && !is_last)) continue;
+    if (!is_recent && (has_last || (is_foreign ? has_foreign : has_own && !is_last))) continue;
     has_foreign |= is_foreign;
     Precedent& one = found.emplace_back(Precedent{dated, is_foreign});
     const Result<Manifest> manifest =
@@ -62,7 +76,7 @@ Result<std::vector<Precedents::Precedent>> Precedents::read(Task& task, Shard& s
     for (const TierPartition& entry : manifest->partitions)
       if (entry.line != 0 && shard.broker().find_partition(entry.key) != nullptr)
         one.partitions[entry.key] = {entry.line, {entry.generation, entry.start}};
-    if (is_last) break;
+    has_last |= is_last;
   }
   return found;
 }

@@ -19,6 +19,13 @@ namespace {
 constexpr int32_t kUndeletePartitionsMax = 1'000'000;
 constexpr ByteCount kUndeleteAppendBytes = 4_MiB;
 
+bool has_records(const BatchView& batch) { return !batch.is_control() && batch.record_count() > 0; }
+
+// Compaction keeps only committed records, so these need no marker.
+bool is_known_committed(const ClosedLog& log, const BatchView& batch) {
+  return has_records(batch) && batch.base_offset() < log.clean_point;
+}
+
 /// What the first reading has found in one partition.
 struct CopyPlan {
   struct Stretch {
@@ -31,6 +38,7 @@ struct CopyPlan {
   /// Both readings take a batch from the same log, because replicas compact at different times.
   std::vector<Stretch> stretches;
   std::map<ProducerId, Offset> open;
+  std::map<ProducerId, Offset> undecided;  ///< Like `open`, for records that need the marker.
   /// The ends of aborted and open transactions, by their producers and first offsets.
   std::map<std::pair<ProducerId, Offset>, Offset> omitted;
   Offset start;  ///< It may lie within a batch.
@@ -47,19 +55,21 @@ struct CopyPlan {
     }
     return false;
   }
-  void note(const BatchView& batch) {
-    if (!batch.is_control() && batch.record_count() > 0) {
-      if (batch.is_transactional()) open.try_emplace(batch.producer_id(), batch.base_offset());
+  void note(const ClosedLog& log, const BatchView& batch) {
+    if (has_records(batch) && batch.is_transactional()) {
+      open.try_emplace(batch.producer_id(), batch.base_offset());
+      if (!is_known_committed(log, batch))
+        undecided.try_emplace(batch.producer_id(), batch.base_offset());
     } else if (const auto marker = read_end_marker(batch)) {
+      undecided.erase(marker->producer);
       const auto ended = open.extract(marker->producer);
       if (ended && !marker->commit) omitted[{ended.key(), ended.mapped()}] = batch.base_offset();
     }
   }
   void omit_open(Offset end) {
-    for (const auto& [producer, first] : std::exchange(open, {})) {
-      omitted[{producer, first}] = end;
+    for (const auto& [producer, first] : std::exchange(open, {})) omitted[{producer, first}] = end;
+    for (const auto& [producer, first] : std::exchange(undecided, {}))
       result.open.emplace_back(producer, first);
-    }
   }
   bool omits(const BatchView& batch) const {
     auto range = omitted.upper_bound({batch.producer_id(), batch.base_offset()});
@@ -96,7 +106,7 @@ class Undeletion {
   Result<std::vector<UndeletedPartition>> run(Task& task);
 
  private:
-  using Visit = std::function<Result<>(const BatchView&)>;
+  using Visit = std::function<Result<>(const ClosedLog&, const BatchView&)>;
 
   Instant soon() const { return cluster_.runtime().now() + options_.timeout; }
   std::string absent_brokers() const;
@@ -220,7 +230,7 @@ Result<std::optional<Offset>> Undeletion::walk(Task& task, CopyPlan::Stretch& st
     BatchWalk batches(as_bytes(reply.batches));
     while (const std::optional<BatchView> batch = TRY(batches.next())) {
       if (!batch->check_crc()) return fail(Errc::kCorrupt, "a batch arrived with a wrong checksum");
-      if (batch->base_offset() < stretch.end) TRY(visit(*batch));
+      if (batch->base_offset() < stretch.end) TRY(visit(*stretch.log, *batch));
       stretch.from = std::min(batch->next_offset(), stretch.end);
     }
     if (stretch.from <= asked) return client::mismatched_response("DescribeLogDirs");
@@ -267,15 +277,15 @@ Result<> Undeletion::plan(Task& task, size_t partition) {
   return note_incomplete(partition,
                          (earlier.empty() ? "" : earlier + ", and ") +
                              "its damaged logs may be compacted differently, so deleted keys or "
-                             "aborted records may return");
+                             "aborted records may return, and committed records may be missing");
 }
 
 Result<> Undeletion::choose_stretches(Task& task, size_t partition,
                                       const std::vector<const ClosedLog*>& preferred) {
   CopyPlan& made = plans_[partition];
   const ClosedLog& best = *made.logs.front();
-  const Visit note = [&](const BatchView& batch) {
-    made.note(batch);
+  const Visit note = [&](const ClosedLog& log, const BatchView& batch) {
+    made.note(log, batch);
     return Result<>();
   };
   for (Offset at = made.start; at < best.end;) {
@@ -331,12 +341,13 @@ Result<> Undeletion::copy(Task& task, const PartitionKey& key) {
                         .partitions = {{.key = key, .source_start = planned.start}}};
   Offset end;
   int64_t timestamp_ms = 0;
-  const Visit send = [&](const BatchView& batch) -> Result<> {
+  const Visit send = [&](const ClosedLog& log, const BatchView& batch) -> Result<> {
     timestamp_ms = batch.max_timestamp();
-    if (planned.omits(batch)) return {};
+    const bool lacks_commit = planned.omits(batch);
+    if (lacks_commit && !is_known_committed(log, batch)) return {};
     if (request.batches.size() + batch.size_bytes() > kUndeleteAppendBytes)
       TRY(append(task, request));
-    request.batches += as_text(batch.bytes());
+    request.batches += as_text(lacks_commit ? without_transaction(batch).view() : batch.bytes());
     end = batch.next_offset();
     if (!batch.is_control())
       planned.result.records +=

@@ -9,10 +9,10 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "partition/stand_ins.h"
+#include "record/control.h"
 #include "storage/compaction/compacted_file.h"
 #include "storage/store.h"
 
@@ -36,7 +36,7 @@ class UnmarkedBatches {
     if (batch.is_control()) open_.erase(batch.producer_id());
     if (batch.is_control() || !batch.is_transactional()) return entry;
     if (unmarked_.contains(batch.base_offset()))
-      entry.payload = without_transaction(entry.payload.view(), batch.attributes());
+      entry.payload = without_transaction(batch);
     else
       open_[batch.producer_id()].push_back(batch.base_offset());
     return entry;
@@ -55,18 +55,6 @@ class UnmarkedBatches {
   bool has_news() const { return has_news_; }
 
  private:
-  static Slice without_transaction(ByteView batch, uint16_t attributes) {
-    ByteWriter head;
-    head.u16(static_cast<uint16_t>(attributes & ~BatchAttributes::kTransactional));
-    const ByteView rest = batch.subspan(BatchLayout::kLastOffsetDelta);
-    ByteWriter out;
-    out.bytes(batch.first(BatchLayout::kCrc));
-    out.u32(crc32c(rest, crc32c(head.view())));
-    out.bytes(head.view());
-    out.bytes(rest);
-    return Slice(out.view());
-  }
-
   std::map<ProducerId, std::vector<Offset>> open_;
   std::set<Offset> unmarked_;
   bool has_news_ = false;

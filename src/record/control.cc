@@ -1,5 +1,6 @@
 #include "record/control.h"
 
+#include "base/crc32c.h"
 #include "record/builder.h"
 
 namespace taffrail {
@@ -41,6 +42,18 @@ std::optional<EndMarker> read_end_marker(const BatchView& batch) {
   // Later versions may add to both.
   if (!key.ok() || !value.ok() || (type != kAbort && type != kCommit)) return std::nullopt;
   return EndMarker{batch.producer_id(), batch.producer_epoch(), type == kCommit, coordinator_epoch};
+}
+
+Slice without_transaction(const BatchView& batch) {
+  ByteWriter head;
+  head.u16(static_cast<uint16_t>(batch.attributes() & ~BatchAttributes::kTransactional));
+  const ByteView rest = batch.bytes().subspan(BatchLayout::kLastOffsetDelta);
+  ByteWriter out;
+  out.bytes(batch.bytes().first(BatchLayout::kCrc));
+  out.u32(crc32c(rest, crc32c(head.view())));
+  out.bytes(head.view());
+  out.bytes(rest);
+  return Slice(out.view());
 }
 
 }  // namespace taffrail

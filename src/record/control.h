@@ -25,5 +25,7 @@ Slice make_end_marker(const EndMarker& marker, int64_t timestamp_ms);
 /// The marker in `batch`; nothing if it holds records, another kind of control record, or none that
 /// can be read: compaction may have emptied it.
 std::optional<EndMarker> read_end_marker(const BatchView& batch);
+/// A copy of `batch` that needs no marker, for records that are known to be committed.
+Slice without_transaction(const BatchView& batch);
 
 }  // namespace taffrail

@@ -25,9 +25,10 @@ namespace {
 
 class LossDrillRun final : public ClientActivity {
  public:
-  LossDrillRun(SimCluster& cluster, LossDrill drill)
+  LossDrillRun(SimCluster& cluster, LossDrill drill, std::map<std::string, uint64_t>& reached)
       : ClientActivity(cluster, 1, 86'400_s),
         drill_(drill),
+        reached_(reached),
         draws_(world_.stream(StreamKind::kWorkload)) {}
   void start() override;
 
@@ -94,10 +95,12 @@ class LossDrillRun final : public ClientActivity {
   void late_copy();
   void merged_file();
   void mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_enough);
+  void undelete(bool partial);
   void undelete_before_repair();
   void lost_commit();
 
   const LossDrill drill_;
+  std::map<std::string, uint64_t>& reached_;
   Stream& draws_;
   client::TopicPartition at_{kName, 0};
   PartitionKey key_;
@@ -350,6 +353,8 @@ void LossDrillRun::only_replica() {
     victim.may_be_lost = draws_.hits(1, 2, "in the record");
     damage_everywhere(key_, victim.entry,
                       victim.may_be_lost ? Harm::kPayload : Harm::kOneBitOfHeader);
+    if (round == 2 && draws_.hits(1, 3, "an undelete") && await_start() && trash_topic())
+      return undelete(/*partial=*/true);
     if (!give_up_damage()) return;
   }
   if (draws_.hits(1, 2, "another start")) restart_all();
@@ -659,7 +664,18 @@ void LossDrillRun::mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_
     if (done || (may_fail && done.error().code == Errc::kCorrupt)) return {};
     return std::unexpected(done.error());
   });
+  ++reached_[is_back ? "undeletes around damage" : "undeletes refused for damage"];
   if (is_back) judge_table(/*may_be_lost=*/false);
+}
+
+void LossDrillRun::undelete(bool partial) {
+  if (!await_start() || !settle()) return;
+  const auto order = [partial](Client& c) -> Result<> {
+    TRY(admin::undelete(c.task, c.view, {.name = kName, .partial = partial}));
+    return {};
+  };
+  ++reached_[partial ? "undeletes across a gap" : "undeletes before a repair"];
+  if (as_client(order)) judge_records();
 }
 
 // The first broker stops when another has given up the damage, and returns after the deletion.
@@ -673,12 +689,7 @@ void LossDrillRun::undelete_before_repair() {
   blame(await_clients());
   if (!is_given_up || !trash_topic()) return;
   world_.restart(cluster_.broker(0));
-  if (!await_start() || !settle()) return;
-  const auto undelete = [](Client& c) -> Result<> {
-    TRY(admin::undelete(c.task, c.view, {.name = kName}));
-    return {};
-  };
-  if (as_client(undelete)) judge_records();
+  undelete(/*partial=*/false);
 }
 
 // A restore, an undelete and a mirror all replay the file, as this does.
@@ -691,11 +702,14 @@ void LossDrillRun::lost_commit() {
     return producer.commit(c.task, c.in(30_s));
   });
   world_.run_for(1_s);
-  if (draws_.hits(1, 2, "a later record") && !put("later", "new")) return;
+  if (draws_.hits(1, 2, "a later record") && put("later", "new"))
+    written_.push_back({"new", last_entry(key_)});
   world_.run_for(8_s);
+  const bool is_trashed = draws_.hits(1, 3, "in the trash") && trash_topic();
   checkpoint();
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) damage_compacted(i, false, kKeyOfCommit);
   restart_all();
+  if (is_trashed) return undelete(/*partial=*/true);
   if (draws_.hits(1, 2, "an undelete")) return undelete_before_repair();
   if (!give_up_damage()) return;
   judge_records();
@@ -751,7 +765,8 @@ ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   config.transactions.partitions = 1;
   config.groups.offsets_partitions = 1;
   config.housekeeping_interval = 500_ms;
-  if (drill >= LossDrill::kLostCommit) config.security.super_users = {"User:ANONYMOUS"};
+  if (drill >= LossDrill::kLostCommit || drill == LossDrill::kOnlyReplica)
+    config.security.super_users = {"User:ANONYMOUS"};
   config.security.acls = security::AclMode::kEnforce;
   config.security.allow_without_rules = true;
   return options;
@@ -759,9 +774,10 @@ ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
 
 }  // namespace
 
-std::optional<Violation> run_loss_drill(LossDrill drill, World& world) {
+std::optional<Violation> run_loss_drill(LossDrill drill, World& world,
+                                        std::map<std::string, uint64_t>& reached) {
   SimCluster cluster(world, options_of_loss_drill(drill, world.stream(StreamKind::kKnobs, 1)));
-  LossDrillRun run(cluster, drill);
+  LossDrillRun run(cluster, drill, reached);
   run.start();
   return world.failure() ? world.failure() : run.look();
 }

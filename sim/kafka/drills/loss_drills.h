@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 
 #include "sim/world/world.h"
 
@@ -38,7 +40,8 @@ enum class LossDrill : uint8_t {
 /// The bytes by which a commit marker is found in a file.
 inline constexpr std::string_view kKeyOfCommit("\x08\0\0\0\x01\x0c", 6);
 
-/// `world` must be empty.
-std::optional<Violation> run_loss_drill(LossDrill drill, World& world);
+/// `world` must be empty. It adds its counters to `reached`.
+std::optional<Violation> run_loss_drill(LossDrill drill, World& world,
+                                        std::map<std::string, uint64_t>& reached);
 
 }  // namespace taffrail::sim

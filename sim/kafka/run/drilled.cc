@@ -34,7 +34,7 @@ RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
   run("end.trash_drill", [&](World& world) { return run_trash_drill(world, report.reached); });
   run("end.loss_drill", [&](World& world) {
     report.reached["loss drills"] = 1;
-    return run_loss_drill(settings.get<LossDrill>("end.loss_drill"), world);
+    return run_loss_drill(settings.get<LossDrill>("end.loss_drill"), world, report.reached);
   });
   return report;
 }

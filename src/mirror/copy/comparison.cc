@@ -144,12 +144,12 @@ void Comparison::take_theirs(const Item& item, bool is_common) {
 // The source may have removed an aborted record whose marker another transaction still hides.
 bool Comparison::awaits_marker() {
   if (!awaited_) awaited_ = theirs_.excerpt->high_watermark;
-  return theirs_.excerpt->end < *awaited_ && std::ranges::any_of(
-                                                 only_ours_,
-                                                 [this](const auto& one) {
-                                                   return one.first.second != kNoProducer &&
-                                                          !ended_.contains(one.first.second);
-                                                 });
+  const auto lacks_marker = [this](const auto& one) {
+    const ProducerId producer = one.first.second;
+    return producer != kNoProducer && !ended_.contains(producer);
+  };
+  if (theirs_.excerpt->end >= *awaited_) return false;
+  return std::ranges::any_of(only_ours_, lacks_marker);
 }
 
 // Both logs are compacted during a pass, so a record may have gone with its tombstone after it was

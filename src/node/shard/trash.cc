@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "consensus/driver/intact.h"
 #include "consensus/raft/configuration.h"
 #include "node/balance/balancer_status.h"
 #include "storage/checkpointer.h"
@@ -30,6 +31,36 @@ std::optional<Configuration> newest_members(const Log& log) {
 std::string_view why_closed(Fate fate) {
   if (fate == Fate::kStray) return "the metadata neither assigns it nor records its removal";
   return fate == Fate::kDeleted ? "its topic was deleted" : "it has moved to other brokers";
+}
+
+// Where to go on after a failed read: after that batch, or after its chunk if the header is lost.
+Result<Offset> end_of_damage(Task& task, Log& log, Offset from) {
+  if (const auto file = log.compacted(); file && from < log.prefix_offset()) {
+    const IntactRun run = TRY(read_intact_run(task, *file, from));
+    return run.first > from ? run.first : run.end;
+  }
+  Offset next = from + 1;
+  LogIndex low = log.first_needed(from);
+  LogIndex high = low;
+  log.for_pieces([&](const LogPiece& piece) {
+    if (piece.base_offset <= from) {
+      next = std::max(next, piece.next_offset);
+      high = piece.next_index;
+    }
+    return piece.next_offset <= from;
+  });
+  while (low < high) {
+    const LogIndex middle = low + (high - low) / 2;
+    const Result<EntryMeta> meta = log.read_meta(task, middle);
+    if (!meta) break;
+    if (meta->next_offset() <= from) {
+      low = middle + 1;
+    } else {
+      next = meta->next_offset();
+      high = middle;
+    }
+  }
+  return next;
 }
 
 }  // namespace
@@ -398,12 +429,7 @@ Result<TrashReply> ShardTrash::read(Task& task, const TrashRequest& request) {
     for (const Slice& batch : TRY(batches)) reply.batches += as_text(batch.view());
     return reply;
   }
-  Offset next = request.from + 1;
-  log->for_pieces([&](const LogPiece& piece) {
-    if (piece.base_offset <= request.from) next = std::max(next, piece.next_offset);
-    return piece.next_offset <= request.from;
-  });
-  reply.damaged_until = next.value;
+  reply.damaged_until = TRY(end_of_damage(task, *log, request.from)).value;
   return reply;
 }
 

@@ -81,7 +81,7 @@ std::string RaftDoubts::trouble(RaftGroupState& g) {
     update_assignment(g);
     if (g.raft.majority_is_lost())
       return "the disks of too many of its voters were replaced, so no leader can be elected; an "
-             "unclean election makes the surviving replicas the voters";
+             "unclean election makes the surviving replicas the voters, so keep this disk";
   }
   if (!g.raft.in_doubt()) return {};
   const std::string lost = g.log.promise().doubts_only_unsynced()

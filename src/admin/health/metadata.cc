@@ -72,9 +72,9 @@ void report_missing_controller(const Presence& presence, bool damaged, Findings&
     why = "topics, configs and brokers cannot change until the metadata has a majority";
   } else if (damaged) {
     why = fmt::format(
-        "a replica is damaged, and the broker with a more complete log is down: start that broker. "
-        "If it is permanently gone, `topic elect {} 0 --unclean` elects a surviving replica and "
-        "discards the missing entries",
+        "a replica is damaged or on an empty disk: start the broker, or mount the disk, that has "
+        "the more complete log. If it is permanently gone, `topic elect {} 0 --unclean` elects a "
+        "surviving replica and discards the missing entries",
         kMetadataTopic);
   } else if (presence.voters.empty()) {
     why = "a majority of the brokers that vote on the cluster's metadata may be down";

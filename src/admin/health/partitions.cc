@@ -117,7 +117,8 @@ void check_partition(const std::string& topic, const PartitionView& p, const Pre
             ? fmt::format(
                   "a replica is damaged or on an empty disk: start the broker, or mount the disk, "
                   "that has the more complete log. If it is permanently gone, `topic elect {} {} "
-                  "--unclean` elects a surviving replica and discards the missing records",
+                  "--unclean` elects a surviving replica and discards the missing records. "
+                  "`topic elect --all --unclean` covers every partition without a leader",
                   printable(topic), p.index)
             : "a majority of its replicas is alive: an election is under way",
         damaged ? "damaged" : "");

@@ -325,6 +325,9 @@ class Promoter {
                                       topic.name_of(p), producer, first));
     }
     here_.say(task, "--force does not seal the source, so keep the clients away from it");
+    here_.say(task,
+              "retention goes by the configs that were copied last; if they may be outdated, "
+              "set taffrail.retention.paused on this cluster before the promotion");
     const int64_t age_ms = status().round_age_ms;
     here_.say(task, age_ms < 0 ? "the age of the groups' offsets is unknown"
                                : fmt::format("the groups' offsets are {} s old", age_ms / 1000));

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "admin/tier/tiers.h"
 #include "base/text/strings.h"
@@ -164,6 +165,27 @@ Result<ExitCode> tier_verify(Task& task, Session& session, const std::string& to
   });
 }
 
+Result<> note_topics_left_out(Task& task, Session& session, client::Cluster& cluster) {
+  const auto all = TRY(cluster.list_topics(task, session.deadline()));
+  const TierReply status = TRY(admin::ask_tiers(task, cluster, {}, session.deadline()));
+  std::set<std::string> names;
+  for (const client::TopicView& topic : all)
+    if (!topic.internal) names.insert(topic.name);
+  for (const TierTopic& topic : status.topics) names.erase(topic.name);
+  if (names.empty()) return {};
+  return session.out.note(task,
+                          "note: without taffrail.backup=true, backups lack the records of " +
+                              printable(joined_up_to(10, std::vector(names.begin(), names.end()))));
+}
+
+// The backups that follow the loss of a partition are whole, and lack its earlier records.
+Result<> warn_of_lost_partitions(Task& task, Session& session, client::Cluster& cluster) {
+  const TierReply status = TRY(admin::ask_tiers(task, cluster, {}, session.deadline()));
+  for (const TierFinding& one : status.findings)
+    if (one.name == "line kept") TRY(session.out.note(task, "warning: " + printable(one.text)));
+  return {};
+}
+
 Result<ExitCode> backup_create(Task& task, Session& session, const bool& keeps) {
   return with_bucket(task, session, [&](client::Cluster& cluster) -> Result<ExitCode> {
     const Result<BackupRecord> made =
@@ -173,6 +195,7 @@ Result<ExitCode> backup_create(Task& task, Session& session, const bool& keeps) 
           "`taffrail tier status` shows the uploads, and --timeout 10m waits longer");
     if (!made) return std::unexpected(made.error());
     TRY(session.out.table(task, table_of_backups({*made}, /*are_own=*/true)));
+    (void)note_topics_left_out(task, session, cluster);  // The backup is written in any case.
     return made->is_whole ? ExitCode::kOk : ExitCode::kUnhealthy;
   });
 }
@@ -192,6 +215,8 @@ Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Clust
       TRY(admin::choose_backup(task, cluster, what, at, session.deadline()));
   TRY(session.out.note(task, "using backup " + printable(chosen.id)));
   if (!chosen.trouble.empty()) TRY(session.out.note(task, printable(chosen.trouble)));
+  if (o.what.source.empty() && o.what.backup.empty())
+    TRY(warn_of_lost_partitions(task, session, cluster));
   if (o.is_dry_run) {
     what.id = "preview";
     return admin::ask_tiers(task, cluster,

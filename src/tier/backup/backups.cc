@@ -347,7 +347,8 @@ class Backups final : public Part {
     const std::string shared = why_shared(image(), reign_.unknown);
     if (!shared.empty()) findings.push_back({"bucket shared", "cluster", shared, true});
     if (const auto& error = reign_.removal_error; error && shared.empty())
-      findings.push_back({"removal stopped", "cluster", error->text(),
+      findings.push_back({"removal stopped", "cluster",
+                          "old objects stay in the bucket: " + error->text(),
                           is_lost(*error) || error->code == Errc::kRefused});
     const std::string lack = reply.backups.empty() ? "" : reply.backups.back().trouble;
     if (whole_age_ms() > std::max(backup_interval(image()) * 4, 1_min).ms())

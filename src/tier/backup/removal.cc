@@ -149,11 +149,14 @@ std::vector<std::string> removable_keys(Task& task, const Steward& steward, cons
 
 TierFinding describe_kept(const Steward& steward, const Lines::Unused& one) {
   const std::string line = text_of_line(one.line);
+  const TopicRecord* topic = steward.image().find_topic(one.line.first.topic);
   return {"line kept", line,
           fmt::format("{0} has lost the records of this line, so backup {1} does not expire: "
-                      "restore them with `taffrail backup restore --id {1}`, wait until no "
+                      "restore them with `taffrail backup restore --id {1} --topics {3} "
+                      "--prefix old. --yes`, wait until no "
                       "cluster borrows them, and then run `taffrail tier purge {2} --yes`",
-                      steward.place_of(one.line.first), one.backup, line)};
+                      steward.place_of(one.line.first), one.backup, line,
+                      topic == nullptr ? "TOPIC" : topic->name)};
 }
 
 }  // namespace

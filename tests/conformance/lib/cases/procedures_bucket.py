@@ -203,7 +203,7 @@ def tiered_topic(m: Machines) -> None:
     m.until("tier check")
     follow(m, "tiered-storage", "When the bucket fails")
     second = listed(m, "backup create --timeout 1m")[0]
-    m.run("backup create --timeout 1m")
+    require("records of load" in m.run("backup create --timeout 1m"), "a topic is omitted silently")
     follow(m, "backups", "Keep or remove a backup", "ID", second["id"])
     refuses(m, f"backup restore --id {second['id']} --yes", 6, "no backup")
     refuses(m, "backup restore --topics orders --yes", 7, "--prefix")
@@ -223,3 +223,22 @@ def tiered_topic(m: Machines) -> None:
     m.until("backup create --timeout 1m")
     m.run("backup restore --topics load --prefix old. --yes")
     require("old.load" in m.run("group show app"), "a group with members got no offsets")
+    restore_lost_partition(m)
+
+
+def restore_lost_partition(m: Machines) -> None:
+    m.run("topic create single -p 1 -r 1 -C taffrail.backup=true")
+    m.run("produce single -v saved")
+    m.until("backup create --timeout 1m")
+    node = m.partitions("single")[0]["leader"]
+    m.healthy()
+    m.kill(node)
+    m.start_empty(node)
+    m.attempt("topic elect single 0 --unclean")
+    m.until("backup create --timeout 1m")
+    m.finds("line kept")
+    said = m.run("backup restore --topics single --prefix late. --dry-run")
+    advice = re.findall(r"`taffrail (backup restore .*?)`", said)
+    require(advice, f"a backup from after the loss is chosen silently: {said}")
+    m.run(advice[0])
+    require(m.values("old.single") == ["saved"], "the advice restores other records")

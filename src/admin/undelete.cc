@@ -291,11 +291,12 @@ Result<> Undeletion::choose_stretches(Task& task, size_t partition,
   for (Offset at = made.start; at < best.end;) {
     const Offset from = at;
     Offset readable = best.end;
-    // Another log stands in only for damage.
+    // Another log stands in only for damage, and for the rest of its own compacted file.
     for (const ClosedLog* log : preferred) {
       if (at > from) break;
       if (log->start > from || !is_prefix(task, *log, best)) continue;
-      CopyPlan::Stretch rest{log, from, std::min(log->end, readable), !made.open.empty()};
+      const Offset end = std::min(log->end, std::max(readable, log->clean_point));
+      CopyPlan::Stretch rest{log, from, end, !made.undecided.empty()};
       readable = std::min(readable, TRY(walk(task, rest, note)).value_or(readable));
       at = rest.from;
       if (at > from) made.stretches.push_back({log, from, at, rest.splits_transaction});

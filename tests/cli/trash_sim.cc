@@ -266,6 +266,29 @@ TEST(Undelete, KeepsOffsetsAndAStartWithinABatch) {
   EXPECT_EQ(t.ok({"consume", "t", "-e", "-f", "%o %v,"}), "2 c,3 d,4 new,");
 }
 
+TEST(Undelete, JoinsCompactedLogsThatAreDamagedInDifferentTransactions) {
+  TrashTerminal t(15, 3);
+  t.ok({"topic", "create", "t", "-p", "1", "-C", "cleanup.policy=compact", "-C",
+        "max.compaction.lag.ms=1000"});
+  const std::vector<std::string> values{"first value", "second value", "third value"};
+  for (const std::string& value : values)
+    t.ok({"produce", "t", "--txn", "x", "-k", value, "-v", value});
+  t.world.run_for(120_s);
+  t.ok({"topic", "alter", "t", "-C", "max.compaction.lag.ms=" + std::to_string(INT64_MAX)});
+  t.ok({"topic", "rm", "t", "--yes"});
+  t.world.run_for(3_s);
+  int damaged = 0;
+  for (uint32_t i = 0; i < 3; ++i)
+    for (const auto& [path, at] : t.files_with(values[i], i))
+      if (path.ends_with(".compacted") &&
+          t.world.disk(t.cluster.broker(i))
+              .rot_at(path, at, 1, 1, t.world.stream(sim::StreamKind::kWorkload)))
+        ++damaged;
+  ASSERT_EQ(damaged, 3);
+  t.ok({"topic", "undelete", "t"});
+  EXPECT_EQ(t.ok({"consume", "t", "-e", "-f", "%v,"}), "first value,second value,third value,");
+}
+
 TEST(Undelete, KeepsCompressedRecordsCompressed) {
   TrashTerminal t(13, 3);
   const std::string value(1000, 'a');

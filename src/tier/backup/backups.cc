@@ -150,6 +150,7 @@ class Backups final : public Part {
     std::optional<Error> backup_error = {};
     std::optional<Error> removal_error = {};
     std::map<std::string, WallTime> unknown = {};  ///< Listed backups without an item.
+    std::optional<std::map<PartitionKey, uint64_t>> lines = {};  ///< The last whole backup's.
   };
 
   const ClusterImage& image() const { return shard_.broker().controller().image(); }
@@ -225,9 +226,22 @@ class Backups final : public Part {
     TRY(steward.commit(task, {}));
     for (const BackupRecord& one : backups_of(image())) listed.erase(one.id);
     reign_.unknown = std::move(listed);
-    if (TRY(take_backup(task, steward, name, keeps, decisions_, cuts_)))
-      reign_.no_whole_since = runtime_.now();
+    const Manifest made = TRY(take_backup(task, steward, name, keeps, decisions_, cuts_));
+    if (!made.backup.is_whole) return {};
+    reign_.no_whole_since = runtime_.now();
+    watch_lines(made);
     return {};
+  }
+
+  // A restore now chooses this backup. If it may have lost a line, a removal reports that at once.
+  void watch_lines(const Manifest& whole) {
+    std::map<PartitionKey, uint64_t> lines;
+    for (const TierPartition& entry : whole.partitions) lines[entry.key] = entry.line;
+    const auto has_ended = [&](const auto& old) {
+      return old.second != 0 && lines.contains(old.first) && lines.at(old.first) != old.second;
+    };
+    if (!reign_.lines || std::ranges::any_of(*reign_.lines, has_ended)) reign_.removed.reset();
+    reign_.lines = std::move(lines);
   }
 
   void remove_if_due(Task& task) {

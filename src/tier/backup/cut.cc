@@ -330,8 +330,8 @@ Result<Cut> cut_and_upload(Task& task, const Steward& steward, CutFigures& figur
 
 }  // namespace
 
-Result<bool> take_backup(Task& task, const Steward& steward, const std::string& name, bool keeps,
-                         Decisions& decisions, CutFigures& figures) {
+Result<Manifest> take_backup(Task& task, const Steward& steward, const std::string& name,
+                             bool keeps, Decisions& decisions, CutFigures& figures) {
   Changes outlived;
   for (const DamageItem& one : damage_items(steward.image()))
     outlived.push_back({one.name(), one.encode(), ""});
@@ -362,7 +362,7 @@ Result<bool> take_backup(Task& task, const Steward& steward, const std::string& 
   TRY(steward.commit(task, {setting(item, &BackupRecord::is_written)}));
   // If one has changed meanwhile, the next backup erases them.
   if (item.is_whole && !outlived.empty()) (void)steward.commit(task, std::move(outlived));
-  return item.is_whole;
+  return manifest;
 }
 
 }  // namespace taffrail::tier::backup

@@ -98,10 +98,10 @@ struct CutFigures {
   uint32_t begun = 0;
   int64_t hold_ms = -1;
 };
-/// Writes the backup "TIME-`name`", and returns whether it is whole. It holds the turn from the
-/// end of the uploads, so that no entry which it repeats is purged or removed meanwhile.
-Result<bool> take_backup(Task& task, const Steward& steward, const std::string& name, bool keeps,
-                         Decisions& decisions, CutFigures& figures);
+/// Writes the backup "TIME-`name`". It holds the turn from the end of the uploads, so that no entry
+/// which it repeats is purged or removed meanwhile.
+Result<Manifest> take_backup(Task& task, const Steward& steward, const std::string& name,
+                             bool keeps, Decisions& decisions, CutFigures& figures);
 
 // removal_steps.cc
 /// Why this cluster may remove nothing; empty if the archive is its own.

@@ -227,6 +227,10 @@ def tiered_topic(m: Machines) -> None:
 
 
 def restore_lost_partition(m: Machines) -> None:
+    def has_restarted() -> bool:
+        m.attempt("topic elect single 0 --unclean")
+        return m.succeeds("produce single -v later --timeout 3s")
+
     m.run("topic create single -p 1 -r 1 -C taffrail.backup=true")
     m.run("produce single -v saved")
     m.until("backup create --timeout 1m")
@@ -234,7 +238,7 @@ def restore_lost_partition(m: Machines) -> None:
     m.healthy()
     m.kill(node)
     m.start_empty(node)
-    m.attempt("topic elect single 0 --unclean")
+    wait_until(has_restarted, 60, "the partition restarts empty", 1)
     m.until("backup create --timeout 1m")
     m.finds("line kept")
     said = m.run("backup restore --topics single --prefix late. --dry-run")

@@ -112,6 +112,20 @@ struct BackedUp : Site {
     write("t");
     first = back_up();
   }
+  /// Restarts t-0 empty, and returns its broker.
+  sim::NodeId lose_only_disk() {
+    const PartitionKey key{id_of("t"), 0};
+    const sim::NodeId leader = cluster.broker(*cluster.leader_of(key));
+    world.kill(leader);
+    world.wipe(leader);
+    world.restart(leader);
+    world.run_for(30_s);
+    if (!cluster.leader_of(key))
+      must([&](Task& task, client::Cluster& c) {
+        return client::Admin(c).elect_unclean(task, {"t", 0}, soon(c));
+      });
+    return leader;
+  }
   bool lists(const std::string& id) {
     return std::ranges::count(ask(kBackups).value().backups, id, &BackupRecord::id) > 0;
   }
@@ -524,15 +538,7 @@ TEST(Removal, KeepsTheLineOfALostDiskUntilItIsPurged) {
   site.write("t");
   const std::string line = BackedUp::first_line(site.back_up());
   EXPECT_THAT(site.refusal(kPurge, line), HasSubstr("t-0 uses it"));
-  const sim::NodeId leader = site.cluster.broker(*site.cluster.leader_of({topic, 0}));
-  site.world.kill(leader);
-  site.world.wipe(leader);
-  site.world.restart(leader);
-  site.world.run_for(30_s);
-  if (!site.cluster.leader_of({topic, 0}))
-    site.must([&](Task& task, client::Cluster& c) {
-      return client::Admin(c).elect_unclean(task, {"t", 0}, site.soon(c));
-    });
+  site.lose_only_disk();
   site.world.run_for(90_s);
   EXPECT_THAT(site.findings(), Contains("line kept"));
   const BackupRecord kept = site.ask(kBackups)->backups.at(0);
@@ -546,6 +552,30 @@ TEST(Removal, KeepsTheLineOfALostDiskUntilItIsPurged) {
   EXPECT_FALSE(site.findings().contains("line kept"));
   site.world.run_for(10_s);
   for (const auto& [key, object] : site.store.objects) EXPECT_FALSE(key.contains("/purged/"));
+}
+
+TEST(LostLine, IsReportedWhileRemovalsAreStopped) {
+  BackedUp site;
+  site.create("t", 1, 1);
+  site.write("t");
+  tier::Manifest twin = site.back_up();
+  twin.backup.id += "twin";
+  site.store.objects[site.key_of(twin.backup)].bytes = as_text(tier::encode_manifest(twin));
+  site.lose_only_disk();
+  site.world.run_for(30_s);
+  EXPECT_THAT(site.findings(), testing::IsSupersetOf({"bucket shared", "line kept"}));
+}
+
+TEST(LostLine, StaysReportedWhileItsPartitionIsSilent) {
+  BackedUp site;
+  site.create("t", 1, 1);
+  site.write("t");
+  site.back_up();
+  const sim::NodeId broker = site.lose_only_disk();
+  site.world.run_for(30_s);
+  site.world.kill(broker);
+  site.world.run_for(90_s);
+  EXPECT_THAT(site.findings(), Contains("line kept"));
 }
 
 }  // namespace

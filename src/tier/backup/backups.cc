@@ -150,7 +150,8 @@ class Backups final : public Part {
     std::optional<Error> backup_error = {};
     std::optional<Error> removal_error = {};
     std::map<std::string, WallTime> unknown = {};  ///< Listed backups without an item.
-    std::optional<std::map<PartitionKey, uint64_t>> lines = {};  ///< The last whole backup's.
+    std::optional<std::map<PartitionKey, uint64_t>> lines = {};  ///< The last backup's.
+    bool may_find_lines = true;  ///< Each whole backup allows one more search.
   };
 
   const ClusterImage& image() const { return shard_.broker().controller().image(); }
@@ -176,7 +177,7 @@ class Backups final : public Part {
     do {
       if (const Term term = leading_term(shard_.broker()); term != reign_.term) {
         reign_ = {term};
-        removal_.kept_lines.clear();
+        removal_ = {removal_.removed_objects};
         wanted_.clear();
         attempted_.notify_all();
         has_news_ = true;
@@ -184,6 +185,7 @@ class Backups final : public Part {
       if (leads() && !reign_.is_active && std::exchange(has_news_, false)) activate();
       back_up_if_due(task);
       remove_if_due(task);
+      find_lines_if_due(task);
       const Duration nap = leads() ? std::min(1_s, backup_interval(image()) / 4) : 1_s;
       if (wanted_.empty()) (void)wake_.wait(task, runtime_.now() + nap);
     } while (runtime_.sleep_for(task, 20_ms));
@@ -227,21 +229,29 @@ class Backups final : public Part {
     for (const BackupRecord& one : backups_of(image())) listed.erase(one.id);
     reign_.unknown = std::move(listed);
     const Manifest made = TRY(take_backup(task, steward, name, keeps, decisions_, cuts_));
-    if (!made.backup.is_whole) return {};
-    reign_.no_whole_since = runtime_.now();
     watch_lines(made);
+    if (made.backup.is_whole) reign_.no_whole_since = runtime_.now();
     return {};
   }
 
-  // A restore now chooses this backup. If it may have lost a line, a removal reports that at once.
-  void watch_lines(const Manifest& whole) {
+  void watch_lines(const Manifest& made) {
     std::map<PartitionKey, uint64_t> lines;
-    for (const TierPartition& entry : whole.partitions) lines[entry.key] = entry.line;
-    const auto has_ended = [&](const auto& old) {
-      return old.second != 0 && lines.contains(old.first) && lines.at(old.first) != old.second;
-    };
-    if (!reign_.lines || std::ranges::any_of(*reign_.lines, has_ended)) reign_.removed.reset();
+    for (const TierPartition& entry : made.partitions)
+      if (entry.line != 0) lines[entry.key] = entry.line;
+    removal_.may_lack_lines |= !reign_.lines || !std::ranges::includes(lines, *reign_.lines);
     reign_.lines = std::move(lines);
+    reign_.may_find_lines |= made.backup.is_whole;
+  }
+
+  // A restore chooses the newest whole backup, so the report of a line that it lacks cannot wait
+  // for a removal, which may be an hour away or stopped.
+  void find_lines_if_due(Task& task) {
+    if (!leads() || !archive_of(image()).value_or(ArchiveRecord{}).is_marked ||
+        !std::exchange(reign_.may_find_lines, false) || !removal_.may_lack_lines)
+      return;
+    Steward steward{shard_, reign_.term};
+    // After a failure, the next whole backup repeats the search.
+    if (steward.open(task)) (void)find_kept_lines(task, steward, removal_);
   }
 
   void remove_if_due(Task& task) {
@@ -319,6 +329,7 @@ class Backups final : public Part {
     }
     reign_.removed.reset();
     reign_.removal_error.reset();
+    reign_.may_find_lines = removal_.may_lack_lines = true;
     return {};
   }
 

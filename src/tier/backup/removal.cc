@@ -159,7 +159,26 @@ TierFinding describe_kept(const Steward& steward, const Lines::Unused& one) {
                       topic == nullptr ? "TOPIC" : topic->name)};
 }
 
+Result<> report_kept(Task& task, const Steward& steward, const Lines& lines,
+                     RemovalFigures& figures) {
+  const std::vector<Lines::Unused> unused = TRY(lines.unused(task, steward));
+  std::set<std::string> reported;
+  for (const TierFinding& one : std::exchange(figures.kept_lines, {})) reported.insert(one.subject);
+  for (const Lines::Unused& one : unused)
+    if (one.is_certain || reported.contains(text_of_line(one.line)))
+      figures.kept_lines.push_back(describe_kept(steward, one));
+  figures.may_lack_lines = figures.kept_lines.size() < unused.size();
+  return {};
+}
+
 }  // namespace
+
+Result<> find_kept_lines(Task& task, const Steward& steward, RemovalFigures& figures) {
+  Lines lines;
+  TRY(read_each(task, steward, backups_of(steward.image()),
+                [&](const Manifest& one) { lines.add(one); }));
+  return report_kept(task, steward, lines, figures);
+}
 
 Result<> keep_backup(Task& task, Steward& steward, const std::string& id) {
   const BackupRecord backup = TRY(find_usable(steward.image(), id));
@@ -225,10 +244,7 @@ Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figu
     if (!manifest.backup.is_expired) return rule.add_remaining(manifest);
     rule.add_expired(manifest, permission.listed.at(manifest.backup.id));
   }));
-  const std::vector<Lines::Unused> unused = TRY(lines.unused(task, steward));
-  figures.kept_lines.clear();
-  for (const Lines::Unused& one : unused)
-    if (one.is_certain) figures.kept_lines.push_back(describe_kept(steward, one));
+  TRY(report_kept(task, steward, lines, figures));
   TRY(check_none_lost(lost));
   if (expired.empty()) return {};
   TRY(steward.list(task, steward.archive.name + "/", false, [&](s3::Page& page) -> Result<> {

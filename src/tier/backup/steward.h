@@ -116,7 +116,10 @@ Result<> expire_one(Task& task, const Steward& steward, const std::string& id);
 struct RemovalFigures {
   uint64_t removed_objects = 0;
   std::vector<TierFinding> kept_lines = {};
+  bool may_lack_lines = true;  ///< A partition was silent, or lines may have changed since.
 };
+/// Updates `kept_lines` as remove_expired() does. It only reads, so it needs no permission.
+Result<> find_kept_lines(Task& task, const Steward& steward, RemovalFigures& figures);
 /// One pass over the archive. It calls `pause` before each page of the listing.
 Result<> remove_expired(Task& task, const Steward& steward, RemovalFigures& figures,
                         const std::function<void()>& pause);

@@ -41,6 +41,7 @@ std::optional<Instant> earliest_removal(const GroupStory& story, size_t position
   std::optional<Instant> heard;
   Instant revokes = member.revoking.empty() ? Instant::never() : revocation.after;
   bool is_synced = !member.speaks_classic;
+  Instant joined;
   for (const Contact& contact : story.contacts) {
     const Exchange& call = *contact.call;
     if (call.sent > removal.by) break;
@@ -54,9 +55,13 @@ std::optional<Instant> earliest_removal(const GroupStory& story, size_t position
       revokes = std::min(revokes, call.sent);
     // A member that has joined and not synced is removed in spite of its heartbeats.
     if (contact.kind == Contact::Kind::kJoin && !contact.code) return std::nullopt;
-    if (contact.kind == Contact::Kind::kJoin) is_synced = false;
+    if (contact.kind == Contact::Kind::kJoin) {
+      is_synced = false;
+      joined = std::max(joined, call.answered);
+    }
+    // A join that is still under way on another connection may arrive after the sync.
     if (contact.kind == Contact::Kind::kSync && contact.succeeded())
-      is_synced = contact.epoch == member.epoch;
+      is_synced = contact.epoch == member.epoch && call.sent >= joined;
     const Window window = call.window(*story.log);
     if (is_accepted_heartbeat(contact) && window.steady && window.first_term == removal.term &&
         window.last < removal.index)

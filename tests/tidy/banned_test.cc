@@ -265,6 +265,44 @@ TEST(Banned, CommentsAndLiteralsAreNotCode) {
   EXPECT_EQ(without_comments("r = R\"(\" // )\"; t").substr(14), "; t");
 }
 
+// The lines of calls that draw in two arguments. Only braces fix the order of their elements.
+std::vector<size_t> unordered_draws(std::string_view code) {
+  const std::regex draw(
+      R"(\b(draw\w*|hits|one_of|one_in|draws_?\.\w+|play\.(ms|brokers?|partition))[(<])");
+  std::set<size_t> draws;
+  for (const Match& match : find_matches(code, draw, "draw hits one_ play."))
+    draws.insert(match.position);
+  struct Bracket {
+    char kind;
+    size_t argument;  ///< Where the current one begins.
+    int drawing = 0;
+  };
+  std::vector<Bracket> open;
+  std::vector<size_t> lines;
+  for (size_t at = 0; at < code.size() && draws.size() > 1; ++at) {
+    if (std::string_view("([{").contains(code[at])) open.push_back({code[at], at});
+    if (open.empty() || !std::string_view(",)]}").contains(code[at])) continue;
+    Bracket& last = open.back();
+    const bool is_lambda = code[code.find_first_not_of(" \n", last.argument + 1)] == '[';
+    const bool has_draw = !is_lambda && draws.lower_bound(last.argument) != draws.lower_bound(at);
+    if (last.kind == '(' && has_draw && ++last.drawing == 2) lines.push_back(line_of(code, at));
+    last.argument = at;
+    if (code[at] != ',') open.pop_back();
+  }
+  return lines;
+}
+
+TEST(Banned, NoCallDrawsInTwoArguments) {
+  EXPECT_EQ(unordered_draws("add(play.one_of({1, 2}), 0, play.ms(1, 9));").size(), 1U);
+  EXPECT_EQ(unordered_draws("add({s.draw(2), s.draw(3)}); play.ms(1, s.draw(9));").size(), 0U);
+  for (const auto& [path, file] : Tree::get().sources()) {
+    if (!obeys_the_seam(path)) continue;
+    const std::vector<size_t> lines = unordered_draws(file.code);
+    EXPECT_EQ(lines.size(), path == "sim/world/leaks.cc" ? 1U : 0U)
+        << path << ": " << testing::PrintToString(lines) << "; instead: one draw per statement";
+  }
+}
+
 TEST(Banned, NoTestSleeps) {
   const std::regex sleeping(
       R"(\bstd::this_thread::sleep|\busleep\(|\bnanosleep\(|(^|[^\w:.>])(::)?sleep\()");

@@ -74,7 +74,8 @@ void add_rewind_during_removal(themes::Script& play) {
   add_tier_step(play, kCopyDisks);
   const bool is_repeated = play.one_in(2);
   play.s.faults.back().duration = expiry + play.ms(1'500, 3'500) + (is_repeated ? 2_s : 0_s);
-  add_tier_step(play, play.one_of({kDisable, kExclude}), 0, play.ms(300, 900));
+  const Duration time = play.ms(300, 900);
+  add_tier_step(play, play.one_of({kDisable, kExclude}), 0, time);
   play.wait(expiry);
   add_tier_step(play, kRewind, is_repeated ? 1 : 0, play.ms(1'000, 3'000));
 }
@@ -179,7 +180,8 @@ Scenario tier_scenario(uint64_t seed) {
     play.wait(play.ms(0, 2'000));
     add_tier_step(play, kRewind, 0, play.ms(1, 2'000));
   } else if (play.one_in(5)) {
-    add_tier_step(play, play.one_of({kRestore, kRestore, kCancel}), 2, play.ms(1, 100));
+    const Duration time = play.ms(1, 100);
+    add_tier_step(play, play.one_of({kRestore, kRestore, kCancel}), 2, time);
   } else if (s.stated.at("tier.queue") != 0 && play.one_in(2)) {
     // A backup finds a partition whose queue is still opening.
     play.add(FaultKind::kHold, play.ms(500, 1'500)).when.emplace().note = "queue.send_order";

@@ -566,6 +566,38 @@ TEST(LostLine, IsReportedWhileRemovalsAreStopped) {
   EXPECT_THAT(site.findings(), testing::IsSupersetOf({"bucket shared", "line kept"}));
 }
 
+TEST(LostLine, IsReportedToARestoreThatFollowsItsBackupAtOnce) {
+  BackedUp site;
+  site.configure("taffrail.backup.retention.ms", "86400000");
+  site.configure("taffrail.backup.interval.ms", "3600000");
+  site.configure("taffrail.retention.paused", "true");
+  site.create("t", 1, 1);
+  site.write("t");
+  EXPECT_THAT(site.ask(kStatus, site.back_up().backup.id)->findings, IsEmpty());
+  site.lose_only_disk();
+  site.write("t");
+  EXPECT_THAT(site.ask(kStatus, site.back_up().backup.id)->findings,
+              testing::ElementsAre(testing::Field(&TierFinding::name, "line kept")));
+}
+
+TEST(LostLine, IsNotRuledOutBeforeANewLeaderHasSearched) {
+  BackedUp site;
+  site.create("t");
+  site.write("t");
+  const std::string id = site.back_up().backup.id;
+  site.store.suffer(sim::ObjectStore::Trouble::kAway, 600_s);
+  for (uint32_t i = 0; i < 3; ++i) {
+    site.world.kill(site.cluster.broker(i));
+    site.world.restart(site.cluster.broker(i));
+  }
+  site.world.run_for(10_s);
+  EXPECT_THAT(site.ask(kStatus, id)->findings,
+              testing::ElementsAre(testing::Field(&TierFinding::name, "not checked")));
+  site.store.heal();
+  site.world.run_for(90_s);
+  EXPECT_THAT(site.ask(kStatus, id)->findings, IsEmpty());
+}
+
 TEST(LostLine, StaysReportedWhileItsPartitionIsSilent) {
   BackedUp site;
   site.create("t", 1, 1);

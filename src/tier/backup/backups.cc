@@ -16,6 +16,7 @@ namespace {
 const NoteKind kNoteClaim("tier.claim");
 
 constexpr size_t kWantedMax = 16;
+constexpr Duration kLineSearchWait = 5_s;
 
 /// A backup that cannot be read is partial, and has no time.
 Result<> read_heads(Task& task, const Steward& steward, std::span<BackupRecord> backups) {
@@ -109,7 +110,8 @@ class Backups final : public Part {
       return serve_cut_step(task, shard_.broker(), request, deadline);
     Steward steward{shard_, leading_term(shard_.broker()), deadline};
     if (steward.term == Term{}) return fail(Errc::kNotLeader, "the metadata has another leader");
-    if (request.action == Action::kStatus) return status(task, steward);
+    if (request.action == Action::kStatus)
+      return request.name.empty() ? status(task, steward) : report_lines(task, steward);
     if (request.action == Action::kCreate) return create(task, steward, request);
     if (request.action != Action::kBackups) {
       const Result<> changed = change(task, steward, request);
@@ -149,6 +151,7 @@ class Backups final : public Part {
     std::optional<Instant> removed = {};
     std::optional<Error> backup_error = {};
     std::optional<Error> removal_error = {};
+    std::optional<Error> search_error = {};
     std::map<std::string, WallTime> unknown = {};  ///< Listed backups without an item.
     std::optional<std::map<PartitionKey, uint64_t>> lines = {};  ///< The last backup's.
     bool may_find_lines = true;  ///< Each whole backup allows one more search.
@@ -158,6 +161,7 @@ class Backups final : public Part {
   bool leads() const {
     return reign_.term != Term{} && reign_.term == leading_term(shard_.broker());
   }
+  bool is_marked() const { return archive_of(image()).value_or(ArchiveRecord{}).is_marked; }
   int64_t age_ms(const BackupRecord& backup) const {
     return shard_.broker().shard_clearances().agreed_time().ms - backup.time.ms;
   }
@@ -205,9 +209,8 @@ class Backups final : public Part {
   void back_up_if_due(Task& task) {
     if (!leads()) return;
     // Nothing is uploaded until the archive is marked, so that is retried sooner.
-    const bool is_marked = archive_of(image()).value_or(ArchiveRecord{}).is_marked;
     if (wanted_.empty() &&
-        !(reign_.is_active && is_due(reign_.backed_up, is_marked ? backup_interval(image()) : 1_s,
+        !(reign_.is_active && is_due(reign_.backed_up, is_marked() ? backup_interval(image()) : 1_s,
                                      reign_.backup_error.has_value())))
       return;
     const std::pair<std::string, bool> next =
@@ -246,18 +249,35 @@ class Backups final : public Part {
   // A restore chooses the newest whole backup, so the report of a line that it lacks cannot wait
   // for a removal, which may be an hour away or stopped.
   void find_lines_if_due(Task& task) {
-    if (!leads() || !archive_of(image()).value_or(ArchiveRecord{}).is_marked ||
-        !std::exchange(reign_.may_find_lines, false) || !removal_.may_lack_lines)
+    if (!leads() || !is_marked() || !std::exchange(reign_.may_find_lines, false) ||
+        !removal_.may_lack_lines)
       return;
     Steward steward{shard_, reign_.term};
     // After a failure, the next whole backup repeats the search.
-    if (steward.open(task)) (void)find_kept_lines(task, steward, removal_);
+    Result<> searched = steward.open(task);
+    if (searched) searched = find_kept_lines(task, steward, removal_);
+    record(task, "cannot search the backups for lost lines", searched, reign_.search_error);
+  }
+
+  // A restore may follow its backup or an election at once, before the search has ended.
+  Result<TierReply> report_lines(Task& task, const Steward& steward) {
+    const Instant limit =
+        runtime_.now() + std::min(kLineSearchWait, (steward.give_up - runtime_.now()) / 2);
+    const auto is_settled = [&] { return leads() && !removal_.may_lack_lines; };
+    while (!is_settled() && runtime_.now() < limit) TRY(runtime_.sleep_for(task, 50_ms));
+    TierReply reply;
+    if (leads()) reply.findings = removal_.kept_lines;
+    if (!is_settled())
+      reply.findings.push_back({"not checked", "backups",
+                                "the cluster cannot tell yet whether a partition has lost its "
+                                "disks. If one has, choose an earlier backup with --id"});
+    return reply;
   }
 
   void remove_if_due(Task& task) {
     const Duration period =
         std::min(shard_.broker().config().tier.removal_interval, backup_retention(image()) / 4);
-    if (!leads() || !archive_of(image()).value_or(ArchiveRecord{}).is_marked ||
+    if (!leads() || !is_marked() ||
         !is_due(reign_.removed, period, reign_.removal_error.has_value()))
       return;
     reign_.removed = runtime_.now();

@@ -318,11 +318,11 @@ void Node::State::show_pause() {
   if (!is_paused && !(registered_ && lineage_.owes_report()))
     return void(shard_.notices().erase(kPausedFinding));
   const std::string why = fmt::format(
-      "retention, compaction and expiry delete nothing, because {}: {}check the retention of all "
-      "topics, and run `taffrail cluster config --default {}`",
+      "retention, compaction and expiry delete nothing, because {}{}: {}check the retention of "
+      "all topics, and run `taffrail cluster config --default {}`",
+      is_paused ? "an operator has paused them, or " : "",
       is_paused && controller_->image().rewound() == Rewound{}
-          ? "an operator has paused them, or an upgrade has replaced all brokers, whose files may "
-            "have kept more"
+          ? "an upgrade has replaced all brokers, whose files may have kept more"
           : "a restore or a recovery may have undone changes of configs",
       is_paused ? "" : "let every broker run version 0.5 or later, ", kRetentionPausedConfig);
   if (std::exchange(shard_.notices()[kPausedFinding].why, why) != why && is_paused)

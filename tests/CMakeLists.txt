@@ -111,5 +111,5 @@ add_dependencies(build_tests taffrail_without_simulator)
 
 # Sanitizers slow the simulator by a factor of twenty or more.
 if(TAFFRAIL_SANITIZE)
-  set_tests_properties(${suites} PROPERTIES TIMEOUT 7200)
+  set_tests_properties(${suites} PROPERTIES TIMEOUT 3000)
 endif()

@@ -9,7 +9,6 @@
 #include "node/shard/listeners.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
-#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "storage/checkpointer.h"
 #include "storage/log/parts.h"
@@ -343,6 +342,19 @@ void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
   std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
 }
 
+void WhiteBox::Group::note_departed(const Assignment& assignment) {
+  if (assignment.finished.empty()) return;
+  for (const auto& [id, stay] : joined)
+    if (!holds(assignment.finished, id) && !holds(assignment.moving, id)) departed.insert(id);
+}
+
+void WhiteBox::Group::omit_departed(std::vector<ReplicaView>& views) {
+  if (departed.empty()) return;
+  for (const ReplicaView& view : views)
+    if (view.raft->leader()) departed.erase(view.id);
+  std::erase_if(views, [&](const ReplicaView& view) { return departed.contains(view.id); });
+}
+
 void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   if (seen_) return;
   if (sent != nullptr && std::holds_alternative<AppendRequest>(sent->message))
@@ -391,6 +403,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     blame(*violation, key);
     return;
   }
+  group.omit_departed(views_);
   // Only the replacement of a lost entry may have another term. The checks of Raft begin anew
   // until the replicas agree on it.
   const auto differs_from = [&](const LogView& log) {
@@ -442,7 +455,10 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
-    if (ledger_.give_up(key, from, group.checker.committed())) group.restart_checks(from);
+    if (ledger_.give_up(key, from, group.checker.committed())) {
+      group.restart_checks(from);
+      group.note_departed(raft.assignment());
+    }
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.
     const RaftGroup* leader = cluster_.replica(static_cast<uint32_t>(view.id.node.value) - 1, key);
     if (ledger_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&
@@ -765,35 +781,6 @@ std::optional<Violation> WhiteBox::check_left_behind() {
   };
   if (cluster_.world().run_until([&] { return !left(); }, 5_s)) return std::nullopt;
   return left();
-}
-
-std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
-  std::optional<Violation> found;
-  for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
-    if (!of[i] || !cluster_.serving(i)) continue;
-    inspect_on(cluster_.world(), cluster_.broker(i), [&](Task& task, Runtime&) {
-      for (BrokerShard* shard : cluster_.node(i)->shards()) {
-        if (shard->store() == nullptr) continue;
-        for (Log* log : shard->store()->logs())
-          if (log->snapshot().id() && !found && shard->driver()->find(log->key()) != nullptr)
-            if (const auto read = log->snapshot().read(task);
-                !read && read.error().code == Errc::kCorrupt)
-              found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
-                               read.error().text());
-      }
-      for (Partition* partition : cluster_.node(i)->partitions()) {
-        const auto held = partition->hold();
-        Log& log = partition->log();
-        // What is known to be bad is passed over.
-        const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
-        if (seen && seen->bad > 0 && !found)
-          found = violated("I-S12 a scrub",
-                           "broker {} holds damaged records of {} that it does not know of", i + 1,
-                           partition->key().text());
-      }
-    });
-  }
-  return found;
 }
 
 }  // namespace taffrail::sim

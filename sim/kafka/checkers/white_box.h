@@ -102,10 +102,16 @@ class WhiteBox {
     LogIndex idle_at;
     /// By broker: incarnation and log end when last seen.
     std::map<BrokerId, std::pair<uint64_t, EntryId>> last;
+    /// The replicas that a finished move had removed when entries were given up. They may still
+    /// hold those entries, and a restart opens them until the broker's metadata is current.
+    std::set<ReplicaId> departed;
 
     /// Begins the checks of Raft anew. If the log has lost its end, other entries may take the ids
     /// from `cut` on. The checksums of all other entries still hold.
     void restart_checks(std::optional<LogIndex> cut);
+    void note_departed(const Assignment& assignment);
+    /// A departed replica is compared with the others again once it leads or follows a leader.
+    void omit_departed(std::vector<ReplicaView>& views);
   };
   void look(const PartitionKey& key, const RaftSent* sent);
   void attach(Partition* partition);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "consensus/driver/driver.h"
 #include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "node/startup/identity.h"
@@ -13,6 +14,7 @@
 #include "partition/tier/tiering.h"
 #include "record/batch.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "storage/compaction/compacted_file.h"
 
@@ -445,6 +447,35 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
       },
       30_s);
   return ended && whole;
+}
+
+std::optional<Violation> WhiteBox::check_scrubbed(const std::vector<bool>& of) {
+  std::optional<Violation> found;
+  for (uint32_t i = 0; i < cluster_.broker_count() && !found; ++i) {
+    if (!of[i] || !cluster_.serving(i)) continue;
+    inspect_on(cluster_.world(), cluster_.broker(i), [&](Task& task, Runtime&) {
+      for (BrokerShard* shard : cluster_.node(i)->shards()) {
+        if (shard->store() == nullptr) continue;
+        for (Log* log : shard->store()->logs())
+          if (log->snapshot().id() && !found && shard->driver()->find(log->key()) != nullptr)
+            if (const auto read = log->snapshot().read(task);
+                !read && read.error().code == Errc::kCorrupt)
+              found = violated("I-S12 a scrub", "broker {} does not know that {}", i + 1,
+                               read.error().text());
+      }
+      for (Partition* partition : cluster_.node(i)->partitions()) {
+        const auto held = partition->hold();
+        Log& log = partition->log();
+        // What is known to be bad is passed over.
+        const auto seen = log.scrub(task, log.first_stored(), UINT32_MAX);
+        if (seen && seen->bad > 0 && !found)
+          found = violated("I-S12 a scrub",
+                           "broker {} holds damaged records of {} that it does not know of", i + 1,
+                           partition->key().text());
+      }
+    });
+  }
+  return found;
 }
 
 }  // namespace taffrail::sim

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "base/key_bytes.h"
 #include "consensus/driver/state.h"
@@ -339,14 +340,47 @@ Result<> Salvage::check_no_snapshot(Task& task) {
     // Its snapshot is too old only until it has applied its log.
     if (theirs && (!end || (*end && g_.raft.log().contains((*end)->last))))
       return may_repair(other);
-    if (theirs) continue;
-    if (!end || (*end && (*end)->last.index >= prefix))
+    if (theirs) {
+      older_[other] = {theirs->last, theirs->state};
+      continue;
+    }
+    // Old metadata is better than none.
+    const LogIndex useful = g_.key == kMetadataPartition ? LogIndex(1) : prefix;
+    if (!end || (*end && (*end)->last.index >= useful))
       return fail(Errc::kBusy,
                   fmt::format("broker {} may hold the state, but its replica has stopped; restart "
                               "it, or replace it by a node with an empty disk",
                               other.node.value));
   }
   return check_leads();
+}
+
+// A restarted replica knows of no commit after its snapshot, and the leader can no longer tell it.
+// Its entries are taken without proof, as a survivor's are when a majority is lost.
+Result<std::optional<OlderState>> Salvage::read_older_state(Task& task) {
+  std::optional<OlderState> best;
+  for (auto& [other, state] : std::exchange(older_, {})) {
+    const auto theirs = call_for_log_end(task, g_.driver, other.node, g_.key);
+    TRY(check_leads());
+    if (!theirs) return may_repair(other);
+    const EntryId held = *theirs ? (*theirs)->last : state.last;
+    const LogIndex end = std::min(held.index + 1, g_.log.first_index());
+    while (state.last.index + 1 < end) {
+      const LogIndex next = state.last.index + 1;
+      const Result<Slice> answer = call_for_held_entries(task, g_, other, next, end);
+      TRY(check_leads());
+      if (!answer && answer.error().code == Errc::kCorrupt &&
+          answer.error().cause != Cause::kUnknownRequest)
+        break;
+      if (!answer) return may_repair(other);
+      const std::vector<Entry> entries = TRY(decode_entries(*answer));
+      if (entries.empty() || entries.front().meta.index != next) return may_repair(other);
+      state.last = entries.back().meta.id();
+      state.entries.insert(state.entries.end(), entries.begin(), entries.end());
+    }
+    if (!best || !reaches(best->last, state.last)) best = std::move(state);
+  }
+  return best;
 }
 
 Result<IntactRun> Salvage::read_run(Task& task, const ReplicaId& other, Offset from,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "consensus/driver/driver.h"
@@ -18,6 +19,13 @@ struct LogGap {
   Offset next_offset;
   Term term;                   ///< The highest that they can have.
   int64_t max_timestamp = -1;  ///< Their own, or that of the next entry.
+};
+
+/// What a replica holds whose log ends before the leader's begins.
+struct OlderState {
+  EntryId last;  ///< The last of `entries`, or else of the snapshot.
+  Slice snapshot;
+  std::vector<Entry> entries = {};  ///< They follow the snapshot.
 };
 
 /// Lives during GroupEvents::give_up(). Every call fails with kBusy if the leadership has ended, if
@@ -38,6 +46,8 @@ class Salvage {
   Result<> fill(Task& task, std::span<const Entry> entries);
   /// Checks that no other replica has a snapshot to give.
   Result<> check_no_snapshot(Task& task);
+  /// After that check: the furthest state that is too old for a repair, if any replica has one.
+  Result<std::optional<OlderState>> read_older_state(Task& task);
   /// Checks that no other replica has intact records in place of the compacted file.
   Result<> check_no_compacted_file(Task& task);
   /// After that check: the offset of `file` below which any replica may have forgotten tombstones.
@@ -68,6 +78,7 @@ class Salvage {
   const std::vector<ReplicaId> others_;
   /// The latest run of batches from the damaged compacted file of each replica.
   std::map<ReplicaId, std::vector<Entry>> copies_;
+  std::map<ReplicaId, OlderState> older_;
   Offset forgotten_below_;
 };
 

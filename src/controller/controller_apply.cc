@@ -45,6 +45,22 @@ Result<StateSnapshot> decode_snapshot(ByteView bytes) {
   return snapshot;
 }
 
+Result<> replay_entry(ClusterImage& image, const Entry& entry) {
+  if (entry.meta.kind != EntryKind::kCommand) return {};
+  const std::vector<MetadataRecord> records = TRY(decode_records(entry.payload));
+  for (const MetadataRecord& record : records)
+    if (!image.apply(record, entry.meta.index))
+      return fail(Errc::kCorrupt, fmt::format("entry {} does not fit the metadata before it",
+                                              entry.meta.index.value));
+  return {};
+}
+
+Result<ClusterImage> image_of_older(const OlderState& older) {
+  StateSnapshot state = TRY(decode_snapshot(older.snapshot));
+  for (const Entry& entry : older.entries) TRY(replay_entry(state.image, entry));
+  return std::move(state.image);
+}
+
 Result<> install_image(Task& task, Log& log, EntryId last, const Configuration& members,
                        Slice state) {
   const Entry membership{{last.index, last.term, EntryKind::kConfig, log.start_offset()},
@@ -151,11 +167,7 @@ std::optional<ClusterImage> Controller::replay(Task& task) const {
     for (const Entry& entry : *entries) {
       if (entry.meta.index > end) break;
       next = entry.meta.index + 1;
-      if (entry.meta.kind != EntryKind::kCommand) continue;
-      const Result<std::vector<MetadataRecord>> records = decode_records(entry.payload);
-      if (!records) return std::nullopt;
-      for (const MetadataRecord& record : *records)
-        if (!image.apply(record, entry.meta.index)) return std::nullopt;
+      if (!replay_entry(image, entry)) return std::nullopt;
     }
   }
   return image;
@@ -401,8 +413,15 @@ void Controller::State::on_unrepaired(Task& task) {
 Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   const Caller caller(*this);
   const EntryId kept = applied;
+  LogIndex first_lost = kept.index + 1;
+  std::optional<ClusterImage> salvaged;
   if (image_missing) {
     TRY(salvage.check_no_snapshot(task));
+    const std::optional<OlderState> older = TRY(salvage.read_older_state(task));
+    if (older) {
+      salvaged = TRY(image_of_older(*older));
+      first_lost = older->last.index + 1;
+    }
   } else {
     const auto [first, end] = log.holes().front();
     const std::vector<Entry> intact = TRY(salvage.read_intact(task, first, end));
@@ -421,11 +440,11 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   TRY(salvage.check_final(task, last));
   if (group == nullptr || applied != kept) return fail(Errc::kBusy, "the damage is being repaired");
   const Configuration members = group->raft().log().configuration_at(last.index);
-  TRY(on_snapshot(task, last, members, encode_snapshot(members, image)));
+  TRY(on_snapshot(task, last, members, encode_snapshot(members, salvaged ? *salvaged : image)));
   salvage.commit_snapshot(last, members);
   driver.dropped_prefix(kMetadataPartition, log.prefix().index);
   std::string lost = fmt::format("the changes of the metadata in entries {} to {} are lost",
-                                 kept.index.value + 1, last.index.value);
+                                 first_lost.value, last.index.value);
   runtime.log().warn("controller", "unclean election: {}", lost);
   runtime.log().warn("controller",
                      "check users and access rules: revoked passwords and rights may be valid "

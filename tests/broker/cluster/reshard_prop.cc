@@ -521,7 +521,7 @@ TEST_P(PlantedReshard, IsFoundByTheLaw) {
   select_plant("");
   EXPECT_TRUE(found);
 }
-INSTANTIATE_TEST_SUITE_P(Storage, PlantedReshard, testing::Values("S70", "S71", "S72", "S73"));
+INSTANTIATE_TEST_SUITE_P(Storage, PlantedReshard, testing::Values("S71", "S72", "S73", "S99"));
 #endif
 
 }  // namespace

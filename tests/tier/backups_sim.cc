@@ -573,10 +573,12 @@ TEST(LostLine, IsReportedToARestoreThatFollowsItsBackupAtOnce) {
   site.configure("taffrail.retention.paused", "true");
   site.create("t", 1, 1);
   site.write("t");
-  EXPECT_THAT(site.ask(kStatus, site.back_up().backup.id)->findings, IsEmpty());
+  site.back_up();
+  EXPECT_THAT(site.ask(kLines)->findings, IsEmpty());
   site.lose_only_disk();
   site.write("t");
-  EXPECT_THAT(site.ask(kStatus, site.back_up().backup.id)->findings,
+  site.back_up();
+  EXPECT_THAT(site.ask(kLines)->findings,
               testing::ElementsAre(testing::Field(&TierFinding::name, "line kept")));
 }
 
@@ -584,18 +586,18 @@ TEST(LostLine, IsNotRuledOutBeforeANewLeaderHasSearched) {
   BackedUp site;
   site.create("t");
   site.write("t");
-  const std::string id = site.back_up().backup.id;
+  site.back_up();
   site.store.suffer(sim::ObjectStore::Trouble::kAway, 600_s);
   for (uint32_t i = 0; i < 3; ++i) {
     site.world.kill(site.cluster.broker(i));
     site.world.restart(site.cluster.broker(i));
   }
   site.world.run_for(10_s);
-  EXPECT_THAT(site.ask(kStatus, id)->findings,
+  EXPECT_THAT(site.ask(kLines)->findings,
               testing::ElementsAre(testing::Field(&TierFinding::name, "not checked")));
   site.store.heal();
   site.world.run_for(90_s);
-  EXPECT_THAT(site.ask(kStatus, id)->findings, IsEmpty());
+  EXPECT_THAT(site.ask(kLines)->findings, IsEmpty());
 }
 
 TEST(LostLine, StaysReportedWhileItsPartitionIsSilent) {

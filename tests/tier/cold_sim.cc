@@ -354,7 +354,7 @@ TEST(TierRequests, EachActionNeedsItsRight) {
                                       .operation = operation}}});
     for (const TierRequest& request : requests) EXPECT_NE(code_of(site, request), kDenied);
   };
-  needs(security::Operation::kDescribe, {{Action::kStatus}, {Action::kBackups}});
+  needs(security::Operation::kDescribe, {{Action::kStatus}, {Action::kBackups}, {Action::kLines}});
   needs(security::Operation::kAlter, {{Action::kCheck},
                                       {Action::kVerify},
                                       {Action::kCreate},

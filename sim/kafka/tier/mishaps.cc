@@ -11,7 +11,7 @@ namespace taffrail::sim::tiers {
 // None of this may change anything, whatever state it meets.
 Result<> Operator::inspect(Client& c) {
   for (const Site site : {kEast, kWest}) {
-    for (const Action action : {Action::kStatus, Action::kCheck, Action::kBackups})
+    for (const Action action : {Action::kStatus, Action::kCheck, Action::kBackups, Action::kLines})
       (void)admin::ask_tiers(c.task, c.at(site), {action}, c.in(500_ms));
     (void)client::Admin(c.at(site)).describe_cluster(c.task, c.in(500_ms));
     const SimCluster& cluster = sites_.cluster(site);

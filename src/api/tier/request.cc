@@ -26,7 +26,7 @@ std::optional<std::string> why_tier_action_is_denied(const Access& access,
     return "Only a super user may restore or remove a backup, or claim or purge a bucket.";
   }
   const bool only_describes =
-      request.action == TierAction::kStatus ||
+      request.action == TierAction::kStatus || request.action == TierAction::kLines ||
       (request.action == TierAction::kBackups && request.restore.source.empty());
   const security::Right right =
       on_cluster(only_describes ? security::Operation::kDescribe : security::Operation::kAlter);

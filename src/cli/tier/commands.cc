@@ -179,10 +179,9 @@ Result<> note_topics_left_out(Task& task, Session& session, client::Cluster& clu
 }
 
 // The backups that follow the loss of a partition are whole, and lack its earlier records.
-Result<> warn_of_lost_partitions(Task& task, Session& session, client::Cluster& cluster,
-                                 const BackupRecord& chosen) {
-  const TierReply status = TRY(admin::ask_tiers(
-      task, cluster, {.action = BucketAction::kStatus, .name = chosen.id}, session.deadline()));
+Result<> warn_of_lost_partitions(Task& task, Session& session, client::Cluster& cluster) {
+  const TierReply status =
+      TRY(admin::ask_tiers(task, cluster, {BucketAction::kLines}, session.deadline()));
   for (const TierFinding& one : status.findings)
     TRY(session.out.note(task, "warning: " + printable(one.text)));
   return {};
@@ -218,7 +217,7 @@ Result<TierReply> run_bucket_restore(Task& task, Session& session, client::Clust
   TRY(session.out.note(task, "using backup " + printable(chosen.id)));
   if (!chosen.trouble.empty()) TRY(session.out.note(task, printable(chosen.trouble)));
   if (o.what.source.empty() && o.what.backup.empty())
-    TRY(warn_of_lost_partitions(task, session, cluster, chosen));
+    TRY(warn_of_lost_partitions(task, session, cluster));
   if (o.is_dry_run) {
     what.id = "preview";
     return admin::ask_tiers(task, cluster,

@@ -60,6 +60,7 @@ struct TierFinding {
 
 struct TierRequest {
   enum class Action : int8_t {
+    kLines = -1,  ///< Only the findings about lost lines, once the search for them has ended.
     kStatus,
     kBackups,
     kCheck,

@@ -110,8 +110,8 @@ class Backups final : public Part {
       return serve_cut_step(task, shard_.broker(), request, deadline);
     Steward steward{shard_, leading_term(shard_.broker()), deadline};
     if (steward.term == Term{}) return fail(Errc::kNotLeader, "the metadata has another leader");
-    if (request.action == Action::kStatus)
-      return request.name.empty() ? status(task, steward) : report_lines(task, steward);
+    if (request.action == Action::kStatus) return status(task, steward);
+    if (request.action == Action::kLines) return report_lines(task, steward);
     if (request.action == Action::kCreate) return create(task, steward, request);
     if (request.action != Action::kBackups) {
       const Result<> changed = change(task, steward, request);

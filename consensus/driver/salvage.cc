@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/key_bytes.h"
@@ -28,6 +29,20 @@ auto must_run(const ReplicaId& other) {
               fmt::format("broker {} may hold the damaged data; it must be running and reachable "
                           "from the leader, or be replaced by a node with an empty disk",
                           other.node.value));
+}
+
+auto must_upgrade(const ReplicaId& other) {
+  return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
+}
+
+// A committed entry follows none of a higher term.
+bool is_overruled(EntryId entry, EntryId committed) {
+  return entry.index <= committed.index && entry.term > committed.term;
+}
+
+bool is_gone_or_damaged(const Error& error) {
+  return error.code == Errc::kOutOfRange || error.code == Errc::kFenced ||
+         error.code == Errc::kCorrupt;
 }
 
 // A replica that is in quarantine, or not open yet, refuses with the same code.
@@ -216,7 +231,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
       answer = call_for_held_entries(task, g_, other, first, end);
       TRY(check_leads());
       // Versions before 0.5 refuse this request with the code that otherwise means damage.
-      if (!answer && answer.error().cause == Cause::kUnknownRequest) return may_repair(other);
+      if (!answer && answer.error().cause == Cause::kUnknownRequest) return must_upgrade(other);
     }
     const bool is_compacted = !answer && answer.error().code == Errc::kFenced &&
                               has_damaged_compacted_file(task, g_, other);
@@ -274,14 +289,47 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
   return LogGap{first, next.index, base, next.base_offset, term, next.max_timestamp};
 }
 
-// The result is empty if that replica lacks the first entry, or cannot read it.
-Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& other, LogIndex first,
+// The result is empty only if that replica certainly lacks the first entry, or has it damaged.
+Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& replica, LogIndex first,
                                               LogIndex end) {
-  const Result<Slice> answer = call_for_held_entries(task, g_, other, first, end);
+  // One damaged entry in the write-ahead log fails the read of those before it.
+  const auto may_have_first = [&](const auto& read) {
+    return !read && read.error().code == Errc::kCorrupt && end - first > 1;
+  };
+  if (replica == g_.driver.self) {
+    auto own = g_.log.read_entries(task, first, 1_MiB, static_cast<size_t>(end - first));
+    TRY(check_leads());
+    if (may_have_first(own)) return read_held(task, replica, first, first + 1);
+    if (own || !is_gone_or_damaged(own.error())) return own;
+    return std::vector<Entry>{};
+  }
+  Result<Slice> answer = call_for_held_entries(task, g_, replica, first, end);
   TRY(check_leads());
+  // Versions before 0.5 give only committed entries.
+  if (!answer && answer.error().cause == Cause::kUnknownRequest) {
+    answer = call_for_entries(task, g_.driver, replica.node, g_.key, first, end);
+    TRY(check_leads());
+  }
   if (answer) return decode_entries(*answer);
-  if (answer.error().code == Errc::kTimedOut) return may_repair(other);
+  if (may_have_first(answer)) return read_held(task, replica, first, first + 1);
+  if (is_gone_or_damaged(answer.error())) return std::vector<Entry>{};
+  const auto theirs = call_for_log_end(task, g_.driver, replica.node, g_.key);
+  TRY(check_leads());
+  if (!theirs || (*theirs && (*theirs)->last.index >= first)) return may_repair(replica);
   return std::vector<Entry>{};
+}
+
+// Whether that replica is known to have another entry at this index.
+Result<bool> Salvage::contradicts(Task& task, const ReplicaId& replica, EntryId entry) {
+  if (replica == g_.driver.self) {
+    if (const std::optional<Term> term = g_.raft.log().term_at(entry.index))
+      return *term != entry.term;
+    const Result<EntryMeta> header = g_.log.read_meta(task, entry.index);
+    TRY(check_leads());
+    return header && header->term != entry.term;
+  }
+  const std::vector<Entry> held = TRY(read_held(task, replica, entry.index, entry.index + 1));
+  return !held.empty() && held.front().meta.id() != entry;
 }
 
 // Nothing proves that these entries were committed: a later leader may have replaced the last few.
@@ -298,11 +346,10 @@ Result<std::vector<Entry>> Salvage::read_unconfirmed(Task& task, const LogGap& g
   }
   std::vector<Entry> best;
   for (const ReplicaId& other : others_) {
-    const std::vector<Entry> previous = TRY(read_held(task, other, before.index, gap.first));
-    if (!previous.empty() && previous.front().meta.id() != before.id()) continue;
     std::vector<Entry> entries = TRY(read_held(task, other, gap.first, gap.end));
     entries.resize(count_fitting(g_, gap, before, entries));
     if (entries.empty() || (has_header && entries.front().meta.term != gap.term)) continue;
+    if (TRY(contradicts(task, other, before.id()))) continue;
     if (best.empty() || !reaches(best.back().meta.id(), entries.back().meta.id()))
       best = std::move(entries);
   }
@@ -325,7 +372,8 @@ Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
   return {};
 }
 
-Result<> Salvage::check_no_snapshot(Task& task) {
+Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
+  std::optional<OlderSnapshot> older;
   for (const ReplicaId& other : others_) {
     const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
                                                               kSalvageTimeout, LogIndex(0));
@@ -341,7 +389,8 @@ Result<> Salvage::check_no_snapshot(Task& task) {
     if (theirs && (!end || (*end && g_.raft.log().contains((*end)->last))))
       return may_repair(other);
     if (theirs) {
-      older_[other] = {theirs->last, theirs->state};
+      if (!older || !reaches(older->last, theirs->last))
+        older = {other.node, theirs->last, theirs->state};
       continue;
     }
     // Old metadata is better than none.
@@ -352,35 +401,64 @@ Result<> Salvage::check_no_snapshot(Task& task) {
                               "it, or replace it by a node with an empty disk",
                               other.node.value));
   }
-  return check_leads();
+  TRY(check_leads());
+  return older;
+}
+
+// This replica, and then the others that have a log. Those that are known to be of its history
+// (I-R3) come first, and otherwise the more up to date.
+Result<std::vector<Salvage::LogSpan>> Salvage::rank_logs(Task& task) {
+  std::vector<LogSpan> logs{{g_.driver.self, g_.log.prefix(), g_.log.last()}};
+  for (const ReplicaId& other : others_) {
+    const auto end = call_for_log_end(task, g_.driver, other.node, g_.key);
+    TRY(check_leads());
+    if (end && !*end) continue;
+    const auto front = call_for_log_end(task, g_.driver, other.node, g_.key, LogEdge::kPrefix);
+    TRY(check_leads());
+    if (!front && front.error().code == Errc::kCorrupt) return must_upgrade(other);
+    if (!end || !front) return may_repair(other);
+    if (*front) logs.push_back({other, (*front)->last, (*end)->last});
+  }
+  const EntryId prefix = g_.log.prefix();
+  std::ranges::stable_sort(std::span(logs).subspan(1), std::greater(), [&](const LogSpan& log) {
+    const bool is_proven = log.last.index <= prefix.index ? log.last.term == prefix.term
+                                                          : g_.raft.log().contains(log.last);
+    return std::tuple(is_proven, !is_overruled(log.last, prefix), log.last.term, log.last.index);
+  });
+  return logs;
 }
 
 // A restarted replica knows of no commit after its snapshot, and the leader can no longer tell it.
-// Its entries are taken without proof, as a survivor's are when a majority is lost.
-Result<std::optional<OlderState>> Salvage::read_older_state(Task& task) {
-  std::optional<OlderState> best;
-  for (auto& [other, state] : std::exchange(older_, {})) {
-    const auto theirs = call_for_log_end(task, g_.driver, other.node, g_.key);
-    TRY(check_leads());
-    if (!theirs) return may_repair(other);
-    const EntryId held = *theirs ? (*theirs)->last : state.last;
-    const LogIndex end = std::min(held.index + 1, g_.log.first_index());
-    while (state.last.index + 1 < end) {
-      const LogIndex next = state.last.index + 1;
-      const Result<Slice> answer = call_for_held_entries(task, g_, other, next, end);
-      TRY(check_leads());
-      if (!answer && answer.error().code == Errc::kCorrupt &&
-          answer.error().cause != Cause::kUnknownRequest)
-        break;
-      if (!answer) return may_repair(other);
-      const std::vector<Entry> entries = TRY(decode_entries(*answer));
-      if (entries.empty() || entries.front().meta.index != next) return may_repair(other);
-      state.last = entries.back().meta.id();
-      state.entries.insert(state.entries.end(), entries.begin(), entries.end());
-    }
-    if (!best || !reaches(best->last, state.last)) best = std::move(state);
+// Its entries are taken as a survivor's are when a majority is lost: without proof, unless a log
+// of a better rank has replaced them.
+Result<std::vector<Entry>> Salvage::read_after(Task& task, EntryId last) {
+  const std::vector<LogSpan> logs = TRY(rank_logs(task));
+  const auto differs = [&](const LogSpan& log, EntryId entry) -> Result<bool> {
+    if (entry.index == log.prefix.index) return entry != log.prefix;
+    return contradicts(task, log.replica, entry);
+  };
+  const LogIndex first = last.index + 1;
+  LogIndex end = logs.front().last.index + 1;
+  for (size_t rank = 0; rank < logs.size() && first < end; ++rank) {
+    const LogSpan& log = logs[rank];
+    if (log.last.index < first) continue;
+    std::vector<Entry> entries = TRY(read_held(task, log.replica, first, end));
+    const auto is_stale = [&](const Entry& entry) {
+      return is_overruled(entry.meta.id(), logs.front().prefix);
+    };
+    entries.erase(std::ranges::find_if(entries, is_stale), entries.end());
+    // A later candidate overlaps this log by its last entry at most.
+    end = std::min(end, std::max(first, log.prefix.index) + 1);
+    if (entries.empty() || entries.front().meta.term < last.term) continue;
+    if (entries.front().meta.index != first) return may_repair(log.replica);
+    if (TRY(differs(log, last))) continue;
+    bool is_replaced = false;
+    for (const LogSpan& better : std::span(logs).first(rank))
+      is_replaced |= TRY(differs(better, entries.back().meta.id()));
+    if (is_replaced) entries.pop_back();
+    if (!entries.empty()) return entries;
   }
-  return best;
+  return std::vector<Entry>{};
 }
 
 Result<IntactRun> Salvage::read_run(Task& task, const ReplicaId& other, Offset from,
@@ -388,8 +466,7 @@ Result<IntactRun> Salvage::read_run(Task& task, const ReplicaId& other, Offset f
   Result<IntactRun> run = call_for_intact_run(task, g_.driver, other.node, g_.key, from, term);
   TRY(check_leads());
   // Versions before 0.5 have no such service, and would take a merged file's keys for unique.
-  if (!run && run.error().code == Errc::kNotFound)
-    return fail(Errc::kBusy, fmt::format("broker {} must be upgraded first", other.node.value));
+  if (!run && run.error().code == Errc::kNotFound) return must_upgrade(other);
   if (!run) return may_repair(other);
   return run;
 }

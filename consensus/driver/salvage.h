@@ -21,11 +21,11 @@ struct LogGap {
   int64_t max_timestamp = -1;  ///< Their own, or that of the next entry.
 };
 
-/// What a replica holds whose log ends before the leader's begins.
-struct OlderState {
-  EntryId last;  ///< The last of `entries`, or else of the snapshot.
-  Slice snapshot;
-  std::vector<Entry> entries = {};  ///< They follow the snapshot.
+/// The snapshot of a replica whose log does not reach the leader's.
+struct OlderSnapshot {
+  BrokerId node;
+  EntryId last;
+  Slice state;
 };
 
 /// Lives during GroupEvents::give_up(). Every call fails with kBusy if the leadership has ended, if
@@ -44,10 +44,10 @@ class Salvage {
   Result<std::vector<Entry>> read_unconfirmed(Task& task, const LogGap& gap);
   /// Puts `entries` in the place of the log's first damaged entries.
   Result<> fill(Task& task, std::span<const Entry> entries);
-  /// Checks that no other replica has a snapshot to give.
-  Result<> check_no_snapshot(Task& task);
-  /// After that check: the furthest state that is too old for a repair, if any replica has one.
-  Result<std::optional<OlderState>> read_older_state(Task& task);
+  /// Checks that no other replica has a snapshot for a repair, and returns the latest older one.
+  Result<std::optional<OlderSnapshot>> check_no_snapshot(Task& task);
+  /// Some entries that follow `last` in the log of this or another replica. Empty if none has any.
+  Result<std::vector<Entry>> read_after(Task& task, EntryId last);
   /// Checks that no other replica has intact records in place of the compacted file.
   Result<> check_no_compacted_file(Task& task);
   /// After that check: the offset of `file` below which any replica may have forgotten tombstones.
@@ -63,13 +63,21 @@ class Salvage {
   void commit_snapshot(EntryId last, const Configuration& members);
 
  private:
+  struct LogSpan {
+    ReplicaId replica;
+    EntryId prefix;
+    EntryId last;
+  };
+
   Result<> check_leads() const;
   bool has_stored(const ReplicaId& other, LogIndex index) const;
   Result<std::vector<Entry>> read_copy(Task& task, const ReplicaId& other, LogIndex first,
                                        LogIndex end);
   Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
-  Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& other, LogIndex first,
+  Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& replica, LogIndex first,
                                        LogIndex end);
+  Result<bool> contradicts(Task& task, const ReplicaId& replica, EntryId entry);
+  Result<std::vector<LogSpan>> rank_logs(Task& task);
   Result<IntactRun> read_run(Task& task, const ReplicaId& other, Offset from,
                              std::optional<Term> term);
 
@@ -78,7 +86,6 @@ class Salvage {
   const std::vector<ReplicaId> others_;
   /// The latest run of batches from the damaged compacted file of each replica.
   std::map<ReplicaId, std::vector<Entry>> copies_;
-  std::map<ReplicaId, OlderState> older_;
   Offset forgotten_below_;
 };
 

@@ -167,9 +167,10 @@ Result<> elect_uncleanly(Task& task, DriverState& driver, const PartitionKey& ke
 }
 
 Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driver, BrokerId node,
-                                                   const PartitionKey& key) {
+                                                   const PartitionKey& key, LogEdge edge) {
   ByteWriter question;
   write_key(question, key);
+  if (edge == LogEdge::kPrefix) question.u8(1);
   const Result<Slice> answer = driver.peers.call(task, node, "log-end", {Slice(question.view())},
                                                  driver.runtime.now() + kLogEndTimeout);
   if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
@@ -183,13 +184,15 @@ Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driv
 Result<Chain> serve_log_end(DriverState& driver, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
+  const bool wants_prefix = in.left() == 1 && in.u8() != 0;
   if (!in.done()) return fail(Errc::kCorrupt, "the request for the end of a log is malformed");
   const Log* log = driver.store.find_log(key);
   if (log == nullptr || has_left_group(driver, *log)) return Chain{};
   ByteWriter out;
   write_replica(out, driver.self);
-  out.i64(log->last().index.value);
-  out.i64(log->last().term.value);
+  const EntryId entry = wants_prefix ? log->prefix() : log->last();
+  out.i64(entry.index.value);
+  out.i64(entry.term.value);
   return Chain{Slice(out.view())};
 }
 

@@ -51,6 +51,7 @@ constexpr LeastRate kLeastRates[] = {
     {"restores", 100},
     {"emptied seeds", 200},
     {"loss drills", 50},
+    {"metadata joined from several logs", 1'500},
     {"undeletes around damage", 1'000},
     {"undeletes refused for damage", 2'000},
     {"undeletes before a repair", 2'000},

@@ -8,6 +8,7 @@
 #include "controller/controller_state.h"
 #include "controller/describe.h"
 #include "controller/image/encoding.h"
+#include "controller/image/rewinds.h"
 #include "runtime/limit.h"
 
 namespace taffrail {
@@ -50,15 +51,41 @@ Result<> replay_entry(ClusterImage& image, const Entry& entry) {
   const std::vector<MetadataRecord> records = TRY(decode_records(entry.payload));
   for (const MetadataRecord& record : records)
     if (!image.apply(record, entry.meta.index))
-      return fail(Errc::kCorrupt, fmt::format("entry {} does not fit the metadata before it",
+      return fail(Errc::kRefused, fmt::format("entry {} does not fit the metadata before it",
                                               entry.meta.index.value));
   return {};
 }
 
-Result<ClusterImage> image_of_older(const OlderState& older) {
-  StateSnapshot state = TRY(decode_snapshot(older.snapshot));
-  for (const Entry& entry : older.entries) TRY(replay_entry(state.image, entry));
-  return std::move(state.image);
+struct SalvagedImage {
+  ClusterImage image;
+  EntryId last;
+};
+
+// Entries without proof may be of two histories, so the result ends before one that does not fit.
+Result<SalvagedImage> extend_snapshot(Task& task, Salvage& salvage, const OlderSnapshot& older) {
+  Result<StateSnapshot> start = decode_snapshot(older.state);
+  if (!start)
+    return fail(start.error(), fmt::format("cannot read broker {}'s snapshot", older.node.value));
+  ClusterImage trial = start->image;
+  for (SalvagedImage out{std::move(start->image), older.last};;) {
+    const std::vector<Entry> entries = TRY(salvage.read_after(task, out.last));
+    for (const Entry& entry : entries) {
+      const Result<> fits = replay_entry(trial, entry);
+      if (!fits && fits.error().code == Errc::kRefused) return out;
+      TRY(replay_entry(out.image, entry));
+      out.last = entry.meta.id();
+    }
+    if (entries.empty()) return out;
+  }
+}
+
+// The leader reports the loss later, and may fail first. So the image itself has to tell every node
+// that its retention and its rules may be out of date.
+void mark_loss(ClusterImage& image, LogIndex index) {
+  ConfigMap configs = image.cluster_configs();
+  for (const std::string_view key : {kRetentionPausedConfig, kUnconfirmedLossConfig})
+    configs[std::string(key)] = "true";
+  (void)image.apply(SetConfigs{{}, std::move(configs)}, index);
 }
 
 Result<> install_image(Task& task, Log& log, EntryId last, const Configuration& members,
@@ -413,15 +440,10 @@ void Controller::State::on_unrepaired(Task& task) {
 Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   const Caller caller(*this);
   const EntryId kept = applied;
-  LogIndex first_lost = kept.index + 1;
-  std::optional<ClusterImage> salvaged;
+  SalvagedImage salvaged{image, kept};
   if (image_missing) {
-    TRY(salvage.check_no_snapshot(task));
-    const std::optional<OlderState> older = TRY(salvage.read_older_state(task));
-    if (older) {
-      salvaged = TRY(image_of_older(*older));
-      first_lost = older->last.index + 1;
-    }
+    const std::optional<OlderSnapshot> older = TRY(salvage.check_no_snapshot(task));
+    if (older) salvaged = TRY(extend_snapshot(task, salvage, *older));
   } else {
     const auto [first, end] = log.holes().front();
     const std::vector<Entry> intact = TRY(salvage.read_intact(task, first, end));
@@ -440,11 +462,15 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   TRY(salvage.check_final(task, last));
   if (group == nullptr || applied != kept) return fail(Errc::kBusy, "the damage is being repaired");
   const Configuration members = group->raft().log().configuration_at(last.index);
-  TRY(on_snapshot(task, last, members, encode_snapshot(members, salvaged ? *salvaged : image)));
+  mark_loss(salvaged.image, last.index);
+  TRY(on_snapshot(task, last, members, encode_snapshot(members, salvaged.image)));
   salvage.commit_snapshot(last, members);
   driver.dropped_prefix(kMetadataPartition, log.prefix().index);
-  std::string lost = fmt::format("the changes of the metadata in entries {} to {} are lost",
-                                 first_lost.value, last.index.value);
+  std::string lost =
+      salvaged.last == last
+          ? "the metadata was rebuilt from the logs of several nodes; no change is known to be lost"
+          : fmt::format("the changes of the metadata in entries {} to {} are lost",
+                        salvaged.last.index.value + 1, last.index.value);
   runtime.log().warn("controller", "unclean election: {}", lost);
   runtime.log().warn("controller",
                      "check users and access rules: revoked passwords and rights may be valid "

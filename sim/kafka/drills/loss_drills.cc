@@ -4,10 +4,10 @@
 
 #include "admin/undelete.h"
 #include "api/trash.h"
+#include "base/text/numbers.h"
 #include "client/admin/cluster_admin.h"
 #include "client/admin/queue_admin.h"
-#include "client/consumer/consumer.h"
-#include "client/producer/transactional_producer.h"
+#include "controller/image/rewinds.h"
 #include "node/shard/shard.h"
 #include "partition/producers/producers.h"
 #include "partition/queues/queues.h"
@@ -16,332 +16,9 @@
 #include "sim/kafka/checkers/keyed_log.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/drills/drills.h"
-#include "sim/kafka/workloads/client_activity.h"
-#include "storage/compaction/compacted_file.h"
-#include "storage/segment/segment.h"
+#include "sim/kafka/drills/loss_drill_run.h"
 
 namespace taffrail::sim {
-namespace {
-
-class LossDrillRun final : public ClientActivity {
- public:
-  LossDrillRun(SimCluster& cluster, LossDrill drill, std::map<std::string, uint64_t>& reached)
-      : ClientActivity(cluster, 1, 86'400_s),
-        drill_(drill),
-        reached_(reached),
-        draws_(world_.stream(StreamKind::kWorkload)) {}
-  void start() override;
-
- private:
-  enum class Harm : uint8_t { kPayload, kOneBitOfHeader, kHeader };
-  struct Written {
-    std::string value;
-    LogIndex entry;
-    bool may_be_lost = false;
-  };
-  using Transactions = std::function<Result<>(Client&, client::TransactionalProducer&)>;
-
-  static constexpr const char* kName = "drill";
-  static constexpr const char* kUncommitted = "uncommitted";
-  static constexpr const char* kRotting = "rotting";
-
-  uint32_t any_broker() {
-    return static_cast<uint32_t>(draws_.draw(cluster_.broker_count(), "broker"));
-  }
-  /// The last entry that any running replica has.
-  LogIndex last_entry(const PartitionKey& key) const;
-  void restart_all();
-  void checkpoint();
-  void damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm);
-  /// Stops all brokers, damages the entry on each, and starts them again.
-  void damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm);
-  /// Stops the broker, and hides the terms of the chunk with this entry.
-  void hide_chunk(uint32_t broker, LogIndex entry);
-  bool scrub_finds_damage();
-  Result<> send(Client& c, auto& producer, const std::string& value);
-  std::vector<client::ConsumedRecord> read_records();
-  void judge_records();
-  /// The key kRotting may also be absent if `may_be_lost`.
-  void judge_table(bool may_be_lost);
-  /// That of an empty file, if the replica has none.
-  CompactionState compaction(uint32_t broker) const;
-  /// Stops the broker, and damages the record of kRotting or removes its file.
-  void damage_compacted(uint32_t broker, bool removes, std::string_view needle = kRotting);
-
-  // These return false once the drill has failed.
-  bool expect(bool holds, std::string_view oracle, std::string_view otherwise);
-  bool await_start();
-  bool settle(std::optional<uint32_t> without = {});
-  bool as_client(const std::function<Result<>(Client&)>& body);
-  bool transact(uint8_t version, const Transactions& body);
-  /// Without `only`, every broker gets a replica.
-  bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1",
-                    std::map<std::string, std::string> configs = {});
-  bool write(size_t value_bytes = 0);
-  bool put(const std::string& key, const std::optional<std::string>& value);
-  bool move_to(uint32_t broker);
-  bool give_up_damage();
-  bool trash_topic();
-  bool leave_uncommitted_batch(uint32_t leader);
-
-  void only_replica();
-  void lost_marker();
-  void lost_start();
-  void lagging_copy();
-  void surviving_queue();
-  void lost_assignment();
-  void undecided_loss();
-  void left_out_replica();
-  void late_copy();
-  void merged_file();
-  void mixed_trash(std::array<uint32_t, 2> compacted, bool is_third_enough);
-  void undelete(bool partial);
-  void undelete_before_repair();
-  void lost_commit();
-
-  const LossDrill drill_;
-  std::map<std::string, uint64_t>& reached_;
-  Stream& draws_;
-  client::TopicPartition at_{kName, 0};
-  PartitionKey key_;
-  std::vector<Written> written_;
-  std::map<std::string, std::optional<std::string>> table_;
-};
-
-bool LossDrillRun::expect(bool holds, std::string_view oracle, std::string_view otherwise) {
-  blame(world_.failure());
-  if (!holds)
-    blame(violated(oracle, "in loss drill {}, {}", std::to_underlying(drill_), otherwise));
-  return !look();
-}
-
-// A broker serves before it has opened all its replicas, and before it has reported a loss.
-bool LossDrillRun::await_start() {
-  const bool all_serve = cluster_.await_serving(60_s);
-  world_.run_for(1'500_ms);
-  return expect(all_serve, "liveness", "the brokers do not start");
-}
-
-bool LossDrillRun::settle(std::optional<uint32_t> without) {
-  std::vector<NodeId> running;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (i != without) running.push_back(cluster_.broker(i));
-  const auto why = cluster_.await_settled(60_s, running);
-  return expect(!why, "liveness", why.value_or(""));
-}
-
-bool LossDrillRun::as_client(const std::function<Result<>(Client&)>& body) {
-  if (look()) return false;
-  spawn("drill/client", [this, body](Client& c) {
-    if (const Result<> done = body(c); !done)
-      expect(false, "liveness", "a client fails: " + done.error().text());
-  });
-  blame(await_clients());
-  return !look();
-}
-
-bool LossDrillRun::transact(uint8_t version, const Transactions& body) {
-  return as_client([&](Client& c) {
-    client::TransactionalProducer producer(c.view, {.id = kName, .version = version});
-    Result<> done = producer.init(c.task, c.in(30_s));
-    if (done) done = body(c, producer);
-    producer.close(c.task);
-    return done;
-  });
-}
-
-bool LossDrillRun::create_topic(std::optional<uint32_t> only, const std::string& retention_ms,
-                                std::map<std::string, std::string> configs) {
-  configs["retention.ms"] = retention_ms;
-  client::NewTopic topic{.name = kName, .configs = std::move(configs)};
-  std::vector<BrokerId>& replicas = topic.replicas.emplace_back();
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (i == only.value_or(i)) replicas.push_back(id_of_broker(i));
-  // An undelete prefers the first broker, which is to be a follower there.
-  if (drill_ == LossDrill::kLostCommit) std::ranges::reverse(replicas);
-  if (!as_client(
-          [&](Client& c) { return create(c, topic) ? Result<>() : fail(Errc::kUnavailable); }))
-    return false;
-  key_ = {id_of_topic(kName), 0};
-  return settle();
-}
-
-Result<> LossDrillRun::send(Client& c, auto& producer, const std::string& value) {
-  const auto sent =
-      TRY(producer.send(c.task, at_.topic, at_.partition, {"key", value}, 0, c.in(30_s)));
-  TRY(sent.wait(c.task, c.in(30_s)));
-  if (value != kUncommitted) written_.push_back({value, last_entry(key_)});
-  return {};
-}
-
-// Writes a few records, each as an entry of its own, and waits until all replicas have synced them.
-bool LossDrillRun::write(size_t value_bytes) {
-  return as_client([&](Client& c) {
-    client::Producer producer(c.view, {});
-    Result<> done;
-    for (int64_t left = draws_.draw_between(2, 5, "records"); left > 0 && done; --left)
-      done = send(c, producer, fmt::format("{:{}}", written_.size(), value_bytes + 1));
-    producer.close(c.task);
-    return done ? c.runtime.sleep_for(c.task, 200_ms) : done;
-  });
-}
-
-bool LossDrillRun::put(const std::string& key, const std::optional<std::string>& value) {
-  table_[key] = value;
-  return as_client([&](Client& c) -> Result<> {
-    client::Producer producer(c.view, {});
-    const auto sent = producer.send(c.task, at_.topic, at_.partition, {key, value}, 0, c.in(30_s));
-    const bool is_written = sent && sent->wait(c.task, c.in(30_s));
-    producer.close(c.task);
-    return is_written ? Result<>() : fail(Errc::kUnavailable);
-  });
-}
-
-bool LossDrillRun::move_to(uint32_t broker) {
-  return as_client([&](Client& c) {
-    return client::Admin(c.view).move_partition(c.task, at_, std::vector{id_of_broker(broker)},
-                                                c.in(30_s));
-  });
-}
-
-LogIndex LossDrillRun::last_entry(const PartitionKey& key) const {
-  LogIndex last;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (const RaftGroup* replica = cluster_.replica(i, key))
-      last = std::max(last, replica->log().last_index());
-  return last;
-}
-
-void LossDrillRun::restart_all() {
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) world_.restart(cluster_.broker(i));
-}
-
-void LossDrillRun::checkpoint() {
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (cluster_.serving(i))
-      inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
-        (void)cluster_.node(i)->context().store()->checkpoint(task);
-      });
-}
-
-// The header is that of the entry's frame in the write-ahead log, or of its chunk in a segment.
-void LossDrillRun::damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm) {
-  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
-  const StoredLog log = read_stored_logs(disk)[key];
-  const bool in_wal = log.ends_without(entry);
-  const uint64_t header_bytes = in_wal ? kWalFrameHeaderSize : kChunkHeaderSize;
-  for (const auto& [index, copy] : in_wal ? log.in_wal : log.in_segments) {
-    if (index != entry) continue;
-    const InodeRef file = disk.find(copy.place.path).value();
-    uint64_t from = copy.place.position;
-    if (!in_wal && harm != Harm::kPayload) from = file->read_durable(0, from + 4).rfind("TFCK");
-    uint64_t skip = in_wal ? header_bytes : 0;
-    if (harm != Harm::kPayload) skip = draws_.draw(header_bytes, "byte");
-    const uint64_t at = in_wal ? wal_advance(from, skip) : from + skip;
-    DiskImage::rot(*file, at / kPageBytes, 1, draws_, at % kPageBytes, 1,
-                   /*in_pairs=*/harm != Harm::kOneBitOfHeader);
-  }
-}
-
-void LossDrillRun::damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm) {
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    world_.kill(cluster_.broker(i));
-    damage(i, key, entry, harm);
-  }
-  restart_all();
-}
-
-void LossDrillRun::hide_chunk(uint32_t broker, LogIndex entry) {
-  world_.kill(cluster_.broker(broker));
-  damage(broker, key_, entry, Harm::kHeader);
-  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
-  for (const auto& [path, file] : disk.files())
-    if (path.ends_with(".idx")) (void)disk.remove(path, /*directory=*/false);
-}
-
-CompactionState LossDrillRun::compaction(uint32_t broker) const {
-  const RaftGroup* replica = cluster_.replica(broker, key_);
-  const auto file = replica == nullptr ? nullptr : replica->log().compacted();
-  return file ? file->state() : CompactionState{};
-}
-
-void LossDrillRun::damage_compacted(uint32_t broker, bool removes, std::string_view needle) {
-  world_.kill(cluster_.broker(broker));
-  DiskImage& disk = world_.disk(cluster_.broker(broker)).image();
-  for (const auto& [path, file] : disk.files()) {
-    if (!path.ends_with(".compacted")) continue;
-    const size_t at = file->read_durable(0, file->size()).find(needle);
-    if (at == std::string::npos) continue;
-    if (removes)
-      (void)disk.remove(path, /*directory=*/false);
-    else
-      DiskImage::rot(*file, at / kPageBytes, 1, draws_, at % kPageBytes, 1);
-  }
-}
-
-bool LossDrillRun::scrub_finds_damage() {
-  bool found = false;
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (cluster_.replica(i, key_) != nullptr)
-      inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
-        Log& log = cluster_.node(i)->find_partition(key_)->log();
-        (void)log.scrub(task, log.first_stored(), 1_GiB);
-        found = found || !log.holes().empty() || (log.compacted() && log.compacted()->damaged());
-      });
-  return found;
-}
-
-bool LossDrillRun::give_up_damage() {
-  if (!await_start()) return false;
-  for (int orders = 0; scrub_finds_damage(); ++orders) {
-    if (!expect(orders < 30, "unrepaired", "unclean elections leave a hole")) return false;
-    as_client([&](Client& c) {
-      (void)client::Admin(c.view).elect_unclean(c.task, at_, c.in(15_s));
-      return c.runtime.sleep_for(c.task, 1_s);
-    });
-  }
-  return settle();
-}
-
-std::vector<client::ConsumedRecord> LossDrillRun::read_records() {
-  std::vector<client::ConsumedRecord> read;
-  as_client([&](Client& c) -> Result<> {
-    const client::OffsetRange range = TRY(client::Admin(c.view).offsets(c.task, at_, c.in(30_s)));
-    client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
-    consumer.assign(at_, client::StartAt::offset(range.begin));
-    for (int polls = 0; polls < 30 && consumer.position(at_) < range.end; ++polls)
-      for (const auto& part :
-           consumer.poll(c.task, c.in(1_s)).value_or(std::vector<client::Polled>{}))
-        read.insert(read.end(), part.records.begin(), part.records.end());
-    consumer.close(c.task);
-    return {};
-  });
-  return read;
-}
-
-void LossDrillRun::judge_table(bool may_be_lost) {
-  decltype(table_) read;
-  for (const client::ConsumedRecord& record : read_records())
-    read[record.key.value_or("")] = record.value;
-  for (const auto& [key, value] : table_)
-    expect(read[key] == value || (may_be_lost && key == kRotting),
-           value ? "lost-write" : "I-S17 no return",
-           fmt::format("key {} reads as {}, not as {}", key, read[key].value_or("deleted"),
-                       value.value_or("deleted")));
-}
-
-void LossDrillRun::judge_records() {
-  std::multiset<std::string> read;
-  for (const client::ConsumedRecord& record : read_records())
-    read.insert(record.value.value_or(""));
-  expect(!read.contains(kUncommitted), "G1a", "a record is delivered that was never committed");
-  for (const auto& [value, entry, may_be_lost] : written_) {
-    const std::string record = fmt::format("the record of entry {}", entry.value);
-    expect(may_be_lost || read.contains(value), "lost-write",
-           record + " was intact, and is not delivered");
-    expect(read.count(value) < 2, "duplicate", record + " is delivered twice");
-  }
-}
 
 void LossDrillRun::only_replica() {
   if (!create_topic()) return;
@@ -725,6 +402,84 @@ void LossDrillRun::lost_commit() {
   expect(!replayed.oldest_open(), "lost-write", "a copy of the log would abort a committed record");
 }
 
+bool LossDrillRun::change_metadata(std::vector<LogIndex>& changes) {
+  return as_client([&](Client& c) -> Result<> {
+    for (int64_t left = draws_.draw_between(2, 9, "changes"); left > 0; --left) {
+      TRY(client::ClusterAdmin(c.view).alter_configs(
+          c.task, std::nullopt, {{kRetention, std::to_string(changes.size() + 1)}}, c.in(30_s)));
+      changes.push_back(last_entry(kMetadataPartition));
+    }
+    return c.runtime.sleep_for(c.task, 200_ms);
+  });
+}
+
+void LossDrillRun::leave_uncommitted_changes(uint32_t leader) {
+  world_.isolate(cluster_.broker(leader));
+  BrokerContext& broker = cluster_.node(leader)->context();
+  for (int64_t left = draws_.draw_between(0, 8, "uncommitted changes"); left > 0; --left)
+    broker.run("drill/change", [&broker, left](Task& task) {
+      AlterConfigsCommand command;
+      command.resources.push_back(
+          {4,
+           "",
+           {{"log.retention.bytes", AlterConfigsCommand::Op::kSet, std::to_string(left << 30)}}});
+      (void)broker.controller().submit(task, command, broker.runtime().now() + 1_s);
+    });
+  world_.run_for(100_ms);
+}
+
+// The learner stops first, and one voter next. Each log may overlap the one before it.
+void LossDrillRun::older_metadata() {
+  constexpr uint32_t kLearner = 3;
+  std::vector<LogIndex> changes;
+  if (!create_topic(0) || !write()) return;
+  const auto lagging = static_cast<uint32_t>(draws_.draw(3, "broker"));
+  std::optional<LogIndex> reach;
+  size_t joined = 0;
+  for (const uint32_t i : {kLearner, lagging, (lagging + 1) % 3, (lagging + 2) % 3}) {
+    if (i != (lagging + 2) % 3 && !change_metadata(changes)) return;
+    const LogIndex committed = cluster_.replica(i, kMetadataPartition)->log().last_index();
+    if (i == lagging && cluster_.leader_of(kMetadataPartition) == i) leave_uncommitted_changes(i);
+    world_.kill(cluster_.broker(i));
+    cluster_.set_unclean(i, true);
+    SimDisk& disk = world_.disk(cluster_.broker(i));
+    const StoredLog log = read_stored_logs(disk.image())[kMetadataPartition];
+    if (!reach || (log.state.value().prefix.index <= *reach && *reach < committed)) {
+      reach = committed;
+      ++joined;
+    }
+    if (log.snapshot && i != kLearner)
+      disk.rot_at(log.snapshot->path, log.snapshot->position, 16, 1, draws_);
+  }
+  if (joined > 1) ++reached_["metadata joined from several logs"];
+  world_.net().heal();
+  restart_all();
+  const Controller* first = nullptr;
+  const auto is_recovered = [&] {
+    for (uint32_t i = 0; i < kLearner; ++i) {
+      first = cluster_.node(i) == nullptr ? nullptr : cluster_.node(i)->controller();
+      if (first != nullptr && first->applied() >= changes.back()) return true;
+    }
+    return false;
+  };
+  if (!expect(world_.run_until(is_recovered, 90_s), "liveness", "the metadata stays damaged"))
+    return;
+  const ClusterImage& image = first->image();
+  const auto found = image.cluster_configs().find(kRetention);
+  const size_t kept =
+      found == image.cluster_configs().end() ? 0 : parse_number<size_t>(found->second).value();
+  expect(kept == changes.size() || changes[kept] > *reach, "lost-write",
+         "a change of the metadata is given up, although the nodes held all entries up to it");
+  expect(kept < changes.size() || *reach >= changes.back(), "G1a",
+         "uncommitted entries of the metadata fill a gap");
+  expect(kept == changes.size() || withholds_deletion(image), "early-delete",
+         "metadata that has lost entries permits deletions");
+  if (!await_start()) return;
+  resume_retention(cluster_);
+  world_.run_for(300_ms);
+  if (settle()) judge_records();
+}
+
 void LossDrillRun::start() {
   if (!settle()) return;
   switch (drill_) {
@@ -751,16 +506,22 @@ void LossDrillRun::start() {
       return merged_file();
     case LossDrill::kLostCommit:
       return lost_commit();
+    case LossDrill::kOlderMetadata:
+      return older_metadata();
   }
 }
+
+namespace {
 
 ClusterOptions options_of_loss_drill(LossDrill drill, Stream& draws) {
   ClusterOptions options;
   options.brokers = drill == LossDrill::kOnlyReplica ? 1 : 3;
-  if (drill == LossDrill::kLateCopy) options.seeds = options.brokers++;
+  if (drill == LossDrill::kLateCopy || drill == LossDrill::kOlderMetadata)
+    options.seeds = options.brokers++;
   NodeConfig& config = options.config;
   config.storage.wal_segment_bytes = 256_KiB;
   if (drill == LossDrill::kSurvivingQueue) config.storage.memory = 32_KiB;
+  if (drill == LossDrill::kOlderMetadata) config.metadata_snapshot_entries = 4;
   if (draws.hits(1, 2, "snapshots")) config.snapshot_entries = 2;
   config.transactions.partitions = 1;
   config.groups.offsets_partitions = 1;

@@ -35,6 +35,8 @@ enum class LossDrill : uint8_t {
   kLostCommit,
   /// An undelete meets damaged compacted files, and a replica that has missed a deletion.
   kMixedTrash,
+  /// Only a node that has fallen behind has an intact snapshot of the metadata.
+  kOlderMetadata,
 };
 
 /// The bytes by which a commit marker is found in a file.

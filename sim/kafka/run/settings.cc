@@ -395,7 +395,7 @@ constexpr RunSetting kRunSettings[] = {
     number_setting("end.drill", 0, 0, 4, nullptr, now_and_then<32, 1, 4>),
     switch_setting("end.trash_drill", nullptr, now_and_then<40, 1, 1>),
     // Likewise, through this LossDrill (sim/kafka/drills/loss_drills.h).
-    number_setting("end.loss_drill", 0, 0, 11, nullptr, now_and_then<12, 1, 11>),
+    number_setting("end.loss_drill", 0, 0, 12, nullptr, now_and_then<12, 1, 12>),
     // After the heal all brokers lose power once more.
     switch_setting("end.power_cut", damages_a_minority),
     // At the end the logs of this broker lose their last entries, and another stays down; 0: none.

@@ -7,6 +7,20 @@
 #include "sim/kafka/checkers/on_medium.h"
 
 namespace taffrail::sim {
+namespace {
+
+// The leader needs a round trip to learn where the replica's log ends. It rightly relies on an
+// acknowledgement until then, and its first probe is lost if the replica is not open yet.
+Duration time_to_notice(const SimCluster& cluster, uint32_t broker, const PartitionKey& key) {
+  const Raft& replica = cluster.replica(broker, key)->raft();
+  const Raft& leader = cluster.replica(cluster.leader_of(key).value(), key)->raft();
+  const bool has_lost_entries = std::ranges::any_of(leader.progress(), [&](const Progress& one) {
+    return one.replica == replica.self() && one.match > replica.log().last().index;
+  });
+  return has_lost_entries ? 1_s + leader.options().append_timeout : 1_s;
+}
+
+}  // namespace
 
 ClusterWatch::ClusterWatch(SimCluster& cluster) : cluster_(cluster) {
   cluster_.world().on_warning = [this](NodeId node, std::string_view line) {
@@ -51,8 +65,6 @@ std::optional<Violation> ClusterWatch::check_one_cluster(uint32_t broker) {
 }
 
 std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& start) {
-  // The leader needs a round trip to learn where the replica's log ends.
-  constexpr Duration kToNotice = 1_s;
   const Instant now = cluster_.world().now();
   std::erase_if(start.committed, [&](const auto& needed) {
     const RaftGroup* replica = cluster_.replica(broker, needed.first);
@@ -65,7 +77,8 @@ std::optional<Violation> ClusterWatch::check_in_sync(uint32_t broker, Start& sta
   for (const auto& [key, needed] : start.committed) {
     if (!is_wrongly_in_sync(broker, start, key)) {
       start.wrong_since.erase(key);
-    } else if (now > start.wrong_since.try_emplace(key, now).first->second + kToNotice) {
+    } else if (now > start.wrong_since.try_emplace(key, now).first->second +
+                         time_to_notice(cluster_, broker, key)) {
       return violated("false-in-sync",
                       "broker {} is called in sync for {}, and lacks entry {}, which was committed "
                       "before it started",

@@ -164,6 +164,8 @@ void Decider::admit_found(const Search& search, const Places& range, const Found
   const Span parked{parking.rule.from, queue_.next};
   if (search.by == ParkedBy::kTime) {
     earliest_parked_ = std::min(found.rest, parked_meanwhile_);
+    // The horizon does not pass a record that compaction has removed before it was indexed.
+    if (oldest_parked_ < earliest_parked_) oldest_parked_ = kLastPlace;
     for (size_t i = 0; i < runs.size() && found.places[i] < earliest_parked_; ++i) {
       const Place place = found.places[i];
       if (place < parking.rule.horizon) continue;

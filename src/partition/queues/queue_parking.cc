@@ -74,10 +74,10 @@ void QueueLeader::begin_admitting(const Led& led, const queue::Conditions& at) {
   led->admits = true;
   p_.runtime.spawn(
       p_.scope, "partition/parked", [this, self = shared_from_this(), led](Task& task) {
-        QueueReader reader(p_);
         Result<> followed;
         // A damaged log is read again seldom, but the oldest record must not hold up the searches.
         for (Instant follow_at; !led->is_closed;) {
+          QueueReader reader(p_);  // What it keeps must not be older than the index.
           const Result<> admitted = admit_parked(task, led, reader);
           if (followed || p_.runtime.now() >= follow_at) {
             followed = follow_oldest(task, led, reader);

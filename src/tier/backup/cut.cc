@@ -76,7 +76,9 @@ class Cut {
   Result<> read_offsets(Task& task, int32_t hold_ms, CutFigures& figures) {
     std::vector<TopicId> all, coordinators, offsets, records, schemas;
     for (const auto& [id, size] : members_) {
-      const std::string& name = steward_.image().find_topic(id)->name;
+      const TopicRecord& topic = *steward_.image().find_topic(id);
+      const std::string& name = topic.name;
+      if (topic.mirror.is_being_recovered()) unrestored_.insert(id);
       all.push_back(id);
       (name == kTransactionsTopic        ? coordinators
        : name == kOffsetsTopic           ? offsets
@@ -238,6 +240,9 @@ class Cut {
       fail_on(entry, "its leader changed before the upload");
     } else if (topic->mirror.is_being_recovered()) {
       omit(entry, "it is being restored");
+    } else if (unrestored_.contains(topic->id)) {
+      // Its start and its end may have been read before the restore had set them.
+      fail_on(entry, "its restore ended during the cut");
     } else if (now.term != entry.term) {
       if (is_late) omit(entry, "its leader does not answer");
     } else if (entry.start == entry.end || (reaches && fits)) {
@@ -306,6 +311,7 @@ class Cut {
   const int64_t number_;
   const std::map<TopicId, size_t> members_;
   Manifest manifest_;
+  std::set<TopicId> unrestored_;  ///< These were being restored when the cut began.
   Reports entries_;
   std::string flaw_;  ///< The first reason why the backup is partial.
   bool has_failed_ = false;

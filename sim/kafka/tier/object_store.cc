@@ -219,7 +219,9 @@ struct ObjectStore::State {
       return strikes(Trouble::kErrors) ? store_error(500, "InternalError")
                                        : issue_store_keys(request.path, clock());
     if (auto refusal = refuse_store_login(request, clock())) return *refusal;
+    const bool was_swapped = store.is_swapped;
     if (has(Trouble::kSlow)) (void)runtime.sleep_for(task, 1_ms * draw(4000));
+    if (store.is_swapped != was_swapped) return store_error(503, "SlowDown");
     if (strikes(Trouble::kThrottle)) return store_error(503, "SlowDown");
     const bool is_read = request.method == "GET" && request.query.empty();
     if (strikes(Trouble::kErrors)) {

@@ -38,6 +38,7 @@ class Recreation final : public ClientActivity {
   Result<> commit(Client& c, client::CoordinatorLink& link, const std::string& group);
   Result<> fetch(Client& c, client::CoordinatorLink& link, const std::string& group);
   TopicId agreed_topic();
+  Result<> await_current_metadata(Client& c);
   void coordinate_on_late_broker();
   std::optional<Violation> check_swept();
 
@@ -73,6 +74,18 @@ TopicId Recreation::agreed_topic() {
       if (shard->controller().image().find_topic(rules_.topic()) == nullptr) return {};
   }
   return rules_.topic();
+}
+
+// Brokers may apply a deletion, tell the coordinator of it, and stop, all between two looks.
+Result<> Recreation::await_current_metadata(Client& c) {
+  const auto is_current = [this] {
+    const std::optional<uint32_t> leader = cluster_.leader_of(kMetadataPartition);
+    const RaftGroup* group = leader ? cluster_.replica(*leader, kMetadataPartition) : nullptr;
+    return group != nullptr && group->commit_is_current() && applied_ >= group->commit();
+  };
+  for (const Instant end = c.in(30_s); !is_current() && c.runtime.now() < end; (void)look())
+    TRY(c.runtime.sleep_for(c.task, 20_ms));
+  return {};
 }
 
 // Such a broker finds offsets of a topic that it has not heard of.
@@ -213,7 +226,9 @@ Result<> Recreation::fetch(Client& c, client::CoordinatorLink& link, const std::
   }
   if (topic.is_zero() || topic != agreed_topic()) return {};
   ++reached_["offsets of a recreated topic"];
-  blame(rules_.check_fetched(group, told));
+  const std::optional<Violation> wrong = rules_.check_fetched(group, told);
+  if (wrong && told == kNoOffset) TRY(await_current_metadata(c));
+  if (topic == rules_.topic()) blame(wrong);
   return {};
 }
 

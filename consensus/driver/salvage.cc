@@ -70,6 +70,14 @@ bool has_damaged_entries(Task& task, RaftGroupState& g, const ReplicaId& other, 
   return false;
 }
 
+// Versions before 0.5 may refuse intact entries because a later one is damaged.
+Result<Slice> read_committed(Task& task, RaftGroupState& g, const ReplicaId& other, LogIndex first,
+                             LogIndex end) {
+  Result<Slice> answer = call_for_entries(task, g.driver, other.node, g.key, first, end);
+  if (answer || answer.error().code != Errc::kCorrupt || end - first == 1) return answer;
+  return call_for_entries(task, g.driver, other.node, g.key, first, first + 1);
+}
+
 // A replica that ends among the terms which a hole hides cannot be told what is committed. Its
 // entries count only if their term proves them to be this log's (check_same_history).
 Result<Slice> call_for_held_entries(Task& task, RaftGroupState& g, const ReplicaId& other,
@@ -212,14 +220,13 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
   TRY(check_leads());
   Result<std::vector<Entry>> own =
       g_.log.read_entries(task, first, 1_MiB, static_cast<size_t>(end - first));
-  if (!own && end - first > 1) own = g_.log.read_entries(task, first, 1, 1);
   if (own || own.error().code != Errc::kCorrupt) return own;
   for (const Entry& config : g_.log.configs())
     if (config.meta.index == first) return std::vector{config};
   // A compacted batch differs from its original, so it is taken only if no replica has that.
   std::vector<Entry> compacted;
   for (const ReplicaId& other : others_) {
-    Result<Slice> answer = call_for_entries(task, g_.driver, other.node, g_.key, first, end);
+    Result<Slice> answer = read_committed(task, g_, other, first, end);
     TRY(check_leads());
     const bool stored = has_stored(other, first);
     if (!answer && answer.error().code == Errc::kUnavailable && !stored) {
@@ -292,14 +299,9 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
 // The result is empty only if that replica certainly lacks the first entry, or has it damaged.
 Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& replica, LogIndex first,
                                               LogIndex end) {
-  // One damaged entry in the write-ahead log fails the read of those before it.
-  const auto may_have_first = [&](const auto& read) {
-    return !read && read.error().code == Errc::kCorrupt && end - first > 1;
-  };
   if (replica == g_.driver.self) {
     auto own = g_.log.read_entries(task, first, 1_MiB, static_cast<size_t>(end - first));
     TRY(check_leads());
-    if (may_have_first(own)) return read_held(task, replica, first, first + 1);
     if (own || !is_gone_or_damaged(own.error())) return own;
     return std::vector<Entry>{};
   }
@@ -307,11 +309,10 @@ Result<std::vector<Entry>> Salvage::read_held(Task& task, const ReplicaId& repli
   TRY(check_leads());
   // Versions before 0.5 give only committed entries.
   if (!answer && answer.error().cause == Cause::kUnknownRequest) {
-    answer = call_for_entries(task, g_.driver, replica.node, g_.key, first, end);
+    answer = read_committed(task, g_, replica, first, end);
     TRY(check_leads());
   }
   if (answer) return decode_entries(*answer);
-  if (may_have_first(answer)) return read_held(task, replica, first, first + 1);
   if (is_gone_or_damaged(answer.error())) return std::vector<Entry>{};
   const auto theirs = call_for_log_end(task, g_.driver, replica.node, g_.key);
   TRY(check_leads());

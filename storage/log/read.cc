@@ -16,6 +16,11 @@ void add_taken(std::vector<Slice>& out, const EntryMeta&, Slice payload) {
   out.push_back(std::move(payload));
 }
 
+template <class T>
+bool met_damage(const Result<T>& read) {
+  return !read && read.error().code == Errc::kCorrupt;
+}
+
 // How many of `available` entries a read makes space for beforehand.
 size_t reserved_for(int64_t available) {
   return static_cast<size_t>(std::clamp<int64_t>(available, 0, 16));
@@ -98,9 +103,9 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
       Result<Slice> payload = tail_.read_payload(task, meta.index);
       if (outline_.cuts() != cuts || (compacted() && meta.index < first_index())) return false;
       // The entry went to a segment during the read. Reading it there records the hole.
-      if (!payload && payload.error().code == Errc::kCorrupt &&
-          meta.index <= segments_.flushed_index())
-        return false;
+      if (met_damage(payload) && meta.index <= segments_.flushed_index()) return false;
+      // The entries before damage are returned. The next read reports it.
+      if (met_damage(payload) && !out.empty()) return true;
       add_taken(out, meta, TRY(std::move(payload)));
       continue;
     }
@@ -112,10 +117,8 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
                        fmt::format("{}: cannot read entry {} of {}: its segment is missing",
                                    home_.directory(), index.value, key_.text()));
     if (outline_.cuts() != cuts) return false;
-    if (segment && !directory && directory.error().code == Errc::kCorrupt)
-      segments_.record_damage(*segment, index);
-    // Return the entries before a hole. The next read reports the hole.
-    if (!directory && directory.error().code == Errc::kCorrupt && !out.empty()) return true;
+    if (segment && met_damage(directory)) segments_.record_damage(*segment, index);
+    if (met_damage(directory) && !out.empty()) return true;
     const auto chunk = TRY(std::move(directory));
     const auto& envelopes = chunk->envelopes;
     const auto first = std::ranges::lower_bound(envelopes, index, {},
@@ -126,8 +129,8 @@ Result<bool> Log::read_run(Task& task, LogIndex from, Seek seek, const Picker& p
         Result<std::vector<Entry>> read = segment->read_payloads(task, *chunk, at, run.end);
         // The places of a removed segment may be freed, which is no damage.
         if (outline_.cuts() != cuts || (!read && segment->next() <= first_index())) return false;
-        if (!read && read.error().code == Errc::kCorrupt) segments_.record_damage(*segment, index);
-        if (!read && read.error().code == Errc::kCorrupt && !out.empty()) return true;
+        if (met_damage(read)) segments_.record_damage(*segment, index);
+        if (met_damage(read) && !out.empty()) return true;
         std::vector<Entry> entries = TRY(std::move(read));
         for (Entry& entry : entries)
           if (seek == Seek::kEntries || entry.meta.kind == EntryKind::kBatch)

@@ -286,6 +286,23 @@ TEST_F(DataFilesTest, ADamagedCommittedEntryBecomesAHoleAndStopsNothing) {
   EXPECT_FALSE(world.store->failed());
 }
 
+TEST_F(DataFilesTest, TheReadThatMeetsDamageReturnsTheEntriesBeforeIt) {
+  options.chunk_bytes = options.segment_bytes = 1_MiB;
+  start();
+  write(3, 1, /*commit=*/false);
+  log().set_committed(LogIndex(3));
+  world.disk.spoil(files()[0], 13_KiB);
+  ASSERT_TRUE(world.run([&](Task& task) {
+    const auto intact = log().read_entries(task, LogIndex(1), 1_MiB, 3);
+    ASSERT_TRUE(intact) << intact.error().text();
+    ASSERT_EQ(intact->size(), 1u);
+    EXPECT_TRUE(intact->front().payload == payload_of(1));
+    const auto damaged = log().read_entries(task, LogIndex(2), 1_MiB, 2);
+    ASSERT_FALSE(damaged);
+    EXPECT_EQ(damaged.error().code, Errc::kCorrupt);
+  }));
+}
+
 TEST_F(DataFilesTest, ASegmentThatDoesNotReadKeepsItsFiles) {
   options.segment_bytes = 1_MiB;
   start();

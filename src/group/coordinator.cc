@@ -131,10 +131,12 @@ const protocol::OffsetCommitValue* Coordinator::find_offset(const std::string& g
   return it == stored->offsets.end() ? nullptr : &it->second;
 }
 
-// The last member left, but the record that says so could not be appended.
+// The last member left, but the record that says so could not be appended. A client that has only
+// been given a member id is not a member yet.
 bool Coordinator::is_unwritten(const std::string& group, const Live& live) const {
   const StoredGroup* stored = table_.find(group);
-  return stored != nullptr && stored->state && !stored->state->members.empty() && live.is_idle();
+  return stored != nullptr && stored->state && !stored->state->members.empty() &&
+         live.is_classic() && live.classic->state() == ClassicGroup::State::kEmpty;
 }
 
 void Coordinator::schedule(const std::string& group, Live& live) {
@@ -651,6 +653,9 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
   if (state != State::kEmpty && !subscribed) return {};
+  // An expression with this record may not have been matched yet, so it may name any topic.
+  for (const auto& [expression, matches] : stored.consumers.regexes)
+    if (matches.topics.empty() && matches.version == 0) return {};
   const Duration retention =
       std::max(options_.offsets_retention, topics_.longest_offsets_retention());
   std::vector<TopicPartition> out;
@@ -714,6 +719,7 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
   if (effects.records.empty()) return;
   if (ShareGroups::has_decided(effects)) return shares_.appended(effects, index);
   Live& live = find_or_make(effects.group);
+  live.former.reset();
   for (const Record& record : effects.records) {
     if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
       (effects.transaction ? live.staged : live.offsets)[offset->at] = {offset->value, index};
@@ -722,7 +728,6 @@ void Coordinator::appended(const Effects& effects, LogIndex index) {
     const auto* state = std::get_if<StateRecord>(&record);
     if (state == nullptr) continue;
     live.stored = state->value.has_value();
-    live.former.reset();
     if (live.stored) continue;
     // The group is deleted, so a later group of that name starts afresh.
     live.classic = std::make_unique<ClassicGroup>(effects.group, options_, nullptr, Instant{});

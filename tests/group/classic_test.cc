@@ -576,6 +576,31 @@ TEST(Expiry, CountsFromTheMomentWhenTheLastMemberLeft) {
       << "an empty group without offsets goes in the same pass";
 }
 
+TEST(Expiry, WaitsForTheRecordOfAnEmptyGroupAlsoWhileAClientIsJoining) {
+  Options options = quick_options();
+  options.offsets_retention = 100_s;
+  Bench bench(1, options);
+  Member a;
+  settle_all(bench, {&a});
+  (void)commit(bench, committing("g", a.id, a.generation, 5));
+  for (int i = 0; i < 40; ++i) {
+    bench.pass(5_s);
+    (void)beat(bench, a);
+  }
+  bench.refuse_appends = ErrorCode::kCoordinatorNotAvailable;
+  bench.pass(20_s);
+  bench.refuse_appends = ErrorCode::kNone;
+  Member next;
+  ASSERT_EQ(bench.get<JoinGroupResponse>(bench.join(next.joining())).error_code,
+            ErrorCode::kMemberIdRequired);
+  bench.expire();
+  bench.expire();
+  EXPECT_EQ(committed(bench), 5);
+  bench.pass(100_s);
+  bench.expire();
+  EXPECT_EQ(committed(bench), -1);
+}
+
 TEST(Expiry, SkipsARebalancingGroup) {
   Options options = quick_options();
   options.offsets_retention = 1_s;

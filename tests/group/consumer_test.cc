@@ -488,6 +488,20 @@ TEST(ConsumerGroup, OffsetsOfAnEmptyGroupExpireAndTheGroupWithThem) {
   EXPECT_EQ(w.table.find("g"), nullptr);
 }
 
+TEST(ConsumerGroup, ALaterRefusalDoesNotUndoTheUpgradeOfAGroupThatWasNeverStored) {
+  World w;
+  Member old;
+  old.join(w);
+  ASSERT_TRUE(w.log.empty());
+  Consumer a{.id = "a"}, b{.id = "b"};
+  ASSERT_EQ(a.beat(w), ErrorCode::kNone);
+  w.refuse_appends = ErrorCode::kCoordinatorNotAvailable;
+  ASSERT_EQ(b.beat(w), ErrorCode::kCoordinatorNotAvailable);
+  w.refuse_appends = ErrorCode::kNone;
+  w.pass(5_s);
+  EXPECT_FALSE(w.table.find("g")->state.has_value());
+}
+
 TEST(ConsumerGroup, ARefusedAppendIsRolledBack) {
   World w;
   Consumer a{.id = "a"}, b{.id = "b"};

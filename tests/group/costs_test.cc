@@ -96,6 +96,22 @@ TEST(GroupCosts, AMatchWhoseRecordWasRefusedIsRepeated) {
   EXPECT_EQ(a.owned.size(), kManyTopics / 10);
 }
 
+TEST(GroupCosts, NoOffsetExpiresWhileAnExpressionIsBeingMatched) {
+  ManyTopics w;
+  (void)w.commit(committing("g", "", -1, 5));
+  ASSERT_EQ(w.table.find("g")->offsets.size(), 1u);
+  w.pass(consumer_options().offsets_retention + 1_s);
+  Consumer a{.id = "a", .topics = {}, .regex = "(?:.?){200}0"};
+  ASSERT_EQ(a.beat(w), ErrorCode::kNone);
+  w.fail_over();
+  w.expire();
+  EXPECT_EQ(w.table.find("g")->offsets.size(), 1u);
+  ASSERT_EQ(a.beat(w), ErrorCode::kNone);
+  w.pass(1_s);
+  w.expire();
+  EXPECT_EQ(w.table.find("g")->offsets.size(), 0u) << "the expression does not match its topic";
+}
+
 TEST(GroupCosts, ExpressionsPastALimitAreRefused) {
   ManyTopics w;
   const auto code = [&](const std::string& expression) {

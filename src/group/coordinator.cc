@@ -653,7 +653,7 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
   if (state != State::kEmpty && !subscribed) return {};
-  // An expression with this record may not have been matched yet, so it may name any topic.
+  // An expression whose matching has not ended may name any topic.
   for (const auto& [expression, matches] : stored.consumers.regexes)
     if (matches.topics.empty() && matches.version == 0) return {};
   const Duration retention =

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "group/consumer/protocol.h"
 #include "group/support/bench.h"
 
 namespace taffrail::group::test {
@@ -599,6 +600,27 @@ TEST(Expiry, WaitsForTheRecordOfAnEmptyGroupAlsoWhileAClientIsJoining) {
   bench.pass(100_s);
   bench.expire();
   EXPECT_EQ(committed(bench), -1);
+}
+
+TEST(Expiry, SparesTheAssignmentOfAStaticMemberThatReturnsWithoutItsTopic) {
+  Options options = quick_options();
+  options.offsets_retention = 1_s;
+  Bench bench(1, options);
+  Member a;
+  a.instance = "a";
+  JoinGroupRequest again = a.joining();
+  again.protocols[0].metadata = subscription({});
+  a.join(bench);
+  bench.pass(options.initial_rebalance_delay * 2);
+  ASSERT_EQ(a.joined(bench), ErrorCode::kNone);
+  SyncGroupRequest sync = a.syncing();
+  sync.assignments[0].assignment = make_assignment(0, {{"t", {0}}});
+  (void)bench.sync(sync);
+  ASSERT_EQ(commit(bench, committing("g", a.id, a.generation, 5)), ErrorCode::kNone);
+  bench.pass(2_s);
+  ASSERT_EQ(bench.get<JoinGroupResponse>(bench.join(again)).generation_id, a.generation);
+  bench.expire();
+  EXPECT_EQ(committed(bench), 5);
 }
 
 TEST(Expiry, SkipsARebalancingGroup) {

@@ -101,7 +101,7 @@ TEST(GroupCosts, NoOffsetExpiresWhileAnExpressionIsBeingMatched) {
   (void)w.commit(committing("g", "", -1, 5));
   ASSERT_EQ(w.table.find("g")->offsets.size(), 1u);
   w.pass(consumer_options().offsets_retention + 1_s);
-  Consumer a{.id = "a", .topics = {}, .regex = "(?:.?){200}0"};
+  Consumer a{.id = "a", .topics = {}, .regex = "(?:.?){200}#"};
   ASSERT_EQ(a.beat(w), ErrorCode::kNone);
   w.fail_over();
   w.expire();
@@ -109,7 +109,7 @@ TEST(GroupCosts, NoOffsetExpiresWhileAnExpressionIsBeingMatched) {
   ASSERT_EQ(a.beat(w), ErrorCode::kNone);
   w.pass(1_s);
   w.expire();
-  EXPECT_EQ(w.table.find("g")->offsets.size(), 0u) << "the expression does not match its topic";
+  EXPECT_EQ(w.table.find("g")->offsets.size(), 0u) << "the expression matches nothing";
 }
 
 TEST(GroupCosts, ExpressionsPastALimitAreRefused) {

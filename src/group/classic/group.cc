@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "group/consumer/protocol.h"
 
 namespace taffrail::group {
 
@@ -383,6 +384,10 @@ std::optional<std::set<std::string>> ClassicGroup::subscribed_topics() const {
       topics.insert(std::string(as_text(in.bytes(static_cast<size_t>(size)))));
     }
     if (!in.ok()) return std::nullopt;
+    // A static member that returns with another subscription keeps its assignment.
+    if (state_ != State::kStable) continue;
+    if (const auto assigned = parse_assignment(member.assignment.view()))
+      for (const auto& [topic, partitions] : *assigned) topics.insert(topic);
   }
   return topics;
 }

@@ -33,12 +33,14 @@ bool ConsumerGroup::take_matches(WallTime wall, Effects& out) {
   for (auto& [expression, topics, version] : matcher_.take_turn(topics_)) {
     // The decision that brought the expression may have been undone.
     if (!subscriptions_.expressions().contains(expression)) continue;
-    if (state_.regexes.contains(expression) && matches_of(expression) == topics) continue;
+    const bool is_same = state_.regexes.contains(expression) && matches_of(expression) == topics;
+    // Version 0 says that the matching has not ended.
+    if (is_same && state_.regexes.at(expression).version != 0) continue;
     emit(RegexRecord{id_, expression,
                      protocol::ConsumerGroupRegularExpressionValue{
                          std::move(topics), version, wall.ms, {}}},
          out);
-    news = true;
+    news = news || !is_same;
   }
   return news;
 }

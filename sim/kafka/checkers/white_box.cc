@@ -84,12 +84,11 @@ std::optional<Violation> check_summaries(const RaftGroup& replica) {
 }
 
 // A broker that does not serve may hold the entry too.
-bool is_only_holder(SimCluster& cluster, uint32_t broker, const PartitionKey& key, EntryId entry) {
+bool is_held_nowhere(SimCluster& cluster, const PartitionKey& key, EntryId entry) {
   for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
-    if (i == broker) continue;
     if (!cluster.serving(i)) return false;
-    const RaftGroup* other = cluster.node(i)->find_group(key);
-    if (other != nullptr && other->raft().log().term_at(entry.index) == entry.term) return false;
+    const RaftGroup* one = cluster.node(i)->find_group(key);
+    if (one != nullptr && one->raft().log().term_at(entry.index) == entry.term) return false;
   }
   return true;
 }
@@ -139,11 +138,6 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
     return false;
   const auto [same, fresh] =
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
-  // An unclean election may repeat a term that only lost disks knew.
-  if (same->second != found.frame->payload_crc && ledger_.is_ordered() &&
-      raft.role() == Role::kLeader && same->first.term == raft.term() &&
-      is_only_holder(cluster_, broker, replica.key(), same->first))
-    same->second = found.frame->payload_crc;
   // An unclean election replaces a lost entry by a stand-in.
   if (same->second != found.frame->payload_crc && !ledger_.has_missed(replica.key(), index))
     blame(violated("I-R2 entry identity",
@@ -447,6 +441,11 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
         (raft.role() == Role::kLeader || group.leaderships.contains({view.id, raft.term()})))
       group.members = log.configuration_at(raft.commit());
     if (raft.role() != Role::kLeader) continue;
+    // An unclean election may repeat a term that only lost disks knew.
+    if (ledger_.is_ordered())
+      std::erase_if(group.payloads, [&, committed = group.checker.committed()](const auto& known) {
+        return known.first.index > committed && is_held_nowhere(cluster_, key, known.first);
+      });
     if (raft.transferring_to())
       group.rests_until[view.id.node] =
           cluster_.world().now() + raft.options().election_timeout_max * 5;

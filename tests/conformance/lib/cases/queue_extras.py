@@ -8,6 +8,7 @@ from harness.cluster import Cluster
 from harness.load import wait_until
 from wire.probe import Probe
 
+from cases import share_member
 from cases.queue_drivers import (
     LIBRARIES,
     TIMEOUT,
@@ -137,10 +138,11 @@ def order_per_key(q: Queue) -> None:
     """A held record stops its key and no other, and a released record keeps its place."""
     q.create(LONG_LOCK | {"taffrail.share.order": "key"})
     q.write(["a a-0", "a a-1", "a a-2"], "-K", " ")
-    first = q.member(limit=10)
-    expect_deliveries(first.take(), ["a-0"])
+    # A library may fetch ahead while it holds a record, and would then hold the other keys too.
+    first = share_member.Member(q.probe, q.name, q.name).join()
+    expect("the first delivery", first.take(), "NONE, 0: 0-0 x1")
     second = q.member(limit=10)
-    second.expect_nothing()  # Meanwhile any fetch of the first member ends.
+    second.expect_nothing()
     q.write([f"{key} {job}" for key in "bc" for job in numbered(4, key)], "-K", " ")
     seen: list[Delivery] = []
 
@@ -155,8 +157,9 @@ def order_per_key(q: Queue) -> None:
     work_until(9)
     second.expect_nothing()
     expect("records of the held key", [each for each in seen if each.value[0] == "a"], [])
-    first.commit()
-    first.close()
+    expect("the acceptance", first.acknowledge((0, 0, share_member.ACCEPT)), "NONE, 0: NONE")
+    first.leave()
+    first.hang_up()
     work_until(11)
     by_key = [each.value for each in sorted(seen, key=lambda each: each.value[0])]
     expect(

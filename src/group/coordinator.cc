@@ -649,13 +649,13 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
     empty_since = group::empty_since(stored.streams.epoch->unknown_tags);
   if (live != nullptr && live->streams() != nullptr)
     subscribed = live->streams()->subscribed_topics();
-  if (state == State::kStable) subscribed = live->classic->subscribed_topics();
+  if (state == State::kStable) subscribed = live->classic->topics_in_use();
   if (live != nullptr && live->consumers() != nullptr)
     subscribed = live->consumer->subscribed_topics();
   if (state != State::kEmpty && !subscribed) return {};
   // An expression whose matching has not ended may name any topic.
   for (const auto& [expression, matches] : stored.consumers.regexes)
-    if (matches.topics.empty() && matches.version == 0) return {};
+    if (matches.topics.empty() && matches.version == kUnfinishedMatch) return {};
   const Duration retention =
       std::max(options_.offsets_retention, topics_.longest_offsets_retention());
   std::vector<TopicPartition> out;

@@ -60,10 +60,10 @@ std::string tasks_text(const auto& list) {
 }
 
 std::string assignment_text(const Slice& assignment) {
-  const std::optional<NamedPartitions> parsed = parse_assignment(assignment.view());
+  const std::optional<ClassicAssignment> parsed = parse_assignment(assignment.view());
   if (!parsed) return fmt::format("{} bytes", assignment.size());
   std::vector<std::string> words;
-  for (const auto& [topic, partitions] : *parsed)
+  for (const auto& [topic, partitions] : parsed->partitions)
     for (const int32_t partition : partitions) words.push_back(text_of({topic, partition}));
   return listed(words);
 }

@@ -614,13 +614,20 @@ TEST(Expiry, SparesTheAssignmentOfAStaticMemberThatReturnsWithoutItsTopic) {
   bench.pass(options.initial_rebalance_delay * 2);
   ASSERT_EQ(a.joined(bench), ErrorCode::kNone);
   SyncGroupRequest sync = a.syncing();
-  sync.assignments[0].assignment = make_assignment(0, {{"t", {0}}});
+  const Slice plain = make_assignment(0, {{"t", {0}}});
+  ByteWriter with_user_data;
+  with_user_data.bytes(plain.view().first(plain.size() - sizeof(int32_t)));
+  with_user_data.i32(5);
+  with_user_data.bytes(as_bytes("tasks"));
+  sync.assignments[0].assignment = Slice(with_user_data.view());
   (void)bench.sync(sync);
   ASSERT_EQ(commit(bench, committing("g", a.id, a.generation, 5)), ErrorCode::kNone);
   bench.pass(2_s);
   ASSERT_EQ(bench.get<JoinGroupResponse>(bench.join(again)).generation_id, a.generation);
   bench.expire();
   EXPECT_EQ(committed(bench), 5);
+  (void)bench.forget({.group = "g", .items = {{{"t", 0}, ErrorCode::kNone}}});
+  EXPECT_EQ(committed(bench), -1) << "only a subscription keeps OffsetDelete from an offset";
 }
 
 TEST(Expiry, SkipsARebalancingGroup) {

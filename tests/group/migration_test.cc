@@ -48,7 +48,7 @@ struct Classic {
       request.assignments.push_back({member, make_assignment(0, partitions), {}});
     const auto answer = bench.get<SyncGroupResponse>(bench.sync(request));
     if (answer.error_code == ErrorCode::kNone)
-      owned = parse_assignment(answer.assignment.view()).value_or(NamedPartitions());
+      owned = parse_assignment(answer.assignment.view()).value_or(ClassicAssignment()).partitions;
     return answer.error_code;
   }
   ErrorCode beat(Bench& bench) const {

@@ -384,11 +384,17 @@ std::optional<std::set<std::string>> ClassicGroup::subscribed_topics() const {
       topics.insert(std::string(as_text(in.bytes(static_cast<size_t>(size)))));
     }
     if (!in.ok()) return std::nullopt;
-    // A static member that returns with another subscription keeps its assignment.
-    if (state_ != State::kStable) continue;
-    if (const auto assigned = parse_assignment(member.assignment.view()))
-      for (const auto& [topic, partitions] : *assigned) topics.insert(topic);
   }
+  return topics;
+}
+
+// A static member that returns with another subscription keeps its assignment.
+std::optional<std::set<std::string>> ClassicGroup::topics_in_use() const {
+  std::optional<std::set<std::string>> topics = subscribed_topics();
+  if (!topics) return topics;
+  for (const auto& [id, member] : members_)
+    if (const auto assigned = parse_assignment(member.assignment.view()))
+      for (const auto& [topic, partitions] : assigned->partitions) topics->insert(topic);
   return topics;
 }
 

@@ -90,6 +90,8 @@ class ClassicGroup {
   /// Topics that members of a `consumer` group want; nothing where their metadata is not
   /// understood.
   std::optional<std::set<std::string>> subscribed_topics() const;
+  /// The subscribed topics and the assigned ones.
+  std::optional<std::set<std::string>> topics_in_use() const;
   /// The record for the current state. It has a leader and assignments only after the assignment.
   protocol::GroupMetadataValue value() const;
 

@@ -23,11 +23,11 @@ std::optional<ConsumerState> ClassicGroup::as_consumers(const Topics& topics) co
         protocol_.empty() ? member.protocols.front().second : metadata_of(member);
     const auto subscription = parse_subscription(metadata.view());
     auto given = parse_assignment(member.assignment.view());
-    if (!subscription || !given) return std::nullopt;
+    if (!subscription || !given || given->has_user_data) return std::nullopt;
     // Between assignments, trust the partitions that cooperative members report as owned.
-    if (member.assignment.empty()) given = subscription->owned;
+    if (member.assignment.empty()) given->partitions = subscription->owned;
     PartitionSet partitions;
-    for (auto& [name, list] : *given) {
+    for (auto& [name, list] : given->partitions) {
       const auto topic = topics.find(name);
       if (!topic) continue;
       for (const int32_t p : list)

@@ -34,8 +34,7 @@ bool ConsumerGroup::take_matches(WallTime wall, Effects& out) {
     // The decision that brought the expression may have been undone.
     if (!subscriptions_.expressions().contains(expression)) continue;
     const bool is_same = state_.regexes.contains(expression) && matches_of(expression) == topics;
-    // Version 0 says that the matching has not ended.
-    if (is_same && state_.regexes.at(expression).version != 0) continue;
+    if (is_same && state_.regexes.at(expression).version != kUnfinishedMatch) continue;
     emit(RegexRecord{id_, expression,
                      protocol::ConsumerGroupRegularExpressionValue{
                          std::move(topics), version, wall.ms, {}}},
@@ -70,7 +69,8 @@ void ConsumerGroup::refresh(const std::string& member, bool resubscribed, const 
   // An earlier release that coordinates next matches only the expressions that have a record.
   if (fresh && !state_.regexes.contains(own))
     emit(RegexRecord{id_, own,
-                     protocol::ConsumerGroupRegularExpressionValue{{}, 0, call.wall.ms, {}}},
+                     protocol::ConsumerGroupRegularExpressionValue{
+                         {}, kUnfinishedMatch, call.wall.ms, {}}},
          out);
   // Topics that are new to an expression are looked for again when that is due.
   if (state_.regexes.empty() || matched_version_ == topics_.version())

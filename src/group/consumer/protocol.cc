@@ -40,14 +40,14 @@ std::optional<Subscription> parse_subscription(ByteView bytes) {
   return out;
 }
 
-std::optional<NamedPartitions> parse_assignment(ByteView bytes) {
-  NamedPartitions out;
+std::optional<ClassicAssignment> parse_assignment(ByteView bytes) {
+  ClassicAssignment out;
   if (bytes.empty()) return out;
   ByteReader in(bytes);
   if (in.i16() < 0) return std::nullopt;
-  out = take_partitions(in);
-  const int32_t user_data = in.i32();
-  if (!in.ok() || user_data > 0) return std::nullopt;
+  out.partitions = take_partitions(in);
+  out.has_user_data = in.i32() > 0;
+  if (!in.ok()) return std::nullopt;
   return out;
 }
 

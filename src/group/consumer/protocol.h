@@ -21,11 +21,15 @@ struct Subscription {
   std::optional<std::string> rack;
 };
 
+struct ClassicAssignment {
+  NamedPartitions partitions;
+  bool has_user_data = false;  ///< The assignor keeps something of its own in it.
+};
+
 /// Reads later versions, too: they only append. Nothing if it is none.
 std::optional<Subscription> parse_subscription(ByteView bytes);
-/// Empty bytes are no partitions. Nothing if it is none, or if an assignor keeps something of its
-/// own in it.
-std::optional<NamedPartitions> parse_assignment(ByteView bytes);
+/// Empty bytes are no partitions. Nothing if it is none.
+std::optional<ClassicAssignment> parse_assignment(ByteView bytes);
 /// `version`: of the subscription that it answers.
 Slice make_assignment(int16_t version, const NamedPartitions& partitions);
 

@@ -12,6 +12,9 @@
 
 namespace taffrail::group {
 
+/// The version in the record of a regular expression whose first matching has not ended.
+inline constexpr int64_t kUnfinishedMatch = 0;
+
 struct ConsumerState {
   struct Member {
     std::optional<protocol::ConsumerGroupMemberMetadataValue> meta;

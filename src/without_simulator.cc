@@ -30,7 +30,7 @@ Result<ExitCode> build_and_simulate(Task& task, Session& session, const Words& w
                 "this program was built without the simulator; ./dev build taffrail includes it");
   TRY(session.host.write(task, Stream::kError,
                          "./dev run left the simulator out. The whole program is built now, "
-                         "which takes about 5 minutes on two cores.\n"));
+                         "which takes several minutes.\n"));
   if (TRY(run_to_end(task, session.host, {dev, "build", "taffrail"})) != ExitCode::kOk)
     return fail(Errc::kUnsupported, "the simulator could not be built");
   const bool json = session.global.format == Format::kJson;

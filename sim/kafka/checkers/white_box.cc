@@ -443,9 +443,9 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     if (raft.role() != Role::kLeader) continue;
     // An unclean election may repeat a term that only lost disks knew.
     if (ledger_.is_ordered())
-      std::erase_if(group.payloads, [&, committed = group.checker.committed()](const auto& known) {
-        return known.first.index > committed && is_held_nowhere(cluster_, key, known.first);
-      });
+      for (auto it = group.payloads.lower_bound({group.checker.committed() + 1, Term()});
+           it != group.payloads.end();)
+        it = is_held_nowhere(cluster_, key, it->first) ? group.payloads.erase(it) : std::next(it);
     if (raft.transferring_to())
       group.rests_until[view.id.node] =
           cluster_.world().now() + raft.options().election_timeout_max * 5;

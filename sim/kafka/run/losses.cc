@@ -5,6 +5,7 @@
 #include "controller/controller.h"
 #include "controller/image/rewinds.h"
 #include "sim/kafka/access/keyring.h"
+#include "sim/kafka/aimed/harm_budget.h"
 #include "sim/kafka/aimed/ruin.h"
 #include "sim/kafka/run/run.h"
 
@@ -26,6 +27,18 @@ bool misses_running_broker(SimCluster& cluster, const std::vector<uint32_t>& bro
   return false;
 }
 
+bool overwhelms_a_partition(const Fault& damage, const LossLedger& ledger) {
+  const auto is_too_small = [&](const std::vector<ReplicaId>& voters) {
+    return std::ranges::count(voters, id_of_broker(damage.nodes.front()), &ReplicaId::node) > 0 &&
+           !survives(voters.size(), 1, damage.kind == FaultKind::kWipe ? 1 : 0);
+  };
+  return std::ranges::any_of(ledger.committed(), [&](const auto& group) {
+    const Configuration& members = *group.second.members;
+    return group.first != kMetadataPartition &&
+           (is_too_small(members.voters) || is_too_small(members.old_voters));
+  });
+}
+
 }  // namespace
 
 // It comes after the activities, some of which take these hooks.
@@ -45,6 +58,16 @@ void Run::keep_ledger() {
 void Run::note_damage(uint32_t broker, bool beyond_promise) {
   damaged_[broker] = true;
   if (beyond_promise) ledger().expose(broker);
+}
+
+void Run::foresee_damage(const Fault& fault) {
+  note_damage(fault.nodes.front(), scenario_.run == RunKind::kAny);
+  if (cluster_.controller_count() == 0) return;
+  // Controllers do not know how many brokers will come, so an early topic has few replicas.
+  for (const Instant at : {fault.at, fault.at + fault.duration})
+    world_.at(std::max(at, world_.now()), [this, fault] {
+      if (overwhelms_a_partition(fault, ledger())) note_damage(fault.nodes.front(), true);
+    });
 }
 
 void Run::strike_ruin(const Fault& fault) {

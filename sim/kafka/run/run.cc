@@ -5,7 +5,6 @@
 #include "base/internal_topics.h"
 #include "base/text/strings.h"
 #include "sim/faults/fault_notes.h"
-#include "sim/kafka/aimed/harm_budget.h"
 #include "sim/kafka/drills/balancing.h"
 #include "sim/kafka/drills/fleeting.h"
 #include "sim/kafka/drills/idle_ids.h"
@@ -86,18 +85,6 @@ std::optional<Violation> unmet_expectation(const Scenario& scenario, const RunRe
                       above, count);
   }
   return std::nullopt;
-}
-
-bool overwhelms_a_partition(const Fault& damage, const LossLedger& ledger) {
-  const auto is_too_small = [&](const std::vector<ReplicaId>& voters) {
-    return std::ranges::count(voters, id_of_broker(damage.nodes.front()), &ReplicaId::node) > 0 &&
-           !survives(voters.size(), 1, damage.kind == FaultKind::kWipe ? 1 : 0);
-  };
-  return std::ranges::any_of(ledger.committed(), [&](const auto& group) {
-    const Configuration& members = *group.second.members;
-    return group.first != kMetadataPartition &&
-           (is_too_small(members.voters) || is_too_small(members.old_voters));
-  });
 }
 
 }  // namespace
@@ -330,13 +317,7 @@ void Run::add_known_fault(const Fault& fault) {
   if (fault.kind == KafkaFault::kAdminister && Errand{fault.words[0]} <= Errand::kSurvey) return;
   known_faults_.push_back(fault);
   if (!Profile::damages(fault.kind) || fault.nodes.front() >= scenario_.brokers) return;
-  note_damage(fault.nodes.front(), scenario_.run == RunKind::kAny);
-  if (cluster_.controller_count() == 0) return;
-  // Controllers do not know how many brokers will come, so an early topic has few replicas.
-  for (const Instant at : {fault.at, fault.at + fault.duration})
-    world_.at(std::max(at, world_.now()), [this, fault] {
-      if (overwhelms_a_partition(fault, ledger())) note_damage(fault.nodes.front(), true);
-    });
+  foresee_damage(fault);
 }
 
 void Run::strike(const Fault& fault) {

@@ -104,6 +104,7 @@ class Run {
   LossLedger& ledger() { return inside_.ledger(); }
   void keep_ledger();
   void note_damage(uint32_t broker, bool beyond_promise);
+  void foresee_damage(const Fault& fault);
   void strike_ruin(const Fault& fault);
   client::ClusterOptions as_operator() const;
   void repair_losses();

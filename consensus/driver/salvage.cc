@@ -373,6 +373,20 @@ Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
   return {};
 }
 
+Result<std::vector<Slice>> Salvage::read_states(Task& task) {
+  std::vector<Slice> states;
+  for (const ReplicaId& other : others_) {
+    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
+                                                              kSalvageTimeout, LogIndex(0));
+    TRY(check_leads());
+    if (theirs)
+      states.push_back(theirs->state);
+    else if (theirs.error().code != Errc::kNotLeader)
+      return may_repair(other);
+  }
+  return states;
+}
+
 Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
   std::optional<OlderSnapshot> older;
   for (const ReplicaId& other : others_) {

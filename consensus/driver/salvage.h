@@ -44,6 +44,8 @@ class Salvage {
   Result<std::vector<Entry>> read_unconfirmed(Task& task, const LogGap& gap);
   /// Puts `entries` in the place of the log's first damaged entries.
   Result<> fill(Task& task, std::span<const Entry> entries);
+  /// The present states of the other replicas that have one.
+  Result<std::vector<Slice>> read_states(Task& task);
   /// Checks that no other replica has a snapshot for a repair, and returns the latest older one.
   Result<std::optional<OlderSnapshot>> check_no_snapshot(Task& task);
   /// Some entries that follow `last` in the log of this or another replica. Empty if none has any.

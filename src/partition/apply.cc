@@ -3,9 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/check.h"
 #include "partition/partition_state.h"
+#include "partition/stand_ins.h"
 #include "record/control.h"
 #include "runtime/limit.h"
 
@@ -19,13 +21,17 @@ const NoteKind kNoteServe("partition.serve");
 
 constexpr Duration kReadRetry = 1_s;
 
+Offset open_since(const PartitionState& s, ProducerId producer) {
+  const auto state = s.producers.applied().find(producer);
+  return state == s.producers.applied().end() ? kNoOffset : state->second.open;
+}
+
 // Call before the producer table applies the marker.
 void note_applied_marker(const PartitionState& s, const BatchView& batch, LogIndex entry) {
   const std::optional<EndMarker> marker = read_end_marker(batch);
   if (!marker) return;
   s.runtime.note(kNoteApplyMarker, [&](Note& note) {
-    const auto state = s.producers.applied().find(marker->producer);
-    const Offset open = state == s.producers.applied().end() ? kNoOffset : state->second.open;
+    const Offset open = open_since(s, marker->producer);
     const Offset at = batch.base_offset();
     note.says("applies the {} marker of producer {} epoch {} at offset {} of {} (entry {}), {}",
               marker->commit ? "commit" : "abort", marker->producer.value, marker->epoch.value,
@@ -66,10 +72,34 @@ void note_expiry(const PartitionState& s, ProducerId id, EntryId newest, LogInde
   });
 }
 
+void apply_batch(PartitionState& s, const BatchView& batch, EntryId entry) {
+  if (batch.is_control()) {
+    // A stand-in may repeat a marker after which this state has seen the next transaction begin.
+    if (open_since(s, batch.producer_id()) > batch.base_offset()) return;
+    note_applied_marker(s, batch, entry.index);
+  }
+  s.producers.apply(batch, entry);
+  if (s.machine != nullptr) s.machine->apply(batch, entry);
+}
+
+// A replay would not see these transactions, whose batches so far are all lost. They leave no
+// aborted range, because the log may have no marker that ends it.
+void forget_transactions_from(PartitionState& s, const EntryMeta& first) {
+  for (const auto& [id, state] : s.producers.applied()) {
+    if (state.open < first.base_offset) continue;
+    const Slice commit = make_end_marker({id, state.epoch, true, 0}, first.max_timestamp);
+    const Slice abort = make_end_marker({id, state.epoch, false, 0}, 0);
+    set_base_offset(commit.mutable_view(), state.open);
+    s.producers.apply(BatchView::parse(commit).value(), s.applier.last());
+    if (s.machine != nullptr) s.machine->apply(BatchView::parse(abort).value(), s.applier.last());
+  }
+}
+
 }  // namespace
 
 void Applier::restore(EntryId entry) {
   applied_ = entry;
+  searched_ = {};
   applied_offset_ = std::max(applied_offset_, p_.log.prefix_offset());
 }
 
@@ -105,6 +135,29 @@ void Applier::run(Task& task) {
   }
 }
 
+// A state may end in the middle of a gap, and the stand-ins for later markers may precede that
+// entry. A marker that the state has applied leaves nothing open before it, so none acts twice.
+Result<> Applier::apply_missed_markers(Task& task) {
+  const EntryId last = applied_;
+  std::vector<Entry> batches;
+  for (LogIndex at = last.index; at > std::max(searched_, p_.log.prefix().index); at = at - 1) {
+    const std::vector<Entry> entries = TRY(p_.log.read_entries(task, at, 1_MiB, 1));
+    if (entries.empty() || !may_be_stand_in(entries.front())) break;
+    if (entries.front().meta.kind == EntryKind::kBatch)
+      batches.push_back({entries.front().meta, Slice(entries.front().payload.view())});
+  }
+  // A snapshot may have been installed during the reads.
+  if (applied_ != last || last.index < p_.log.prefix().index) return {};
+  for (const Entry& entry : batches | std::views::reverse) {
+    const BatchView batch = TRY(BatchView::parse(entry.payload));
+    if (batch.is_control() && open_since(p_, batch.producer_id()) != kNoOffset)
+      apply_batch(p_, batch, last);
+  }
+  if (!batches.empty()) forget_transactions_from(p_, batches.back().meta);
+  searched_ = last.index;
+  return {};
+}
+
 Result<> Applier::apply_through(Task& task, LogIndex end) {
   while (applied_.index < end && applied_.index >= p_.log.prefix().index) {
     const auto most = static_cast<size_t>(
@@ -113,6 +166,7 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
         TRY(p_.log.read_entries(task, applied_.index + 1, 1_MiB, most));
     if (entries.empty()) return fail(Errc::kOutOfRange, "the log ends before the commit index");
     const std::optional<Offset> open_before = p_.producers.oldest_open();
+    if (open_before && may_be_stand_in(entries.front())) TRY(apply_missed_markers(task));
     bool concerns_readers = false;
     for (const Entry& entry : entries) {
       // A snapshot may have been installed during the read.
@@ -123,11 +177,8 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
       if (entry.meta.kind == EntryKind::kCommand) {
         is_of_queue = apply_command(entry);
       } else if (entry.meta.kind == EntryKind::kBatch) {
-        const BatchView batch = TRY(BatchView::parse(entry.payload));
-        if (batch.is_control()) note_applied_marker(p_, batch, entry.meta.index);
-        p_.producers.apply(batch, entry.meta.id());
+        apply_batch(p_, TRY(BatchView::parse(entry.payload)), entry.meta.id());
         p_.tiering.count_growth(entry.payload.size());
-        if (p_.machine != nullptr) p_.machine->apply(batch, entry.meta.id());
       }
       p_.snapshots.count_applied(entry);
       if (p_.owner.on_apply) p_.owner.on_apply(entry);

@@ -32,10 +32,12 @@ class Applier {
 
  private:
   Result<> apply_through(Task& task, LogIndex end);
+  Result<> apply_missed_markers(Task& task);
   /// Returns whether the command concerns only a queue.
   bool apply_command(const Entry& entry);
 
   PartitionState& p_;
+  LogIndex searched_;  ///< No marker up to this entry was missed.
   EntryId applied_;
   Offset applied_offset_;
   LogIndex replays_to_;

@@ -83,10 +83,11 @@ class GivingUp {
                        CompactedWriter* writer);
   Result<> rewrite_compacted_file(CompactedWriter& writer);
   Result<> fill_first_hole();
-  Result<bool> take_unconfirmed(const LogGap& gap);
+  Result<bool> take_unconfirmed(const LogGap& gap, const LostMarkers& markers);
   Result<> for_batches(LogIndex from, LogIndex end,
                        const std::function<bool(const BatchView&, EntryId)>& visit,
                        const std::function<void(const PartitionCommand&)>& on_command);
+  Result<const SavedState*> find_witness(const LogGap& gap);
   Result<LostMarkers> find_lost_markers(const LogGap& gap);
   void rank_by_later_batches(const LogGap& gap, LostMarkers& lost);
 
@@ -94,8 +95,8 @@ class GivingUp {
   PartitionState& p_;
   Salvage& salvage_;
   std::vector<std::string> losses_;
-  bool has_thinned_ = false;  ///< A compacted copy has been reported.
-
+  bool has_thinned_ = false;            ///< A compacted copy has been reported.
+  std::optional<SavedState> furthest_;  ///< Of the other replicas, once they have been asked.
   std::optional<LogIndex> last_replaced_;
 };
 
@@ -239,8 +240,8 @@ Result<> GivingUp::fill_first_hole() {
                     thinned->meta.base_offset.value));
   if (!intact.empty()) return salvage_.fill(task_, intact);
   const Result<LogGap> gap = salvage_.find_gap(task_, first);
-  if (gap && TRY(take_unconfirmed(*gap))) return {};
   const Result<LostMarkers> markers = gap ? find_lost_markers(*gap) : std::unexpected(gap.error());
+  if (markers && TRY(take_unconfirmed(*gap, *markers))) return {};
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != first) return {};
   if (!markers) return std::unexpected(markers.error());
@@ -265,7 +266,7 @@ Result<> GivingUp::fill_first_hole() {
       report(fmt::format("the transaction that producer {} had open at offset {} {}",
                          markers->possible[i].producer.value, gap->base_offset.value,
                          i < stand_ins.markers_placed
-                             ? "is aborted, with all its records in this partition"
+                             ? "is aborted, with its earlier records in this partition"
                              : "ends with the producer's next marker"));
   return {};
 }
@@ -279,9 +280,11 @@ bool is_harmless_if_replaced(const Entry& entry) {
 }
 
 // Returns false if no replica has entries for the beginning of the gap.
-Result<bool> GivingUp::take_unconfirmed(const LogGap& gap) {
+Result<bool> GivingUp::take_unconfirmed(const LogGap& gap, const LostMarkers& markers) {
   std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
   entries.erase(std::ranges::find_if_not(entries, is_harmless_if_replaced), entries.end());
+  while (!entries.empty() && displaces_marker(entries.back().meta, gap, markers))
+    entries.pop_back();
   if (entries.empty()) return false;
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;
@@ -311,9 +314,31 @@ Result<> GivingUp::for_batches(LogIndex from, LogIndex end,
   return {};
 }
 
+// Another replica may have applied more of the gap before the damage, and it keeps that state. Its
+// aborted transactions need their markers, or its consumers would skip the producer's later ones.
+Result<const SavedState*> GivingUp::find_witness(const LogGap& gap) {
+  if (p_.applier.last().index + 1 >= gap.end) return nullptr;
+  if (!furthest_) {
+    SavedState furthest;
+    const std::vector<Slice> states = TRY(salvage_.read_states(task_));
+    for (const Slice& bytes : states) {
+      SavedState state = TRY(SavedState::decode(bytes));
+      const auto [index, term] = state.last;
+      if (furthest.last.index < index && index <= p_.log.last_index() &&
+          p_.log.term_at(index).value_or(term) == term)
+        furthest = std::move(state);
+    }
+    furthest_ = std::move(furthest);
+  }
+  const bool knows_more = furthest_->last.index > std::max(gap.first - 1, p_.applier.last().index);
+  return knows_more ? &*furthest_ : nullptr;
+}
+
 // Without its marker, a transaction would share the outcome of its producer's next one. A state
 // that has applied the gap knows the outcomes. Otherwise transactions that are open there abort.
+// Another replica's state proves no commit, because it may have dropped aborted ranges already.
 Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
+  const SavedState* witness = TRY(find_witness(gap));
   const bool is_applied = p_.applier.last().index >= gap.first;
   ProducerTable before = p_.producers;
   before.drop_speculation();
@@ -334,20 +359,38 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
   };
   LostMarkers markers;
   markers.may_have_queues = p_.applier.last().index + 1 < gap.first || !p_.queues.table().empty();
+  const ProducerTable& later = witness != nullptr ? witness->producers : p_.producers;
+  const LogIndex seen = (witness != nullptr ? witness->last : p_.applier.last()).index;
   std::set<ProducerId> aborted;
-  for (const AbortedRange& range : p_.producers.aborted().all()) {
-    if (range.marker < gap.base_offset) continue;
-    if (range.first < gap.base_offset) aborted.insert(range.producer);
-    if (range.marker < gap.next_offset)
-      markers.known[range.marker] = marker_of(range.producer, false);
+  const auto note_begin = [&](ProducerId id, Offset first) {
+    if (gap.base_offset < first && first < gap.next_offset) markers.ended_before.emplace(id, first);
+  };
+  for (const ProducerTable* table : {&std::as_const(p_.producers), &later}) {
+    for (const AbortedRange& range : table->aborted().all()) {
+      if (range.marker < gap.base_offset) continue;
+      note_begin(range.producer, range.first);
+      if (range.first < gap.base_offset) aborted.insert(range.producer);
+      if (range.marker < gap.next_offset)
+        markers.known[range.marker] = marker_of(range.producer, false);
+    }
+    for (const auto& [id, state] : table->applied()) note_begin(id, state.open);
   }
+  const auto is_open = [&](const ProducerTable& table, ProducerId id) {
+    const auto now = table.applied().find(id);
+    return now != table.applied().end() && now->second.open != kNoOffset &&
+           now->second.open < gap.base_offset;
+  };
   for (const auto& [id, state] : before.applied()) {
     if (state.open == kNoOffset || aborted.contains(id)) continue;
-    const auto now = p_.producers.applied().find(id);
-    const bool is_open = now != p_.producers.applied().end() && now->second.open != kNoOffset &&
-                         now->second.open < gap.base_offset;
-    if (!is_applied || !is_open) markers.possible.push_back(marker_of(id, is_applied));
+    if (gap.first <= seen && seen < gap.end && !is_open(later, id))
+      markers.ended_before.emplace(id, gap.next_offset);
+    if (seen + 1 < gap.end || !is_open(later, id))
+      markers.possible.push_back(marker_of(id, is_applied && !is_open(p_.producers, id)));
   }
+  // A replay does not see a transaction whose batches lay in an earlier gap.
+  for (const auto& [id, state] : later.applied())
+    if (seen + 1 < gap.end && gap.first <= seen && is_open(later, id) && !is_open(before, id))
+      markers.possible.push_back(marker_of(id, false));
   rank_by_later_batches(gap, markers);
   return markers;
 }
@@ -380,8 +423,11 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
   };
   // Further damage only leaves the rest unknown.
   (void)for_batches(gap.end, p_.log.committed() + 1, on_batch, on_command);
+  for (const auto& [id, first] : lost.ended_before) next[id] = Next::kNewEpoch;
   const auto rank = [&](const EndMarker& marker) { return next[marker.producer]; };
-  std::ranges::stable_sort(markers, {}, rank);
+  std::ranges::stable_sort(markers, {}, [&](const EndMarker& marker) {
+    return std::pair(rank(marker), lost.limit_of(marker));
+  });
   lost.certain = static_cast<size_t>(std::ranges::count(markers, Next::kNewEpoch, rank));
   if (gap.end - gap.first == 1)
     std::erase_if(markers, [&](const EndMarker& marker) { return rank(marker) == Next::kMarker; });

@@ -28,7 +28,23 @@ std::vector<Entry> batches_of_gap(const LogGap& gap, const std::map<Offset, EndM
   return entries;
 }
 
+// Markers that fill a whole empty batch free its index, so the shortest batch is taken first.
+std::optional<Offset> place_for_marker(const std::vector<Entry>& batches,
+                                       const std::map<Offset, EndMarker>& placed, Offset limit) {
+  const EntryMeta* best = nullptr;
+  for (const Entry& entry : batches)
+    if (entry.meta.base_offset < limit && !placed.contains(entry.meta.base_offset) &&
+        (best == nullptr || entry.meta.offset_count < best->offset_count))
+      best = &entry.meta;
+  return best == nullptr ? std::nullopt : std::optional(best->base_offset);
+}
+
 }  // namespace
+
+Offset LostMarkers::limit_of(const EndMarker& marker) const {
+  const auto next = ended_before.find(marker.producer);
+  return next == ended_before.end() ? Offset(INT64_MAX) : next->second;
+}
 
 Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
   const auto indexes = static_cast<size_t>(gap.end - gap.first);
@@ -39,9 +55,11 @@ Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
   // A guessed marker must not take the last index at which a queue may have changed.
   const size_t batches_max =
       std::max(out.entries.size(), indexes - (markers.may_have_queues ? 1 : 0));
-  for (Offset at = gap.base_offset;
-       at < gap.next_offset && out.markers_placed < markers.possible.size(); ++at) {
-    if (!placed.emplace(at, markers.possible[out.markers_placed]).second) continue;
+  for (const EndMarker& marker : markers.possible) {
+    const std::optional<Offset> at =
+        place_for_marker(out.entries, placed, markers.limit_of(marker));
+    if (!at) break;
+    placed.emplace(*at, marker);
     std::vector<Entry> batches = batches_of_gap(gap, placed);
     if (batches.size() > (out.markers_placed < markers.certain ? indexes : batches_max)) break;
     out.entries = std::move(batches);
@@ -54,6 +72,27 @@ Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
        ++index)
     out.entries.push_back({{index, gap.term, EntryKind::kCommand, gap.next_offset}, payload});
   return out;
+}
+
+bool displaces_marker(const EntryMeta& last, LogGap gap, const LostMarkers& markers) {
+  if (markers.known.empty()) return false;
+  gap.first = last.index + 1;
+  gap.base_offset = last.next_offset();
+  return markers.known.begin()->first < gap.base_offset ||
+         std::ssize(batches_of_gap(gap, markers.known)) > gap.end - gap.first;
+}
+
+bool may_be_stand_in(const Entry& entry) {
+  if (entry.meta.kind == EntryKind::kCommand) {
+    const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
+    return command && command->kind == PartitionCommand::Kind::kGiveUp;
+  }
+  if (entry.meta.kind != EntryKind::kBatch) return false;
+  const Result<BatchView> batch = BatchView::parse(entry.payload);
+  if (!batch) return false;
+  const std::optional<EndMarker> marker = read_end_marker(*batch);
+  return marker ? marker->coordinator_epoch == 0
+                : batch->record_count() == 0 && !batch->has_producer();
 }
 
 }  // namespace taffrail

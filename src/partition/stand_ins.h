@@ -15,8 +15,13 @@ namespace taffrail {
 struct LostMarkers {
   std::map<Offset, EndMarker> known;  ///< By their offsets, which lie in the gap.
   std::vector<EndMarker> possible;    ///< The likeliest first.
-  size_t certain = 0;                 ///< So many of those are proven by later entries.
+  size_t certain = 0;                 ///< So many of those are proven.
   bool may_have_queues = true;        ///< If not, a kGiveUp has no effect, and needs no index.
+  /// A state proves that the producer's marker lay in the gap, before this offset.
+  std::map<ProducerId, Offset> ended_before;
+
+  /// A possible marker must lie below this offset, or it could end the next transaction.
+  Offset limit_of(const EndMarker& marker) const;
 };
 
 struct StandIns {
@@ -27,5 +32,9 @@ struct StandIns {
 /// Every index that neither a marker nor an empty batch needs may have held a command, and gets a
 /// kGiveUp. Errors: kCorrupt if the gap has too few indexes for its offsets and known markers.
 Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers);
+/// Whether entries up to `last` at the beginning of `gap` would leave a known marker no place.
+bool displaces_marker(const EntryMeta& last, LogGap gap, const LostMarkers& markers);
+/// Whether make_stand_ins() could have made `entry`. Some entries of mirrors look the same.
+bool may_be_stand_in(const Entry& entry);
 
 }  // namespace taffrail

@@ -110,9 +110,9 @@ void LossDrillRun::restart_all() {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) world_.restart(cluster_.broker(i));
 }
 
-void LossDrillRun::checkpoint() {
+void LossDrillRun::checkpoint(std::optional<uint32_t> only) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
-    if (cluster_.serving(i))
+    if (cluster_.serving(i) && only.value_or(i) == i)
       inspect_on(world_, cluster_.broker(i), [&](Task& task, Runtime&) {
         (void)cluster_.node(i)->context().store()->checkpoint(task);
       });

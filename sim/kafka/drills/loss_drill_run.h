@@ -38,7 +38,7 @@ class LossDrillRun final : public ClientActivity {
   /// The last entry that any running replica has.
   LogIndex last_entry(const PartitionKey& key) const;
   void restart_all();
-  void checkpoint();
+  void checkpoint(std::optional<uint32_t> only = {});
   void damage(uint32_t broker, const PartitionKey& key, LogIndex entry, Harm harm);
   /// Stops all brokers, damages the entry on each, and starts them again.
   void damage_everywhere(const PartitionKey& key, LogIndex entry, Harm harm);
@@ -76,6 +76,7 @@ class LossDrillRun final : public ClientActivity {
 
   void only_replica();
   void lost_marker();
+  void lost_chunk();
   void lost_start();
   void lagging_copy();
   void surviving_queue();

@@ -55,6 +55,42 @@ void LossDrillRun::lost_marker() {
   judge_records();
 }
 
+// The chunk holds the end of one aborted transaction, and all of another. A replica may have saved
+// its state before the chunk, within it, or after it.
+void LossDrillRun::lost_chunk() {
+  const auto leave_open = [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    return send(c, producer, kUncommitted);
+  };
+  if (!create_topic() || !write() || !transact(1, leave_open)) return;
+  world_.run_for(500_ms);
+  checkpoint();
+  const LogIndex first = last_entry(key_) + 1;
+  if (!write()) return;
+  if (draws_.hits(2, 3, "a snapshot"))
+    as_client([this](Client& c) -> Result<> {
+      TRY(client::ClusterAdmin(c.view).trim(c.task, at_, Offset(1), c.in(30_s)));
+      return c.runtime.sleep_for(c.task, 500_ms);
+    });
+  // Each new producer aborts the transaction of the one before it.
+  transact(1, leave_open);
+  transact(1, [](Client& c, auto&) { return c.runtime.sleep_for(c.task, 500_ms); });
+  checkpoint();
+  for (Written& written : written_) written.may_be_lost = true;
+  transact(1, [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(send(c, producer, "committed"));
+    TRY(producer.commit(c.task, c.in(30_s)));
+    return c.runtime.sleep_for(c.task, 500_ms);
+  });
+  const uint32_t reader = any_broker();
+  if (draws_.hits(1, 2, "a later state")) checkpoint(reader);
+  if (look()) return;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) hide_chunk(i, first);
+  restart_all();
+  if (give_up_damage() && move_to(reader)) judge_records();
+}
+
 // The start moves into a batch, which therefore stays in the log.
 void LossDrillRun::lost_start() {
   if (!create_topic()) return;
@@ -488,6 +524,7 @@ void LossDrillRun::start() {
     case LossDrill::kOnlyReplica:
       return only_replica();
     case LossDrill::kLostEnd:
+      if (draws_.hits(1, 2, "a chunk")) return lost_chunk();
       return draws_.hits(1, 2, "a marker") ? lost_marker() : lost_start();
     case LossDrill::kLaggingCopy:
       return lagging_copy();

@@ -96,7 +96,7 @@ class GivingUp {
   Salvage& salvage_;
   std::vector<std::string> losses_;
   bool has_thinned_ = false;            ///< A compacted copy has been reported.
-  std::optional<SavedState> furthest_;  ///< Of the other replicas, once they have been asked.
+  std::optional<SavedState> furthest_;  ///< The latest state that another replica has sent.
   std::optional<LogIndex> last_replaced_;
 };
 

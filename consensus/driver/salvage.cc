@@ -45,14 +45,18 @@ bool is_gone_or_damaged(const Error& error) {
          error.code == Errc::kCorrupt;
 }
 
+Result<PeerSnapshot> snapshot_of(Task& task, RaftGroupState& g, const ReplicaId& other) {
+  return g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout,
+                                              LogIndex(0));
+}
+
 // A replica that is in quarantine, or not open yet, refuses with the same code.
 bool has_damaged_snapshot(const Result<PeerSnapshot>& answer) {
   return !answer && answer.error().cause == Cause::kDamagedSnapshot;
 }
 
 bool has_damaged_compacted_file(Task& task, RaftGroupState& g, const ReplicaId& other) {
-  const auto theirs =
-      g.driver.snapshots.call_for_snapshot(task, other.node, g.key, kSalvageTimeout, LogIndex(0));
+  const auto theirs = snapshot_of(task, g, other);
   if (!theirs || !theirs->compacted) return false;
   const Result<Slice> chunk = call_for_chunk(task, g.driver, g.key, *theirs, LogIndex(0));
   return !chunk && chunk.error().code == Errc::kCorrupt;
@@ -376,8 +380,7 @@ Result<> Salvage::fill(Task& task, std::span<const Entry> entries) {
 Result<std::vector<Slice>> Salvage::read_states(Task& task) {
   std::vector<Slice> states;
   for (const ReplicaId& other : others_) {
-    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
-                                                              kSalvageTimeout, LogIndex(0));
+    const auto theirs = snapshot_of(task, g_, other);
     TRY(check_leads());
     if (theirs)
       states.push_back(theirs->state);
@@ -390,8 +393,7 @@ Result<std::vector<Slice>> Salvage::read_states(Task& task) {
 Result<std::optional<OlderSnapshot>> Salvage::check_no_snapshot(Task& task) {
   std::optional<OlderSnapshot> older;
   for (const ReplicaId& other : others_) {
-    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
-                                                              kSalvageTimeout, LogIndex(0));
+    const auto theirs = snapshot_of(task, g_, other);
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
     if (has_damaged_snapshot(theirs)) continue;
@@ -490,8 +492,7 @@ Result<> Salvage::check_no_compacted_file(Task& task) {
   for (const ReplicaId& other : others_) {
     const IntactRun at_end = TRY(read_run(task, other, g_.log.next_offset(), std::nullopt));
     forgotten_below_ = std::max(forgotten_below_, at_end.forgotten_below);
-    const auto theirs = g_.driver.snapshots.call_for_snapshot(task, other.node, g_.key,
-                                                              kSalvageTimeout, LogIndex(0));
+    const auto theirs = snapshot_of(task, g_, other);
     TRY(check_leads());
     const LogIndex prefix = g_.log.prefix().index;
     // A replica without a snapshot gives no file, unless it can first take the snapshot of this

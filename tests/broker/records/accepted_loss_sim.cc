@@ -200,7 +200,7 @@ TEST_P(GivingUp, ASnapshotFromWithinTheGapMissesNoMarker) {
 }
 
 // The running broker has applied the whole gap, and loads its older snapshot only afterwards.
-TEST(UncleanElection, ARestartDoesNotReplayHalfOfTheStandIns) {
+TEST(UncleanElection, ASnapshotFromWithinTheGapLeavesNoOffsetStaged) {
   LossWorld w(1, 20, 1);
   w.commit_offset(1);
   ASSERT_EQ(w.stage(2), kAccepted);
@@ -231,6 +231,36 @@ TEST(UncleanElection, KeepsACommitThatOnlyASnapshotFromWithinTheGapKnows) {
   w.restart();
   EXPECT_THAT(w.elect(), HasSubstr("offsets 2 to 4 are lost"));
   EXPECT_EQ(w.read(0), "xb");
+}
+
+// The replica that was away applies the trim together with the abort, and saves a later state.
+TEST(UncleanElection, KeepsAnAbortMarkerThatOnlyOneReplicaHasApplied) {
+  const uint32_t away = 0;
+  LossWorld w(3, 10'000, 1);
+  w.write("a");
+  w.write("b");
+  const LossWorld::Chunks chunks = w.next_chunks();
+  w.world.kill(w.cluster.broker(away));
+  w.world.run_for(5_s);
+  w.trim(1);
+  w.world.run_for(1_s);
+  w.transact({"x"}, false);
+  w.world.restart(w.cluster.broker(away));
+  ASSERT_EQ(w.cluster.await_settled(60_s), std::nullopt);
+  w.move_to_segments();
+  w.transact({"c"}, true);
+  w.rot_headers(chunks);
+  w.restart();
+  // It has not met the damage in its replay, and so has become the leader.
+  ASSERT_EQ(w.leader_of("t"), away);
+  EXPECT_NE(w.troubles(), "");
+  w.cut_off(away);
+  w.world.run_for(10_s);
+  w.world.heal();
+  w.world.run_for(10_s);
+  EXPECT_THAT(w.elect(), HasSubstr("are lost"));
+  w.move("t", {away});
+  EXPECT_EQ(w.read(0), "bc");
 }
 
 TEST(UncleanElection, LeavesNoTransactionOpenThatLayInTwoGaps) {
@@ -297,7 +327,7 @@ TEST(UncleanElection, SortsAMissedAbortBeforeAnAppliedOne) {
   w.trim(1);
   w.write("z");
   w.id = first;
-  while (w.init() != kAccepted) w.world.run_for(100_ms);
+  for (int tries = 0; w.init() != kAccepted; w.world.run_for(100_ms)) ASSERT_LT(++tries, 100);
   w.move_to_segments();
   w.transact({"c"}, true);
   w.rot_headers(chunks);

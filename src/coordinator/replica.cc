@@ -32,6 +32,22 @@ size_t stored_size(const KeyValue& record) {
   return kRecordOverhead + record.first.size() + (record.second ? record.second->size() : 0);
 }
 
+// A tombstone shares its batch with a value that follows it. The value may take its place, as when
+// a group changes its protocol, and a failover must leave one of the two. So both together must
+// fit into max.message.bytes.
+bool needs_next(const std::vector<KeyValue>& records, size_t i) {
+  return !records[i].second && i + 1 < records.size() && records[i + 1].second;
+}
+
+size_t room_for(const std::vector<KeyValue>& records, size_t i) {
+  return stored_size(records[i]) + (needs_next(records, i) ? stored_size(records[i + 1]) : 0);
+}
+
+Result<> check_batch_size(size_t size, int32_t max_message_bytes) {
+  if (size <= static_cast<size_t>(max_message_bytes)) return {};
+  return fail(Errc::kTooLarge, fmt::format("{} bytes exceed the topic's max.message.bytes", size));
+}
+
 }  // namespace
 
 ErrorCode error_of(PartitionFault fault) {
@@ -68,10 +84,6 @@ void Replica::stop(Task& task) {
 }
 
 Result<> Replica::check(const KeyValue& record) const {
-  const size_t size = kBatchOverhead + stored_size(record);
-  if (size > static_cast<size_t>(partition_.config().max_message_bytes))
-    return fail(Errc::kTooLarge,
-                fmt::format("{} bytes exceed the topic's max.message.bytes", size));
   if (!record.second || record.second->size() <= kAlwaysDecodes) return {};
   return options_.check_record(record.first, *record.second);
 }
@@ -81,8 +93,10 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     const std::optional<TransactionRef>& transaction) {
   CHECK(leads_, "only a leader appends");
   CHECK(!records.empty(), "an append has a record");
-  for (const KeyValue& record : records) {
-    const Result<> fits = check(record);
+  for (size_t i = 0; i < records.size(); ++i) {
+    Result<> fits = check_batch_size(kBatchOverhead + room_for(records, i),
+                                     partition_.config().max_message_bytes);
+    if (fits) fits = check(records[i]);
     if (fits) continue;
     runtime_.log().warn(options_.area, "{}-{}: cannot store a record of {} {}: {}",
                         partition_.topic_name(), partition_.key().partition, options_.owner,
@@ -105,7 +119,8 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     const auto& [key, value] = records[i];
     bytes += stored_size(records[i]);
     batch.add(now_ms, key.view(), value ? std::optional<ByteView>(value->view()) : std::nullopt);
-    if (i + 1 < records.size() && bytes + stored_size(records[i + 1]) <= batch_max) continue;
+    if (needs_next(records, i)) continue;
+    if (i + 1 < records.size() && bytes + room_for(records, i + 1) <= batch_max) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
       runtime_.note(kNoteAppendFailed, [&](Note& note) {

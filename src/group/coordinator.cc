@@ -131,14 +131,6 @@ const protocol::OffsetCommitValue* Coordinator::find_offset(const std::string& g
   return it == stored->offsets.end() ? nullptr : &it->second;
 }
 
-// The last member left, but the record that says so could not be appended. A client that has only
-// been given a member id is not a member yet.
-bool Coordinator::is_unwritten(const std::string& group, const Live& live) const {
-  const StoredGroup* stored = table_.find(group);
-  return stored != nullptr && stored->state && !stored->state->members.empty() &&
-         live.is_classic() && live.classic->state() == ClassicGroup::State::kEmpty;
-}
-
 void Coordinator::schedule(const std::string& group, Live& live) {
   if (live.is_matching() && !std::exchange(live.waits_to_match, true)) matching_.push_back(group);
   Instant next = live.classic->next_deadline();
@@ -629,90 +621,6 @@ Effects Coordinator::match_next(Instant now, WallTime wall) {
   if (it->second.is_matching()) it->second.consumer->match(wall, out);
   settle(out.group, out);
   return out;
-}
-
-// Offsets expire as in Kafka (KIP-211): counted from the last commit if no member subscribes, from
-// the last member's departure if there were members, and never during a rebalance. For a consumer
-// group Kafka always counts from the commit, so that a mere restart can cost it a quiet partition's
-// offset. Here both protocols follow the same rule.
-std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, const Live* live,
-                                                 WallTime wall) const {
-  using State = ClassicGroup::State;
-  const State state = live == nullptr ? State::kEmpty : live->classic->state();
-  const bool simple = !stored.state || stored.state->protocol_type.empty();
-  int64_t empty_since = -1;
-  std::optional<std::set<std::string>> subscribed;
-  if (!simple && state == State::kEmpty) empty_since = stored.state->current_state_timestamp;
-  if (stored.consumers.epoch && stored.consumers.members.empty())
-    empty_since = group::empty_since(stored.consumers.epoch->unknown_tags);
-  if (stored.streams.epoch && stored.streams.members.empty())
-    empty_since = group::empty_since(stored.streams.epoch->unknown_tags);
-  if (live != nullptr && live->streams() != nullptr)
-    subscribed = live->streams()->subscribed_topics();
-  if (state == State::kStable) subscribed = live->classic->topics_in_use();
-  if (live != nullptr && live->consumers() != nullptr)
-    subscribed = live->consumer->subscribed_topics();
-  if (state != State::kEmpty && !subscribed) return {};
-  // An expression whose matching has not ended may name any topic.
-  for (const auto& [expression, matches] : stored.consumers.regexes)
-    if (matches.topics.empty() && matches.version == kUnfinishedMatch) return {};
-  const Duration retention =
-      std::max(options_.offsets_retention, topics_.longest_offsets_retention());
-  std::vector<TopicPartition> out;
-  for (const auto& [at, value] : stored.offsets) {
-    if (subscribed && subscribed->contains(at.topic)) continue;
-    // The tombstone would take the staged offset with it.
-    if (stored.staged.contains(at)) continue;
-    int64_t base = empty_since >= 0 ? empty_since : value.commit_timestamp;
-    if (stored.consumers.epoch || stored.streams.epoch)
-      base = std::max(base, value.commit_timestamp);
-    // The consumers of a mirrored topic may arrive only after its promotion.
-    const Following following = topics_.following(value.topic_id);
-    if (following.goes_on) continue;
-    if (following.since > 0) base = std::max(base, following.promoted_at.ms);
-    const bool over = value.expire_timestamp >= 0 ? wall.ms >= value.expire_timestamp
-                                                  : wall.ms - base >= retention.ms();
-    if (over) out.push_back(at);
-  }
-  return out;
-}
-
-std::vector<Effects> Coordinator::expire(WallTime wall) {
-  std::vector<Effects> all;
-  for (const auto& [id, stored] : table_.groups()) {
-    const auto it = groups_.find(id);
-    const Live* live = it == groups_.end() ? nullptr : &it->second;
-    // Unapplied records may change the result, so wait for the next round.
-    if (live != nullptr && live->until > applied_) continue;
-    Effects out = effects_of(id);
-    // No offset expires before the time at which the group became empty is stored.
-    if (live != nullptr && is_unwritten(id, *live)) {
-      out.records.push_back(StateRecord{id, live->classic->value()});
-      all.push_back(std::move(out));
-      continue;
-    }
-    for (TopicPartition& at : expired(stored, live, wall))
-      out.records.push_back(OffsetRecord{id, std::move(at), {}});
-    const bool nothing_left = out.records.size() == stored.offsets.size() && stored.staged.empty();
-    const bool idle = live == nullptr || live->is_idle();
-    if (nothing_left && idle && stored.state) out.records.push_back(StateRecord{id, {}});
-    if (nothing_left && idle && !stored.consumers.empty()) find_or_make(id).consumer->remove(out);
-    if (nothing_left && idle && !stored.streams.empty())
-      find_or_make(id).streams_group->remove(out);
-    if (!out.records.empty()) all.push_back(std::move(out));
-  }
-  return all;
-}
-
-bool Coordinator::has_expired(WallTime wall) const {
-  return std::ranges::any_of(table_.groups(), [&](const auto& group) {
-    const auto& [id, stored] = group;
-    const auto it = groups_.find(id);
-    const Live* live = it == groups_.end() ? nullptr : &it->second;
-    const bool idle = live == nullptr || live->is_idle();
-    return (idle && stored.offsets.empty() && stored.staged.empty()) ||
-           (live != nullptr && is_unwritten(id, *live)) || !expired(stored, live, wall).empty();
-  });
 }
 
 void Coordinator::appended(const Effects& effects, LogIndex index) {

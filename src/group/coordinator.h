@@ -98,8 +98,9 @@ class Coordinator {
   std::vector<Effects> evict_all(Instant now, WallTime wall);
   /// When on_time() is wanted next; never() if nothing is under way.
   Instant next_deadline() const;
-  /// Deletes expired offsets, and groups without members or offsets (I-G6).
-  std::vector<Effects> expire(WallTime wall);
+  /// Deletes expired offsets, and groups without members or offsets (I-G6). `wall` has surely
+  /// passed, and may lie far back. New records carry `stamp`.
+  std::vector<Effects> expire(WallTime wall, WallTime stamp);
 
   /// Whether expire() may have anything to do.
   bool has_expired(WallTime wall) const;

@@ -294,7 +294,8 @@ bool Service::sweep(Task& task) {
   expiry_wanted_ = false;
   if (!forget_topics(task, unknown)) return false;
   const WallTime time = cleared->time;
-  if (expires && in == reign()) carry_out_all(coordinator_->expire(time), {.expired_at = time});
+  if (expires && in == reign())
+    carry_out_all(coordinator_->expire(time, stamp()), {.expired_at = time});
   return true;
 }
 

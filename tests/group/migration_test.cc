@@ -404,5 +404,49 @@ TEST(Migration, AFailoverInTheMiddleGoesOn) {
   EXPECT_EQ(w.type(), "classic");
 }
 
+// The log ends before `end`, and no client returns.
+void expect_a_whole_retention(const Bench& from, size_t end) {
+  SCOPED_TRACE(end);
+  Migrating w;
+  w.wall = from.wall;
+  for (size_t i = 0; i < end; ++i) w.table.apply(from.log[i]);
+  w.fail_over();
+  w.expire(WallTime());  // Too few brokers have reported their time.
+  for (int i = 0; i < 2; ++i) {
+    w.pass(60_s);
+    w.expire();
+  }
+  ASSERT_NE(w.table.find("g"), nullptr);
+  EXPECT_EQ(w.stored().offsets.size(), 1u);
+  w.pass(w.options.offsets_retention);
+  w.expire();
+  EXPECT_EQ(w.table.find("g"), nullptr);
+}
+
+TEST(Migration, AConversionThatIsCutShortExpiresNoOffsetEarly) {
+  Migrating w;
+  Classic a;
+  w.found(a);
+  (void)w.commit(committing("g", a.id, a.generation, 7));
+  w.wall.ms += w.options.offsets_retention.ms();
+  const size_t first = w.log.size();
+  Consumer b{.id = "b"};
+  ASSERT_EQ(b.beat(w), ErrorCode::kNone);
+  ASSERT_EQ(b.leave(w), ErrorCode::kNone);
+  ASSERT_EQ(w.type(), "classic");
+  // No batch ends between a tombstone and a value.
+  for (size_t end = first; end < w.log.size(); ++end)
+    if (encode(w.log[end - 1]).second || !encode(w.log[end]).second)
+      expect_a_whole_retention(w, end);
+}
+
+TEST(Migration, AStreamsGroupThatIsCutAfterItsTopologyExpiresNoOffsetEarly) {
+  Migrating w;
+  (void)w.commit(committing("g", "", -1, 7));
+  w.wall.ms += w.options.offsets_retention.ms();
+  w.log.push_back(StreamsTopologyRecord{"g", protocol::StreamsGroupTopologyValue()});
+  expect_a_whole_retention(w, w.log.size());
+}
+
 }  // namespace
 }  // namespace taffrail::group::test

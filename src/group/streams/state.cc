@@ -66,6 +66,8 @@ std::vector<Record> StreamsState::records(const std::string& group) const {
 
 std::vector<Record> StreamsState::tombstones(const std::string& group) const {
   std::vector<Record> out = records(group);
+  // The epoch goes last, because it says since when the group has been empty.
+  if (topology && epoch) std::swap(out[0], out[1]);
   std::ranges::reverse(out);
   for (Record& record : out) record = StreamsState().before(record);
   return out;

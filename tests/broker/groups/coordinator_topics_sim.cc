@@ -329,5 +329,32 @@ TEST(InternalTopics, ASnapshotAboveTheLimitOfALinkReachesAReplicaThatWasAway) {
   EXPECT_EQ(w.ask(away, ListGroupsRequest{}, 0).groups.size(), size_t{kGroups});
 }
 
+TEST(InternalTopics, ALargeGroupChangesItsProtocolWithinOneBatch) {
+  NodeConfig config = transaction_config();
+  config.storage.wal_segment_bytes = 8_MiB;
+  TransactionCluster w(2, config, {}, 1);
+  ConsumerGroupHeartbeatRequest beat{.group_id = "g", .member_id = "m"};
+  beat.rebalance_timeout_ms = 10'000;
+  beat.subscribed_topic_names.emplace(1, "t");
+  beat.topic_partitions.emplace();
+  ASSERT_EQ(w.ask(0, beat, 1).error_code, ErrorCode::kNone);
+  // A subscription of version 0 without topics, and with data of later versions after it.
+  const std::string subscription(300'000, '\0');
+  JoinGroupRequest join{.group_id = "g", .session_timeout_ms = 10'000, .protocol_type = "consumer"};
+  join.protocols.push_back({"range", Slice(as_bytes(subscription)), {}});
+  ASSERT_EQ(w.ask(0, join, 0).error_code, ErrorCode::kNone);
+  Partition& offsets = *w.replica(0, std::string(kOffsetsTopic));
+  const LogIndex before = offsets.log().last_index();
+  beat.member_epoch = -1;
+  ASSERT_EQ(w.ask(0, beat, 1).error_code, ErrorCode::kNone);
+  ASSERT_EQ(offsets.log().last_index(), before + 2);
+  w.run([&](Wire& wire) {
+    const int64_t last = offsets.log().next_offset().value - 1;
+    const Slice bytes(wire.fetch(std::string(kOffsetsTopic), last).records.flat());
+    // The batch of the classic group begins with the tombstone of the epoch.
+    EXPECT_EQ(BatchView::parse(bytes).value().base_offset(), Offset(last - 1));
+  });
+}
+
 }  // namespace
 }  // namespace taffrail::test

@@ -229,8 +229,9 @@ class Bench {
       if (commits_at_once) commit_all();
     }
   }
-  void expire() {
-    for (Effects& effects : coordinator->expire(wall)) carry_out(std::move(effects));
+  void expire(std::optional<WallTime> agreed = {}) {
+    for (Effects& effects : coordinator->expire(agreed.value_or(wall), wall))
+      carry_out(std::move(effects));
     if (commits_at_once) commit_all();
   }
 

@@ -39,7 +39,7 @@ bool needs_next(const std::vector<KeyValue>& records, size_t i) {
   return !records[i].second && i + 1 < records.size() && records[i + 1].second;
 }
 
-size_t room_for(const std::vector<KeyValue>& records, size_t i) {
+size_t space_for(const std::vector<KeyValue>& records, size_t i) {
   return stored_size(records[i]) + (needs_next(records, i) ? stored_size(records[i + 1]) : 0);
 }
 
@@ -94,7 +94,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
   CHECK(leads_, "only a leader appends");
   CHECK(!records.empty(), "an append has a record");
   for (size_t i = 0; i < records.size(); ++i) {
-    Result<> fits = check_batch_size(kBatchOverhead + room_for(records, i),
+    Result<> fits = check_batch_size(kBatchOverhead + space_for(records, i),
                                      partition_.config().max_message_bytes);
     if (fits) fits = check(records[i]);
     if (fits) continue;
@@ -120,7 +120,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     bytes += stored_size(records[i]);
     batch.add(now_ms, key.view(), value ? std::optional<ByteView>(value->view()) : std::nullopt);
     if (needs_next(records, i)) continue;
-    if (i + 1 < records.size() && bytes + room_for(records, i + 1) <= batch_max) continue;
+    if (i + 1 < records.size() && bytes + space_for(records, i + 1) <= batch_max) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
       runtime_.note(kNoteAppendFailed, [&](Note& note) {

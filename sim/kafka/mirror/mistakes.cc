@@ -119,7 +119,11 @@ Result<> Trial::take_names() {
   TRY(insist("promote without the groups", [&]() -> Result<> {
     const Instant deadline = c_.in(person_.timeout());
     judge_.deeds.seals = false;
-    if (judge_.find(to_, at(to_).topic)->follows()) TRY(add());
+    // An earlier promotion may still take effect, and then the mirror is rightly refused.
+    if (judge_.find(to_, at(to_).topic)->follows()) {
+      TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
+      TRY(catch_up());
+    }
     TRY(admin::promote_mirror(c_.task, c_.at(to_), {.which = {name_}, .standstill = {}}, deadline));
     return {};
   }));

@@ -233,6 +233,7 @@ func admin(bootstrap, topic, group string) {
 		golib.Step{Name: "delete records", Body: func() error {
 			config := settings()
 			config.Producer.Return.Successes = true
+			config.Producer.RequiredAcks = sarama.WaitForAll
 			config.Producer.Partitioner = sarama.NewManualPartitioner
 			client, err := sarama.NewClient(brokers, config)
 			if err != nil {

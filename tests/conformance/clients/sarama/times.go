@@ -15,6 +15,8 @@ func timesStep(brokers []string, topic string) golib.Step {
 	return golib.Step{Name: "offsets by time", Body: func() error {
 		config := sarama.NewConfig()
 		config.Producer.Return.Successes = true
+		// The search sees only committed records.
+		config.Producer.RequiredAcks = sarama.WaitForAll
 		config.Producer.Partitioner = sarama.NewManualPartitioner
 		client, err := sarama.NewClient(brokers, config)
 		if err != nil {

@@ -89,10 +89,19 @@ std::vector<Effects> Coordinator::expire(WallTime wall, WallTime stamp) {
     // No offset expires before the time at which the group became empty is stored.
     if (live != nullptr && is_unwritten(id, *live))
       out.records.push_back(StateRecord{id, live->classic->value()});
+    // The live group learns of the record, so that a change of protocol deletes that one too.
+    const auto date = [&]<class Group>(std::unique_ptr<Group>& group, auto state, Record record) {
+      out.undo.push_back(state.before(record));
+      state.apply(record);
+      group = std::make_unique<Group>(out.group, options_, topics_, state, Instant{});
+      out.records.push_back(std::move(record));
+    };
     if (is_undated(stored.consumers))
-      out.records.push_back(EpochRecord{id, dated(stored.consumers.epoch, stamp)});
+      date(find_or_make(id).consumer, stored.consumers,
+           EpochRecord{id, dated(stored.consumers.epoch, stamp)});
     if (is_undated(stored.streams))
-      out.records.push_back(StreamsEpochRecord{id, dated(stored.streams.epoch, stamp)});
+      date(find_or_make(id).streams_group, stored.streams,
+           StreamsEpochRecord{id, dated(stored.streams.epoch, stamp)});
     if (!out.records.empty()) {
       all.push_back(std::move(out));
       continue;

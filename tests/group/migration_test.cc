@@ -448,5 +448,27 @@ TEST(Migration, AStreamsGroupThatIsCutAfterItsTopologyExpiresNoOffsetEarly) {
   expect_a_whole_retention(w, w.log.size());
 }
 
+TEST(Migration, AClassicMemberThatJoinsWhileACutGroupIsDatedLeavesNothingOfIt) {
+  for (const Record& rest : std::vector<Record>{
+           StreamsTopologyRecord{"g", protocol::StreamsGroupTopologyValue()},
+           RegexRecord{"g", "t.*", protocol::ConsumerGroupRegularExpressionValue()}}) {
+    Migrating w;
+    (void)w.commit(committing("g", "", -1, 7));
+    w.table.apply(rest);
+    w.fail_over();
+    w.commits_at_once = false;
+    w.expire();
+    w.commits_at_once = true;
+    Classic a;
+    w.found(a);
+    EXPECT_TRUE(w.stored().streams.empty() && w.stored().consumers.empty());
+    w.wall.ms += w.options.offsets_retention.ms();
+    w.pass(60_s);  // The member's session ends.
+    w.expire();
+    ASSERT_NE(w.table.find("g"), nullptr);
+    EXPECT_EQ(w.stored().offsets.size(), 1u);
+  }
+}
+
 }  // namespace
 }  // namespace taffrail::group::test

@@ -116,6 +116,7 @@ def protect_cluster(m: Machines) -> None:
             m.config(n), r"^\[(listen|tls|security|tokens)[\s\S]*?(?=^\[|\Z)|^secret_file.*", ""
         )
         m.configure(n, "listen.PLAINTEXT.bind", f"{host(n)}:9092")
+        m.configure(n, "gateway.bind", f"{host(n)}:8081")
     plain = ",".join(f"{host(n)}:9092" for n in SEEDS)
     admin, m.admin = m.admin, m.home / "plain.properties"
     m.admin.write_text(f"bootstrap.servers={plain}\n")
@@ -128,14 +129,17 @@ def protect_cluster(m: Machines) -> None:
         m.configure(n, "security.acls", "warn")
         m.configure(n, "security.super_users", ["User:admin"])
         m.configure(n, "security.users_file", "users")
+        m.configure(n, "gateway.listener", "PLAINTEXT")
     m.roll()
+    m.until(f"schema ls --registry http://{host(1)}:8081")
     m.admin = admin
     m.finds("would be refused")
     m.finds("plain link", present=False)
     m.traffic.start(add_application(m))
     for n in SEEDS:
-        replace_in(m.config(n), r"^\[listen.PLAINTEXT[^[]*|^(plaintext|acls) = .*", "")
+        replace_in(m.config(n), r"^\[listen.PLAINTEXT[^[]*|^(plaintext|acls|listener) = .*", "")
     m.roll()
+    m.until(f"schema ls --registry https://{host(1)}:8081")
 
 
 @covers("security", "Removing protection")

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Times every page of the console in Chromium, on three brokers with many partitions and groups.
+// Times the pages of the console in Chromium, on three brokers with many partitions and groups.
 //
 //   tests/console/install && bench/console_pages.mjs [--partitions 10000] [--groups 10000] [--runs 5]
 //
@@ -95,7 +95,8 @@ const browser = await load('playwright-core').chromium.launch({
 const run = new Run(browser, {program: resolve(process.env.TAFFRAIL ?? join(ROOT, 'build/release/taffrail')), fromTree: false});
 try {
   const t = await Test.start(run);
-  const pages = [...await populateEveryPage(t.cluster, TOPIC), ...SORTED_PAGES];
+  // The page of one mirror would need a second cluster.
+  const pages = [...await populateEveryPage(t.cluster, TOPIC), ...SORTED_PAGES].filter((path) => !path.startsWith('mirrors/'));
   await fill(t);
   console.log(`${partitions} partitions, ${groups} groups, ${runs} runs\n${'page'.padEnd(36)}median ms  slowest ms`);
   for (const path of pages) {

@@ -38,15 +38,21 @@ Errc errc_of(uint8_t code) {
 
 Slice to_slice(ByteWriter out) { return Slice(out.view()); }
 
-// A greeting's checksum is two words at the start of its text, which earlier releases skip. Either
-// word announces it, so that damage to one word does not switch the checksums off.
+// A greeting's checksum is two words at the start of its text, which earlier releases skip.
 constexpr std::string_view kSumsWord = "sums=1 ";
 constexpr std::string_view kCrcWord = "crc=";
 constexpr size_t kSumWordsSize = kSumsWord.size() + kCrcWord.size() + 9;
 
-bool has_sum_words(std::string_view text) {
-  return text.size() >= kSumWordsSize &&
-         (text.starts_with(kSumsWord) || text.substr(kSumsWord.size()).starts_with(kCrcWord));
+// Damage to these words must not switch the checksums off. So a hello or welcome passes without
+// them only if it begins as encode_offer() does. A refusal has free text, and no frame follows it.
+bool must_have_sum(const Greeting& greeting) {
+  const std::string_view text = greeting.reason;
+  if (text.empty() || text == "pieces") return false;
+  if (greeting.kind == GreetingKind::kRefusal)
+    return text.size() >= kSumWordsSize &&
+           (text.starts_with(kSumsWord) || text.substr(kSumsWord.size()).starts_with(kCrcWord));
+  return std::ranges::none_of(std::array{"pieces ", " link=", " restore=", " at="},
+                              [&](const char* word) { return text.starts_with(word); });
 }
 
 uint32_t crc_of_lengths(uint32_t length, uint32_t covered) {
@@ -137,7 +143,7 @@ Result<Greeting> decode_greeting(ByteView frame, uint64_t* damaged) {
                     (more > 0 || version != kPeerFormatOfDirectories);
   if (!in.done() || kind < 1 || kind > 3 || !fits)
     return fail(Errc::kCorrupt, "the greeting is malformed");
-  greeting.summed = has_sum_words(greeting.reason);
+  greeting.summed = must_have_sum(greeting);
   if (!greeting.summed) return greeting;
   greeting.reason.erase(0, kSumWordsSize);
   if (std::ranges::equal(encode_greeting(greeting).view().subspan(4), frame)) return greeting;

@@ -20,6 +20,9 @@ Greeting any_greeting() {
   greeting.from.shards = *rc::gen::inRange<uint32_t>(1, 65536);
   greeting.meant = BrokerId(*rc::gen::arbitrary<int32_t>());
   greeting.reason = *rc::gen::arbitrary<std::string>();
+  greeting.summed = *rc::gen::arbitrary<bool>();
+  if (!greeting.summed && greeting.kind != GreetingKind::kRefusal)
+    greeting.reason.insert(0, "pieces ");
   const auto more = *rc::gen::inRange<uint32_t>(0, std::min(greeting.from.shards, kDirectoriesMax));
   for (uint32_t i = 0; i < more; ++i)
     greeting.from.more_disks.push_back({*rc::gen::arbitrary<uint64_t>(), i});
@@ -76,6 +79,39 @@ RC_GTEST_PROP(PeerWire, DamagedFramesAreAnErrorOrAnotherMeaningNeverACrash, ()) 
   (void)decode_greeting(as_bytes(copy)).has_value();
   (void)decode_call_head(as_bytes(copy)).has_value();
   (void)decode_answer_head(as_bytes(copy)).has_value();
+}
+
+TEST(PeerWire, NoTwoFlippedBitsSwitchTheChecksumsOff) {
+  for (const GreetingKind kind : {GreetingKind::kHello, GreetingKind::kWelcome}) {
+    Greeting sent{kind, {{1, 2}, {BrokerId{3}, {4, 5}}, 6, 8}, BrokerId{7}, "pieces at=n3:9093"};
+    sent.summed = true;
+    const std::string intact(as_text(encode_greeting(sent)));
+    ASSERT_TRUE(decode_greeting(as_bytes(intact).subspan(4)));
+    for (size_t first = 0; first < intact.size() * 8; ++first)
+      for (size_t second = 0; second < first; ++second) {
+        std::string bytes = intact;
+        for (const size_t bit : {first, second}) bytes[bit / 8] ^= static_cast<char>(1 << bit % 8);
+        ByteReader in(as_bytes(bytes));
+        ASSERT_FALSE(decode_greeting(in.sized())) << first << " " << second;
+      }
+  }
+}
+
+TEST(PeerWire, EveryOfferIsAcceptedWithoutAChecksum) {
+  for (unsigned words = 0; words < 16; ++words) {
+    PeerOffer offer;
+    offer.takes_pieces = (words & 1) != 0;
+    if ((words & 2) != 0) offer.link = INT64_MAX;
+    if ((words & 4) != 0) offer.restore_id = INT64_MAX;
+    if ((words & 8) != 0) offer.at = {"broker-3.example.com", 9093};
+    const Slice bytes = encode_greeting({GreetingKind::kWelcome,
+                                         {{1, 2}, {BrokerId{3}, {4, 5}}, 6, 8},
+                                         kNoBroker,
+                                         encode_offer(offer)});
+    const Result<Greeting> read = decode_greeting(bytes.view().subspan(4));
+    ASSERT_TRUE(read) << words;
+    EXPECT_FALSE(read->summed);
+  }
 }
 
 TEST(PeerWire, TheFormatIsWhatItWas) {

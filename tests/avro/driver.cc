@@ -43,7 +43,11 @@ Result<json::Object> answer(const std::string& line) {
                           {"json", standard}};
   results.emplace_back("from_theirs", TRY(encode_to_hex(*author, text("json"))));
   results.emplace_back("from_standard", TRY(encode_to_hex(*author, standard)));
-  results.emplace_back("from_plain", TRY(encode_to_hex(*author, plain)));
+  // The plain spelling names records but not maps, and an empty map can fit two records.
+  Result<std::string> from_plain = encode_to_hex(*author, plain);
+  const bool is_ambiguous = !from_plain && standard.contains(R"({"map":{})") &&
+                            from_plain.error().message.contains("fits both");
+  if (!is_ambiguous) results.emplace_back("from_plain", TRY(std::move(from_plain)));
   return results;
 }
 

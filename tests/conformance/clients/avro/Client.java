@@ -117,7 +117,7 @@ public class Client {
     ObjectNode answer = JSON.createObjectNode();
     try {
       answer.put("json", json(schema, decode(schema, question.get("from_standard"))));
-      decode(schema, question.get("from_plain"));
+      if (question.has("from_plain")) decode(schema, question.get("from_plain"));
     } catch (IOException | RuntimeException e) {
       answer.put("error", e.toString());
     }

@@ -235,8 +235,9 @@ std::vector<NodeSetting> connection_settings() {
           FIELD_OF(listeners[name].security.reauth_max),
           "Time after which a client of this listener must log in again. 0 sets no limit."),
       flag({"tls.self_check"}, FIELD(security.tls_self_check),
-           "Whether a new node refuses to start with a certificate that the cluster's clients "
-           "would refuse. Turn it off if clients do not verify certificates or host names."),
+           "Whether a new node refuses to start if a comparison with its seeds shows that clients "
+           "would refuse its certificate. Turn it off if clients do not verify certificates or "
+           "host names."),
       flag({"http.tls"}, FIELD(security.http_tls),
            "Whether the HTTP endpoint uses TLS, with the certificate of tls.certificate."),
   };

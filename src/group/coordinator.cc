@@ -514,7 +514,7 @@ std::vector<protocol::ListGroupsResponse::Group> Coordinator::list() const {
   }
   for (const auto& [id, stored] : table_.groups()) {
     if (groups_.contains(id)) continue;
-    if (stored.consumers.epoch)
+    if (!stored.consumers.empty())
       add_consumer(id, "Empty");
     else if (!stored.streams.empty())
       add_streams(id, "Empty");
@@ -689,7 +689,7 @@ int32_t Coordinator::generation_of(const std::string& group) const {
   const auto it = groups_.find(group);
   if (it != groups_.end() && it->second.streams() != nullptr) return it->second.streams()->epoch();
   if (it != groups_.end())
-    return it->second.consumers() != nullptr ? it->second.consumer->state().epoch->epoch
+    return it->second.consumers() != nullptr ? it->second.consumer->epoch()
                                              : it->second.classic->generation();
   const StoredGroup* stored = table_.find(group);
   if (stored != nullptr && stored->consumers.epoch) return stored->consumers.epoch->epoch;

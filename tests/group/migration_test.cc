@@ -5,6 +5,7 @@
 
 #include "group/consumer/protocol.h"
 #include "group/support/consumer.h"
+#include "group/support/streams.h"
 
 namespace taffrail::group::test {
 namespace {
@@ -468,6 +469,60 @@ TEST(Migration, AClassicMemberThatJoinsWhileACutGroupIsDatedLeavesNothingOfIt) {
     ASSERT_NE(w.table.find("g"), nullptr);
     EXPECT_EQ(w.stored().offsets.size(), 1u);
   }
+}
+
+// Calls `check` for each way in which a failover can cut a first heartbeat before its epoch.
+void for_each_group_without_an_epoch(void (*check)(Migrating&)) {
+  protocol::ConsumerGroupMemberMetadataValue member;
+  member.subscribed_topic_names = {"t"};
+  for (const Record& rest : std::vector<Record>{
+           MemberRecord{"g", "gone", member},
+           RegexRecord{"g", "t.*", protocol::ConsumerGroupRegularExpressionValue()}}) {
+    SCOPED_TRACE(rest.index());
+    Migrating w;
+    (void)w.commit(committing("g", "", -1, 7));
+    w.table.apply(rest);
+    w.fail_over();
+    check(w);
+  }
+}
+
+TEST(Migration, AGroupWithoutAnEpochDoesNotTakeItsIdBackFromAClassicMember) {
+  for_each_group_without_an_epoch([](Migrating& w) {
+    Classic a;
+    ASSERT_EQ(a.join(w).error_code, ErrorCode::kNone);
+    ASSERT_EQ(a.sync(w, {{a.id, {{"t", {0, 1, 2, 3}}}}}), ErrorCode::kNone);
+    for (int i = 0; i < 20; ++i) {
+      w.pass(5_s);
+      w.expire();
+      ASSERT_NE(a.beat(w), ErrorCode::kUnknownMemberId);
+      a.live(w);
+    }
+    EXPECT_EQ(w.type(), "classic");
+    EXPECT_TRUE(w.stored().consumers.empty());
+  });
+}
+
+TEST(Migration, AGroupWithoutAnEpochDoesNotShareItsIdWithAStreamsGroup) {
+  for_each_group_without_an_epoch([](Migrating& w) {
+    EXPECT_EQ(w.type(), "consumer");
+    StreamThread thread{.id = "s"};
+    EXPECT_EQ(thread.beat(w), ErrorCode::kGroupIdNotFound);
+    EXPECT_TRUE(w.stored().streams.empty());
+  });
+}
+
+TEST(Migration, AGroupWithoutAnEpochLeavesNoMemberInTheLog) {
+  for_each_group_without_an_epoch([](Migrating& w) {
+    Consumer b{.id = "b"};
+    for (int i = 0; i < 20; ++i) {
+      ASSERT_EQ(b.beat(w), ErrorCode::kNone);
+      w.pass(5_s);
+    }
+    EXPECT_EQ(b.text(w), "t0 t1 t2 t3");
+    ASSERT_EQ(b.leave(w), ErrorCode::kNone);
+    EXPECT_TRUE(w.stored().consumers.members.empty());
+  });
 }
 
 }  // namespace

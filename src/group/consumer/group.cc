@@ -195,7 +195,7 @@ void ConsumerGroup::heartbeat(const Beat& beat, Effects& out) {
   std::string replaced;
   if (const ErrorCode why = identify(beat, replaced); why != ErrorCode::kNone) return refused(why);
   if (request.member_epoch < 0) return leave(beat, out);
-  const bool first = !exists();
+  const bool first = !state_.epoch;
   const bool joins = request.member_epoch == Request::kJoin;
   if (!replaced.empty()) replace(replaced, id, out);
   const PartitionSet had = set_of(held_of(current_of(id).assigned_partitions, 0));
@@ -351,7 +351,7 @@ Instant ConsumerGroup::next_deadline() const {
 
 void ConsumerGroup::remove(Effects& out) {
   for (Record& record : state_.tombstones(id_)) emit(std::move(record), out);
-  CHECK(!exists() && state_.members.empty(), "tombstones leave nothing of a group");
+  CHECK(!exists(), "tombstones leave nothing of a group");
 }
 
 ErrorCode ConsumerGroup::check_commit(int16_t version, int32_t epoch, const std::string& member,

@@ -97,7 +97,9 @@ class ConsumerGroup {
   /// The group is no more.
   void remove(Effects& out);
 
-  bool exists() const { return state_.epoch.has_value(); }
+  /// Any record makes it exist, because a failover can cut its first decision before the epoch.
+  bool exists() const { return !state_.empty(); }
+  int32_t epoch() const { return state_.epoch ? state_.epoch->epoch : 1; }
   size_t size() const { return state_.members.size(); }
   std::string_view state_name() const;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup describe() const;
@@ -116,7 +118,6 @@ class ConsumerGroup {
   void hold(const std::string& member, const HeldList& list, bool held);
   const Meta& meta_of(const std::string& member) const;
   const Current& current_of(const std::string& member) const;
-  int32_t epoch() const { return state_.epoch ? state_.epoch->epoch : 1; }
   int32_t target_epoch() const {
     return state_.target_epoch ? state_.target_epoch->assignment_epoch : 1;
   }

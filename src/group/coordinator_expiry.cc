@@ -50,8 +50,11 @@ std::vector<TopicPartition> Coordinator::expired(const StoredGroup& stored, cons
   if (live != nullptr && live->streams() != nullptr)
     subscribed = live->streams()->subscribed_topics();
   if (state == State::kStable) subscribed = live->classic->topics_in_use();
-  if (live != nullptr && live->consumers() != nullptr)
+  if (live != nullptr && live->consumers() != nullptr) {
+    // An earlier release could give the id of a cut consumer group to a group of another kind.
+    if (state != State::kEmpty || live->streams() != nullptr) return {};
     subscribed = live->consumer->subscribed_topics();
+  }
   if (state != State::kEmpty && !subscribed) return {};
   // An expression whose matching has not ended may name any topic.
   for (const auto& [expression, matches] : stored.consumers.regexes)

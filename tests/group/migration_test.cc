@@ -471,7 +471,7 @@ TEST(Migration, AClassicMemberThatJoinsWhileACutGroupIsDatedLeavesNothingOfIt) {
   }
 }
 
-// Calls `check` for each way in which a failover can cut a first heartbeat before its epoch.
+// Calls `check` for logs in which a failover has left one record of a group, and no epoch.
 void for_each_group_without_an_epoch(void (*check)(Migrating&)) {
   protocol::ConsumerGroupMemberMetadataValue member;
   member.subscribed_topic_names = {"t"};
@@ -523,6 +523,18 @@ TEST(Migration, AGroupWithoutAnEpochLeavesNoMemberInTheLog) {
     ASSERT_EQ(b.leave(w), ErrorCode::kNone);
     EXPECT_TRUE(w.stored().consumers.members.empty());
   });
+}
+
+TEST(Migration, TwoKindsOfGroupUnderOneIdExpireNoOffset) {
+  Migrating w;
+  Classic a;
+  w.found(a);
+  (void)w.commit(committing("g", a.id, a.generation, 7));
+  w.table.apply(MemberRecord{"g", "gone", protocol::ConsumerGroupMemberMetadataValue()});
+  w.wall.ms += w.options.offsets_retention.ms();
+  w.fail_over();
+  w.expire();
+  EXPECT_EQ(w.stored().offsets.size(), 1u);
 }
 
 }  // namespace

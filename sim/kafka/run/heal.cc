@@ -123,8 +123,13 @@ void Run::await_cluster() {
       // and the operator's endless attempts would keep the balancer paused.
       if (!why && !(settings_.on("balance") && asks_to_empty_a_directory(cluster_, i))) break;
       // Its operator may have started it again just now, with other shards on a slow disk.
-      for (int k = 0; k < 300 && !cluster_.serving(i); ++k) world_.run_for(100_ms);
-      const auto directory = cluster_.failed_directory(i);
+      // If every restart comes before it serves, only some moments show the failed directory.
+      std::optional<uint32_t> directory;
+      for (int k = 0; k < 300 && !cluster_.serving(i); ++k) {
+        world_.run_for(100_ms);
+        if (const auto seen = cluster_.failed_directory(i)) directory = seen;
+      }
+      if (cluster_.serving(i)) directory = cluster_.failed_directory(i);
       if (!directory) break;
       replace_disk(i, directory);
       why = cluster_.await_settled(30_s, core);

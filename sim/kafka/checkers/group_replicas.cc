@@ -15,24 +15,46 @@
 namespace taffrail::sim {
 namespace {
 
+size_t members_of(const group::StoredGroup& stored) {
+  return stored.consumers.members.size() + (stored.state ? stored.state->members.size() : 0);
+}
+
+/// For each group that has had members and has none now, the earliest time of an entry since then.
+/// A later leader may date the departure by a clock that is behind.
+using Departures = std::map<std::string, int64_t>;
+
+void follow_departures(const group::Table& before, const group::Table& after, WallTime now,
+                       Departures& departures) {
+  for (const auto& [id, had] : before.groups()) {
+    const group::StoredGroup* has = after.find(id);
+    if (has == nullptr || members_of(*has) > 0)
+      departures.erase(id);
+    else if (members_of(had) > 0)
+      departures[id] = now.ms;
+    else if (const auto it = departures.find(id); it != departures.end())
+      it->second = std::min(it->second, now.ms);
+  }
+}
+
 /// Checks I-G6 on the log: what an entry removes had no members and was retained long enough. `now`
 /// is the wall time of the entry's writer.
 std::optional<std::string> expired_early(const group::Table& before, const group::Table& after,
-                                         WallTime now, Duration retention, uint64_t& expired) {
+                                         const Departures& departures, WallTime now,
+                                         Duration retention, uint64_t& expired) {
   for (const auto& [id, had] : before.groups()) {
     const group::StoredGroup* has = after.find(id);
     for (const auto& [at, value] : had.offsets) {
       if (has != nullptr && has->offsets.contains(at)) continue;
       ++expired;
-      const size_t members =
-          had.consumers.members.size() + (had.state ? had.state->members.size() : 0);
-      if (members > 0)
+      if (const size_t members = members_of(had); members > 0)
         return fmt::format("the offset of partition {} of group {} is gone, which has {} members",
                            at.partition, id, members);
       // The queues' clients delete their own groups on purpose.
       if (id.starts_with(kQueueGroupPrefix)) continue;
       const bool classic = had.state && !had.state->protocol_type.empty();
-      const int64_t since = classic ? had.state->current_state_timestamp : value.commit_timestamp;
+      int64_t since = classic ? had.state->current_state_timestamp : value.commit_timestamp;
+      if (const auto left = departures.find(id); !classic && left != departures.end())
+        since = std::max(since, left->second);
       if (now.ms - since < retention.ms())
         return fmt::format(
             "the offset of partition {} of group {} is gone after {} ms, it was to be kept for {}",
@@ -62,6 +84,16 @@ std::optional<std::string> doubly_held(const group::Table& table) {
   return std::nullopt;
 }
 
+/// I-G8 as the log has it.
+std::optional<std::string> doubly_typed(const group::Table& table) {
+  for (const auto& [id, stored] : table.groups())
+    if (int{stored.state.has_value()} + int{!stored.consumers.empty()} +
+            int{!stored.streams.empty()} >
+        1)
+      return fmt::format("groups of two types have the id {}", id);
+  return std::nullopt;
+}
+
 // Looks at the groups after each entry that was applied, also those that compaction has removed.
 void check_group_steps(const PartitionKey& key, const AppliedLog& log, Duration retention,
                        GroupReplicas& result) {
@@ -70,6 +102,7 @@ void check_group_steps(const PartitionKey& key, const AppliedLog& log, Duration 
         in_partition(std::move(wrong).about(entry_at(index.value)), key.text()));
   };
   group::Table table;
+  Departures departures;
   for (const auto& [index, entry] : log) {
     if (entry.meta.kind != EntryKind::kBatch) continue;
     const auto batch = BatchView::parse(entry.payload);
@@ -77,10 +110,15 @@ void check_group_steps(const PartitionKey& key, const AppliedLog& log, Duration 
     if (retention > Duration{}) before = table;
     if (!batch || !table.apply(*batch))
       report(index, violated("I-G5 replay", "entry {} cannot be read", index.value));
-    if (batch && before)
+    if (batch && before) {
+      const WallTime now{batch->max_timestamp()};
       if (const auto early =
-              expired_early(*before, table, {batch->max_timestamp()}, retention, result.expired))
+              expired_early(*before, table, departures, now, retention, result.expired))
         report(index, violated("I-G6 expiry", "at entry {}, {}", index.value, *early));
+      follow_departures(*before, table, now, departures);
+    }
+    if (const auto both = doubly_typed(table))
+      report(index, violated("I-G8 one type", "at entry {}, {}", index.value, *both));
     if (const auto twice = doubly_held(table))
       report(index, violated("I-G1 one owner", "at entry {}, {}", index.value, *twice));
   }

@@ -20,8 +20,9 @@ const NoteKind kNoteAppendFailed("coordinator.append_failed");
 const NoteKind kNoteTimeout("coordinator.timeout");
 const NoteKind kNoteBroken("coordinator.broken");
 
-/// The size at which a batch is closed, so that many offsets that expire at once fit into batches.
-constexpr size_t kBatchBytes = 256 << 10;
+/// A decision of up to this size is one batch, whatever max.message.bytes is. A failover can keep
+/// only the first batches of a decision, such as the removal of a member without the new epoch.
+constexpr size_t kBatchBytes = 16 << 20;
 /// The most bytes that a batch and each of its records take, apart from keys and values.
 constexpr size_t kBatchOverhead = 61;
 constexpr size_t kRecordOverhead = 24;
@@ -33,8 +34,7 @@ size_t stored_size(const KeyValue& record) {
 }
 
 // A tombstone shares its batch with a value that follows it. The value may take its place, as when
-// a group changes its protocol, and a failover must leave one of the two. So both together must
-// fit into max.message.bytes.
+// a group changes its protocol, and a failover must leave one of the two.
 bool needs_next(const std::vector<KeyValue>& records, size_t i) {
   return !records[i].second && i + 1 < records.size() && records[i + 1].second;
 }
@@ -94,7 +94,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
   CHECK(leads_, "only a leader appends");
   CHECK(!records.empty(), "an append has a record");
   for (size_t i = 0; i < records.size(); ++i) {
-    Result<> fits = check_batch_size(kBatchOverhead + space_for(records, i),
+    Result<> fits = check_batch_size(kBatchOverhead + stored_size(records[i]),
                                      partition_.config().max_message_bytes);
     if (fits) fits = check(records[i]);
     if (fits) continue;
@@ -103,8 +103,6 @@ std::expected<LogIndex, ErrorCode> Replica::append(
                         escaped(owner), fits.error().text());
     return std::unexpected(error_of(PartitionFault::kBatch));
   }
-  const size_t batch_max =
-      std::min(kBatchBytes, static_cast<size_t>(partition_.config().max_message_bytes));
   const int64_t now_ms = runtime_.wall_now().ms;
   LogIndex last;
   BatchOptions header;
@@ -120,7 +118,7 @@ std::expected<LogIndex, ErrorCode> Replica::append(
     bytes += stored_size(records[i]);
     batch.add(now_ms, key.view(), value ? std::optional<ByteView>(value->view()) : std::nullopt);
     if (needs_next(records, i)) continue;
-    if (i + 1 < records.size() && bytes + space_for(records, i + 1) <= batch_max) continue;
+    if (i + 1 < records.size() && bytes + space_for(records, i + 1) <= kBatchBytes) continue;
     const Faulty<Appended> appended = partition_.append(batch.finish(), Acks::kAll, true);
     if (!appended) {
       runtime_.note(kNoteAppendFailed, [&](Note& note) {

@@ -6,8 +6,8 @@
 namespace taffrail::group {
 namespace {
 
-// A failover can cut a decision of several batches, such as the conversion of a large group. The
-// log may then have lost the members, and does not say when.
+// A failover can cut a decision of several batches, which earlier releases made from 256 KiB on.
+// The log may then have lost the members, and does not say when.
 bool is_undated(const auto& state) {
   return !state.empty() && state.members.empty() &&
          (!state.epoch || empty_since(state.epoch->unknown_tags) < 0);

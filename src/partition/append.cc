@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/conditional_append.h"
+#include "base/internal_topics.h"
 #include "partition/cleanup/scan_budget.h"
 #include "partition/partition_state.h"
 #include "partition/schema_id_cache.h"
@@ -213,7 +214,9 @@ std::optional<Faulty<Appended>> Appender::settle(const BatchView& batch, Acks ac
 
 ValidateOptions Appender::validation_of(const IncomingBatch& batch) const {
   ValidateOptions check;
-  check.max_size_bytes = static_cast<size_t>(p_.config.max_message_bytes);
+  // A coordinator applies max.message.bytes to each record, and keeps a decision in one batch.
+  const bool is_decision = batch.writer == Writer::kBroker && is_internal_topic(p_.topic_name);
+  check.max_size_bytes = static_cast<size_t>(is_decision ? INT32_MAX : p_.config.max_message_bytes);
   check.allow_zstd = batch.allow_zstd;
   check.require_sequence = batch.writer != Writer::kBroker;
   check.require_keys = p_.config.compacted;

@@ -35,7 +35,7 @@ namespace {
 
 const NoteKind kNoteFetch("api.fetch");
 
-constexpr ByteCount kBatchUsually = 1_MiB;  // max.message.bytes, unless somebody changed it.
+constexpr ByteCount kBatchUsually = 1_MiB;  // About the default of max.message.bytes.
 /// A fetch that has only records from the bucket to give waits so long for them, even if it asks
 /// for less. Otherwise its client would ask again at once, or conclude that there are none.
 constexpr Duration kLoadWait = 1_s;

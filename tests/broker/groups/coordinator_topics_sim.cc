@@ -347,14 +347,39 @@ TEST(InternalTopics, ALargeGroupChangesItsProtocolWithinOneBatch) {
   const LogIndex before = offsets.log().last_index();
   beat.member_epoch = -1;
   ASSERT_EQ(w.ask(0, beat, 1).error_code, ErrorCode::kNone);
-  ASSERT_EQ(offsets.log().last_index(), before + 2);
-  w.run([&](Wire& wire) {
-    const int64_t last = offsets.log().next_offset().value - 1;
-    const Slice bytes(wire.fetch(std::string(kOffsetsTopic), last).records.flat());
-    // The batch of the classic group begins with the tombstone of the epoch.
-    EXPECT_EQ(BatchView::parse(bytes).value().base_offset(), Offset(last - 1));
-  });
+  EXPECT_EQ(offsets.log().last_index(), before + 1);
 }
+
+// After a restart all sessions end together. Each member then leaves tombstones, whose keys
+// repeat the group's long name. Returns how many batches hold that decision.
+uint64_t batches_that_remove(int members) {
+  NodeConfig config = transaction_config();
+  config.storage.wal_segment_bytes = 8_MiB;
+  TransactionCluster w(2, config, {}, 1);
+  ConsumerGroupHeartbeatRequest beat{.group_id = std::string(32'000, 'g')};
+  beat.rebalance_timeout_ms = 10'000;
+  beat.subscribed_topic_names.emplace(1, "t");
+  beat.topic_partitions.emplace();
+  for (int member = 0; member < members; ++member) {
+    beat.member_id = std::to_string(member);
+    EXPECT_EQ(w.ask(0, beat, 1).error_code, ErrorCode::kNone);
+  }
+  w.world.kill(w.cluster.broker(0));
+  w.world.restart(w.cluster.broker(0));
+  EXPECT_EQ(w.cluster.await_settled(30_s), std::nullopt);
+  const Log& log = w.replica(0, std::string(kOffsetsTopic))->log();
+  const LogIndex before = log.last_index();
+  const Offset first = log.next_offset();
+  EXPECT_TRUE(w.world.run_until([&] { return log.next_offset() != first; }, 60_s));
+  EXPECT_GT(log.next_offset().value - first.value, 2 * members);
+  return log.last_index().value - before.value;
+}
+
+TEST(InternalTopics, ADecisionAboveMaxMessageBytesIsOneBatch) {
+  EXPECT_EQ(batches_that_remove(30), 1u);
+}
+
+TEST(InternalTopics, ADecisionAbove16MibIsSplit) { EXPECT_EQ(batches_that_remove(300), 2u); }
 
 }  // namespace
 }  // namespace taffrail::test

@@ -33,6 +33,13 @@ struct TokenWorld : ProxyWorld {
     const int64_t now_s = world.runtime(broker(0)).wall_now().ms / 1000;
     return "Bearer " + security::test::Issuer{"one"}.token(user, now_s + lifetime_s);
   }
+  std::string token_in(std::string_view group) {
+    const int64_t now_s = world.runtime(broker(0)).wall_now().ms / 1000;
+    return "Bearer " +
+           security::test::Issuer{"one"}.sign(fmt::format(
+               R"({{"iss":"https://issuer","aud":"kafka","sub":"app","exp":{},"groups":["{}"]}})",
+               now_s + 600, group));
+  }
   std::string delegation_token() {
     std::string login;
     with_kafka([&](Task& task, client::Cluster& kafka) {
@@ -43,9 +50,9 @@ struct TokenWorld : ProxyWorld {
     world.run_for(1_s);
     return login;
   }
-  void open_queue() {
-    with_kafka([](Task& task, client::Cluster& kafka) {
-      EXPECT_TRUE(client::QueueAdmin(kafka).set_offsets(task, "g", {{{"t", 0}, Offset(0)}},
+  void open_queue(const std::string& topic = "t") {
+    with_kafka([&](Task& task, client::Cluster& kafka) {
+      EXPECT_TRUE(client::QueueAdmin(kafka).set_offsets(task, "g", {{{topic, 0}, Offset(0)}},
                                                         Instant::never()));
     });
   }
@@ -113,6 +120,54 @@ TEST(TokenUsers, DoNotTakeJobsWithTheRightsOfAnEarlierPassword) {
   EXPECT_EQ(refused.code(), 410);
   EXPECT_THAT(refused.body, testing::HasSubstr("another kind of login"));
   EXPECT_EQ(w.send("POST", take, "", token).code(), 40301);
+}
+
+TEST(TokenUsers, DoNotWaitForJobsWithTheRightsOfAnotherToken) {
+  TokenWorld w;
+  w.create_topic("open");
+  w.grant("app", security::Operation::kRead, "open");
+  w.add_rule({.type = security::ResourceType::kTopic,
+              .name = "t",
+              .principal = "Group:interns",
+              .operation = security::Operation::kAll,
+              .permission = security::Permission::kDeny});
+  w.open_queue();
+  w.open_queue("open");
+  w.write("t", 0, {"secret"});
+  w.write("open", 0, {"a"});
+  const std::string strong = w.token_in("staff");
+  http::Request take{.method = "POST",
+                     .path = "/api/v1/queues/g/take",
+                     .authorization = w.token_in("interns"),
+                     .query = "wait_ms=20000"};
+  const std::string accept =
+      "/api/v1/queues/g/accept?receipt=" + at(w.send(take), "jobs/0/receipt");
+  const Background waiting(w, take);
+  w.world.run_for(1_s);
+  EXPECT_EQ(w.send("POST", accept, "", strong).code(), 204);
+  w.world.run_for(10_s);
+  w.write("open", 0, {"b"});
+  w.world.run_for(2_s);
+  EXPECT_THAT(each(waiting.state->reply, "jobs", "value/data"), ElementsAre("b"));
+  take.authorization = strong;
+  EXPECT_THAT(each(w.send(take), "jobs", "value/data"), ElementsAre("secret"));
+}
+
+TEST(TokenUsers, CostNoJobAnAttemptWhenTheTokenChangesDuringATake) {
+  TokenWorld w;
+  w.open_queue();
+  w.write("t", 0, {"a"});
+  const http::Request take{.method = "POST",
+                           .path = "/api/v1/queues/g/take",
+                           .authorization = w.token(60),
+                           .query = "wait_ms=20000"};
+  const std::string release =
+      "/api/v1/queues/g/release?delay_ms=0&receipt=" + at(w.send(take), "jobs/0/receipt");
+  const Background waiting(w, take);
+  w.world.run_for(200_ms);
+  EXPECT_EQ(w.send("POST", release, "", w.token(90)).code(), 204);
+  w.world.run_for(2_s);
+  EXPECT_THAT(each(waiting.state->reply, "jobs", "delivery_count"), ElementsAre("2"));
 }
 
 TEST(TokenUsers, FinishAJobWithANewPassword) {

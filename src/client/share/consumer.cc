@@ -415,8 +415,9 @@ Result<> ShareConsumer::State::connect(Task& task, Leader& leader) {
   if (broker == cluster_.brokers().end())
     return fail(Errc::kUnavailable, fmt::format("broker {} is not known", leader.id.value));
   const Endpoint at = broker->second.at;
-  leader.connection = TRY(KafkaConnection::dial(task, runtime_, at, cluster_.options().connection,
-                                                runtime_.now() + member_.attempt_time()));
+  leader.connection = TRY(KafkaConnection::dial(
+      task, runtime_, at, options_.connection.value_or(cluster_.options().connection),
+      runtime_.now() + member_.attempt_time()));
   return {};
 }
 

@@ -56,6 +56,8 @@ struct ShareConsumerOptions {
   /// The records that follow so many decompressed bytes of one response are released.
   size_t held_bytes_max = 256_MiB;
   Duration request_timeout = 30_s;  ///< On top of wait_max.
+  /// For the connections that fetch and acknowledge. The default is the cluster's.
+  std::optional<ConnectionOptions> connection = {};
   /// Called with every outcome. It must not wait, or call the consumer.
   std::function<void(const Acknowledged&)> on_acknowledged = nullptr;
 };

@@ -24,13 +24,15 @@ struct JobHolder {
   static constexpr Duration kIdleTime = 30_s;
   static constexpr Duration kCheckInterval = 1_s;
 
-  explicit JobHolder(std::shared_ptr<KnownQueue> its_queue)
+  JobHolder(std::shared_ptr<KnownQueue> its_queue, Caller taker)
       : queue(std::move(its_queue)),
+        caller(std::move(taker)),
         consumer(queue->cluster(), {.group = queue->name(),
                                     .topics = {},
                                     .max_bytes = 1 << 20,
                                     .held_bytes_max = JobDesk::kTakeBytesMax,
-                                    .request_timeout = kBrokerTime}) {
+                                    .request_timeout = kBrokerTime,
+                                    .connection = caller.lasting_options().connection}) {
     queue->enter();
   }
 
@@ -41,6 +43,7 @@ struct JobHolder {
   }
 
   const std::shared_ptr<KnownQueue> queue;
+  Caller caller;  ///< The login of its sessions, which only requests about its own jobs change.
   client::ShareConsumer consumer;
   Shares::User user;
   std::map<std::string, Held> jobs;  ///< By receipt.
@@ -88,7 +91,7 @@ Outcome<JobDesk::HolderPtr> JobDesk::free_holder(const Take& asked) {
   HolderPtr spare;
   for (const HolderPtr& holder : holders_) {
     const bool fits = holder->queue->caller()->has_credentials_of(*asked.caller) &&
-                      holder->queue->name() == asked.queue;
+                      !holder->queue->has_changed_login() && holder->queue->name() == asked.queue;
     if (fits) queue = holder->queue;
     if (!holder->is_free())
       of_user += holder->user == asked.user ? 1 : 0;
@@ -110,21 +113,25 @@ Outcome<JobDesk::HolderPtr> JobDesk::free_holder(const Take& asked) {
     std::erase(holders_, spare);
   }
   if (queue == nullptr) queue = std::make_shared<KnownQueue>(*asked.caller, asked.queue);
-  HolderPtr holder = holders_.emplace_back(std::make_shared<JobHolder>(std::move(queue)));
+  HolderPtr holder =
+      holders_.emplace_back(std::make_shared<JobHolder>(std::move(queue), *asked.caller));
   runtime_.spawn(scope_, "gateway/job-holder", [this, holder](Task& task) { tend(task, holder); });
   return holder;
 }
 
 Outcome<std::vector<Job>> JobDesk::take(Task& task, const Take& asked) {
-  const HolderPtr holder = TRY(free_holder(asked));
-  const Mutex::Lock use = TRY(from_brokers(holder->in_use.lock(task)));
-  holder->user = asked.user;
-  Outcome<std::vector<Job>> jobs = fetch(task, holder, asked);
-  holder->used_at = runtime_.now();
-  // After a shortage, the session knows which partitions to pause, and whose turn it is.
-  const bool is_shortage = !jobs && (jobs.error().code == 413 || jobs.error().code == 503);
-  if (!jobs && !is_shortage) holder->retire();
-  return jobs;
+  for (;;) {
+    const HolderPtr holder = TRY(free_holder(asked));
+    const Mutex::Lock use = TRY(from_brokers(holder->in_use.lock(task)));
+    holder->user = asked.user;
+    Outcome<std::vector<Job>> jobs = fetch(task, holder, asked);
+    holder->used_at = runtime_.now();
+    // After a shortage, the session knows which partitions to pause, and whose turn it is.
+    const bool is_shortage = !jobs && (jobs.error().code == 413 || jobs.error().code == 503);
+    if (!jobs && !is_shortage) holder->retire();
+    // Another login may see other topics, so a take without jobs starts again with its own.
+    if ((jobs && !jobs->empty()) || !holder->queue->has_changed_login()) return jobs;
+  }
 }
 
 // An older broker would count a job that the gateway gives back unseen as a failed attempt. The
@@ -148,12 +155,13 @@ Outcome<std::vector<Job>> JobDesk::fetch(Task& task, const HolderPtr& holder, co
     TRY(check_format_level(task, *holder));
     if (asked.caller->has_ended()) return refuse(401, "The brokers no longer accept this login.");
     if (task.cancelled()) return refuse(rest::kRetriable, "The request was cancelled.");
+    if (holder->queue->has_changed_login()) return std::vector<Job>();
     const Instant until = std::min(asked.until, runtime_.now() + JobHolder::kCheckInterval);
     taken = holder->consumer.take(task, partitions, asked.limit, until);
     if (!taken && taken.error().cause != Cause::kMemoryLimit)
       return std::unexpected(refusal_of(taken.error()));
   } while ((taken ? taken->empty() : taken.error().code == Errc::kBusy) &&
-           runtime_.now() < asked.until);
+           runtime_.now() < asked.until && !holder->queue->has_changed_login());
   if (!taken) return std::unexpected(refusal_of_shortage(taken.error()));
   const Duration lock = holder->consumer.lock_duration();
   std::vector<Job> jobs;
@@ -180,7 +188,8 @@ Outcome<> JobDesk::acknowledge(Task& task, const Acknowledgement& asked) {
   if (!use) return std::unexpected(refusal_of(use.error()));
   expire_jobs(*holder);
   TRY(receipts_.find(asked.caller, asked.receipt));
-  holder->queue->caller()->continue_as(*asked.caller);
+  holder->caller.continue_as(*asked.caller);
+  holder->queue->continue_as(*asked.caller);
   client::ShareConsumer& consumer = holder->consumer;
   if (asked.delay) {
     const Result<> possible =
@@ -234,7 +243,8 @@ void JobDesk::tend(Task& task, const HolderPtr& holder) {
     expire_jobs(*holder);
     if (task.cancelled() || holder->queue->caller()->is_gone()) break;
     const bool is_idle = runtime_.now() >= holder->used_at + JobHolder::kIdleTime;
-    if (holder->jobs.empty() && (holder->is_retired || is_idle)) break;
+    const bool is_spent = holder->is_retired || holder->queue->has_changed_login();
+    if (holder->jobs.empty() && (is_spent || is_idle)) break;
   }
   while (!holder->jobs.empty()) end_job(*holder, holder->jobs.begin()->first, JobEnd::kLost);
   std::erase(holders_, holder);

@@ -30,7 +30,14 @@ class KnownQueue {
 
   const CallerPtr& caller() const { return caller_; }
   const std::string& name() const { return name_; }
-  /// Its logins follow Caller::continue_as().
+  /// Held jobs may outlast a token, and their holders still need metadata.
+  void continue_as(const Caller& later) {
+    has_changed_login_ |= !caller_->has_credentials_of(later);
+    caller_->continue_as(later);
+  }
+  /// It then serves no more takes, because the logins of one user may differ in their rights.
+  bool has_changed_login() const { return has_changed_login_; }
+  /// Its logins follow continue_as().
   client::Cluster& cluster() { return cluster_; }
   /// The cluster has cached their topics. While the coordinator does not respond, the last
   /// list is returned. Errors: 40401 without such a queue; 409 without topics; as refusal_of().
@@ -45,6 +52,7 @@ class KnownQueue {
   std::vector<client::TopicPartition> partitions_;  ///< Empty while they are unknown.
   Instant stale_at_;
   size_t holders_ = 0;
+  bool has_changed_login_ = false;
 };
 
 }  // namespace taffrail::gateway

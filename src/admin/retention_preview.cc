@@ -99,9 +99,12 @@ class RetentionPreview {
     return {};
   }
 
-  void add_uncounted(const client::TopicView& topic) { uncounted_ += topic.partitions.size(); }
+  void add_uncounted(const client::TopicView& topic) {
+    uncounted_ += topic.partitions.size();
+    losing_.insert(topic.id);
+  }
 
-  std::string text() {
+  PreviewedLoss loss() {
     std::vector<std::string> parts;
     if (!deleted_.empty())
       parts.push_back(
@@ -115,7 +118,8 @@ class RetentionPreview {
     if (uncounted_ > 0)
       parts.push_back(fmt::format("may delete records in {} partition(s) that could not be counted",
                                   uncounted_));
-    return parts.empty() ? "" : fmt::format("this change {}", fmt::join(parts, ", and "));
+    if (parts.empty()) return {};
+    return {fmt::format("this change {}", fmt::join(parts, ", and ")), losing_};
   }
 
  private:
@@ -131,8 +135,10 @@ class RetentionPreview {
     const bool compacts = after.compacted && !before.compacted;
     const bool drops_cold = before.is_tiered && !after.is_tiered;
     // Sizes count only local records, and the local start may move until the change.
-    if (drops_cold || (by_size && before.is_tiered))
+    if (drops_cold || (by_size && before.is_tiered)) {
       bucket_topics_.push_back(printable(topic.name));
+      losing_.insert(topic.id);
+    }
     if (!by_age && !by_size && !compacts) return;
     std::vector<SurveyedPartition> partitions;
     append_partitions(topic, partitions);
@@ -150,6 +156,7 @@ class RetentionPreview {
       if (p.begin && p.begin == p.end) continue;
       if (!p.begin || !p.end || !young[i] || (by_size && !p.size_bytes)) {
         ++uncounted_;
+        losing_.insert(topic.id);
         continue;
       }
       const int64_t records = std::max<int64_t>(*p.end - *p.begin, 0);
@@ -164,6 +171,7 @@ class RetentionPreview {
     }
     deleted_.add(topic.name, deleted);
     if (compacts) compacted_.add(topic.name, all - deleted);
+    if ((compacts ? all : deleted) > 0) losing_.insert(topic.id);
   }
 
   // The estimate takes all records of a partition to have the same size.
@@ -179,6 +187,7 @@ class RetentionPreview {
   RecordTally deleted_;
   RecordTally compacted_;
   std::vector<std::string> bucket_topics_;
+  std::set<TopicId> losing_;
   size_t uncounted_ = 0;
   bool is_estimate_ = false;
 };
@@ -242,27 +251,27 @@ Result<bool> resumes_retention(Task& task, client::Cluster& cluster,
 
 }  // namespace
 
-Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
-                                         const std::string& topic,
-                                         const RetentionChanges& changes) {
+Result<PreviewedLoss> preview_topic_change(Task& task, client::Cluster& cluster,
+                                           const std::string& topic,
+                                           const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "");
-  if (relevant.empty()) return std::string();
+  if (relevant.empty()) return PreviewedLoss();
   TRY(choose_current_broker(task, cluster, cluster.runtime().now() + kPreviewCatchUpMax));
   Inquiry inquiry(cluster);
   RetentionPreview preview(inquiry);
   const client::TopicView view = TRY(survey_topic(task, inquiry, topic));
   TRY(preview.add(task, view, relevant, /*are_inherited=*/false));
-  return preview.text();
+  return PreviewedLoss{preview.loss().text, {view.id}};
 }
 
-Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
-                                          std::optional<BrokerId> broker,
-                                          const RetentionChanges& changes) {
+Result<PreviewedLoss> preview_broker_change(Task& task, client::Cluster& cluster,
+                                            std::optional<BrokerId> broker,
+                                            const RetentionChanges& changes) {
   const RetentionChanges relevant = changes_of_retention(changes, "log.");
   if (!relevant.empty() || changes.contains(std::string(kRetentionPausedConfig)))
     TRY(choose_current_broker(task, cluster, cluster.runtime().now() + kPreviewCatchUpMax));
   const bool resumes = !broker && TRY(resumes_retention(task, cluster, changes));
-  if (relevant.empty() && !resumes) return std::string();
+  if (relevant.empty() && !resumes) return PreviewedLoss();
   Inquiry inquiry(cluster);
   RetentionPreview preview(inquiry, resumes);
   RetentionChanges inherited;
@@ -273,7 +282,7 @@ Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
     if (added.error().code != Errc::kRefused) return std::unexpected(added.error());
     preview.add_uncounted(topic);
   }
-  return preview.text();
+  return preview.loss();
 }
 
 }  // namespace taffrail::admin

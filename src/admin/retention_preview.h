@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/metadata.h"
@@ -15,15 +16,22 @@ namespace taffrail::admin {
 /// Values by name. A name without a value goes back to what it inherits.
 using RetentionChanges = std::map<std::string, std::optional<std::string>>;
 
-// Both return a sentence without its full stop, or an empty text if the change deletes nothing or
-// has an invalid value. The sentence also says what could not be counted. Errors: those of Inquiry.
+/// What a change would delete.
+struct PreviewedLoss {
+  std::string text;          ///< A sentence without its full stop. It is empty without a loss.
+  std::set<TopicId> topics;  ///< Those that lose records, or that the change names.
+};
 
-Result<std::string> preview_topic_change(Task& task, client::Cluster& cluster,
-                                         const std::string& topic, const RetentionChanges& changes);
+// A change with an invalid value deletes nothing. The sentence also says what could not be counted.
+// Errors: those of Inquiry.
+
+Result<PreviewedLoss> preview_topic_change(Task& task, client::Cluster& cluster,
+                                           const std::string& topic,
+                                           const RetentionChanges& changes);
 /// For a change of the configs of one broker, or of all. It covers the topics that inherit them.
 /// The end of a pause of retention covers all topics.
-Result<std::string> preview_broker_change(Task& task, client::Cluster& cluster,
-                                          std::optional<BrokerId> broker,
-                                          const RetentionChanges& changes);
+Result<PreviewedLoss> preview_broker_change(Task& task, client::Cluster& cluster,
+                                            std::optional<BrokerId> broker,
+                                            const RetentionChanges& changes);
 
 }  // namespace taffrail::admin

@@ -147,24 +147,7 @@ TEST(Queue, KeepsDeadLettersWhateverTheClustersDefaults) {
   EXPECT_THAT(t.ok({"queue", "redrive", "jobs"}), ContainsRegex("redriven +6"));
 }
 
-/// Runs `step` between the plan and the change of a command whose offset is out of range. The
-/// command writes its note about that offset there.
-Said type_with_step_after_plan(Terminal& t, const std::vector<std::string>& words,
-                               const std::function<void(Task&, client::Cluster&, Instant)>& step) {
-  t.meanwhile = [&](Task&, Runtime& runtime) {
-    t.host.before_next_note = [&](Task& task) {
-      client::Cluster cluster(runtime, t.cluster.bootstrap());
-      step(task, cluster, runtime.now() + 10_s);
-      cluster.close(task);
-      EXPECT_TRUE(runtime.sleep_for(task, 1_s));
-    };
-  };
-  const Said said = t.type(words);
-  t.meanwhile = nullptr;
-  t.host.before_next_note = nullptr;
-  return said;
-}
-
+// A command whose offset is out of range writes a note about it between its plan and its change.
 TEST(Queue, OpensAPartitionThatIsAddedWhileItsTopicJoins) {
   Terminal t(34, 3);
   const std::vector<std::string> commands[] = {
@@ -177,7 +160,7 @@ TEST(Queue, OpensAPartitionThatIsAddedWhileItsTopicJoins) {
     const auto grow = [&](Task& task, client::Cluster& cluster, Instant deadline) {
       EXPECT_TRUE(client::Admin(cluster).grow_topic(task, topic, 2, deadline));
     };
-    const Said said = type_with_step_after_plan(t, words, grow);
+    const Said said = t.type_with_step(words, grow);
     EXPECT_EQ(said.code, ExitCode::kOk) << said.error;
     t.ok({"produce", topic, "-p", "1", "-v", "a"});
     EXPECT_EQ(t.ok({"queue", "take", "jobs", "--idle", "12"}), "a\n") << topic;
@@ -192,8 +175,7 @@ TEST(Queue, CreateDoesNotResetAQueueThatWasCreatedMeanwhile) {
     EXPECT_TRUE(client::QueueAdmin(cluster).set_offsets(task, "jobs", {{{"jobs", 0}, Offset(0)}},
                                                         deadline));
   };
-  EXPECT_EQ(type_with_step_after_plan(t, {"queue", "create", "jobs", "--from", "7"}, open).code,
-            ExitCode::kOk);
+  EXPECT_EQ(t.type_with_step({"queue", "create", "jobs", "--from", "7"}, open).code, ExitCode::kOk);
   EXPECT_EQ(take_all(t, "jobs"), "a\n");
 }
 

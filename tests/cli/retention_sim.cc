@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/support/typed.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 #include "partition/partition.h"
 
 namespace taffrail::cli::test {
@@ -298,6 +300,29 @@ TEST(RetentionChange, AsksOnATerminalAndWarnsElsewhere) {
     if (way == "flag") words.emplace_back("--yes");
     EXPECT_THAT(t.type(words, way == "answer" ? "y\n" : "").error, HasSubstr("up to 2 records"));
     EXPECT_EQ(records_after_a_while(t, way), "");
+  }
+}
+
+TEST(RetentionChange, AnAnswerDoesNotCoverALaterTopicOfTheSameName) {
+  const auto replace = [](Task& task, client::Cluster& cluster, Instant deadline) {
+    EXPECT_TRUE(client::Admin(cluster).delete_topic(task, "t", deadline));
+    EXPECT_TRUE(client::Admin(cluster).create_topic(task, {"t", 1, 3}, deadline));
+    client::Producer producer(cluster, {});
+    EXPECT_TRUE(producer.send(task, "t", 0, {"k", "new"}).value().wait(task, deadline));
+    producer.close(task);
+  };
+  const std::vector<std::string> commands[] = {{"topic", "alter", "t", "-C", "retention.ms=7"},
+                                               {"cluster", "config", "-C", "log.retention.ms=7"},
+                                               {"topic", "move", "t", "0", "1"}};
+  for (const auto& words : commands) {
+    Terminal t(3, 3);
+    t.ok({"produce", "t"}, "old\n");
+    t.host.on_terminal = true;
+    const Said refused = t.type_with_step(words, replace, "y\n");
+    EXPECT_THAT(refused.error, HasSubstr("a topic that the question did not cover"));
+    EXPECT_NE(refused.code, ExitCode::kOk);
+    EXPECT_EQ(records_after_a_while(t, "t"), "new\n");
+    t.ok(words, "y\n");
   }
 }
 

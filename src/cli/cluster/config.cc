@@ -2,7 +2,7 @@
 #include "admin/retention_preview.h"
 #include "cli/access/refusals.h"
 #include "cli/cluster/given_configs.h"
-#include "cli/cluster/retention_question.h"
+#include "cli/cluster/loss_question.h"
 #include "cli/commands.h"
 #include "cli/with_cluster.h"
 #include "client/admin/cluster_admin.h"
@@ -52,7 +52,9 @@ Result<ExitCode> cluster_config(Task& task, Session& session, const ClusterConfi
         client::ClusterAdmin admin(cluster);
         if (!changes.empty()) {
           TRY(cluster.connect_any(task, deadline));
-          const auto loss = admin::preview_broker_change(task, cluster, broker, changes);
+          const auto loss = [&] {
+            return admin::preview_broker_change(task, cluster, broker, changes);
+          };
           deadline = TRY(confirm_retention(task, session, loss, options.yes));
           TRY(admin.alter_configs(task, broker, changes, deadline));
         }

@@ -8,10 +8,10 @@
 #include "admin/unclean_report.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
+#include "cli/cluster/loss_question.h"
 #include "cli/cluster/running_jobs.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
-#include "cli/records/input.h"
 #include "cli/with_cluster.h"
 
 namespace taffrail::cli {
@@ -118,21 +118,21 @@ Result<ExitCode> elect_all(Task& task, Session& session, client::Cluster& cluste
   return status;
 }
 
-/// A list of brokers that is shorter than the present one deletes copies. A person at a terminal is
-/// asked first, and a script gets a warning. Errors: kRefused unless the answer is yes.
-Result<> confirm_fewer_replicas(Task& task, Session& session, client::Cluster& cluster,
-                                const TopicMove& options, Instant deadline) {
+/// A list of brokers that is shorter than the present one deletes copies.
+Result<admin::PreviewedLoss> preview_move(Task& task, client::Cluster& cluster,
+                                          const TopicMove& options, Instant deadline) {
   TRY(admin::choose_current_broker(task, cluster, deadline));
+  TRY(cluster.refresh(task, {options.name}, deadline));
   const Result<client::TopicView> topic = cluster.topic(task, options.name, deadline);
   if (!topic && topic.error().code == Errc::kNotFound) return {};
   if (!topic) return std::unexpected(topic.error());
   const client::PartitionView* now = topic->find(options.partition);
-  if (now == nullptr || options.brokers.size() >= now->replicas.size()) return {};
+  if (now == nullptr || options.brokers.size() >= now->replicas.size())
+    return admin::PreviewedLoss{"", {topic->id}};
   const std::string what = fmt::format(
       "{}-{} has {} replicas and will have {}: the other copies are deleted",
       printable(options.name), options.partition, now->replicas.size(), options.brokers.size());
-  if (TRY(accepts_loss(task, session.host, what, options.yes))) return {};
-  return fail(Errc::kRefused, "nothing was moved; --yes skips the question");
+  return admin::PreviewedLoss{what, {topic->id}};
 }
 
 Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& options) {
@@ -148,7 +148,11 @@ Result<ExitCode> topic_move(Task& task, Session& session, const TopicMove& optio
           for (const int32_t id : options.brokers) to->push_back(BrokerId(id));
         }
         if (!options.back && !options.yes) {
-          TRY(confirm_fewer_replicas(task, session, cluster, options, deadline));
+          const auto loss = [&] {
+            return preview_move(task, cluster, options, session.deadline());
+          };
+          if (!TRY(accepts_loss(task, session.host, loss, options.yes)))
+            return fail(Errc::kRefused, "nothing was moved; --yes skips the question");
           // The time that a person took to answer does not count.
           deadline = session.deadline();
         }

@@ -12,7 +12,7 @@
 #include "cli/access/refusals.h"
 #include "cli/cluster/compaction.h"
 #include "cli/cluster/given_configs.h"
-#include "cli/cluster/retention_question.h"
+#include "cli/cluster/loss_question.h"
 #include "cli/commands.h"
 #include "cli/completion.h"
 #include "cli/records/place.h"
@@ -316,7 +316,9 @@ Result<ExitCode> topic_alter(Task& task, Session& session, const TopicAlter& opt
           return std::unexpected(with_config_meant({Errc::kInvalid, {}}, unknown));
         if (!changes.empty()) {
           TRY(cluster.connect_any(task, deadline));
-          const auto loss = admin::preview_topic_change(task, cluster, options.name, changes);
+          const auto loss = [&] {
+            return admin::preview_topic_change(task, cluster, options.name, changes);
+          };
           deadline = TRY(confirm_retention(task, session, loss, options.yes));
           const Result<> changed = admin.alter_topic(task, options.name, changes, deadline);
           if (!changed) return std::unexpected(with_config_meant(changed.error(), unknown));

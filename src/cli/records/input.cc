@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/text/strings.h"
 
 namespace taffrail::cli {
 
@@ -59,16 +58,6 @@ Result<std::string> PieceReader::rest(Task& task) {
 SavedAs saved_as(std::string_view first_line) {
   return {first_line.starts_with("\xef\xbb\xbf"), first_line.ends_with('\r'),
           first_line.starts_with("\xff\xfe") || first_line.starts_with("\xfe\xff")};
-}
-
-Result<bool> accepts_loss(Task& task, Host& host, std::string_view loss, bool yes) {
-  if (yes || !host.is_terminal(Stream::kInput) || !host.is_terminal(Stream::kError)) {
-    TRY(host.write(task, Stream::kError, fmt::format("warning: {}\n", loss)));
-    return true;
-  }
-  TRY(host.write(task, Stream::kError, fmt::format("{}. Continue? [y/N] ", loss)));
-  const std::string answer = lower_case(TRY(PieceReader(host).next(task, "\n")).value_or(""));
-  return answer == "y" || answer == "yes";
 }
 
 }  // namespace taffrail::cli

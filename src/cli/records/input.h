@@ -34,10 +34,6 @@ class PieceReader {
   bool ended_ = false;
 };
 
-/// Announces `loss`, and returns whether to go on. It asks a person at a terminal, unless `yes` is
-/// set, and otherwise only warns.
-Result<bool> accepts_loss(Task& task, Host& host, std::string_view loss, bool yes);
-
 /// How the editors and shells of some systems save lines of text, told by the first line.
 struct SavedAs {
   bool byte_order_mark = false;  ///< UTF-8's, in front of the text.

@@ -191,6 +191,23 @@ Said Terminal::type(const std::vector<std::string>& words, const std::string& in
   return said;
 }
 
+Said Terminal::type_with_step(const std::vector<std::string>& words,
+                              const std::function<void(Task&, client::Cluster&, Instant)>& step,
+                              const std::string& input) {
+  meanwhile = [&](Task&, Runtime& runtime) {
+    host.before_next_note = [&](Task& task) {
+      client::Cluster other(runtime, cluster.bootstrap());
+      step(task, other, runtime.now() + 10_s);
+      other.close(task);
+      EXPECT_TRUE(runtime.sleep_for(task, 1_s));
+    };
+  };
+  const Said said = type(words, input);
+  meanwhile = nullptr;
+  host.before_next_note = nullptr;
+  return said;
+}
+
 std::string Terminal::ok(const std::vector<std::string>& words, const std::string& input) {
   const Said said = type(words, input);
   EXPECT_EQ(said.code, ExitCode::kOk) << testing::PrintToString(words) << said.out << said.error;

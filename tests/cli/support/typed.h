@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/base/exit_code.h"
+#include "client/metadata.h"
 #include "runtime/host.h"
 #include "sim/kafka/cluster.h"
 #include "sim/world/world.h"
@@ -93,6 +94,10 @@ class Terminal {
             Duration limit = 60_s);
   /// The same where it has to succeed: what it printed.
   std::string ok(const std::vector<std::string>& words, const std::string& input = {});
+  /// As type(). Another client takes `step` before the command's first note or question.
+  Said type_with_step(const std::vector<std::string>& words,
+                      const std::function<void(Task&, client::Cluster&, Instant)>& step,
+                      const std::string& input = {});
 
   /// If set, runs beside each command, and is cancelled when that ends.
   std::function<void(Task&, Runtime&)> meanwhile;

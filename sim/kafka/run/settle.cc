@@ -95,8 +95,10 @@ void Run::lose_majority() {
   };
   const auto are_fit = [&] { return is_fit(victim) && is_fit(away) && is_fit(third); };
   // The operator's word has to be true. Otherwise the absent broker returns with committed entries
-  // that the others have replaced, and rightly goes into quarantine.
-  for (int i = 0; i < 1'000 && are_fit() && !has_synced_all_commits(cluster_, third); ++i)
+  // that the others have replaced, and rightly goes into quarantine. A sync that was stuck at the
+  // heal stays so until its fault ends.
+  const Instant limit = world_.now() + 120_s;
+  while (world_.now() < limit && are_fit() && !has_synced_all_commits(cluster_, third))
     world_.run_for(10_ms);
   if (!are_fit()) return;
   // A partition with fewer than three replicas waits for a stopped one, even after an order, and

@@ -77,8 +77,16 @@ void Run::await_scrub() {
   const Duration scrubbed = config.scrub_round * 2 + config.housekeeping_interval * 2 + 2_s;
   if (failed() || unavailable_ || scrubbed > 20_s || std::ranges::count(damaged_, true) == 0)
     return;
+  const auto starts = [&](uint32_t i) { return world_.incarnation(cluster_.broker(i)); };
+  std::vector<uint64_t> starts_before;
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) starts_before.push_back(starts(i));
   run_checked(scrubbed);
-  blame(inside_.check_scrubbed(damaged_));
+  // The operator may restart a broker meanwhile. It then forgets what it had found, and its new
+  // scrub has had less than two rounds.
+  std::vector<bool> finished = damaged_;
+  for (uint32_t i = 0; i < starts_before.size(); ++i)
+    if (starts(i) != starts_before[i]) finished[i] = false;
+  blame(inside_.check_scrubbed(finished));
 }
 
 // This fault goes beyond what is promised. One of three brokers loses the ends of its logs, and

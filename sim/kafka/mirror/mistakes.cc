@@ -116,14 +116,14 @@ Result<> Trial::take_names() {
   std::set<Offset> jobs = offsets_at(to_);
   TRY(work(to_, queue, jobs, 0));
   spec_.groups.clear();
+  // Each step is repeated alone. Adding the mirror after its promotion would open it again.
+  TRY(insist("leave the groups out", [&]() -> Result<> {
+    TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
+    return catch_up();
+  }));
   TRY(insist("promote without the groups", [&]() -> Result<> {
     const Instant deadline = c_.in(person_.timeout());
     judge_.deeds.seals = false;
-    // An earlier promotion may still take effect, and then the mirror is rightly refused.
-    if (judge_.find(to_, at(to_).topic)->follows()) {
-      TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
-      TRY(catch_up());
-    }
     TRY(admin::promote_mirror(c_.task, c_.at(to_), {.which = {name_}, .standstill = {}}, deadline));
     return {};
   }));

@@ -94,6 +94,16 @@ TEST(History, OnlyABatchAfterAnExcusedLossMayBeOutOfOrder) {
   EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre(StartsWith("out-of-order: ")));
 }
 
+TEST(History, ARefusalStaysExcusedWhenAReplayStoresTheLostRecord) {
+  Told told;
+  told.history.excuse_loss(12, Offset(2));
+  told.history.sent(13, kWriter, kAt);
+  told.history.out_of_order(13);
+  told.history.withdraw_excuse(12);
+  told.finally({seen(0, 10), seen(1, 11), seen(2, 12)});
+  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre());
+}
+
 TEST(History, OneOffsetWithTwoRecordsIsInconsistent) {
   Told told;
   told.history.sent(13, kWriter, kAt);

@@ -117,14 +117,17 @@ size_t History::excused_losses() const {
 }
 
 // A lost batch leaves a gap in the sequences of its producer. The gap ends with the producer's
-// epoch, which it has left once a later record is stored.
+// epoch, which it has left once a later record is stored. A replay of the lost request may fill the
+// gap, but the batches that were refused before it stay refused, and leave a gap of their own.
 bool History::follows_excused_loss(uint64_t id) const {
   const Send& later = sends_.at(id);
   std::map<uint64_t, bool> is_lost;
   for (const auto& [other, send] : sends_)
     if (send.writer == later.writer && send.to == later.to && send.order < later.order &&
-        send.outcome == Outcome::kAcked)
-      is_lost[send.order] = is_excused(other, send);
+        send.outcome == Outcome::kAcked) {
+      const auto lost = once_lost_.find(other);
+      is_lost[send.order] = lost != once_lost_.end() && lost->second == send.offset;
+    }
   return !is_lost.empty() && is_lost.rbegin()->second;
 }
 

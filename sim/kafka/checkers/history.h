@@ -82,7 +82,7 @@ class History {
   void polled(Poll poll) { polls_.push_back(std::move(poll)); }
   /// The record was acknowledged from memory at `offset`, and lost in a way that write.caching
   /// permits. This excuses only that acknowledgement: whatever a reader saw must stay.
-  void excuse_loss(uint64_t id, Offset offset) { excused_[id] = offset; }
+  void excuse_loss(uint64_t id, Offset offset) { excused_[id] = once_lost_[id] = offset; }
   /// Removes the acknowledgements and reads of these records. Call it on a complete history.
   void lose(const Loss& loss);
   /// The record was acknowledged again after such a loss.
@@ -139,6 +139,7 @@ class History {
   std::vector<uint64_t> out_of_order_;
   std::map<HistoryKey, Offset> deleted_;
   std::map<uint64_t, Offset> excused_;
+  std::map<uint64_t, Offset> once_lost_;  ///< The same, with the excuses that were withdrawn.
 };
 
 }  // namespace taffrail

@@ -181,6 +181,26 @@ TEST(TokenUsers, FinishAJobWithANewPassword) {
   EXPECT_EQ(w.send("POST", accept, "", w.basic("app", "newer")).code(), 204);
 }
 
+TEST(TokenUsers, KeepTheirJobsWhenAPasswordThatSettledAnotherJobEnds) {
+  TokenWorld w;
+  w.set_user("app", "secret");
+  w.open_queue();
+  const auto take = [&](const std::string& value) {
+    w.write("t", 0, {value});
+    const Reply job = w.send("POST", "/api/v1/queues/g/take?wait_ms=3000", "", w.basic("app"));
+    return "/api/v1/queues/g/accept?receipt=" + at(job, "jobs/0/receipt");
+  };
+  const std::string first = take("a");
+  const std::string second = take("b");
+  w.set_user("app", "newer");
+  EXPECT_EQ(w.send("POST", first, "", w.basic("app", "newer")).code(), 204);
+  w.set_user("app", "secret");
+  w.world.run_for(20_s);
+  EXPECT_EQ(w.send("POST", "/api/v1/queues/g/take", "", w.basic("app", "newer")).status, 401);
+  w.world.run_for(2_s);
+  EXPECT_EQ(w.send("POST", second, "", w.basic("app")).code(), 204);
+}
+
 TEST(TokenUsers, HaveOneShareOfTheQueriesForAllTheirTokens) {
   TokenWorld w;
   const auto query = [](const std::string& sql, const std::string& login) {

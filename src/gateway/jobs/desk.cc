@@ -241,7 +241,7 @@ void JobDesk::tend(Task& task, const HolderPtr& holder) {
   for (;; (void)holder->changed.wait(task, runtime_.now() + JobHolder::kCheckInterval)) {
     if (holder->in_use.is_held()) continue;
     expire_jobs(*holder);
-    if (task.cancelled() || holder->queue->caller()->is_gone()) break;
+    if (task.cancelled() || holder->caller.is_gone()) break;
     const bool is_idle = runtime_.now() >= holder->used_at + JobHolder::kIdleTime;
     const bool is_spent = holder->is_retired || holder->queue->has_changed_login();
     if (holder->jobs.empty() && (is_spent || is_idle)) break;

@@ -117,10 +117,7 @@ Result<> Trial::take_names() {
   TRY(work(to_, queue, jobs, 0));
   spec_.groups.clear();
   // Each step is repeated alone. Adding the mirror after its promotion would open it again.
-  TRY(insist("leave the groups out", [&]() -> Result<> {
-    TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
-    return catch_up();
-  }));
+  TRY(add());
   TRY(insist("promote without the groups", [&]() -> Result<> {
     const Instant deadline = c_.in(person_.timeout());
     judge_.deeds.seals = false;

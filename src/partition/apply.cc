@@ -173,6 +173,7 @@ Result<> Applier::apply_through(Task& task, LogIndex end) {
       if (entry.meta.index != applied_.index + 1) break;
       CHECK(p_.group == nullptr || entry.meta.index <= p_.group->commit(),
             "I-R5 only what is committed is applied");
+      p_.producers.apply_possible_loss(entry);
       bool is_of_queue = false;
       if (entry.meta.kind == EntryKind::kCommand) {
         is_of_queue = apply_command(entry);

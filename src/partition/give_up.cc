@@ -73,6 +73,7 @@ class GivingUp {
  private:
   void report(std::string loss);
   void report_unconfirmed(Offset first, Offset end);
+  void report_transaction(ProducerId producer, Offset open_at, bool is_aborted);
   struct Merged {
     std::vector<std::pair<Offset, Offset>> lost;
     std::vector<std::pair<Offset, Offset>> unconfirmed;
@@ -97,6 +98,9 @@ class GivingUp {
   std::vector<std::string> losses_;
   bool has_thinned_ = false;            ///< A compacted copy has been reported.
   std::optional<SavedState> furthest_;  ///< The latest state that another replica has sent.
+  bool others_are_plain_ = true;        ///< None of their states has a trace of a transaction.
+  /// Transactions that were open where unconfirmed entries may have taken the place of a marker.
+  std::map<ProducerId, Offset> unreported_;
   std::optional<LogIndex> last_replaced_;
 };
 
@@ -148,6 +152,13 @@ void GivingUp::report_unconfirmed(Offset first, Offset end) {
   report(fmt::format(
       "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
       first.value, end.value - 1));
+}
+
+void GivingUp::report_transaction(ProducerId producer, Offset open_at, bool is_aborted) {
+  report(fmt::format("the transaction that producer {} had open at offset {} {}", producer.value,
+                     open_at.value,
+                     is_aborted ? "is aborted, with its earlier records in this partition"
+                                : "ends with the producer's next marker"));
 }
 
 // Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
@@ -261,13 +272,15 @@ Result<> GivingUp::fill_first_hole() {
                            gap->next_offset.value - 1));
   if (loses_queues) report("queues may have lost their state, and then need `taffrail queue seek`");
   const bool may_hold_marker = gap->next_offset - gap->base_offset == 1 || gap->end - first > 1;
-  for (size_t i = 0; may_hold_marker && i < markers->possible.size(); ++i)
-    if (!markers->possible[i].commit)
-      report(fmt::format("the transaction that producer {} had open at offset {} {}",
-                         markers->possible[i].producer.value, gap->base_offset.value,
-                         i < stand_ins.markers_placed
-                             ? "is aborted, with its earlier records in this partition"
-                             : "ends with the producer's next marker"));
+  for (size_t i = 0; may_hold_marker && i < markers->possible.size(); ++i) {
+    const EndMarker& marker = markers->possible[i];
+    const bool is_placed = i < stand_ins.markers_placed;
+    unreported_.erase(marker.producer);
+    if (!marker.commit || !is_placed)
+      report_transaction(marker.producer, gap->base_offset, is_placed);
+  }
+  for (const auto& [producer, offset] : std::exchange(unreported_, {}))
+    report_transaction(producer, offset, /*is_aborted=*/false);
   return {};
 }
 
@@ -292,6 +305,8 @@ Result<bool> GivingUp::take_unconfirmed(const LogGap& gap, const LostMarkers& ma
   TRY(salvage_.fill(task_, entries));
   if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
     report_unconfirmed(gap.base_offset, end);
+  for (const EndMarker& marker : markers.possible)
+    unreported_.emplace(marker.producer, gap.base_offset);
   return true;
 }
 
@@ -323,6 +338,7 @@ Result<const SavedState*> GivingUp::find_witness(const LogGap& gap) {
     const std::vector<Slice> states = TRY(salvage_.read_states(task_));
     for (const Slice& bytes : states) {
       SavedState state = TRY(SavedState::decode(bytes));
+      others_are_plain_ = others_are_plain_ && state.producers.is_plain();
       const auto [index, term] = state.last;
       if (furthest.last.index < index && index <= p_.log.last_index() &&
           p_.log.term_at(index).value_or(term) == term)
@@ -348,6 +364,8 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
     return true;
   };
   const auto on_command = [&](const PartitionCommand& command) {
+    if (command.kind == PartitionCommand::Kind::kBeginTransaction)
+      before.apply_begin(command.producer, {command.transaction, LogIndex{}});
     if (command.kind != PartitionCommand::Kind::kExpireProducers) return;
     for (const auto& [id, newest] : command.producers) before.apply_expiry(id, newest);
   };
@@ -391,6 +409,7 @@ Result<LostMarkers> GivingUp::find_lost_markers(const LogGap& gap) {
   for (const auto& [id, state] : later.applied())
     if (seen + 1 < gap.end && gap.first <= seen && is_open(later, id) && !is_open(before, id))
       markers.possible.push_back(marker_of(id, false));
+  markers.may_have_begin = !before.is_plain() || !p_.producers.is_plain() || !others_are_plain_;
   rank_by_later_batches(gap, markers);
   return markers;
 }

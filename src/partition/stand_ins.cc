@@ -75,6 +75,7 @@ Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers) {
 }
 
 bool displaces_marker(const EntryMeta& last, LogGap gap, const LostMarkers& markers) {
+  if (markers.may_have_begin && last.index + 1 == gap.end) return true;
   if (markers.known.empty()) return false;
   gap.first = last.index + 1;
   gap.base_offset = last.next_offset();

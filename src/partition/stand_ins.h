@@ -17,6 +17,8 @@ struct LostMarkers {
   std::vector<EndMarker> possible;    ///< The likeliest first.
   size_t certain = 0;                 ///< So many of those are proven.
   bool may_have_queues = true;        ///< If not, a kGiveUp has no effect, and needs no index.
+  /// The partition has transactions, so the gap needs a stand-in (ProducerTable::start_of).
+  bool may_have_begin = false;
   /// A state proves that the producer's marker lay in the gap, before this offset.
   std::map<ProducerId, Offset> ended_before;
 
@@ -32,7 +34,8 @@ struct StandIns {
 /// Every index that neither a marker nor an empty batch needs may have held a command, and gets a
 /// kGiveUp. Errors: kCorrupt if the gap has too few indexes for its offsets and known markers.
 Result<StandIns> make_stand_ins(const LogGap& gap, const LostMarkers& markers);
-/// Whether entries up to `last` at the beginning of `gap` would leave a known marker no place.
+/// Whether entries up to `last` at the beginning of `gap` would leave no place for a known
+/// marker, or for a stand-in that the gap needs.
 bool displaces_marker(const EntryMeta& last, LogGap gap, const LostMarkers& markers);
 /// Whether make_stand_ins() could have made `entry`. Some entries of mirrors look the same.
 bool may_be_stand_in(const Entry& entry);

@@ -7,6 +7,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/random.h"
+#include "partition/command.h"
 #include "partition/support/transactional.h"
 #include "record/builder.h"
 
@@ -120,6 +121,33 @@ TEST(Producers, AppliedStateCatchesUpWithSpeculation) {
   table.drop_speculation();
   table.apply(batch(1, 0, 3, 2), at(4, 2));
   EXPECT_EQ(table.check(batch(1, 0, 5)).kind, Kind::kAppend);
+}
+
+TEST(Producers, AStartIsUnknownOnceABatchFollowsALostEntry) {
+  PartitionCommand command;
+  command.kind = PartitionCommand::Kind::kGiveUp;
+  const auto lost = [&](int64_t index) {
+    return Entry{{LogIndex(index), Term(1), EntryKind::kCommand, Offset(0)}, command.encode()};
+  };
+  const auto starts = [](const ProducerTable& table) {
+    return std::vector{table.start_of(ProducerId(1)), table.start_of(ProducerId(2))};
+  };
+  const std::vector<int64_t> only_the_idle{0, 200};
+  Table table;
+  table.apply_begin(ProducerId(1), {100, LogIndex(1)});
+  table.speculate_begin(ProducerId(2), {200, LogIndex(2)});
+  table.speculate(batch(2, 0, 0), at(3));
+  table.ProducerTable::speculate(lost(4));
+  table.speculate(batch(1, 0, 0), at(5));
+  EXPECT_EQ(starts(table), only_the_idle);
+  table.apply_begin(ProducerId(2), {200, LogIndex(2)});
+  table.apply(batch(2, 0, 0), at(3));
+  table.apply_possible_loss(lost(4));
+  Table saved;
+  ASSERT_TRUE(saved.decode(table.encode().view()));
+  saved.apply(batch(1, 0, 0), at(5));
+  saved.apply_possible_loss(lost(6));
+  EXPECT_EQ(starts(saved), only_the_idle);
 }
 
 TEST(Producers, ExpiryRemovesOnlyIdleProducers) {

@@ -364,6 +364,17 @@ TEST(Transactional, OneOfVersion1ThatLostItsMarkerIsAbortedBeforeTheNextOne) {
   }
 }
 
+TEST(Transactional, OneOfVersion1WithoutAStartIsAbortedBeforeTheNextEpoch) {
+  TransactionWorld w(33);
+  const uint32_t leader = *w.leader();
+  w.coordinators.at_once->start = 0;
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 0, 0), nullptr, 1).has_value());
+  ASSERT_FALSE(w.send(leader, transactional_batch(1, 1, 0), nullptr, 1).has_value());
+  EXPECT_EQ(w.mark(leader, of_version_1(mark_of(1, 1, true), 0)), Marked::kWritten);
+  EXPECT_EQ(w.read(leader, Offset(0)).aborted.size(), 1U);
+  EXPECT_THAT(w.read(leader, Offset(2)).aborted, IsEmpty());
+}
+
 TEST(Transactional, OneOfVersion1IsNotCommittedByTheMarkerOfTheNextOne) {
   for (const int64_t start : {100, 200}) {
     TransactionWorld w(32);

@@ -66,6 +66,7 @@ bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
 }
 
 void replay_for_producers(const Entry& entry, ProducerTable& table) {
+  table.apply_possible_loss(entry);
   if (entry.meta.kind == EntryKind::kBatch)
     table.apply(BatchView::parse(entry.payload).value(), entry.meta.id());
   if (entry.meta.kind != EntryKind::kCommand) return;

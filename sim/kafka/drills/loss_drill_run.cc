@@ -42,9 +42,9 @@ bool LossDrillRun::as_client(const std::function<Result<>(Client&)>& body) {
   return !look();
 }
 
-bool LossDrillRun::transact(uint8_t version, const Transactions& body) {
+bool LossDrillRun::transact(uint8_t version, const Transactions& body, const std::string& id) {
   return as_client([&](Client& c) {
-    client::TransactionalProducer producer(c.view, {.id = kName, .version = version});
+    client::TransactionalProducer producer(c.view, {.id = id, .version = version});
     Result<> done = producer.init(c.task, c.in(30_s));
     if (done) done = body(c, producer);
     producer.close(c.task);

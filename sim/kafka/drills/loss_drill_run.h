@@ -61,7 +61,7 @@ class LossDrillRun final : public ClientActivity {
   bool await_start();
   bool settle(std::optional<uint32_t> without = {});
   bool as_client(const std::function<Result<>(Client&)>& body);
-  bool transact(uint8_t version, const Transactions& body);
+  bool transact(uint8_t version, const Transactions& body, const std::string& id = kName);
   /// Without `only`, every broker gets a replica.
   bool create_topic(std::optional<uint32_t> only = {}, const std::string& retention_ms = "-1",
                     std::map<std::string, std::string> configs = {});
@@ -77,6 +77,7 @@ class LossDrillRun final : public ClientActivity {
   void only_replica();
   void lost_marker();
   void lost_chunk();
+  void lost_begin();
   void lost_start();
   void lagging_copy();
   void surviving_queue();

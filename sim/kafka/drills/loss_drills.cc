@@ -91,6 +91,58 @@ void LossDrillRun::lost_chunk() {
   if (give_up_damage() && move_to(reader)) judge_records();
 }
 
+// The chunk holds the marker of one transaction, and the beginning of the producer's next one,
+// which commits after the election. Guessed markers of two other producers take the lost offsets.
+void LossDrillRun::lost_begin() {
+  const auto as_others = [this](const Transactions& body) {
+    return transact(1, body, "second") && transact(1, body, "third");
+  };
+  const auto leave_open = [this](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    return send(c, producer, kUncommitted);
+  };
+  if (!create_topic() || !write() || !as_others(leave_open)) return;
+  const auto end_chunk = [this](Client& c) -> Result<> {
+    TRY(c.runtime.sleep_for(c.task, 500_ms));
+    for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
+      world_.spawn(cluster_.broker(i), "drill/checkpoint", [this, i](Task& task, Runtime&) {
+        (void)cluster_.node(i)->context().store()->checkpoint(task);
+      });
+    return c.runtime.sleep_for(c.task, 500_ms);
+  };
+  LogIndex marker;
+  protocol::EndTxnRequest commit;
+  transact(1, [&](Client& c, client::TransactionalProducer& producer) -> Result<> {
+    TRY(producer.begin());
+    TRY(send(c, producer, "earlier"));
+    TRY(end_chunk(c));
+    marker = last_entry(key_) + 1;
+    TRY(producer.commit(c.task, c.in(30_s)));
+    TRY(producer.begin());
+    TRY(send(c, producer, "lost"));
+    for (Written& written : std::span(written_).last(2)) written.may_be_lost = true;
+    TRY(end_chunk(c));
+    commit = {kName, producer.producer_id(), producer.epoch(), true};
+    return send(c, producer, "committed");
+  });
+  if (!write()) return;
+  checkpoint();
+  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) hide_chunk(i, marker);
+  restart_all();
+  if (!give_up_damage()) return;
+  as_client([&](Client& c) -> Result<> {
+    for (uint32_t tries = 0; tries < 100; ++tries) {
+      const Connection connection = TRY(connect(c, tries % cluster_.broker_count()));
+      const auto ended = TRY(connection->call(c.task, commit, c.in(30_s), 3));
+      if (ended.error_code == protocol::ErrorCode::kNone) return {};
+      TRY(c.runtime.sleep_for(c.task, 100_ms));
+    }
+    return fail(Errc::kUnavailable, "no broker commits the transaction");
+  });
+  if (as_others([](Client& c, auto&) { return c.runtime.sleep_for(c.task, 500_ms); }))
+    judge_records();
+}
+
 // The start moves into a batch, which therefore stays in the log.
 void LossDrillRun::lost_start() {
   if (!create_topic()) return;
@@ -524,6 +576,7 @@ void LossDrillRun::start() {
     case LossDrill::kOnlyReplica:
       return only_replica();
     case LossDrill::kLostEnd:
+      if (draws_.hits(1, 4, "a begin")) return lost_begin();
       if (draws_.hits(1, 2, "a chunk")) return lost_chunk();
       return draws_.hits(1, 2, "a marker") ? lost_marker() : lost_start();
     case LossDrill::kLaggingCopy:

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "partition/command.h"
+#include "partition/stand_ins.h"
 
 namespace taffrail {
 namespace {
@@ -47,6 +48,11 @@ void add_in_order(AbortedRanges& ranges, AbortedRange added) {
   ranges.add(added);
   for (const AbortedRange& range : old.all())
     if (range.marker > added.marker) ranges.add(range);
+}
+
+void note_loss(std::map<ProducerId, TransactionBegin>& begins, LogIndex lost) {
+  for (auto& [id, begin] : begins)
+    if (!begin.precedes_loss) begin = {begin.start, lost, true};
 }
 
 // What `later` tells of the producer at the entry `last`; nothing if a replay needs none of it.
@@ -125,8 +131,11 @@ int64_t ProducerTable::start_of(ProducerId id) const {
   const auto& begins = pending_begins_.contains(id) ? pending_begins_ : begins_;
   const auto it = begins.find(id);
   const ProducerState* state = find(id);
-  if (it == begins.end() || (state != nullptr && state->ended > it->second.index)) return 0;
-  return it->second.start;
+  if (it == begins.end()) return 0;
+  const auto& [start, index, precedes_loss] = it->second;
+  if (state == nullptr) return start;
+  const bool is_over = precedes_loss ? state->last_entry.index >= index : state->ended > index;
+  return is_over ? 0 : start;
 }
 
 ProducerVerdict ProducerTable::check(const BatchView& batch) const {
@@ -192,6 +201,11 @@ void ProducerTable::speculate(const BatchView& batch, EntryId entry) {
 }
 
 void ProducerTable::speculate(const Entry& entry) {
+  if (may_be_stand_in(entry)) {
+    pending_begins_.insert(begins_.begin(), begins_.end());
+    for (auto& [id, begin] : pending_begins_) begin.start = start_of(id);  // 0 if it is over.
+    note_loss(pending_begins_, entry.meta.index);
+  }
   if (entry.meta.kind == EntryKind::kBatch) {
     if (const auto batch = BatchView::parse(entry.payload)) speculate(*batch, entry.meta.id());
   } else if (entry.meta.kind == EntryKind::kCommand) {
@@ -205,6 +219,13 @@ void ProducerTable::apply_begin(ProducerId id, TransactionBegin begin) {
   begins_[id] = begin;
   const auto it = pending_begins_.find(id);
   if (it != pending_begins_.end() && it->second.index <= begin.index) pending_begins_.erase(it);
+}
+
+void ProducerTable::apply_possible_loss(const Entry& entry) {
+  if ((begins_.empty() && pending_begins_.empty()) || !may_be_stand_in(entry)) return;
+  note_loss(begins_, entry.meta.index);
+  std::erase_if(pending_begins_,
+                [&](const auto& pending) { return pending.second.index <= entry.meta.index; });
 }
 
 void ProducerTable::apply(const BatchView& batch, EntryId entry) {
@@ -295,7 +316,7 @@ void ProducerTable::encode_begins(ByteWriter& out) const {
   out.u32(static_cast<uint32_t>(begins_.size()));
   for (const auto& [id, begin] : begins_) {
     out.i64(id.value);
-    out.i64(begin.start);
+    out.i64(begin.precedes_loss ? ~begin.start : begin.start);
     out.i64(begin.index.value);
   }
 }
@@ -303,7 +324,8 @@ void ProducerTable::encode_begins(ByteWriter& out) const {
 void ProducerTable::decode_begins(ByteReader& in) {
   for (uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
     const ProducerId id(in.i64());
-    begins_[id] = {in.i64(), LogIndex(in.i64())};
+    const int64_t start = in.i64();
+    begins_[id] = {start < 0 ? ~start : start, LogIndex(in.i64()), start < 0};
   }
 }
 

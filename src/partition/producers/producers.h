@@ -73,6 +73,7 @@ class ProducerState {
 struct TransactionBegin {
   int64_t start = 0;  ///< Joined::start.
   LogIndex index;
+  bool precedes_loss = false;  ///< `index` is then that of the first entry that may have been lost.
 };
 
 /// The result of checking a batch's epoch and sequence.
@@ -100,7 +101,8 @@ class ProducerTable {
   /// The state that decisions use; null for an unknown producer.
   const ProducerState* find(ProducerId id) const;
   /// The start of the transaction that the producer has begun since its last marker; 0 if the log
-  /// names none.
+  /// names none. It is also 0 once a batch of the producer follows lost entries. Those may have
+  /// begun its next transaction, and the older start would turn that one's commit into an abort.
   int64_t start_of(ProducerId id) const;
 
   /// Leader: records that `batch` was appended at `entry`, uncommitted.
@@ -117,6 +119,8 @@ class ProducerTable {
   /// `batch` at `entry` is committed. Batches without a producer change nothing.
   void apply(const BatchView& batch, EntryId entry);
   void apply_begin(ProducerId id, TransactionBegin begin);
+  /// Call it for each committed entry, which may stand in for a lost one.
+  void apply_possible_loss(const Entry& entry);
   /// Applies a committed expiry: forgets the producer if its newest batch or marker is still
   /// `newest`.
   void apply_expiry(ProducerId producer, EntryId newest);
@@ -136,6 +140,10 @@ class ProducerTable {
     return open_.empty() ? std::nullopt : std::optional(open_.begin()->first);
   }
   size_t size() const { return applied_.size(); }
+  /// Whether the applied state has no trace of a transaction.
+  bool is_plain() const {
+    return aborted_.size() == 0 && plain_ == applied_.size() && begins_.empty();
+  }
 
   /// The size of what encode() gives, in constant time.
   size_t encoded_bytes() const;
@@ -149,9 +157,6 @@ class ProducerTable {
   /// Adds a state of `applied_` to the two sums below, or takes it out of them.
   void count_in(const ProducerState& state);
   void count_out(const ProducerState& state);
-  bool is_plain() const {
-    return aborted_.size() == 0 && plain_ == applied_.size() && begins_.empty();
-  }
   void encode_begins(ByteWriter& out) const;
   void decode_begins(ByteReader& in);
   std::map<ProducerId, ProducerState> applied_;

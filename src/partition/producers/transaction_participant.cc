@@ -174,8 +174,11 @@ std::optional<Fault> TransactionParticipant::begin(const TransactionRef& transac
   const ProducerId producer = transaction.producer;
   const ProducerState* state = p_.producers.find(producer);
   const int64_t inherited = inherited_start(producer);
-  const bool lost_marker = inherited != 0 && inherited < answer.start;
-  const bool is_open = state != nullptr && state->open != kNoOffset && !lost_marker;
+  const bool was_open = state != nullptr && state->open != kNoOffset;
+  const bool lost_marker =
+      (inherited != 0 && inherited < answer.start) ||
+      (was_open && transaction.version < 2 && state->epoch < transaction.epoch);
+  const bool is_open = was_open && !lost_marker;
   const bool logs_start = transaction.version < 2 && !is_open && coordinators_->may_log_starts();
   if (lost_marker || logs_start)
     if (auto refused = p_.appender.refuse_all()) return refused;

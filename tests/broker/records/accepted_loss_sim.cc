@@ -284,6 +284,46 @@ TEST(UncleanElection, LeavesNoTransactionOpenThatLayInTwoGaps) {
   EXPECT_EQ(w.read(0), "bcd");
 }
 
+// Two idle transactions get the guessed markers, so the first one of "tx" stays open.
+TEST_P(GivingUp, TheBeginningOfATransactionDoesNotTurnItsCommitIntoAnAbort) {
+  LossWorld w(GetParam(), 10'000, 1);
+  for (const char* id : {"second", "third", "tx"}) {
+    w.id = id;
+    ASSERT_EQ(w.init(), kAccepted);
+    ASSERT_EQ(w.send(0, w.id == "tx" ? "a" : "x"), kAccepted);
+  }
+  const LossWorld::Chunks chunks = w.next_chunks();
+  w.transact({}, true);
+  ASSERT_EQ(w.send(0, "y"), kAccepted);
+  w.move_to_segments();
+  ASSERT_EQ(w.send(0, "b"), kAccepted);
+  w.move_to_segments();
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("ends with the producer's next marker"));
+  w.transact({"c"}, true);
+  EXPECT_EQ(w.read(0), "abc");
+}
+
+// The gap is the abort marker of "second", and an idle transaction gets the guess.
+TEST(UncleanElection, AStartStillAbortsATransactionWhoseMarkerFindsNoPlace) {
+  LossWorld w(1, 10'000, 1);
+  for (const char* id : {"tx", "second"}) {
+    w.id = id;
+    ASSERT_EQ(w.init(), kAccepted);
+    ASSERT_EQ(w.send(0, "x"), kAccepted);
+  }
+  const LossWorld::Chunks chunks = w.next_chunks();
+  w.transact({}, false);
+  w.move_to_segments();
+  w.write("a");
+  w.rot_headers(chunks);
+  w.restart();
+  EXPECT_THAT(w.elect(), HasSubstr("ends with the producer's next marker"));
+  w.transact({"b"}, true);
+  EXPECT_EQ(w.read(0), "ab");
+}
+
 TEST(UncleanElection, UnconfirmedEntriesLeaveAKnownMarkerItsOffsetAndAnIndex) {
   const LogGap gap{LogIndex(5), LogIndex(8), Offset(1), Offset(7), Term(1)};
   LostMarkers markers;
@@ -296,6 +336,11 @@ TEST(UncleanElection, UnconfirmedEntriesLeaveAKnownMarkerItsOffsetAndAnIndex) {
   EXPECT_TRUE(displaces(6, 2));
   EXPECT_FALSE(displaces(6, 5));
   EXPECT_TRUE(displaces(5, 6));
+  markers.known.clear();
+  EXPECT_FALSE(displaces(7, 6));
+  markers.may_have_begin = true;
+  EXPECT_TRUE(displaces(7, 6));
+  EXPECT_FALSE(displaces(6, 5));
 }
 
 TEST(UncleanElection, LeavesNoTransactionOpenThatLayWithinTheGap) {

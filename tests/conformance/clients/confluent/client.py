@@ -265,6 +265,7 @@ def transactional(bootstrap, name, group_name, timeout_ms):
             **common,
             "transactional.id": name,
             "transaction.timeout.ms": timeout_ms,
+            "metadata.recovery.strategy": "none",  # See "librdkafka" in docs/use/transactions.md.
         }
     )
     consumer = Consumer(

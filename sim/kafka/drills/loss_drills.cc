@@ -11,6 +11,7 @@
 #include "node/shard/shard.h"
 #include "partition/producers/producers.h"
 #include "partition/queues/queues.h"
+#include "protocol/messages/end_txn.h"
 #include "record/builder.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/checkers/keyed_log.h"

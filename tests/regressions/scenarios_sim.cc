@@ -58,9 +58,14 @@ void run_until_reached(const std::string& name, const Scenario& written) {
 
 TEST(Scenarios, NoneThatOnceFailedFailsAgain) {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(tests::source_dir() + "/tests/regressions/scenarios"))
-    files.push_back(entry.path());
+  const std::filesystem::path regressions = tests::source_dir() + "/tests/regressions";
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(regressions)) {
+    if (entry.path().parent_path() == regressions / "scenarios")
+      files.push_back(entry.path());
+    else
+      EXPECT_NE(entry.path().extension(), ".scenario")
+          << entry.path() << " would never run; move it to tests/regressions/scenarios";
+  }
   std::sort(files.begin(), files.end());
   ASSERT_FALSE(files.empty());
   for (const auto& file : files) {

@@ -10,7 +10,7 @@ from harness.traffic import require
 
 from cases.procedures import TREE, covers
 
-LAST_RELEASE = "20328bc"
+BEFORE_0_5 = "20328bc"
 
 
 def await_preferred_leaders(m: Machines) -> None:
@@ -43,7 +43,7 @@ def rolling_restart(m: Machines) -> None:
 @covers("upgrading", "Upgrade the nodes", "Format levels", "From a version before 0.5")
 @covers("upgrading", "Strict mode")
 def upgrade(m: Machines) -> None:
-    old = subprocess.check_output([TREE / "tests/released/program", LAST_RELEASE], text=True)
+    old = subprocess.check_output([TREE / "tests/released/program", BEFORE_0_5], text=True)
     new, m.binary = m.binary, old.strip()
     m.begin()
     m.binary = new

@@ -1,6 +1,7 @@
 #include "posix/large_blocks.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -12,7 +13,6 @@ namespace taffrail::posix {
 
 namespace {
 
-constexpr size_t kBlockPage = 4096;
 constexpr size_t kFreedAtATime = 512 << 10;
 constexpr size_t kWaitingMax = 128 << 20;
 
@@ -49,11 +49,12 @@ void LargeBlocks::give_back_some() {
       blocks_.pop_back();
       continue;
     }
-    // From its end, whole pages. An error leaves them to free().
-    const auto from = (reinterpret_cast<uintptr_t>(block.memory + block.size) + kBlockPage - 1) /
-                      kBlockPage * kBlockPage;
-    const auto to =
-        reinterpret_cast<uintptr_t>(block.memory + block.size + piece) / kBlockPage * kBlockPage;
+    // From its end, whole pages. An error leaves them to free(). The kernel would round a length
+    // up, so with too small a page size it would also zero the neighbour of the block.
+    const auto page = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
+    const auto end = reinterpret_cast<uintptr_t>(block.memory + block.size);
+    const uintptr_t from = (end + page - 1) / page * page;
+    const uintptr_t to = (end + piece) / page * page;
     if (from < to) (void)madvise(reinterpret_cast<void*>(from), to - from, MADV_DONTNEED);
   }
 }

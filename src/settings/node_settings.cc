@@ -282,9 +282,7 @@ std::vector<NodeSetting> mirror_settings() {
   };
 }
 
-}  // namespace
-
-std::vector<NodeSetting> node_settings() {
+std::vector<NodeSetting> all_setting_rows() {
   std::vector<NodeSetting> rows = {
       node_id(),
       node_rack(),
@@ -527,6 +525,13 @@ std::vector<NodeSetting> node_settings() {
   for (NodeSetting& row : mirror_settings()) rows.push_back(std::move(row));
   for (NodeSetting& row : security_settings()) rows.push_back(std::move(row));
   return rows;
+}
+
+}  // namespace
+
+const std::vector<NodeSetting>& node_settings() {
+  static const std::vector<NodeSetting> kRows = all_setting_rows();
+  return kRows;
 }
 
 std::unexpected<Error> refuse_setting(const GivenSetting& given, std::string_view wanted) {

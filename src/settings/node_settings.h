@@ -52,7 +52,7 @@ struct NodeSetting {
 inline constexpr int64_t kExpiryMaxMs = Duration{INT64_MAX}.ms();
 
 /// In the order of the documentation.
-std::vector<NodeSetting> node_settings();
+const std::vector<NodeSetting>& node_settings();
 
 /// "true", "300", "b", "a:1,b:2".
 std::string text_of(const SettingValue& value);

@@ -52,7 +52,7 @@ class KafkaTranslation {
 
  private:
   const KafkaProperties& properties_;
-  const std::vector<NodeSetting> settings_ = node_settings();
+  const std::vector<NodeSetting>& settings_ = node_settings();
 };
 
 /// Translates the properties of class kPlaces (placement.cc). Errors: as settings_of_kafka.

@@ -255,7 +255,7 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
                                    std::span<const GivenSetting> from_kafka) {
   std::vector<GivenSetting> given = TRY(given_in_file(text, name));
   given.insert(given.end(), from_kafka.begin(), from_kafka.end());
-  const std::vector<NodeSetting> all = node_settings();
+  const std::vector<NodeSetting>& all = node_settings();
   NodeConfig config;
 
   for (const std::string& pair : overrides) {
@@ -283,7 +283,7 @@ Result<NodeConfig> parse_node_file(std::string_view text, std::string_view name,
 
 Result<TierConfig> parse_tier_file(std::string_view text, std::string_view name) {
   const std::vector<GivenSetting> given = TRY(given_in_file(text, name));
-  const std::vector<NodeSetting> all = node_settings();
+  const std::vector<NodeSetting>& all = node_settings();
   NodeConfig config;
   for (const GivenSetting& g : given) {
     if (!g.key.starts_with("tier.") || g.key == "tier.memory_bytes")
@@ -311,7 +311,7 @@ std::string write_node_file(const NodeConfig& config) {
     section->second += fmt::format("{} = {}\n", key.substr(dot + 1), in_file(value));
   };
   std::vector<const NodeSetting*> of_listeners;
-  const std::vector<NodeSetting> all = node_settings();
+  const std::vector<NodeSetting>& all = node_settings();
   for (const NodeSetting& s : all) {
     if (s.key.find("<NAME>") != std::string::npos)
       of_listeners.push_back(&s);

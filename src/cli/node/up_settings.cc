@@ -60,7 +60,7 @@ Result<> create_up_topic(Task& task, Session& session, client::Cluster& cluster,
 Result<std::vector<std::string>> read_up_settings(std::vector<std::string> pairs,
                                                   bool has_gateway) {
   if (pairs.empty()) return pairs;
-  const std::vector<NodeSetting> all = node_settings();
+  const std::vector<NodeSetting>& all = node_settings();
   std::vector<std::string> checked;
   for (std::string& pair : pairs) {
     const std::string typed = pair.substr(0, pair.find('='));

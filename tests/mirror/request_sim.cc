@@ -10,7 +10,7 @@ namespace {
 
 using protocol::ErrorCode;
 using Action = MirrorRequest::Action;
-using Kind = MirrorChange::Kind;
+using ChangeKind = MirrorChange::Kind;
 
 constexpr ErrorCode kDenied = ErrorCode::kClusterAuthorizationFailed;
 
@@ -40,7 +40,7 @@ void submit_to_west(Sites& sites, const ControllerCommand& command) {
 
 TEST(MirrorRequests, DescribeAllShardsThroughAControllerWithoutWaitingForADeadBroker) {
   Sites sites(1, {.brokers = 4, .seeds = 1, .config = {}, .shards = {1, 2, 3}, .controllers = 1});
-  const MirrorReply made = ask_west(sites, changing({Kind::kCreate, {}, {{"t", {}, 24}}}), 1);
+  const MirrorReply made = ask_west(sites, changing({ChangeKind::kCreate, {}, {{"t", {}, 24}}}), 1);
   ASSERT_EQ(made.topics.size(), 1U) << made.message;
   sites.world.run_for(2_s);
   sites.world.power_cut(sites.west.broker(3));
@@ -71,9 +71,9 @@ TEST(MirrorRequests, BadInputIsRefused) {
            {Action::kAppend},
            {Action::kAppend, std::string(5000, 'm')},
            {.action = Action::kForks, .change = {.mirror = {{"m", "../east"}}}},
-           changing({Kind::kSync}),
-           changing({Kind::kAdd, {{"m", "west"}, own}}),
-           changing({Kind::kAdd, {{"m", "east", "("}, {"other"}}})})
+           changing({ChangeKind::kSync}),
+           changing({ChangeKind::kAdd, {{"m", "west"}, own}}),
+           changing({ChangeKind::kAdd, {{"m", "east", "("}, {"other"}}})})
     EXPECT_EQ(ask_west(sites, invalid).error, ErrorCode::kInvalidRequest);
   EXPECT_EQ(ask_west(sites, {Action::kList, std::string(9_MiB, 'm')}).error,
             ErrorCode::kMessageTooLarge);
@@ -84,7 +84,7 @@ TEST(MirrorRequests, BadInputIsRefused) {
 TEST(MirrorRequests, AnAppendNeedsAnUndeleteThatHasLostNothing) {
   Sites sites(1, {.brokers = 1, .config = {}});
   const MirrorTopic topic =
-      ask_west(sites, changing({Kind::kCreate, {}, {{"t", {}, 1}}})).topics.at(0);
+      ask_west(sites, changing({ChangeKind::kCreate, {}, {{"t", {}, 1}}})).topics.at(0);
   sites.world.run_for(1_s);
   MirrorRequest append{.action = Action::kAppend, .partitions = {{.key = {topic.id, 0}}}};
   EXPECT_EQ(ask_west(sites, append).error, ErrorCode::kNone);
@@ -93,7 +93,7 @@ TEST(MirrorRequests, AnAppendNeedsAnUndeleteThatHasLostNothing) {
   append.batches.clear();
   append.partitions[0].end = Offset(1);
   EXPECT_EQ(ask_west(sites, append).error, ErrorCode::kOffsetOutOfRange);
-  ask_west(sites, changing({Kind::kPromote, {}, {topic}, true}));
+  ask_west(sites, changing({ChangeKind::kPromote, {}, {topic}, true}));
   EXPECT_EQ(ask_west(sites, append).error, ErrorCode::kPolicyViolation);
 }
 
@@ -115,8 +115,9 @@ TEST(MirrorRequests, EachActionNeedsItsRight) {
   needs(Operation::kDescribeConfigs, {Action::kAccess});
   needs(Operation::kAlter, {Action::kCheck, Action::kChange, Action::kFinalRound, Action::kForks});
   EXPECT_EQ(ask_west(sites, {Action::kAppend}).error, kDenied);
-  EXPECT_EQ(ask_west(sites, changing({Kind::kCreate})).error, kDenied);
-  EXPECT_EQ(ask_west(sites, changing({Kind::kAdd, {{.copies_access = true}}})).error, kDenied);
+  EXPECT_EQ(ask_west(sites, changing({ChangeKind::kCreate})).error, kDenied);
+  EXPECT_EQ(ask_west(sites, changing({ChangeKind::kAdd, {{.copies_access = true}}})).error,
+            kDenied);
 }
 
 TEST(MirrorRequests, OnlyASuperUserGetsKeysAndOnlyOverTls) {

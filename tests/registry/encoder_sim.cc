@@ -15,7 +15,10 @@ TEST(SchemaEncoder, LetsOtherFibersRunBetweenRecords) {
     bool is_done = false;
     Scope scope;
     kafka.runtime().spawn(scope, "other", [&](Task& other) {
-      for (; !is_done; ++turns) other.scheduler().yield(other);
+      while (!is_done) {
+        other.scheduler().yield(other);
+        ++turns;
+      }
     });
     const json::Value record = json::Object();
     for (int i = 0; i < 320; ++i) EXPECT_TRUE(encoder.encode(task, &record));

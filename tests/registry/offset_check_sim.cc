@@ -162,7 +162,8 @@ void race_for_offsets(uint64_t seed) {
   bool stops = false;
   for (int writer = 0; writer < 3; ++writer)
     w.world.spawn(w.cluster->client(0), "writer", [&, writer](Task& task, Runtime& runtime) {
-      for (uint32_t broker = 0; !stops;) {
+      uint32_t broker = 0;
+      while (!stops) {
         (void)runtime.sleep_for(task, 20_ms);
         const std::optional<Offset> end = w.end_at(task, broker, t);
         if (!end) broker = (broker + 1) % 3;

@@ -34,7 +34,7 @@ std::set<std::string> long_functions(const std::string& code) {
 
 TEST(Functions, FitOnAScreenOrAreListed) {
   const std::set<std::string> listed = {// A table with a row for each setting.
-                                        "node_settings",
+                                        "all_setting_rows",
                                         // Steps in one fixed order.
                                         "Wal::write_group", "Segment::load_index",
                                         // Clients and checkers of the simulator.

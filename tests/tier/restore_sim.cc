@@ -60,8 +60,8 @@ struct Restoring {
 
 // Every fourth of 30 transactions is aborted. The last is open at the cut, and commits after it.
 // Each takes four offsets, and the topics begin within the second.
-struct BackedUp : Site {
-  explicit BackedUp(uint64_t seed = 1) : Site(seed) {
+struct SiteToRestore : Site {
+  explicit SiteToRestore(uint64_t seed = 1) : Site(seed) {
     for (int64_t offset = 5; offset < 29 * 4; ++offset)
       if (offset % 4 != 3 && offset / 4 % 4 != 3) saved[offset] = std::to_string(offset / 4);
     on(cluster, [&](const Restoring& r) {
@@ -124,7 +124,7 @@ struct BackedUp : Site {
 TEST(Restore, GivesTheCutAndThenNeedsNoSource) {
   for (const std::string bucket : {"second", ""}) {
     SCOPED_TRACE(bucket);
-    BackedUp site;
+    SiteToRestore site;
     site.destroy_first();
     site.on(site.add_second(tiny_objects(1), bucket), [&](const Restoring& r) {
       ASSERT_EQ(r.restore(), "ok");
@@ -152,7 +152,7 @@ TEST(Restore, ContinuesAfterAllBrokersAreKilled) {
   int interrupted = 0;
   for (int64_t step = 1; step <= 12; ++step) {
     SCOPED_TRACE(step);
-    BackedUp site(static_cast<uint64_t>(step));
+    SiteToRestore site(static_cast<uint64_t>(step));
     site.destroy_first();
     RestoreRecord what{.id = "same", .source = "prod"};
     site.on(site.add_second(), [&](const Restoring& r) {
@@ -174,7 +174,7 @@ TEST(Restore, ContinuesAfterAllBrokersAreKilled) {
 }
 
 TEST(Restore, StallsAtADamagedObjectUntilItIsMendedOrCancelled) {
-  BackedUp site;
+  SiteToRestore site;
   site.destroy_first();
   auto object = std::ranges::find_if(
       site.store.objects, [&](const auto& one) { return one.first.contains(site.plain.text()); });
@@ -195,7 +195,7 @@ TEST(Restore, StallsAtADamagedObjectUntilItIsMendedOrCancelled) {
 }
 
 TEST(Restore, RefusesMistakesBeforeItChangesAnything) {
-  BackedUp site;
+  SiteToRestore site;
   site.on(site.cluster, [&](const Restoring& r) {
     EXPECT_THAT(r.restore({}), HasSubstr("already exists"));
     EXPECT_THAT(r.restore({.topics = "("}), HasSubstr("regular expression"));
@@ -213,7 +213,7 @@ TEST(Restore, RefusesMistakesBeforeItChangesAnything) {
 }
 
 TEST(Restore, AddsACopyToAQueueOnlyIfTheOriginalIsGone) {
-  BackedUp site;
+  SiteToRestore site;
   site.on(site.cluster, [&](const Restoring& r) {
     client::QueueAdmin queues(r.cluster);
     ASSERT_TRUE(queues.set_offsets(r.task, "q", {{{"plain", 0}, Offset(8)}}, r.in()));
@@ -346,7 +346,7 @@ TEST(Restore, TellsOffsetsOnceTheyAreStoredAndBeforeTheRecords) {
 }
 
 TEST(Restore, NamesAnUnreadableNewerBackupAndADroppedConfig) {
-  BackedUp site;
+  SiteToRestore site;
   site.on(site.cluster, [&](const Restoring& r) {
     ASSERT_TRUE(client::Admin(r.cluster).alter_topic(
         r.task, "scratch", {{"remote.log.copy.disable", "true"}}, r.in()));

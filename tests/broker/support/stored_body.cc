@@ -148,7 +148,7 @@ constexpr std::array kLoaders = {
         [](ByteView b) { return goes_round(b, decode_heartbeat_answer, encode_heartbeat_answer); },
         [] { return copy(encode_heartbeat_answer({})); }},
     Loader{[](ByteView b) { return is_judged(b, decode_envelope); },
-           [] { return copy(encode_envelope({})); }},
+           [] { return copy(encode_envelope(RaftEnvelope{})); }},
     Loader{[](ByteView b) { return goes_round(b, decode_records, encode_records); },
            [] {
              return encode_records(

@@ -1,35 +1,44 @@
 # Decides which sources are compiled together, and how much each is optimised.
 
-# Optimising is half of a build, so each source gets as much of it as its job needs. The first pattern that matches
-# counts, and the rest is warm. Every record passes through the hot sources. The cold ones run once for a command.
-# Tests spend their time in the product's code.
-set(taffrail_hot_sources net/[^/]*$ storage/ consensus/ sim/world/ src/base/ src/runtime/ src/record/ src/posix/
-  src/partition/ src/queue/ src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame
-  src/protocol/api src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
+# Optimising doubles the cost of a source, so each gets as much of it as its job needs. The first pattern that matches
+# counts, and the rest is warm.
+#
+# Every record passes through these sources. They are hot, and the only ones that the quick build of ./dev run optimises.
+set(taffrail_path_sources net/[^/]*$ storage/ consensus/ src/base/ src/runtime/ src/record/ src/posix/ src/partition/ src/queue/ src/json/
+  src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame src/protocol/api
+  src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
   "src/api/requests/share_(fetch|acknowledge)" src/api/share/
-  src/api/routing/jobs src/api/routing/other_shard src/api/access/access src/crypto/tls_session src/json/
+  src/api/routing/jobs src/api/routing/other_shard src/api/access/access src/crypto/tls_session
+  "src/cli/records/(produce|consume|record_)" src/cli/sql/result_)
+set(taffrail_hot_sources ${taffrail_path_sources} sim/world/
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
-  src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire)
-list(APPEND taffrail_hot_sources "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
-  "src/gateway/records/(filter|scan_forward|topic_reader)")
-set(taffrail_warm_sources src/api/guards/partitions "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
-  src/protocol/messages_cluster)
-set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/commands src/controller/mirror/ src/controller/tier/ src/monitoring/ src/settings/
+  src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire
+  "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
+  "src/gateway/records/(filter|scan_forward|topic_reader)" bench/generator bench/queue_workers)
+set(taffrail_warm_sources "src/api/guards/(groups|offsets|partitions|transactions)"
+  "src/protocol/messages_(admin|cluster|groups|share_groups|transactions)")
+# Seeds spend their time in these parts of the simulator.
+list(APPEND taffrail_warm_sources "sim/kafka/(cluster.cc|checkers/|drawn/|watches/|tier/|workloads/)" "sim/kafka/audit/(audit|ledger).cc"
+  "sim/kafka/aimed/(stage|node_strikes)" "sim/kafka/run/(run|settings).cc" "sim/kafka/mirror/(judge|logs)"
+  sim/kafka/queues/queue_watch sim/kafka/themes/steps sim/explore/run_summary)
+# The cold sources run once for a command, or a few times in a simulated run.
+set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/mirror/ src/controller/tier/ src/settings/
   "src/registry/(adopt|candidate|decisions|parser|references|schema_text|store|topic)" src/gateway/registry_routes_settings
-  "src/schema/json_schema/(compare|documents|load)"
-  src/protocol/messages_ src/client/admin/ sim/kafka/run/ sim/kafka/outside/ sim/kafka/operator/ sim/kafka/access/probes_ sim/kafka/registry/ sim/explore/ sim/viewer/
-  src/schema/avro/ src/schema/protobuf/)
-list(APPEND taffrail_cold_sources src/gateway/console/ src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
+  "src/schema/json_schema/(compare|documents|load)" src/schema/avro/ src/schema/protobuf/
+  src/protocol/messages_ src/client/admin/ sim/kafka/ sim/explore/ sim/viewer/
+  src/gateway/console/ src/gateway/consumers src/gateway/record_routes "src/gateway/records/(committed|consumer_|lists)")
 foreach(request alter create de elect incremental list_[^o] sasl update)
   list(APPEND taffrail_cold_sources src/api/requests/${request})
 endforeach()
+# Tests spend their time in the product's code, except in the searches over Raft and over the tree's text.
+list(APPEND taffrail_warm_sources tests/consensus/support/ tests/tidy/support/)
 set(taffrail_tests_sources tests/ src/protocol/testing/)
 
 # A file that is moved must not lose its optimisation in silence, so each pattern has to match a source.
-set(folders src net storage consensus sim tests)
+set(folders src net storage consensus sim tests bench)
 list(TRANSFORM folders APPEND /*.cc)
 file(GLOB_RECURSE all_sources RELATIVE ${PROJECT_SOURCE_DIR} ${folders})
-foreach(class hot warm cold tests)
+foreach(class path hot warm cold tests)
   foreach(pattern IN LISTS taffrail_${class}_sources)
     set(matched ${all_sources})
     list(FILTER matched INCLUDE REGEX "^${pattern}")
@@ -41,25 +50,62 @@ foreach(class hot warm cold tests)
   string(PREPEND taffrail_${class}_sources "^")
 endforeach()
 
-if(TAFFRAIL_SANITIZE)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  # All batches get the options of the build type.
+elseif(TAFFRAIL_SANITIZE)
   # Instrumented code is slow to optimise, and only the lower libraries run long under sanitizers.
   set(taffrail_hot_flags -O1)
   set(taffrail_warm_flags -O0)
   set(taffrail_cold_flags -O0)
-  set(taffrail_tests_flags -O0)
+elseif(taffrail_is_clang)
+  # clang's -O1 saves only a seventh of the time. Like g++, it need not give a frame to a function that calls no other.
+  set(taffrail_hot_flags -momit-leaf-frame-pointer -fno-plt)
+  set(taffrail_warm_flags ${taffrail_hot_flags} -g0)
+  set(taffrail_cold_flags -O0 -g0)
 else()
+  # g++ compiles no faster at -O0.
   set(taffrail_warm_flags -O1 -g0)
   set(taffrail_cold_flags -Og -g0)
-  set(taffrail_tests_flags -Og -g0)
 endif()
+set(taffrail_tests_flags ${taffrail_cold_flags})
 
 # Most of a source's cost is the standard templates that its neighbours instantiate too, so larger batches make a clean
 # build cheaper. The limit keeps the rebuild after an edit under a minute, and a compiler under 2 GiB.
-set(TAFFRAIL_BATCH_KB 300 CACHE STRING "The most source text that a batch should hold; less makes edits quicker")
-# Each of these instantiates a template for every request, and costs as much as a batch.
-set(taffrail_lone_sources src/api/table.cc)
-# Each folder that matches is a batch of its own.
-set(taffrail_lone_folders "/(mirror|tier)(/|$)")
+set(TAFFRAIL_BATCH_KB 300 CACHE STRING "The most source text that an optimised batch should hold; less makes edits quicker")
+# With optimisation, the table's template for every request costs as much as a batch. The benchmarks repeat their names.
+set(taffrail_lone_sources "^(src/api/table.cc|bench/)")
+
+# Sets `result` to the class of the source at `path`.
+function(taffrail_class_of result path)
+  set(class warm)
+  foreach(each hot warm cold tests)
+    if(path MATCHES "${taffrail_${each}_sources}")
+      set(class ${each})
+      break()
+    endif()
+  endforeach()
+  if(TAFFRAIL_QUICK AND class MATCHES "hot|warm" AND NOT path MATCHES "${taffrail_path_sources}|^bench/")
+    set(class cold)
+  endif()
+  set(${result} ${class} PARENT_SCOPE)
+endfunction()
+
+# Sets `result` to the most source text in a batch of this target and class.
+function(taffrail_batch_bytes result target class)
+  math(EXPR bytes "${TAFFRAIL_BATCH_KB} * 1000")
+  # A line of a test or of the simulator takes longer to compile than a line of the broker.
+  if(target MATCHES "_tests$")
+    math(EXPR bytes "${bytes} * 55 / 100")
+  elseif(target STREQUAL "sim")
+    math(EXPR bytes "${bytes} * 70 / 100")
+  endif()
+  if(taffrail_is_clang AND "-O0" IN_LIST taffrail_${class}_flags)
+    math(EXPR bytes "${bytes} * 5")
+  elseif(taffrail_is_clang)
+    math(EXPR bytes "${bytes} * 2")
+  endif()
+  set(${result} ${bytes} PARENT_SCOPE)
+endfunction()
 
 # Writes a source that includes the paths in `ARGN`, and appends it to `batches`. The paths are relative, so that ccache
 # knows them in another clone.
@@ -71,9 +117,7 @@ function(taffrail_write_batch name class)
   endforeach()
   set(file ${PROJECT_BINARY_DIR}/batches/${name}.cc)
   file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
-    set_source_files_properties(${file} PROPERTIES COMPILE_OPTIONS "${taffrail_${class}_flags}")
-  endif()
+  set_source_files_properties(${file} PROPERTIES COMPILE_OPTIONS "${taffrail_${class}_flags}")
   set(batches ${batches} ${file} PARENT_SCOPE)
 endfunction()
 
@@ -82,41 +126,21 @@ endfunction()
 # of a class hold equally many files, so that an edit rarely moves a file to another batch.
 function(taffrail_batches result target)
   set(batches)
-  # A line of a test or of the simulator takes longer to compile than a line of the broker.
-  math(EXPR limit_bytes "${TAFFRAIL_BATCH_KB} * 1000")
-  if(target MATCHES "_tests$")
-    math(EXPR limit_bytes "${limit_bytes} * 55 / 100")
-  elseif(target STREQUAL "sim")
-    math(EXPR limit_bytes "${limit_bytes} * 70 / 100")
-  endif()
   foreach(source ${ARGN})
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${source})
-    set(its_class warm)
-    foreach(class hot warm cold tests)
-      if(path MATCHES "${taffrail_${class}_sources}")
-        set(its_class ${class})
-        break()
-      endif()
-    endforeach()
-    if(TAFFRAIL_QUICK AND its_class STREQUAL "hot")
-      set(its_class warm)
-    endif()
-    get_filename_component(folder ${path} DIRECTORY)
-    if(path IN_LIST taffrail_lone_sources OR folder MATCHES "^tests/(mirror|tier)$")
-      list(APPEND lone_${its_class} ${path})
-    elseif(folder MATCHES "${taffrail_lone_folders}")
-      string(MAKE_C_IDENTIFIER ${folder} folder)
-      list(APPEND folders_${its_class} ${folder})
-      list(APPEND paths_${its_class}_${folder} ${path})
+    taffrail_class_of(class ${path})
+    if(path MATCHES "${taffrail_lone_sources}" AND NOT class STREQUAL "cold")
+      list(APPEND lone_${class} ${path})
     else()
-      list(APPEND paths_${its_class} ${path})
+      list(APPEND paths_${class} ${path})
       file(SIZE ${source} bytes)
-      math(EXPR bytes_${its_class} "${bytes_${its_class}} + ${bytes}")
+      math(EXPR bytes_${class} "${bytes_${class}} + ${bytes}")
     endif()
   endforeach()
   foreach(class hot warm cold tests)
     if(paths_${class})
       list(LENGTH paths_${class} files)
+      taffrail_batch_bytes(limit_bytes ${target} ${class})
       math(EXPR last "${bytes_${class}} / ${limit_bytes}")
       foreach(batch RANGE ${last})
         math(EXPR first "${files} * ${batch} / (${last} + 1)")
@@ -127,13 +151,9 @@ function(taffrail_batches result target)
         endif()
       endforeach()
     endif()
-    list(REMOVE_DUPLICATES folders_${class})
-    foreach(folder ${folders_${class}})
-      taffrail_write_batch(${target}_${class}_${folder} ${class} ${paths_${class}_${folder}})
-    endforeach()
     foreach(path ${lone_${class}})
       get_filename_component(name ${path} NAME_WE)
-      taffrail_write_batch(${target}_${name} ${class} ${path})
+      taffrail_write_batch(${target}_${class}_${name} ${class} ${path})
     endforeach()
   endforeach()
   set(${result} ${batches} PARENT_SCOPE)

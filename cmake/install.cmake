@@ -16,6 +16,9 @@ endif()
 
 # The program writes its own man page, completions and example. With --strip it is stripped.
 install(TARGETS taffrail RUNTIME DESTINATION bin)
+# `taffrail bench` starts these programs. A folder that is built with a profile cannot link them, and takes those of the release.
+set(TAFFRAIL_BENCHMARKS ${PROJECT_BINARY_DIR} CACHE PATH "The build folder whose benchmarks are installed, if they were built")
+install(PROGRAMS ${TAFFRAIL_BENCHMARKS}/taffrail-bench ${TAFFRAIL_BENCHMARKS}/taffrail-ceiling DESTINATION libexec/taffrail OPTIONAL)
 install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")\nset(made \"${PROJECT_BINARY_DIR}/install\")")
 install(CODE "set(program \"$<TARGET_FILE:taffrail>\")")
 install(SCRIPT ${PROJECT_SOURCE_DIR}/cmake/install_files.cmake)

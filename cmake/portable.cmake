@@ -1,26 +1,24 @@
-# taffrail-portable is the program of the tarball (deploy/tarball). It has the machine code of taffrail, but contains the
-# third-party libraries that exist as archives, and looks for the others beside itself.
+# The programs of the tarball (deploy/tarball) contain all third-party libraries, and need only glibc 2.34.
 
-# The link of taffrail keeps the objects that LTO has made, so that they need not be made again.
-target_link_options(taffrail PRIVATE -save-temps)
-add_custom_command(TARGET taffrail PRE_LINK COMMAND sh -c "rm -f taffrail.ltrans*" VERBATIM)
-add_custom_command(TARGET taffrail POST_BUILD VERBATIM
-  COMMAND sh -c "ls -v taffrail.ltrans*.ltrans.o >optimised_objects && rm -f taffrail.ltrans*.s taffrail.ltrans*[0-9].o")
-
-# The C++ library stays shared, because Debian's fmt and spdlog need it and have no archives.
-set(archives)
-foreach(name protobuf re2 sqlite3 yaml expat ssl crypto zstd lz4 snappy z boost_context)
+set(taffrail_archives)
+foreach(name protobuf re2 sqlite3 yaml expat ssl crypto zstd lz4 snappy z roaring boost_context)
   find_library(ARCHIVE_${name} lib${name}.a)
   if(ARCHIVE_${name})
-    list(APPEND archives ${ARCHIVE_${name}})
+    list(APPEND taffrail_archives ${ARCHIVE_${name}})
   endif()
 endforeach()
 
+add_library(portable OBJECT EXCLUDE_FROM_ALL deploy/portable/fmt_and_spdlog.cc deploy/portable/glibc.cc)
+target_link_libraries(portable PRIVATE taffrail_flags spdlog::spdlog)
+
+# taffrail_portable(program object...) adds PROGRAM-portable, which links these objects with the libraries of the program.
 # mold takes a symbol from the first library that has it, and --as-needed then drops the shared twins of the archives.
-add_executable(taffrail-portable EXCLUDE_FROM_ALL ${empty_source})
-get_target_property(libraries taffrail LINK_LIBRARIES)
-target_link_libraries(taffrail-portable PRIVATE ${archives} ${libraries})
-target_link_options(taffrail-portable PRIVATE @optimised_objects LINKER:--as-needed)
-add_dependencies(taffrail-portable taffrail)
-set_target_properties(taffrail-portable PROPERTIES LINK_DEPENDS ${PROJECT_BINARY_DIR}/taffrail
-  BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH $ORIGIN/../lib/taffrail)
+function(taffrail_portable program)
+  add_executable(${program}-portable EXCLUDE_FROM_ALL $<TARGET_OBJECTS:portable>)
+  get_target_property(libraries ${program} LINK_LIBRARIES)
+  target_link_libraries(${program}-portable PRIVATE ${taffrail_archives} ${libraries})
+  target_link_options(${program}-portable PRIVATE ${ARGN} -static-libstdc++ -static-libgcc LINKER:--as-needed)
+  add_dependencies(${program}-portable ${program})
+  set_target_properties(${program}-portable PROPERTIES LINK_DEPENDS ${PROJECT_BINARY_DIR}/${program}
+    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+endfunction()

@@ -59,7 +59,12 @@ if(TAFFRAIL_PROFILE STREQUAL "use")
     set_property(SOURCE ${source} PROPERTY OBJECT_DEPENDS ${counts})
   endforeach()
   if(TAFFRAIL_PACKAGE)
-    include(portable)
+    # The link of taffrail keeps the objects that LTO has made, so that the tarball's program gets the same machine code.
+    target_link_options(taffrail PRIVATE -save-temps)
+    add_custom_command(TARGET taffrail PRE_LINK COMMAND sh -c "rm -f taffrail.ltrans*" VERBATIM)
+    add_custom_command(TARGET taffrail POST_BUILD VERBATIM
+      COMMAND sh -c "ls -v taffrail.ltrans*.ltrans.o >optimised_objects && rm -f taffrail.ltrans*.s taffrail.ltrans*[0-9].o")
+    taffrail_portable(taffrail @optimised_objects)
     # The symbols stay, for backtraces and perf. The same option of mold 1.10 would remove them.
     foreach(program taffrail taffrail-portable)
       add_custom_command(TARGET ${program} POST_BUILD COMMAND ${CMAKE_STRIP} --strip-debug $<TARGET_FILE:${program}>)

@@ -2,6 +2,10 @@
 #
 #   docker build -t taffrail -f deploy/Dockerfile .
 #   docker run -p 9092:9092 -v taffrail:/var/lib/taffrail taffrail
+#
+# The file serves x86-64 and 64-bit ARM. The build runs the program, so each image needs a builder with its processor:
+#
+#   docker buildx build --platform linux/amd64,linux/arm64 -t taffrail -f deploy/Dockerfile .
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .

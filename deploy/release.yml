@@ -1,4 +1,4 @@
-# Publishes the Debian package, the tarball and the wheel of a tag such as v0.5.0.
+# Publishes the Debian package, the tarball and the wheel of a tag such as v0.6.0, for x86-64 and 64-bit ARM.
 # Copy this file to .github/workflows/release.yml; docs/operate/packages.md#publish-the-packages has the other steps.
 name: Release
 on:
@@ -11,7 +11,10 @@ permissions:
 
 jobs:
   build:
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     container:
       image: debian:12
       options: --init
@@ -26,7 +29,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD" && ./dev package
       - uses: actions/upload-artifact@v4
         with:
-          name: packages
+          name: packages-${{ matrix.runner }}
           path: |
             build/package/taffrail_*.deb
             build/package/taffrail-*.tar.gz
@@ -36,19 +39,37 @@ jobs:
   # This container has neither a compiler nor the libraries of the build.
   install:
     needs: build
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     container: debian:12
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: packages
+          name: packages-${{ matrix.runner }}
       - run: tar -xzf taffrail-*.tar.gz && taffrail-*/bin/taffrail sim run --seeds 0..3
       - run: apt-get update && apt-get install -y --no-install-recommends python3-venv
       - run: python3 -m venv venv && venv/bin/pip install --no-index ./taffrail-*.whl && venv/bin/taffrail sim run --seeds 0..3
       - run: apt-get install -y ./taffrail_*.deb && taffrail sim run --seeds 0..3
 
+  # These systems have the oldest glibc that the tarball and the wheel support, or nearly so.
+  older:
+    needs: build
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        image: ["almalinux:9", "ubuntu:22.04"]
+    runs-on: ${{ matrix.runner }}
+    container: ${{ matrix.image }}
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages-${{ matrix.runner }}
+      - run: tar -xzf taffrail-*.tar.gz && taffrail-*/bin/taffrail sim run --seeds 0..3
+
   github:
-    needs: install
+    needs: [install, older]
     if: github.event_name == 'push'
     runs-on: ubuntu-latest
     permissions:
@@ -56,7 +77,8 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: packages
+          pattern: packages-*
+          merge-multiple: true
       - run: sha256sum taffrail* >SHA256SUMS
       - run: >-
           gh release create "$GITHUB_REF_NAME" taffrail* SHA256SUMS --verify-tag --title "Taffrail ${GITHUB_REF_NAME#v}"
@@ -75,6 +97,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: packages
+          pattern: packages-*
+          merge-multiple: true
       - run: mkdir dist && mv taffrail-*.whl dist
       - uses: pypa/gh-action-pypi-publish@release/v1

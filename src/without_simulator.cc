@@ -5,34 +5,20 @@
 #include <vector>
 
 #include "cli/commands.h"
+#include "cli/source_tree.h"
 
 namespace taffrail::cli {
 namespace {
 
 using Words = std::vector<std::string>;
 
-Result<ExitCode> run_to_end(Task& task, Host& host, Words command) {
-  const auto process = TRY(host.start(task, {.arguments = std::move(command), .own_group = false}));
-  const Result<ProcessExit> ended = process->wait(task);
-  if (!ended) {
-    (void)process->send(Signal::kTerminate);
-    return std::unexpected(ended.error());
-  }
-  return ended->signal == 0 ? static_cast<ExitCode>(ended->code) : ExitCode::kFailed;
-}
-
 Result<ExitCode> build_and_simulate(Task& task, Session& session, const Words& words) {
-  constexpr std::string_view kPlace = "build/release/taffrail";
   const std::string self = session.host.executable();
-  const std::string dev = self.substr(0, self.rfind(kPlace)) + "dev";
-  if (!self.ends_with(kPlace) || !TRY(session.host.path_exists(task, dev)))
+  const auto dev = TRY(dev_script(task, session.host));
+  if (!dev)
     return fail(Errc::kUnsupported,
                 "this program was built without the simulator; ./dev build taffrail includes it");
-  TRY(session.host.write(task, Stream::kError,
-                         "./dev run left the simulator out. The whole program is built now, "
-                         "which takes several minutes.\n"));
-  if (TRY(run_to_end(task, session.host, {dev, "build", "taffrail"})) != ExitCode::kOk)
-    return fail(Errc::kUnsupported, "the simulator could not be built");
+  TRY(build_missing(task, session.host, *dev, "the simulator", {"taffrail"}));
   const bool json = session.global.format == Format::kJson;
   Words command = json ? Words{self, "--output=json", "sim"} : Words{self, "sim"};
   command.insert(command.end(), words.begin(), words.end());

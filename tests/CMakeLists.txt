@@ -7,7 +7,7 @@ target_link_libraries(unfinished_bodies PRIVATE taffrail_flags)
 
 # One executable per folder of the tree; a folder without tests yet is skipped.
 taffrail_tests(base NEEDS base)
-taffrail_main(crc32c_check arm/crc32c_check.cc NEEDS base)  # tests/arm/run compiles it for ARM.
+taffrail_main(crc32c_check arm/crc32c_check.cc NEEDS base)  # tests/arm/crc32c compiles it for ARM.
 target_link_options(crc32c_check PRIVATE -Wl,--wrap=getauxval)
 taffrail_tests(runtime NEEDS runtime)
 taffrail_tests(posix NEEDS posix)
@@ -93,7 +93,7 @@ set_tests_properties(manual PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600)
 add_test(NAME manual_names COMMAND ${PROJECT_SOURCE_DIR}/tests/manual/names $<TARGET_FILE:taffrail>)
 
 add_executable(taffrail_without_simulator)
-target_link_libraries(taffrail_without_simulator PRIVATE main without_simulator)
+taffrail_link(taffrail_without_simulator main without_simulator)
 add_test(NAME build COMMAND ${PROJECT_SOURCE_DIR}/tests/build_tools $<TARGET_FILE:taffrail> $<TARGET_FILE:taffrail_without_simulator>
   ${CMAKE_CXX_COMPILER})
 
@@ -108,6 +108,15 @@ foreach(suite ${suites})
   endif()
 endforeach()
 add_dependencies(build_tests taffrail_without_simulator)
+
+# The budgets are those of one compiler and one processor.
+if(taffrail_is_clang AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
+   AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT (TAFFRAIL_SANITIZE OR TAFFRAIL_PLANTS OR TAFFRAIL_QUICK))
+  add_test(NAME budget COMMAND ${PROJECT_SOURCE_DIR}/cmake/budget ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/cmake/budgets.txt)
+  list(TRANSFORM suites APPEND _tests OUTPUT_VARIABLE targets)
+  add_custom_target(budget_tests)
+  add_dependencies(budget_tests ${targets})
+endif()
 
 # Sanitizers slow the simulator by a factor of twenty or more.
 if(TAFFRAIL_SANITIZE)

@@ -1,10 +1,10 @@
-// taffrail bench WORKLOAD...: starts `taffrail-bench`, which stands beside this program, with this
-// program as the broker to measure. It is a separate program, because its load generator uses
-// sockets and clocks directly.
+// taffrail bench WORKLOAD...: starts `taffrail-bench` with this program as the broker to measure.
+// It is a separate program, because its load generator uses sockets and clocks directly.
 #include <fmt/core.h>
 
 #include "cli/commands.h"
 #include "cli/completion.h"
+#include "cli/source_tree.h"
 
 namespace taffrail::cli {
 namespace {
@@ -21,37 +21,42 @@ struct Bench {
   int rate = 0;  ///< 0: the workload chooses.
 };
 
-/// Errors: kNotFound if taffrail-bench is not beside this program.
+/// The path of taffrail-bench, which lies beside this program or where the packages install it. In
+/// a source tree it is built first, and with it the whole program. Errors: kNotFound; as
+/// build_missing().
+Result<std::string> obtain_benchmarks(Task& task, Host& host) {
+  const std::string self = host.executable();
+  const std::string folder = self.substr(0, self.rfind('/') + 1);
+  const std::string beside = folder + "taffrail-bench";
+  for (const std::string& path : {beside, folder + "../libexec/taffrail/taffrail-bench"})
+    if (TRY(host.path_exists(task, path))) return path;
+  const auto dev = TRY(dev_script(task, host));
+  if (!dev)
+    return fail(Errc::kNotFound,
+                "taffrail-bench is neither beside this program nor in ../libexec/taffrail; the "
+                "Debian package, the tarball and the wheel contain it, and ./dev build makes it");
+  TRY(build_missing(task, host, *dev, "the benchmarks", {"taffrail-bench"}));
+  return beside;
+}
+
 Result<ExitCode> bench(Task& task, Session& session, const Bench& options) {
+  // A build replaces this program's file, after which the system no longer gives its path.
   const std::string self = session.host.executable();
-  const std::string program = self.substr(0, self.rfind('/') + 1) + "taffrail-bench";
-  if (!TRY(session.host.path_exists(task, program)))
-    return fail(
-        Errc::kNotFound,
-        program + " does not exist: it is part of a full build from source, and is not installed");
-  ProcessOptions process;
-  process.arguments = {program, "--broker=" + self, fmt::format("--pairs={}", options.pairs)};
-  if (!options.data.empty()) process.arguments.push_back("--data=" + options.data);
-  if (!options.beside.empty()) process.arguments.push_back("--beside=" + options.beside);
+  const std::string program = TRY(obtain_benchmarks(task, session.host));
+  std::vector<std::string> words{program, "--broker=" + self,
+                                 fmt::format("--pairs={}", options.pairs)};
+  if (!options.data.empty()) words.push_back("--data=" + options.data);
+  if (!options.beside.empty()) words.push_back("--beside=" + options.beside);
   if (!options.beside_control.empty())
-    process.arguments.push_back("--beside-control=" + options.beside_control);
-  if (!options.kafka_libs.empty())
-    process.arguments.push_back("--kafka-libs=" + options.kafka_libs);
-  process.arguments.push_back(fmt::format("--records={}", options.records));
-  if (!options.baseline.empty()) process.arguments.push_back("--baseline=" + options.baseline);
-  if (options.rate > 0) process.arguments.push_back(fmt::format("--rate={}", options.rate));
-  if (session.global.format == Format::kJson) process.arguments.emplace_back("--output=json");
-  process.arguments.insert(process.arguments.end(), options.workloads.begin(),
-                           options.workloads.end());
-  process.own_group = false;  // Ctrl-C must reach it too.
-  const auto running = TRY(session.host.start(task, process));
-  const auto ended = running->wait(task);
-  if (!ended) {
-    (void)running->send(Signal::kTerminate);
-    return std::unexpected(ended.error());
-  }
-  if (ended->code == 2) return ExitCode::kUsage;
-  return ended->code == 0 ? ExitCode::kOk : ExitCode::kFailed;
+    words.push_back("--beside-control=" + options.beside_control);
+  if (!options.kafka_libs.empty()) words.push_back("--kafka-libs=" + options.kafka_libs);
+  words.push_back(fmt::format("--records={}", options.records));
+  if (!options.baseline.empty()) words.push_back("--baseline=" + options.baseline);
+  if (options.rate > 0) words.push_back(fmt::format("--rate={}", options.rate));
+  if (session.global.format == Format::kJson) words.emplace_back("--output=json");
+  words.insert(words.end(), options.workloads.begin(), options.workloads.end());
+  const ExitCode code = TRY(run_to_end(task, session.host, std::move(words)));
+  return code == ExitCode::kOk || code == ExitCode::kUsage ? code : ExitCode::kFailed;
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ bool begins_tls_record(const uint8_t (&prefix)[4]) {
 protocol::ApiVersionsRequest versions_request(const ConnectionOptions& options) {
   protocol::ApiVersionsRequest request;
   request.client_software_name = options.relayed ? security::kRelayingSoftware : "taffrail";
-  request.client_software_version = "0.5.0";
+  request.client_software_version = TAFFRAIL_VERSION;
   return request;
 }
 

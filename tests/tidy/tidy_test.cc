@@ -22,7 +22,8 @@ constexpr std::array<Large, 0> kLarge{};
 TEST(Tidy, EveryFileOfTheProgramIsBuilt) {
   for (const auto& [path, file] : Tree::get().sources()) {
     if (path.starts_with("tests/") || path.starts_with("fuzz/") || path.starts_with("bench/") ||
-        Tree::get().papers().at("CMakeLists.txt").text.contains(" " + path + " NEEDS "))
+        Tree::get().papers().at("CMakeLists.txt").text.contains(" " + path + " NEEDS ") ||
+        Tree::get().papers().at("cmake/portable.cmake").text.contains(" " + path))
       continue;
     if (path.starts_with("examples/")) {
       const size_t name = path.rfind('/') + 1;

@@ -22,7 +22,8 @@ constexpr int64_t kPathTolerance = 40;
 
 // Allocations depend on the compiler and its library, so only the reference build compares them.
 // They include those of the simulated sockets and disks during a broker's turns.
-#if defined(NDEBUG) && !defined(TAFFRAIL_SANITIZED) && !defined(__clang__) && __GNUC__ == 12
+#if defined(NDEBUG) && !defined(TAFFRAIL_SANITIZED) && defined(__clang__) && \
+    __clang_major__ == 19 && _GLIBCXX_RELEASE == 12
 constexpr bool kIsReferenceBuild = true;
 #else
 constexpr bool kIsReferenceBuild = false;
@@ -199,7 +200,7 @@ void rewrite_path_counts(const std::string& path) {
 TEST(PathCountsOfRequests, AreThoseOnRecord) {
   const std::string path = tests::source_dir() + "/tests/broker/limits/path_counts.txt";
   if (std::getenv("TAFFRAIL_REWRITE_GOLDEN") != nullptr) {
-    ASSERT_TRUE(kIsReferenceBuild) << "only a release build of g++ 12 may rewrite " << path;
+    ASSERT_TRUE(kIsReferenceBuild) << "only a release build of clang 19 may rewrite " << path;
     return rewrite_path_counts(path);
   }
   std::ifstream file(path);

@@ -19,9 +19,8 @@ namespace taffrail::posix {
 
 namespace {
 
-// Both satisfy any disk's alignment. Writes split at page boundaries, so cached and direct writes
-// never share a page.
-constexpr uint64_t kCachePage = 4096;
+// This satisfies any disk's alignment.
+constexpr uint64_t kDiskBlockMax = 4096;
 
 // A file system that ignored RWF_DSYNC would not report that, so the flag is used only on those
 // that are known to honour it.
@@ -37,14 +36,14 @@ void DirectWrites::open(int fd) {
   // Whatever the file is called by now.
   Fd opened(::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC));
   if (!opened.valid()) return;
-  uint64_t unit = kCachePage;
+  uint64_t unit = kDiskBlockMax;
 #ifdef STATX_DIOALIGN
   struct statx info{};
   if (::statx(opened.get(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &info) == 0 &&
       (info.stx_mask & STATX_DIOALIGN) != 0)
     unit = std::max(info.stx_dio_offset_align, info.stx_dio_mem_align);
 #endif
-  if (unit == 0 || unit > kCachePage || kCachePage % unit != 0) return;
+  if (unit == 0 || unit > kDiskBlockMax || kDiskBlockMax % unit != 0) return;
   can_sync_ = honours_dsync(opened.get());
   fd_ = std::move(opened);
   unit_ = unit;
@@ -62,9 +61,11 @@ DirectWrites::Step DirectWrites::next_step(int fd, uint64_t position, uint64_t t
   if (unit == 0) return {left, false};
   if (at % unit == 0 && left % unit == 0 && position % unit == 0) return {left, true};
   if (total < kWorthSplitting) return {left, false};
-  if (at % kCachePage != 0) return {std::min(left, kCachePage - at % kCachePage), false};
-  if (left < kCachePage) return {left, false};
-  return {left - left % kCachePage, true};
+  // Writes split at page boundaries, so their cached and direct parts never share a page.
+  const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  if (at % page != 0) return {std::min(left, page - at % page), false};
+  if (left < page) return {left, false};
+  return {left - left % page, true};
 }
 
 uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
@@ -72,9 +73,9 @@ uint64_t read_past_cache(int fd, uint64_t position, MutableBytes into) {
       ::open(fmt::format("/proc/self/fd/{}", fd).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
   uint64_t done = 0;
   while (direct.valid() && done < into.size()) {
-    const uint64_t skip = (position + done) % kCachePage;
+    const uint64_t skip = (position + done) % kDiskBlockMax;
     const uint64_t left = into.size() - done;
-    const StagingBuffer staging(round_up_to(kCachePage, skip + left));
+    const StagingBuffer staging(round_up_to(kDiskBlockMax, skip + left));
     const MutableBytes buffer = staging.bytes();
     const ssize_t got = ::pread(direct.get(), buffer.data(), buffer.size(),
                                 static_cast<off_t>(position + done - skip));

@@ -32,10 +32,8 @@ function(taffrail_precompile name)
   set(launcher ${CMAKE_CXX_COMPILER_LAUNCHER})
   if(taffrail_is_clang)
     list(APPEND flags -fpch-instantiate-templates)
-    # clang's file holds absolute paths, so ccache must neither keep nor read it. ccache reads FILE.sum in its place, and
-    # the headers, which clang lists among the dependencies of each batch.
+    # clang's file holds absolute paths, so ccache must not keep it. cmake/compile gives ccache a checksum to read in its place.
     list(REMOVE_ITEM launcher ${CCACHE})
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/${output}.sum CONTENT "${text}")
   endif()
   add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/${output} DEPENDS ${header} DEPFILE ${header}.d JOB_POOL compilers COMMAND_EXPAND_LISTS
     COMMAND ${launcher} ${CMAKE_CXX_COMPILER} -std=c++23 -DFMT_SHARED ${flags}

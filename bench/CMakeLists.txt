@@ -13,5 +13,6 @@ add_dependencies(taffrail-bench taffrail-ceiling taffrail)
 
 foreach(program taffrail-bench taffrail-ceiling)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-  taffrail_portable(${program} $<TARGET_OBJECTS:${program}>)
+  get_target_property(optimised_objects ${program} LINK_OPTIONS)
+  taffrail_portable(${program} ${optimised_objects} $<TARGET_OBJECTS:${program}>)
 endforeach()

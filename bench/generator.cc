@@ -71,6 +71,9 @@ class Lines {
     const timespec wait{static_cast<time_t>(left),
                         static_cast<long>((left - std::floor(left)) * 1e9)};
     const long n = ::syscall(SYS_epoll_pwait2, epoll_, events, 64, &wait, nullptr, size_t{0});
+    // epoll_wait counts in milliseconds, which would distort the latencies.
+    if (n < 0 && errno != EINTR)
+      die("the benchmarks need the system call epoll_pwait2, which Linux has from version 5.11 on");
     for (int i = 0; i < n; ++i) {
       Line& line = *all_[events[i].data.u32];
       if ((events[i].events & EPOLLOUT) != 0) send(line);

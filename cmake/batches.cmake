@@ -4,13 +4,14 @@
 # counts, and the rest is warm.
 #
 # Every record passes through these sources. They are hot, and the only ones that the quick build of ./dev run optimises.
-set(taffrail_path_sources net/[^/]*$ storage/ consensus/ src/base/ src/runtime/ src/record/ src/posix/ src/partition/ src/queue/ src/json/
-  src/protocol/messages_data src/protocol/wire src/protocol/walks src/protocol/fields src/protocol/frame src/protocol/api
-  src/api/requests/produce src/api/requests/fetch src/api/fetch_sessions src/api/dispatch src/api/common
-  "src/api/requests/share_(fetch|acknowledge)" src/api/share/
-  src/api/routing/jobs src/api/routing/other_shard src/api/access/access src/crypto/tls_session
-  "src/cli/records/(produce|consume|record_)" src/cli/sql/result_)
-set(taffrail_hot_sources ${taffrail_path_sources} sim/world/
+set(taffrail_path_sources net/[^/]*$ "storage/(checkpointer|store|log/|segment/|wal/)" consensus/raft/
+  "consensus/driver/(append|caching|contacts|deadlines|driver|durable|effects|group|heartbeats|send)"
+  src/base/[^/]*$ src/runtime/ src/record/ src/json/ src/partition/[^/]*$ src/partition/producers/
+  "src/posix/(connection|direct_writes|disk|large_blocks|loop|net|posix_runtime|small_blocks|staging_buffer)"
+  "src/protocol/(messages_data|wire|walks|fields|frame|api)" "src/api/requests/(produce|fetch)" "src/api/(fetch_sessions|dispatch|common)"
+  "src/api/routing/(jobs|other_shard)" src/api/access/access src/crypto/tls_session)
+set(taffrail_hot_sources storage/ consensus/ src/base/ src/posix/ src/partition/ src/queue/ sim/world/
+  "src/api/requests/share_(fetch|acknowledge)" src/api/share/ "src/cli/records/(produce|consume|record_)" src/cli/sql/result_
   src/schema/avro/decoder src/schema/avro/encoder src/schema/avro/reals
   src/schema/protobuf/decode src/schema/protobuf/encode src/schema/protobuf/scalars src/schema/protobuf/wire
   "src/query/(datum|expressions|guard|json_|number_functions|record_schema|row|table)" src/client/consumer/fetched
@@ -45,9 +46,10 @@ foreach(class path hot warm cold tests)
     if(NOT matched)
       message(FATAL_ERROR "cmake/batches.cmake: the pattern ${pattern} of the ${class} sources matches no file")
     endif()
+    foreach(source IN LISTS matched)
+      list(APPEND taffrail_classes_of_${source} ${class})
+    endforeach()
   endforeach()
-  list(JOIN taffrail_${class}_sources "|^" taffrail_${class}_sources)
-  string(PREPEND taffrail_${class}_sources "^")
 endforeach()
 
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
@@ -68,6 +70,9 @@ else()
   set(taffrail_cold_flags -Og -g0)
 endif()
 set(taffrail_tests_flags ${taffrail_cold_flags})
+if(TAFFRAIL_QUICK)
+  set(taffrail_hot_flags -O1 -g0)
+endif()
 
 # Most of a source's cost is the standard templates that its neighbours instantiate too, so larger batches make a clean
 # build cheaper. The limit keeps the rebuild after an edit under a minute, and a compiler under 2 GiB.
@@ -75,16 +80,13 @@ set(TAFFRAIL_BATCH_KB 300 CACHE STRING "The most source text that an optimised b
 # With optimisation, the table's template for every request costs as much as a batch. The benchmarks repeat their names.
 set(taffrail_lone_sources "^(src/api/table.cc|bench/)")
 
-# Sets `result` to the class of the source at `path`.
-function(taffrail_class_of result path)
-  set(class warm)
-  foreach(each hot warm cold tests)
-    if(path MATCHES "${taffrail_${each}_sources}")
-      set(class ${each})
-      break()
-    endif()
-  endforeach()
-  if(TAFFRAIL_QUICK AND class MATCHES "hot|warm" AND NOT path MATCHES "${taffrail_path_sources}|^bench/")
+# Sets `result` to the class of the source at `file`.
+function(taffrail_class_of result file)
+  set(classes ${taffrail_classes_of_${file}} warm)
+  list(GET classes 0 class)
+  if(class STREQUAL "path")
+    set(class hot)
+  elseif(TAFFRAIL_QUICK AND NOT file MATCHES "^(bench|tests)/")
     set(class cold)
   endif()
   set(${result} ${class} PARENT_SCOPE)

@@ -1,5 +1,5 @@
 # The coverage of simulated runs (tests/coverage/run). Only the libraries that keep and replicate data count their branches.
-# All others are compiled as in the release, so ccache serves them.
+# All others are compiled as in the preset gcc-release, so ccache serves them once that is built.
 
 if(TAFFRAIL_COVERAGE)
   foreach(library consensus storage partition coordinator group txn queue controller mirror tier node)

@@ -1,7 +1,7 @@
 # The builds that are optimised by a profile: ./dev package and ./dev sim-build. Each is compiled twice in one folder. With
 # TAFFRAIL_PROFILE=generate the program counts what it runs, and with TAFFRAIL_PROFILE=use it is optimised by those counts,
-# across its libraries. Only the batches that match TAFFRAIL_PROFILED take part. All others are compiled as in the release,
-# so ccache serves them. No other program can be linked in such a folder.
+# across its libraries. Only the batches that match TAFFRAIL_PROFILED take part. All others are compiled as in the preset
+# gcc-release, so ccache serves them once that is built. No other program can be linked in such a folder.
 if(NOT TAFFRAIL_PROFILE)
   return()
 endif()

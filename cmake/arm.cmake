@@ -7,3 +7,6 @@ set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 foreach(kind INCLUDE LIBRARY PACKAGE)
   set(CMAKE_FIND_ROOT_PATH_MODE_${kind} ONLY)
 endforeach()
+# The program finds that folder by itself, because it starts its gateway without the variables that would direct qemu there.
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-Wl,--dynamic-linker=${CMAKE_SYSROOT}/lib/ld-linux-aarch64.so.1,--disable-new-dtags \
+  -Wl,-rpath,${CMAKE_SYSROOT}/lib/aarch64-linux-gnu,-rpath,${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu")

@@ -57,7 +57,7 @@ if(TAFFRAIL_SANITIZE)
 endif()
 include(plants)
 find_program(MOLD mold)
-if(MOLD)
+if(MOLD AND NOT CMAKE_CROSSCOMPILING)  # A cross compiler does not find it.
   target_link_options(taffrail_flags INTERFACE -fuse-ld=mold)
 endif()
 

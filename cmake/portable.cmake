@@ -10,6 +10,8 @@ endforeach()
 
 add_library(portable OBJECT EXCLUDE_FROM_ALL deploy/portable/fmt_and_spdlog.cc deploy/portable/glibc.cc)
 target_link_libraries(portable PRIVATE taffrail_flags spdlog::spdlog)
+# LTO makes fmt's tables strong symbols, so the copies here must be weak.
+target_compile_options(portable PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-gnu-unique>)
 
 # taffrail_portable(program object...) adds PROGRAM-portable, which links these objects with the libraries of the program.
 # mold takes a symbol from the first library that has it, and --as-needed then drops the shared twins of the archives.

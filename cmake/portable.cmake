@@ -1,7 +1,8 @@
-# The programs of the tarball (deploy/tarball) contain all third-party libraries, and need only glibc 2.34.
+# The programs of the tarball (deploy/tarball) need only glibc 2.34. They contain all third-party libraries but CRoaring, of which
+# Debian has no archive, and which the tarball holds in lib/taffrail.
 
 set(taffrail_archives)
-foreach(name protobuf re2 sqlite3 yaml expat ssl crypto zstd lz4 snappy z roaring boost_context)
+foreach(name protobuf re2 sqlite3 yaml expat ssl crypto zstd lz4 snappy z boost_context)
   find_library(ARCHIVE_${name} lib${name}.a)
   if(ARCHIVE_${name})
     list(APPEND taffrail_archives ${ARCHIVE_${name}})
@@ -22,5 +23,5 @@ function(taffrail_portable program)
   target_link_options(${program}-portable PRIVATE ${ARGN} -static-libstdc++ -static-libgcc LINKER:--as-needed)
   add_dependencies(${program}-portable ${program})
   set_target_properties(${program}-portable PROPERTIES LINK_DEPENDS ${PROJECT_BINARY_DIR}/${program}
-    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+    RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR} BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH $ORIGIN/../lib/taffrail)
 endfunction()

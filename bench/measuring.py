@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from harness import install
-from harness.cluster import free_port
+from harness.ports import free_port
 from harness.programs import program
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -90,10 +90,7 @@ def listens(port: int) -> bool:
 
 
 def free_ports(count: int) -> list[int]:
-    ports: list[int] = []
-    while len(ports) < count:
-        ports = list({*ports, free_port()})
-    return ports
+    return [free_port() for _ in range(count)]
 
 
 def await_ports(ports: list[int], servers: list[subprocess.Popen[bytes]], log: Path) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from harness import install
-from harness.cluster import free_port
+from harness.ports import free_port
 from harness.load import wait_until
 from harness.programs import program
 from wire.messages import ERRORS, LAYOUTS, Connection, Message, Writer
@@ -182,10 +182,7 @@ def rules_of(user: str) -> Message:
 def started(directory: Path, users: Iterable[str], taffrail: str | None) -> Iterator[Broker]:
     """Runs the program `taffrail`, or Apache Kafka if it is None."""
     directory.mkdir()
-    ports: set[int] = set()
-    while len(ports) < len(LISTENERS):
-        ports.add(free_port())
-    addresses = {name: f"127.0.0.1:{ports.pop()}" for name in LISTENERS}
+    addresses = {name: f"127.0.0.1:{free_port()}" for name in LISTENERS}
     accounts = " ".join(f'user_{user}="{password(user)}"' for user in (ADMIN, *users))
     modules = "org.apache.kafka.common.security"
     file = directory / "server.properties"

@@ -9,7 +9,8 @@ import time
 import urllib.request
 from collections.abc import Callable, Hashable, Iterable
 
-from harness.cluster import Cluster, free_port
+from harness.cluster import Cluster
+from harness.ports import free_port
 from harness.programs import attempt
 from harness.results import Results
 from wire.probe import Probe

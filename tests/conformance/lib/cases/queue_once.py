@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from harness import install
-from harness.cluster import Cluster, free_port
+from harness.cluster import Cluster
+from harness.ports import free_port
 from harness.load import wait_until
 from harness.programs import attempt
 from harness.results import Results

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from harness.clients import pinned
-from harness.cluster import free_port
+from harness.ports import free_port
 from harness.programs import attempt
 from harness.results import Results
 

@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from harness.cluster import free_port
+from harness.ports import free_port
 from harness.load import wait_until
 from wire import peek
 from wire.messages import Message

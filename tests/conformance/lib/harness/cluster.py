@@ -13,10 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from functools import partial
 
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as found:
-        return found.getsockname()[1]
+from harness.ports import free_port
 
 
 class Cluster:

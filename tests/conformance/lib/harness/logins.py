@@ -8,7 +8,8 @@ import secrets
 import subprocess
 import time
 
-from harness.cluster import Cluster, free_port
+from harness.cluster import Cluster
+from harness.ports import free_port
 
 SCRAM_256, SCRAM_512, PLAIN, BEARER = "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"
 CERTIFICATE = "a client certificate"

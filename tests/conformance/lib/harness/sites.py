@@ -11,7 +11,8 @@ from typing import Any
 from confluent_kafka import admin
 
 from harness import install
-from harness.cluster import Cluster, free_port
+from harness.cluster import Cluster
+from harness.ports import free_port
 from harness.load import wait_until
 from harness.logins import SCRAM_512, SECURITY, openssl
 from harness.programs import attempt, program
@@ -124,11 +125,8 @@ class KafkaSite(Site):
         super().__init__(binary, home, "kafka")
         self.java = install.tools(jars)
         self.authority = f"{self.directory}/ca.pem"
-        free: set[str] = set()
-        while len(free) < 9:
-            free.add(f"127.0.0.1:{free_port()}")
         self.addresses, self.inner, self.controllers = (
-            {node: free.pop() for node in (1, 2, 3)} for _ in range(3)
+            {node: f"127.0.0.1:{free_port()}" for node in (1, 2, 3)} for _ in range(3)
         )
 
     def make_certificates(self) -> None:

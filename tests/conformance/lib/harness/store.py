@@ -8,7 +8,7 @@ import time
 from http.client import HTTPConnection
 from pathlib import Path
 
-from harness.cluster import free_port
+from harness.ports import free_port
 from harness.install import EXAMPLES_FOLDER
 from harness.load import wait_until
 from harness.programs import attempt
@@ -24,12 +24,9 @@ WARM_UP_SECONDS = 16
 class Store:
     def __init__(self, directory: str | Path) -> None:
         self.home = Path(directory).absolute() / "seaweedfs"
-        ports: set[int] = set()
-        while len(ports) < 8:
-            ports.add(free_port())
-        self.bucket = seaweedfs.Bucket("logs", ports.pop())
+        self.bucket = seaweedfs.Bucket("logs", free_port())
         self.endpoint = f"http://127.0.0.1:{self.bucket.port}"
-        self.command, self.sockets = seaweedfs.prepare(self.home, self.bucket, ports.pop)
+        self.command, self.sockets = seaweedfs.prepare(self.home, self.bucket, free_port)
         self.credentials_file = self.home / "credentials"
         self.credentials_file.write_text(
             f"aws_access_key_id = {self.bucket.access_key}\n"

@@ -6,6 +6,7 @@
 
 if(taffrail_is_clang)
   set(taffrail_precompiled_ending pch)
+  execute_process(COMMAND ${PROJECT_SOURCE_DIR}/cmake/remove_stale_precompiled ${PROJECT_BINARY_DIR})
 else()
   set(taffrail_precompiled_ending gch)
 endif()

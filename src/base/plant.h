@@ -9,10 +9,10 @@
 
 namespace taffrail {
 
-/// Plants one bug by its id ("R01"), and digs up the one before; empty: none. For the whole
-/// process: a test selects before it starts, and never while another thread runs.
-void select_plant(std::string_view id);
-/// The planted bug; empty if there is none.
+/// Switches on one bug ("R01") or several ("R01,S04"), and switches off all others; empty: none.
+/// For the whole process: a test selects before it starts, and never while another thread runs.
+void select_plant(std::string_view ids);
+/// The ids as select_plant() got them; empty if there are none.
 std::string_view selected_plant();
 /// What every plant's name begins with in the binary that holds it: by that a test finds out
 /// whether one does (tests/plants/binary_test.cc).

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 
 #include "base/plant.h"
 #include "base/text/numbers.h"
@@ -30,8 +31,9 @@ void add_scenario_argument(CLI::App& command, std::string& what) {
 }
 
 void add_plant_option(CLI::App& command, std::string& plant) {
-  command.add_option("--plant", plant,
-                     "Switch on this planted bug, such as R01; needs a build with planted bugs");
+  command.add_option(
+      "--plant", plant,
+      "Switch on these planted bugs, such as R01 or R01,S04; needs a build with planted bugs");
 }
 
 void add_seed_limit_option(CLI::App& command, uint32_t& seconds) {
@@ -72,11 +74,17 @@ Result<> choose_plant(Task& task, Host& host, const std::string& plant) {
 #ifdef TAFFRAIL_PLANTS
   // Each bug leaves its id in the program, behind a mark. Its description or a zero follows.
   const std::string program = TRY(host.read_whole_file(task, host.executable(), 4_GiB));
-  const std::string name = std::string(kPlantMark) + plant;
-  if (!program.contains(name + ' ') && !program.contains(name + '\0'))
-    return fail(
-        Errc::kNotFound,
-        fmt::format("this build holds no planted bug {}: the id is unknown or retired", plant));
+  const std::vector<std::string_view> pieces = split_at(program, kPlantMark);
+  for (const std::string_view id : split_at(plant, ",")) {
+    if (id.empty()) return fail(Errc::kInvalid, fmt::format("--plant {}: an id is empty", plant));
+    const auto is_named = [&](std::string_view piece) {
+      return piece.substr(0, piece.find_first_of(std::string_view(" \0", 2))) == id;
+    };
+    if (std::none_of(pieces.begin() + 1, pieces.end(), is_named))
+      return fail(
+          Errc::kNotFound,
+          fmt::format("this build holds no planted bug {}: the id is unknown or retired", id));
+  }
   select_plant(plant);
   return {};
 #else

@@ -66,8 +66,9 @@ Result<> refuse_journal(Task& task, Session& session, const Journals* journals,
 /// The first of `flags` that was typed, or an empty string.
 std::string first_given(const CLI::App& command, const std::vector<std::string>& flags);
 
-/// Plants that bug for all that this process runs; empty: none. Errors: kUnsupported in a build
-/// without plants, kNotFound if this build does not contain the bug.
+/// Plants these bugs, whose ids are separated by commas, for all that this process runs; empty:
+/// none. Errors: kUnsupported in a build without plants, kNotFound if this build does not contain
+/// one of the bugs, kInvalid for an empty id in a list.
 Result<> choose_plant(Task& task, Host& host, const std::string& plant);
 
 /// The words between the program's name and `run`: {"sim"} for "taffrail sim".

@@ -2,6 +2,7 @@
 
 import json
 import re
+import resource
 import subprocess
 import sys
 import tomllib
@@ -11,6 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 RUN_FAILED = 20  # Exit statuses of `taffrail sim run`.
 GOALS_MISSED = 25
+HALVES = ("tuning", "held-out")
 
 
 @dataclass(frozen=True)
@@ -34,6 +36,12 @@ class Bug:
     suite: str = ""
     test: str = ""
     selected_by: str = ""
+    mend: str = ""
+    half: str = ""
+    scenario: str = ""
+
+    def scenario_path(self) -> Path:
+        return ROOT / f"tests/regressions/scenarios/{self.scenario}.scenario"
 
 
 @dataclass(frozen=True)
@@ -60,16 +68,40 @@ def load(ids: list[str] | None = None) -> list[Bug]:
     return [read_bug(paths[name]) for name in ids or paths]
 
 
-def search(program: str, seeds: range, flags: list[str]) -> Failure | None:
-    """Returns the first run that fails. Exits if the program does not run the seeds."""
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise ValueError(text)
+    return int(text)
+
+
+def cpu_seconds() -> float:
+    """Returns the CPU time of all child processes that have ended."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def oracle_of(violation: str) -> str:
+    oracle = re.match(r"(CHECK (?=I-))?[^ :]+", violation)
+    assert oracle, violation
+    return oracle[0]
+
+
+def failures(program: str, seeds: range, flags: list[str]) -> list[Failure]:
+    """Returns the failures in the order of their seeds. Exits if the seeds cannot be run."""
     command = [program, "sim", "run", "--seeds", f"{seeds.start}..{seeds.stop}", *flags]
     ran = subprocess.run([*command, "-o", "json"], capture_output=True, text=True, errors="replace")
     if ran.returncode in (0, GOALS_MISSED):
-        return None
+        return []
     if ran.returncode != RUN_FAILED:
         sys.exit(f"{' '.join(command)} ended with status {ran.returncode}:\n{ran.stderr}")
-    failed = json.loads(ran.stdout)["failed_seeds"][0]
-    oracle = re.match(r"(CHECK (?=I-))?[^ :]+", failed["violation"])
-    token = re.search(r"sim replay (\S+)", failed["replay"])
-    assert oracle and token, failed
-    return Failure(int(failed["seed"]), oracle[0], token[1])
+    found = []
+    for failed in json.loads(ran.stdout)["failed_seeds"]:
+        token = re.search(r"sim replay (\S+)", failed["replay"])
+        assert token, failed
+        found.append(Failure(int(failed["seed"]), oracle_of(failed["violation"]), token[1]))
+    return found
+
+
+def search(program: str, seeds: range, flags: list[str]) -> Failure | None:
+    """Returns the first run that fails."""
+    return next(iter(failures(program, seeds, flags)), None)

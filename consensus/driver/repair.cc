@@ -74,6 +74,9 @@ Result<> check_same_history(const RaftGroupState& g, const ReplicaId& source, En
     return fail(Errc::kInvalid,
                 fmt::format("entry {} has a different term on this replica", last.index.value));
   if (own || vouched || view.term_at(view.known_from()) == last.term) return {};
+  // Raft's view also hides the terms between two holes.
+  for (const auto& [first, end] : g.log.holes())
+    if (first <= last.index && last.index < end && g.log.term_at(end) == last.term) return {};
   return fail(Errc::kUnavailable,
               fmt::format("that replica has not confirmed entry {}, so its earlier entries may "
                           "differ from the damaged ones",

@@ -2,10 +2,10 @@
 
 #include <fmt/core.h>
 
-#include "admin/access/grants.h"
 #include "admin/epoch_end.h"
 #include "admin/group_lag.h"
 #include "base/printable.h"
+#include "base/text/shell.h"
 
 namespace taffrail::admin {
 namespace {

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/printable.h"
+#include "base/text/shell.h"
 #include "base/text/strings.h"
 #include "controller/commands.h"
 #include "security/address_range.h"
@@ -179,18 +180,6 @@ Result<> check_that_rule_can_apply(const Rule& rule) {
     return fail(Errc::kInvalid, "a name must follow " + rule.principal);
   if (const auto why = why_no_wildcard(rule)) return fail(Errc::kInvalid, *why);
   return {};
-}
-
-std::string shell_word(std::string_view text) {
-  const auto is_plain = [](char c) { return is_alphanumeric(c, "._-:/@"); };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  const bool needs_escapes = printable(text) != text;
-  std::string word = needs_escapes ? "$'" : "'";
-  for (const char c : text)
-    word += needs_escapes && !is_plain(c) ? fmt::format("\\x{:02x}", static_cast<uint8_t>(c))
-            : c == '\''                   ? "'\\''"
-                                          : std::string(1, c);
-  return word + "'";
 }
 
 std::string acl_command(std::string_view verb, const Rule& rule) {

@@ -55,7 +55,5 @@ Result<> check_that_rule_can_apply(const security::Rule& rule);
 
 /// The command for a shell that adds or removes exactly this rule. `verb` is "grant" or "revoke".
 std::string acl_command(std::string_view verb, const security::Rule& rule);
-/// `text` as one word for a shell, without characters that a terminal would obey.
-std::string shell_word(std::string_view text);
 
 }  // namespace taffrail::admin

@@ -6,6 +6,7 @@
 
 #include "admin/access/grants.h"
 #include "base/printable.h"
+#include "base/text/shell.h"
 #include "client/admin/access_admin.h"
 #include "client/admin/token_admin.h"
 #include "client/security.h"

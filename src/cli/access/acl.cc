@@ -6,6 +6,7 @@
 #include "admin/access/grants.h"
 #include "admin/access/rules.h"
 #include "base/ip_address.h"
+#include "base/text/shell.h"
 #include "cli/access/every_broker.h"
 #include "cli/access/refusals.h"
 #include "cli/commands.h"
@@ -121,8 +122,8 @@ Result<ExitCode> acl_revoke(Task& task, Session& session, const AclChange& optio
         // This runs even if nothing was removed, so that repeating the command repeats the check.
         TRY(await_every_broker(task, session, brokers, admin::rules_are_removed(cluster, filters)));
         if (!removed.empty()) return ExitCode::kOk;
-        session.out.suggest(fmt::format("`taffrail acl ls {}` lists the user's rules",
-                                        admin::shell_word(principal)));
+        session.out.suggest(
+            fmt::format("`taffrail acl ls {}` lists the user's rules", shell_word(principal)));
         return fail(Errc::kNotFound, "no broker has such a rule, so nothing was removed");
       });
 }

@@ -7,6 +7,7 @@
 #include "admin/access/users.h"
 #include "admin/survey.h"
 #include "base/base64.h"
+#include "base/text/shell.h"
 #include "cli/access/every_broker.h"
 #include "cli/access/login_file.h"
 #include "cli/access/refusals.h"
@@ -66,7 +67,7 @@ Result<> store_or_warn(Task& task, Session& session, client::Cluster& cluster,
     TRY(session.out.note(task,
                          fmt::format("warning: the password may be set for only one of the two "
                                      "SCRAM mechanisms; run `taffrail user passwd {}`",
-                                     admin::shell_word(change.user))));
+                                     shell_word(change.user))));
   return stored;
 }
 

@@ -2,10 +2,10 @@
 
 #include <fmt/core.h>
 
-#include "admin/access/grants.h"
 #include "admin/queues.h"
 #include "admin/trash.h"
 #include "base/internal_topics.h"
+#include "base/text/shell.h"
 #include "cli/apply/losses.h"
 #include "cli/queue/setup.h"
 #include "client/admin/access_admin.h"
@@ -73,7 +73,7 @@ std::unexpected<Error> refuse_loss(const YamlNode& configs, const ChangedConfig&
           "run "
           "`taffrail {} {}`",
           name, what, command,
-          value ? "-C " + name + "=" + admin::shell_word(*value) : "--default " + name));
+          value ? "-C " + name + "=" + shell_word(*value) : "--default " + name));
 }
 
 /// Checks what no topic can override: the brokers' own configs, and what the trash inherits.
@@ -153,8 +153,7 @@ Result<> check_queue_keeps_data(Task& task, Target& at, const std::string& group
     if (!queue && queue.error().code == Errc::kNotFound) break;
     TRY(configs.blame(queue));
     if (!TRY(endangers_jobs(task, at, queue->topics(), change))) continue;
-    return refuse_loss(configs, change, "unfinished jobs",
-                       "queue alter " + admin::shell_word(group));
+    return refuse_loss(configs, change, "unfinished jobs", "queue alter " + shell_word(group));
   }
   return {};
 }

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "admin/access/grants.h"
 #include "admin/dead_letters.h"
 #include "admin/offset_reset.h"
 #include "admin/redrive_checks.h"
@@ -12,6 +11,7 @@
 #include "admin/stalls.h"
 #include "admin/words.h"
 #include "base/base64.h"
+#include "base/text/shell.h"
 #include "base/text/strings.h"
 #include "base/text/utf8.h"
 #include "cli/access/refusals.h"
@@ -425,7 +425,7 @@ void add_key_and_value(const client::Record& record, Fields& fields) {
 }
 
 std::string queue_command(std::string_view verb, const std::string& name, std::string_view rest) {
-  return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, admin::shell_word(name),
+  return printable(fmt::format("`taffrail queue {} {}{}{}`", verb, shell_word(name),
                                rest.empty() ? "" : " ", rest));
 }
 

@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
-#include "admin/access/grants.h"
 #include "base/nearest_name.h"
 #include "base/printable.h"
+#include "base/text/shell.h"
 #include "base/text/strings.h"
 #include "cli/access/refusals.h"
 #include "cli/base/quantity.h"
@@ -171,8 +171,7 @@ void suggest_after_failed_record(Out& out, const pipe::Options& options, int32_t
       "the records before it are committed. {}To skip it, stop the group's pipes and run:\n    "
       "taffrail group seek {} --topic {} --partition {} --to {}",
       options.errors.empty() ? "With --errors TOPIC, such records go to that topic. " : "",
-      admin::shell_word(options.group), admin::shell_word(options.input), partition,
-      offset.value + 1));
+      shell_word(options.group), shell_word(options.input), partition, offset.value + 1));
 }
 
 Result<> run_pipe(Task& task, Session& session, client::Cluster& cluster,
@@ -210,11 +209,10 @@ std::string grant_for_pipe(const client::Cluster& cluster, const PipeFlags& flag
                      : own->user.empty() || own->is_delegation_token ? "USER"
                                                                      : own->user;
   if (user.starts_with('-') || user.starts_with("User:")) user = "User:" + user;
-  const std::string grant = "taffrail acl grant " + admin::shell_word(user);
+  const std::string grant = "taffrail acl grant " + shell_word(user);
   const auto flag = [](std::string_view name, const std::string& value) -> std::string {
     if (value.empty()) return "";
-    return fmt::format(" {}{}{}", name, value.starts_with('-') ? '=' : ' ',
-                       admin::shell_word(value));
+    return fmt::format(" {}{}{}", name, value.starts_with('-') ? '=' : ' ', shell_word(value));
   };
   const pipe::Options& options = flags.options;
   std::string command = grant + flag("--consumer-of", options.input);

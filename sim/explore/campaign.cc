@@ -26,6 +26,7 @@ std::string CampaignSetup::flags() const {
   for (const auto& [flag, value] : choices)
     text += value == 1 ? " " + flag : fmt::format(" {} {}", flag, value);
   if (!plant.empty()) text += " --plant " + plant;
+  if (!scenarios.empty()) text += " " + scenarios;
   return text.empty() ? "no flags" : text.substr(1);
 }
 
@@ -57,6 +58,17 @@ void Campaign::add(const Campaign& other) {
     add_failures(signatures, signature, group);
 }
 
+std::map<FailureClass, uint64_t> Campaign::failures_by_class(const Model& model) const {
+  std::map<FailureClass, uint64_t> runs;
+  uint64_t others = failed;
+  for (const auto& [signature, group] : signatures) {
+    runs[model.class_of(signature)] += group.count;
+    others -= group.count;
+  }
+  if (others > 0) runs[FailureClass::kSafety] += others;
+  return runs;
+}
+
 uint64_t Campaign::acked_per_mille_median() const {
   uint64_t all = 0;
   for (const auto& [share, runs] : acked) all += runs;
@@ -68,6 +80,7 @@ uint64_t Campaign::acked_per_mille_median() const {
 
 std::vector<std::string> Campaign::missed_rates(
     const std::vector<DeclaredCounter>& counters) const {
+  if (!setup.scenarios.empty()) return {};
   std::vector<std::string> missed;
   uint64_t sending = 0, served = 0;
   for (const auto& [share, runs] : acked) {

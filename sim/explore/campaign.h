@@ -18,6 +18,7 @@ struct CampaignSetup {
   std::string build;  ///< The program and its version: "taffrail sim 0893c37d12ab".
   Choices choices;
   std::string plant;
+  std::string scenarios = {};  ///< VariedModel::description(), if the seeds vary given scenarios.
 
   /// "--groups --plant R01", or "no flags".
   std::string flags() const;
@@ -29,7 +30,8 @@ struct KeptFailure {
   uint64_t seed = 0;
   std::string violation;
   std::string replay;
-  std::string scenario;  ///< The text of its file, which also runs on later builds.
+  std::string scenario;        ///< The text of its file, which also runs on later builds.
+  std::string signature = {};  ///< Only set outside a FailureGroup.
   auto operator<=>(const KeptFailure&) const = default;
 };
 
@@ -62,8 +64,11 @@ struct Campaign {
   /// Adds the sums of `other`, but not its shards.
   void add(const Campaign& other);
 
+  /// The failures of signatures that were not kept count as failures of safety.
+  std::map<FailureClass, uint64_t> failures_by_class(const Model& model) const;
   uint64_t acked_per_mille_median() const;
-  /// A sentence for each rate that the runs have missed by more than chance explains.
+  /// A sentence for each rate that the runs have missed by more than chance explains. Given
+  /// scenarios have no rates.
   std::vector<std::string> missed_rates(const std::vector<DeclaredCounter>& counters) const;
   /// The counters that runs have reported although `counters` does not list them.
   std::vector<std::string> undeclared(const std::vector<DeclaredCounter>& counters) const;

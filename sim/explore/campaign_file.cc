@@ -99,6 +99,7 @@ std::string dumped(const nlohmann::ordered_json& json, int indent) {
 nlohmann::ordered_json with_checksum(const Campaign& campaign) {
   nlohmann::ordered_json json = {{"format", kResultFormat}};
   write_value(json, campaign);
+  if (!campaign.setup.scenarios.empty()) json["scenarios"] = campaign.setup.scenarios;
   const uint32_t checksum = crc32c(as_bytes(dumped(json, -1)));
   json["checksum"] = fmt::format("{:08x}", checksum);
   return json;
@@ -152,7 +153,8 @@ Result<Campaign> parse_campaign(std::string_view text) {
                                             kResultFormat));
   Campaign campaign;
   if (!read_value(json, campaign) || !json.contains("checksum") ||
-      !read_value(json["checksum"], checksum))
+      !read_value(json["checksum"], checksum) ||
+      (json.contains("scenarios") && !read_value(json["scenarios"], campaign.setup.scenarios)))
     return fail(Errc::kInvalid,
                 "the result file is damaged: a field is absent or has a wrong type");
   if (with_checksum(campaign)["checksum"] != checksum)

@@ -229,7 +229,8 @@ std::vector<ExplanationLine> explain(const Recording& recording, const Violation
   const NoteRanking ranking(recording, violation, options);
   const NoteLinks links(recording, ranking.end());
   std::vector<std::string> unmet = options.waits;
-  const bool is_stuck = !unmet.empty() || contains_word("liveness slow-start", violation.invariant);
+  const bool is_stuck =
+      !unmet.empty() || contains_word("liveness slow slow-start", violation.invariant);
   if (is_stuck)
     for (std::string& start : unfinished_starts(links, violation)) {
       std::erase(unmet, start.substr(0, start.find(':')) + ": does not serve");

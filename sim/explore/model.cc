@@ -1,5 +1,7 @@
 #include "sim/explore/model.h"
 
+#include <algorithm>
+
 #include "base/text/numbers.h"
 #include "sim/world/world.h"
 
@@ -9,6 +11,7 @@ void observe(World& world, const RunOptions& options) {
   world.trace().keep_time_line(options.time_line);
   world.record(options.recording);
   world.trace().watch(options.watch_first, options.watch_count);
+  if (options.ends_when_overdue) world.timeout_factor = 1;
 }
 
 void read_world(World& world, RunResult& result) {
@@ -19,6 +22,21 @@ void read_world(World& world, RunResult& result) {
   result.watched = world.trace().watched();
   result.noted.resize(NoteKind::all().size());
   for (const NoteKind* kind : NoteKind::all()) result.noted[kind->slot()] = world.noted(*kind);
+}
+
+TrialPtr Trial::with_seed(uint64_t seed) const {
+  std::vector<Fault> all = faults();
+  uint32_t id = 1;
+  while (std::ranges::count(all, id, &Fault::id) > 0) ++id;
+  all.insert(all.begin(),
+             {.id = id, .kind = FaultKind::kReseed, .amount = static_cast<int64_t>(seed)});
+  return with_faults(std::move(all));
+}
+
+FailureClass Model::class_of(std::string_view signature) const {
+  const std::string_view name = signature.substr(0, signature.find(" ("));
+  const bool is_stuck = name == "liveness" || name == "livelock" || name == "time";
+  return is_stuck ? FailureClass::kLiveness : FailureClass::kSafety;
 }
 
 Result<TrialPtr> Model::from_token(std::string_view token) const {

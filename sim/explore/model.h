@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/violation.h"
 #include "runtime/fiber.h"
+#include "sim/explore/failure_class.h"
 #include "sim/faults/faults.h"
 #include "sim/world/recording.h"
 #include "sim/world/trace.h"
@@ -29,7 +30,7 @@ struct TimeLineFilter {
   Instant from{};               ///< Nothing before; world time.
 };
 
-/// How a run is observed. None of these changes what happens in it.
+/// How a run is observed. None of these changes its course.
 struct RunOptions {
   bool time_line = false;
   TimeLineFilter shown = {};                    ///< What the time line shows.
@@ -37,6 +38,8 @@ struct RunOptions {
   uint64_t watch_count = 0;                     ///< The number of entries to keep.
   std::shared_ptr<StackPool> stacks = nullptr;  ///< Kept from run to run, if given.
   Recording* recording = nullptr;               ///< Receives the notes, if given.
+  /// The run ends as soon as a wait is overdue, which saves time if it is known to stay stuck.
+  bool ends_when_overdue = false;
 };
 
 /// The result of a run. Counts are exact: the same for the same scenario and code.
@@ -84,6 +87,9 @@ class Trial {
   virtual std::string replay_command() const = 0;
   virtual const std::vector<Fault>& faults() const = 0;
   virtual TrialPtr with_faults(std::vector<Fault> faults) const = 0;
+  /// This scenario with other random choices, and without any claim about the course of one run.
+  /// By default it gets a `reseed` at time 0.
+  virtual TrialPtr with_seed(uint64_t seed) const;
   /// This scenario with the simplification of that number, such as one client fewer. It is null if
   /// the number is past the last one, and prints the same text if nothing is left to simplify.
   virtual TrialPtr simpler(size_t number) const = 0;
@@ -119,6 +125,9 @@ class Model {
   virtual std::vector<ModelFlag> flags() const { return {}; }
   /// Every counter that a run may raise, with the rates that hold under these flags.
   virtual std::vector<DeclaredCounter> counters(const Choices&) const { return {}; }
+  /// By default the names `liveness`, `livelock` and `time` are failures of liveness, and all
+  /// others of safety. `signature` is as RunSummary::signature.
+  virtual FailureClass class_of(std::string_view signature) const;
 
   virtual TrialPtr draw(uint64_t seed, const Choices& choices) const = 0;
   /// The reverse of Trial::token(). By default a token is a seed. Errors: kInvalid.

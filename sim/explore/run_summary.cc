@@ -62,10 +62,13 @@ RunSummary RunSummary::failed(const Trial& trial, std::string signature, std::st
   return run;
 }
 
-std::string RunSummary::print() const {
+std::string RunSummary::print(const Model* model) const {
   std::string out = fmt::format("{{\"seed\":{},\"violation\":", seed);
   append_quoted(out, violation);
   append_quoted(out += ",\"signature\":", signature);
+  if (model != nullptr)
+    out += fmt::format(R"(,"class":"{}")",
+                       violation.empty() ? "" : name_of(model->class_of(signature)));
   append_quoted(out += ",\"replay\":", replay);
   append_quoted(out += ",\"hash\":", hash);
   out += fmt::format(R"(,"events":{},"simulated_ns":{},"sent":{},"acknowledged":{})", events,

@@ -32,8 +32,9 @@ struct RunSummary {
   static RunSummary of(const Trial& trial, const RunResult& result);
   /// The summary of a run that did not finish.
   static RunSummary failed(const Trial& trial, std::string signature, std::string violation);
-  /// One line of JSON, and back. parse() returns nothing for any other line.
-  std::string print() const;
+  /// One line of JSON, and back. parse() returns nothing for any other line. With a model, the line
+  /// has the field `class`, which is empty if the run has passed.
+  std::string print(const Model* model = nullptr) const;
   static std::optional<RunSummary> parse(std::string_view line);
 };
 

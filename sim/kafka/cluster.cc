@@ -30,6 +30,23 @@ Partition* newest_leader(const SimCluster& cluster, const PartitionKey& key) {
   return leader;
 }
 
+std::optional<ShardId> uninformed_shard(taffrail::Node& node, const Partition& leader) {
+  for (BrokerShard* shard : node.shards())
+    if (const Leadership* known = shard->leaders().find(leader.key());
+        known == nullptr || known->epoch != leader.epoch() ||
+        known->leader != leader.group()->raft().self().node)
+      return shard->runtime().shard();
+  return std::nullopt;
+}
+
+bool has_to_hand_over(const ClusterImage& image, BrokerId leader, const PartitionRecord& partition,
+                      const std::vector<bool>& counts) {
+  const auto takes_over = [&](const ReplicaId& r) {
+    return counts.at(static_cast<size_t>(r.node.value) - 1) && takes_replicas(image, r.node);
+  };
+  return !takes_replicas(image, leader) && std::ranges::any_of(partition.replicas, takes_over);
+}
+
 }  // namespace
 
 struct SimCluster::Process {
@@ -100,8 +117,11 @@ SimCluster::SimCluster(World& world, ClusterOptions options)
     if (i >= options_.starts.size())
       world_.start(brokers_[i], std::move(main));
     else
-      world_.after(options_.starts[i],
-                   [this, i, m = std::move(main)] { world_.start(brokers_[i], m); });
+      world_.after(options_.starts[i], [this, i, m = std::move(main)] {
+        // The end of an earlier fault has given the machine an empty process.
+        if (world_.up(brokers_[i])) world_.kill(brokers_[i]);
+        world_.start(brokers_[i], m);
+      });
   }
   for (const NodeId id : clients_) world_.start(id);
 }
@@ -253,7 +273,11 @@ bool SimCluster::await_serving(Duration limit) {
       limit);
 }
 
-std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
+// The amount counts the brokers and partitions that have yet to pass, and below them the offsets
+// that replicas lack.
+std::string SimCluster::why_unsettled(const std::vector<bool>& counts, uint64_t& amount) const {
+  constexpr uint64_t kStep = uint64_t{1} << 32;
+  amount = UINT64_MAX;
   const ClusterImage* image = nullptr;
   for (uint32_t i = 0; i < options_.brokers; ++i) {
     if (!counts[i] || left(i)) continue;
@@ -268,6 +292,7 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
       return "the brokers' images of group 0 differ:" + commits;
     }
     image = &mine;
+    amount -= kStep;
   }
   for (uint32_t i = 0; i < options_.brokers; ++i) {
     const BrokerId id = id_of_broker(i);
@@ -278,6 +303,7 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
   }
   // A replica of a busy partition is often behind, which must not hide a lasting reason.
   std::string behind;
+  uint64_t lag = 0;
   for (const auto& [id, topic] : image->topics()) {
     if (topic.name == kStuckName) continue;
     for (size_t p = 0; p < topic.partitions.size(); ++p) {
@@ -285,23 +311,15 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
       Partition* leader = newest_leader(*this, key);
       if (leader == nullptr || !leader->high_watermark_is_current())
         return fmt::format("{}-{} has no leader", topic.name, p);
-      const auto takes_over = [&](const ReplicaId& r) {
-        return counts.at(static_cast<size_t>(r.node.value) - 1) && takes_replicas(*image, r.node);
-      };
       if (const BrokerId on = leader->group()->raft().self().node;
-          !takes_replicas(*image, on) &&
-          std::ranges::any_of(topic.partitions[p].replicas, takes_over))
+          has_to_hand_over(*image, on, topic.partitions[p], counts))
         return fmt::format("broker {} is to give up its leaderships, and leads {}-{}", on.value,
                            topic.name, p);
-      for (uint32_t i = 0; i < options_.brokers; ++i) {
-        if (!counts[i] || left(i)) continue;
-        for (BrokerShard* shard : node(i)->shards())
-          if (const Leadership* known = shard->leaders().find(key);
-              known == nullptr || known->epoch != leader->epoch() ||
-              known->leader != leader->group()->raft().self().node)
-            return fmt::format("shard {} of broker {} does not know who leads {}-{}",
-                               shard->runtime().shard().value, i + 1, topic.name, p);
-      }
+      for (uint32_t i = 0; i < options_.brokers; ++i)
+        if (const auto shard =
+                counts[i] && !left(i) ? uninformed_shard(*node(i), *leader) : std::nullopt)
+          return fmt::format("shard {} of broker {} does not know who leads {}-{}", shard->value,
+                             i + 1, topic.name, p);
       // A move can finish if all target replicas and a majority of the source replicas are up.
       const PartitionRecord& record = topic.partitions[p];
       const auto there = [&](const ReplicaId& r) {
@@ -322,29 +340,42 @@ std::string SimCluster::unsettled(const std::vector<bool>& counts) const {
             other->group()->leader() != leader->group()->raft().self().node)
           return fmt::format("broker {} does not follow the leader of {}-{}, whose members are {}",
                              i + 1, topic.name, p, leader->group()->configuration().text());
-        if (other->epoch() != leader->epoch() ||
-            other->view().high_watermark != leader->view().log_end)
-          behind = fmt::format("broker {} is behind on {}-{}: {} of {}", i + 1, topic.name, p,
-                               other->view().high_watermark.value, leader->view().log_end.value);
+        const int64_t has = other->view().high_watermark.value;
+        const int64_t end = leader->view().log_end.value;
+        if (other->epoch() == leader->epoch() && has == end) continue;
+        behind =
+            fmt::format("broker {} is behind on {}-{}: {} of {}", i + 1, topic.name, p, has, end);
+        lag += static_cast<uint64_t>(std::abs(end - has));
       }
+      amount -= kStep;
     }
   }
+  amount = lag;
   return behind;
+}
+
+std::optional<Missing> SimCluster::unsettled(const std::vector<NodeId>& who) const {
+  std::vector<bool> counts(options_.brokers, who.empty());
+  for (uint32_t i = 0; i < options_.brokers; ++i)
+    if (std::find(who.begin(), who.end(), brokers_[i]) != who.end()) counts[i] = true;
+  uint64_t amount = 0;
+  std::string why = why_unsettled(counts, amount);
+  if (why.empty()) return std::nullopt;
+  return Missing(std::move(why), amount);
 }
 
 std::optional<std::string> SimCluster::await_settled(Duration limit,
                                                      const std::vector<NodeId>& who) {
-  std::vector<bool> counts(options_.brokers, who.empty());
-  for (uint32_t i = 0; i < options_.brokers; ++i)
-    if (std::find(who.begin(), who.end(), brokers_[i]) != who.end()) counts[i] = true;
   // Asked at intervals: the question itself walks all partitions.
-  const Instant end = world_.now() + limit;
-  for (;;) {
-    std::string why = unsettled(counts);
-    if (why.empty()) return std::nullopt;
-    if (world_.now() >= end || world_.failure()) return why;
-    world_.run_for(50_ms);
+  for (const Instant end = world_.now() + limit;; world_.run_for(50_ms)) {
+    const std::optional<Missing> missing = unsettled(who);
+    if (!missing) return std::nullopt;
+    if (world_.now() >= end || world_.failure()) return missing->why.text;
   }
+}
+
+std::optional<Violation> SimCluster::settle(std::string_view name, const std::vector<NodeId>& who) {
+  return Wait(world_, name, kUsualSettling).until([&] { return unsettled(who); });
 }
 
 }  // namespace taffrail::sim

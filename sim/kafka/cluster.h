@@ -13,6 +13,7 @@
 #include "client/metadata.h"
 #include "node/node.h"
 #include "settings/node_config.h"
+#include "sim/kafka/wait.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {
@@ -47,6 +48,7 @@ class SimCluster {
  public:
   static constexpr uint16_t kKafkaPort = 9092;
   static constexpr uint16_t kInternalPort = 9093;
+  static constexpr Duration kUsualSettling = 30_s;
 
   /// Adds the machines to `world` and starts the brokers. `world` outlives the cluster.
   SimCluster(World& world, ClusterOptions options);
@@ -118,11 +120,14 @@ class SimCluster {
 
   /// Until every broker serves. False after `limit`.
   [[nodiscard]] bool await_serving(Duration limit);
-  /// Waits until every partition that group 0 knows has one leader that all its live brokers agree
-  /// on, and every replica has caught up with it, and brokers that are to retire have (I-M4).
+  /// Returns nothing if every partition that group 0 knows has one leader that all its live brokers
+  /// agree on, every replica has caught up with it, and brokers that are to retire have (I-M4).
   /// Checks only the brokers in `who`, which must be a majority of each group; empty means all.
-  /// Returns the reason if that does not happen within `limit`.
+  std::optional<Missing> unsettled(const std::vector<NodeId>& who = {}) const;
+  /// Waits for that, and returns the reason if it does not happen within `limit`.
   std::optional<std::string> await_settled(Duration limit, const std::vector<NodeId>& who = {});
+  /// Requires it. `name` is that of the Wait.
+  std::optional<Violation> settle(std::string_view name, const std::vector<NodeId>& who = {});
 
   /// Called after every step of every Raft group, and before each of its messages leaves.
   RaftLook on_step;
@@ -146,7 +151,8 @@ class SimCluster {
     return std::max<uint32_t>(1, static_cast<uint32_t>(options_.config.data_dirs.size()));
   }
   NodeConfig config_of(uint32_t i, NodeId machine) const;
-  std::string unsettled(const std::vector<bool>& counts) const;
+  /// `amount` is set to an amount that falls as the cluster settles.
+  std::string why_unsettled(const std::vector<bool>& counts, uint64_t& amount) const;
 
   World& world_;
   ClusterOptions options_;

@@ -1,5 +1,6 @@
 #include "sim/kafka/model.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/text/strings.h"
@@ -51,6 +52,12 @@ class KafkaTrial final : public Trial {
     changed.faults = std::move(faults);
     return trial_of(std::move(changed));
   }
+  TrialPtr with_seed(uint64_t seed) const override {
+    Scenario changed = scenario_;
+    changed.seed = seed;
+    changed.expected.clear();
+    return trial_of(std::move(changed));
+  }
   TrialPtr simpler(size_t number) const override {
     Scenario changed = scenario_;
     return simplify(changed, number) ? trial_of(std::move(changed)) : nullptr;
@@ -90,6 +97,23 @@ std::vector<ModelFlag> KafkaModel::flags() const {
       {"--stretch", "Spread the faults and operations over this many times the simulated time",
        Scenario::kStretchMax},
   };
+}
+
+FailureClass KafkaModel::class_of(std::string_view signature) const {
+  const std::string_view name = signature.substr(0, signature.find(" ("));
+  const auto is_one_of = [name](std::initializer_list<std::string_view> names) {
+    return std::ranges::count(names, name) > 0;
+  };
+  if (is_one_of({"harness", "unreached"})) return FailureClass::kHarness;
+  if (is_one_of({"slow", "slow-start", "stuck-decommission", "I-L3", "I-M13"}) ||
+      signature.ends_with(" (late)"))
+    return FailureClass::kSlow;
+  // The cause of I-F7 and I-O5 is the step that an operator cannot complete.
+  if (is_one_of({"balance-endless", "no-leader-return", "unrepaired", "useless-advice", "I-N7",
+                 "I-Q1"}) ||
+      (is_one_of({"I-F7", "I-O5"}) && name != signature))
+    return FailureClass::kLiveness;
+  return Model::class_of(signature);
 }
 
 TrialPtr KafkaModel::draw(uint64_t seed, const Choices& choices) const {

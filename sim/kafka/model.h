@@ -14,6 +14,7 @@ class KafkaModel final : public Model {
   std::string version() const override { return version_; }
   std::vector<ModelFlag> flags() const override;
   std::vector<DeclaredCounter> counters(const Choices& choices) const override;
+  FailureClass class_of(std::string_view signature) const override;
   TrialPtr draw(uint64_t seed, const Choices& choices) const override;
   Result<TrialPtr> from_token(std::string_view token) const override;
   Result<TrialPtr> parse(std::string_view text, std::vector<std::string>& warnings) const override;

@@ -47,6 +47,10 @@ class Engine {
 
   Trace trace;
   Tape tape;
+  /// The end of the last turn, message or hold that a fault has made longer.
+  Instant slowed_until{};
+  /// The same for the operations of disks.
+  Instant disks_slowed_until{};
 
  private:
   struct Event {

@@ -261,6 +261,8 @@ void Machine::run_slice(Shard& shard) {
     const Duration cost{cpu.slice.base.ns +
                         shard.draws.draw_between(0, cpu.slice.jitter.ns, "what a turn costs")};
     shard.busy_until = world.now() + cost * slow_factor + shard.looked;
+    if (slow_factor > 1)
+      world.engine_.slowed_until = std::max(world.engine_.slowed_until, shard.busy_until);
   }
   if (shard.scheduler.has_ready() || !shard.mail.empty()) wake(shard, world.now());
   wake_for_timers(shard);

@@ -134,6 +134,8 @@ void SimDisk::perform(Task& task, Instant at, Finish&& finish, Died&& died) {
   };
   Call call(*this, next_op_++, finish, died);
   engine_.push(at, *this, call.id, 0);
+  if (engine_.now() < std::max({slow_until_, stuck_until_, no_descriptors_until_}))
+    engine_.disks_slowed_until = std::max(engine_.disks_slowed_until, at);
   call.done.wait_through(task);
 }
 

@@ -229,11 +229,12 @@ Instant SimNet::carry(Link& l, uint64_t bytes) {
   __extension__ using Wide = unsigned __int128;
   const Delay& latency = l.near ? knobs_.loopback : knobs_.latency;
   const Duration flight{latency.base.ns + l.draws.draw_between(0, latency.jitter.ns, "latency")};
-  if (bytes == 0) return engine_.now() + flight * l.factor;
   const auto wire =
       static_cast<int64_t>(static_cast<Wide>(bytes) * 1'000'000'000 / knobs_.bytes_per_second);
-  l.free_at = std::max(l.free_at, engine_.now()) + Duration{wire} * l.factor;
-  return l.free_at + flight * l.factor;
+  if (bytes > 0) l.free_at = std::max(l.free_at, engine_.now()) + Duration{wire} * l.factor;
+  const Instant arrival = (bytes > 0 ? l.free_at : engine_.now()) + flight * l.factor;
+  if (l.factor > 1) engine_.slowed_until = std::max(engine_.slowed_until, arrival);
+  return arrival;
 }
 
 void SimNet::push(Instant at, What what, uint64_t id, uint64_t arg) {

@@ -33,6 +33,8 @@ const char* kind_name(StreamKind kind) {
       return "socket";
     case StreamKind::kEntropy:
       return "entropy";
+    case StreamKind::kVariation:
+      return "variation";
     case StreamKind::kTest:
       return "test";
   }

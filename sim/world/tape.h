@@ -32,6 +32,7 @@ enum class StreamKind : uint8_t {
   kSocket = 12,     ///< a: node. Partial reads and the like.
   kTest = 13,       ///< For the code that drives the world.
   kEntropy = 14,    ///< Keys the world's Entropy.
+  kVariation = 15,  ///< The changes to a given scenario.
 };
 
 struct StreamId {

@@ -300,6 +300,7 @@ void World::slow(NodeId node, uint32_t factor) {
 
 void World::hold(NodeId node, Task& fiber, Duration duration) {
   fiber.scheduler().hold(fiber, nodes_[node.value]->clock.mono(now() + duration));
+  engine_.slowed_until = std::max(engine_.slowed_until, now() + duration);
 }
 
 void World::jump_clock(NodeId node, Duration by) {

@@ -7,6 +7,7 @@
 //   if (world.run_until([&] { return ...; }, 20_s)) world.power_cut(a);
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -138,6 +139,9 @@ class World {
   /// Every link carries again, every disk works again, every clock runs straight, every paused node
   /// goes on. What is damaged, down or lost stays so.
   void heal();
+  /// The end of the last operation that a fault has delayed so far. A heal does not release a sync
+  /// that already hangs, so this may lie long after it.
+  Instant quiet_from() const { return std::max(engine_.slowed_until, engine_.disks_slowed_until); }
 
   // Looking. None of these changes what happens.
 
@@ -171,6 +175,10 @@ class World {
   const std::optional<Violation>& failure() const { return failure_; }
   /// Ends the run: a checker found something. The first reason stays.
   void fail_run(Violation why);
+  /// The first goal that took longer than usual. The run goes on, and may report it at its end.
+  std::optional<Violation> lateness;
+  /// A wait fails after it has made no progress for so many times its usual time.
+  int64_t timeout_factor = 10;
   /// What a failing CHECK prints behind its message, to run this again; "seed <n>" unless set.
   void set_replay_token(std::string token) { replay_token_ = std::move(token); }
   const std::string& replay_token() const { return replay_token_; }

@@ -183,7 +183,7 @@ TEST(Variety, WorkersOfQueuesVaryEveryFieldOfTheirRequests) {
   shape.config.groups.share.session_timeout = 1_s;
   World world(1);
   SimCluster cluster(world, shape);
-  WhiteBox inside(cluster, true);
+  WhiteBox inside(cluster);
   cluster.observe_clients = [&](const Endpoint&, const std::string&) {
     return std::make_unique<QueueFieldTap>(is_varied);
   };

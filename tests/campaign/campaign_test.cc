@@ -116,6 +116,21 @@ TEST(Campaign, KeepsTheFiveCheapestFailuresOfAHundredSignatures) {
   EXPECT_EQ(group.cheapest[1].scenario, "seed 900 size 100\n");
 }
 
+TEST(Campaign, ToleratesOneSlowRunInTenThousandSeeds) {
+  using enum FailureClass;
+  EXPECT_THAT(failing_classes({{kSlow, 1}}, 1, {}), IsEmpty());
+  EXPECT_THAT(failing_classes({{kSlow, 1}, {kHarness, 1}}, 10'000, {}),
+              ElementsAre(kSlow, kHarness));
+  EXPECT_THAT(failing_classes({{kSlow, 2}, {kLiveness, 1}}, 10'001, {}), ElementsAre(kLiveness));
+  EXPECT_THAT(failing_classes({{kSlow, 1}, {kSafety, 9}}, 10'000, {kSlow}), ElementsAre(kSlow));
+}
+
+TEST(Campaign, CountsFailuresWhoseSignatureWasDroppedAsFailuresOfSafety) {
+  EXPECT_THAT(campaign_of({0, 4500}).failures_by_class(ToyModel()),
+              ElementsAre(testing::Pair(FailureClass::kSafety, 500u),
+                          testing::Pair(FailureClass::kLiveness, 1000u)));
+}
+
 TEST(Campaign, NamesStepsNeverTakenAndCountersNeverDeclared) {
   const Campaign campaign = campaign_of({0, 4});
   EXPECT_THAT(campaign.never_noted(), Contains("toy.never"));

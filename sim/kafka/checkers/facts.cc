@@ -51,6 +51,11 @@ Violation in_partition(Violation violation, const std::string& partition) {
   return violation;
 }
 
+Violation as_late(Violation violation) {
+  violation.cause = "late";
+  return violation;
+}
+
 Violation completed(Violation violation) {
   if (violation.invariant == "liveness" && violation.cause.empty())
     violation.cause = cause_in(violation.text);

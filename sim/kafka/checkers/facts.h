@@ -23,4 +23,8 @@ Violation in_partition(Violation violation, const std::string& partition);
 /// numbers: "broker N does not serve".
 Violation completed(Violation violation);
 
+/// Marks a missed upper bound on time, of an invariant that also has other parts. Its class is
+/// `slow`.
+Violation as_late(Violation violation);
+
 }  // namespace taffrail::sim

@@ -11,7 +11,7 @@ namespace taffrail::sim {
 /// Runs `oracle` in a fiber on `machine`. If the machine stops, the oracle ends without a verdict.
 /// If the oracle hangs, the run fails, and so the fiber never resumes after this call.
 inline void inspect_on(World& world, NodeId machine, std::function<void(Task&, Runtime&)> oracle) {
-  constexpr Duration kLimit = 600_s;
+  constexpr Duration kLimit = 3'000_s;  // It outlasts any Wait inside the oracle.
   const uint64_t life = world.incarnation(machine);
   if (world.try_fiber(machine, std::move(oracle), kLimit) || world.failure()) return;
   if (world.up(machine) && world.incarnation(machine) == life)

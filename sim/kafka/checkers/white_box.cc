@@ -16,7 +16,7 @@
 
 namespace taffrail::sim {
 
-WhiteBox::WhiteBox(SimCluster& cluster, bool prompt) : cluster_(cluster), prompt_(prompt) {
+WhiteBox::WhiteBox(SimCluster& cluster) : cluster_(cluster) {
   cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) { look(key, sent); };
   ledger_.committed = [this] {
     std::map<PartitionKey, LossLedger::Committed> all;
@@ -513,8 +513,11 @@ std::optional<Violation> WhiteBox::check_recovery(uint32_t broker) {
   return std::nullopt;
 }
 
+// A broker owes nothing by a deadline while it is paused, or while a processor, link or fiber is
+// slow.
 bool WhiteBox::is_stalled(uint32_t broker) const {
-  return cluster_.world().paused(cluster_.broker(broker)) || (holds_fiber && holds_fiber(broker));
+  World& world = cluster_.world();
+  return world.paused(cluster_.broker(broker)) || world.engine().slowed_until > looked_;
 }
 
 // I-S10: a failed data directory, other than the first, stops only its own replicas. It must do so
@@ -539,12 +542,12 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
       continue;
     }
     const Instant since = failing_.try_emplace(key, world.now()).first->second;
-    if (prompt_ && world.now() > since + kAllowed)
-      return violated("I-S10 a disk fails alone",
-                      "broker {} has kept {} replicas on a directory that failed {} "
-                      "ms ago ({})",
-                      broker + 1, shard->partitions().size(), (world.now() - since).ms(),
-                      shard->directory_failure());
+    if (world.now() > since + kAllowed)
+      return as_late(violated("I-S10 a disk fails alone",
+                              "broker {} has kept {} replicas on a directory that failed {} "
+                              "ms ago ({})",
+                              broker + 1, shard->partitions().size(), (world.now() - since).ms(),
+                              shard->directory_failure()));
   }
   return std::nullopt;
 }
@@ -553,7 +556,6 @@ std::optional<Violation> WhiteBox::check_directories(uint32_t broker) {
 // election timeouts plus the delay of messages in flight. The time counts anew for each term,
 // because an election may succeed on links that are up only between two checks.
 std::optional<Violation> WhiteBox::check_lonely(uint32_t broker) {
-  if (!prompt_) return std::nullopt;
   World& world = cluster_.world();
   const NodeId me = cluster_.broker(broker);
   const auto reaches = [&](uint32_t other) {
@@ -689,13 +691,12 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   const Duration allowed =
       partition.group()->raft().options().election_timeout_max * (6 + 4 * unfit) +
       (latency.base + latency.jitter) * 8 + 1_s;
-  if (prompt_ && bad.takes &&
-      (bad.has_tried ? has_grown && looked > *bad.takes + allowed
-                     : world.now() > *bad.takes + allowed))
-    return violated("I-S11 a bad disk",
-                    "broker {} leads {} on a disk that has been slow for {} ms, and takes "
-                    "records",
-                    broker + 1, partition.key().text(), (world.now() - bad.since).ms());
+  if (bad.takes && (bad.has_tried ? has_grown && looked > *bad.takes + allowed
+                                  : world.now() > *bad.takes + allowed))
+    return as_late(violated("I-S11 a bad disk",
+                            "broker {} leads {} on a disk that has been slow for {} ms, and takes "
+                            "records",
+                            broker + 1, partition.key().text(), (world.now() - bad.since).ms()));
   return std::nullopt;
 }
 
@@ -706,8 +707,8 @@ std::optional<Violation> WhiteBox::check_freeing(uint32_t broker, const Log& log
   Store& store = log.store();
   const SegmentSet* files = log.disk_full() ? &store.parts_of(log).segments : nullptr;
   if (files == nullptr || files->all().empty() ||
-      files->all().front()->next() > log.first_index() || !prompt_ || !holds_fiber ||
-      is_stalled(broker) || store.wal().failed() || !store.checkpointer().is_running() ||
+      files->all().front()->next() > log.first_index() || is_stalled(broker) ||
+      store.wal().failed() || !store.checkpointer().is_running() ||
       !store.checkpointer().wants_unlink() || store.checkpointer().files_are_locked()) {
     unfreed_.erase(key);
     return std::nullopt;
@@ -721,9 +722,9 @@ std::optional<Violation> WhiteBox::check_freeing(uint32_t broker, const Log& log
     return std::nullopt;
   unfreed.seen = now;
   if (++unfreed.looks <= 30) return std::nullopt;
-  return violated("I-S11 a bad disk",
-                  "broker {} keeps {} on a full disk, although the log starts after it", broker + 1,
-                  oldest.path());
+  return as_late(violated("I-S11 a bad disk",
+                          "broker {} keeps {} on a full disk, although the log starts after it",
+                          broker + 1, oldest.path()));
 }
 
 std::optional<Violation> WhiteBox::check_now() {
@@ -757,12 +758,13 @@ std::optional<Violation> WhiteBox::check_now() {
         if (auto violation = check_start_follows(i, *partition)) return violation;
       }
   }
+  looked_ = cluster_.world().now();
   return std::nullopt;
 }
 
 // I-N4: a connection that its client has closed is forgotten.
 std::optional<Violation> WhiteBox::check_left_behind() {
-  const auto left = [this]() -> std::optional<Violation> {
+  const auto left = [this]() -> std::optional<Missing> {
     for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
       size_t open = 0;
       ByteCount held = 0;
@@ -778,8 +780,7 @@ std::optional<Violation> WhiteBox::check_left_behind() {
     }
     return std::nullopt;
   };
-  if (cluster_.world().run_until([&] { return !left(); }, 5_s)) return std::nullopt;
-  return left();
+  return Wait(cluster_.world(), "closed connections", 5_s).until(left);
 }
 
 }  // namespace taffrail::sim

@@ -19,16 +19,13 @@ namespace taffrail::sim {
 
 class WhiteBox {
  public:
-  /// Looks after every step of Raft from now on. `prompt`: no fault makes a broker or a link slow.
-  WhiteBox(SimCluster& cluster, bool prompt);
+  /// Looks after every step of Raft from now on.
+  explicit WhiteBox(SimCluster& cluster);
   ~WhiteBox();
 
   /// Whether nothing but a clock has troubled the brokers lately: groups keep their leaders then
   /// (I-K1).
   std::function<bool(const PartitionKey&, Instant)> calm;
-
-  /// Whether a fault holds a fiber of that broker now. The broker then owes nothing by a deadline.
-  std::function<bool(uint32_t)> holds_fiber;
 
   /// The run's only fault is a full disk. Log starts must then move on it too (I-S11).
   bool only_fills_a_disk = false;
@@ -158,7 +155,7 @@ class WhiteBox {
   SimCluster& cluster_;
   /// Shared with partitions, which may outlive this checker.
   const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
-  bool prompt_;
+  Instant looked_{};  ///< The time of the last check_now().
   LossLedger ledger_{cluster_, *applied_};
   std::set<std::string> lied_to_;
   /// By broker that reaches no quorum, and by each of its leaderships: since when.

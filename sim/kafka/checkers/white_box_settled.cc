@@ -155,14 +155,15 @@ std::optional<Violation> WhiteBox::check_identity(uint32_t broker) const {
     std::optional<std::string> said;
     for (const std::string_view name : {kIdentityFile, kIdentityCopyFile}) {
       const Result<InodeRef> file = world.disk(node, d).image().find(name);
-      // The start that missed it may have found no way to write it: it goes on, and the next one
-      // tries again.
-      if (!file && could_not_restore(world.disk(node, d))) break;
+      const std::string text = file ? (*file)->read_durable(0, (*file)->size()) : "";
+      // The start that missed the copy, or its end, may have found no way to write it. That broker
+      // goes on, and its next start tries again.
+      const bool is_taken = said && text.size() < said->size() && said->starts_with(text);
+      if (is_taken && could_not_restore(world.disk(node, d))) break;
       if (!file)
         return violated("I-S13 identity", "broker {} has no {} in its directory {}", broker + 1,
                         name, d + 1);
       if ((*file)->harmed(0, (*file)->size())) break;
-      const std::string text = (*file)->read_durable(0, (*file)->size());
       if (said && *said != text)
         return violated("I-S13 identity",
                         "{} of broker {} in its directory {} says something else than {}", name,

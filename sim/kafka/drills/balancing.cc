@@ -53,7 +53,7 @@ class BalancingOperator final : public ClientActivity {
   void set_for_a_while(const Configs& set, const Configs& reset, Duration duration);
   void crowd_disks(const Fault& fault);
   Result<> include_old_topics(Client& c);
-  Result<protocol::BalancingStatus> await_end(Client& c);
+  Result<> await_end(Client& c);
   bool may_stay_paused(const std::string& reason) const;
 
   const Scenario& scenario_;
@@ -148,7 +148,7 @@ bool BalancingOperator::may_stay_paused(const std::string& reason) const {
   return reason.ends_with(" is drained") || (scenario_.replicas < 3 && reason.ends_with("damaged"));
 }
 
-Result<protocol::BalancingStatus> BalancingOperator::await_end(Client& c) {
+Result<> BalancingOperator::await_end(Client& c) {
   client::BalanceAdmin admin(c.view);
   Configs normal = throttles(std::nullopt);
   normal["taffrail.balance"] = "true";
@@ -159,10 +159,17 @@ Result<protocol::BalancingStatus> BalancingOperator::await_end(Client& c) {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.serving(i))
       housekeeping = cluster_.node(i)->context().config().housekeeping_interval;
-  for (const Instant limit = c.in(40_s + housekeeping * 10);;) {
+  for (Wait wait(world_, "balancer", 40_s + housekeeping * 10);;) {
     const protocol::BalancingStatus status = TRY(admin.describe(c.task, c.in(5_s)));
-    if (status.state == "balanced" || may_stay_paused(status.reason) || c.runtime.now() >= limit)
-      return status;
+    if (status.state == "balanced") blame(find_imbalance(cluster_.newest_controller()->image()));
+    if (status.state == "balanced" || may_stay_paused(status.reason)) return {};
+    const Violation endless = violated(
+        "balance-endless", "the balancer is still {} with {} moves running and {} waiting. {}",
+        status.state, status.running_moves, status.waiting_moves, status.reason);
+    if (auto stuck = wait.see(endless)) {
+      blame(std::move(stuck));
+      return {};
+    }
     // Below level 5, a broker that misses the end of a move keeps a stray.
     if (scenario_.stated.contains("upgrade.from_level") && status.state == "blocked")
       purge_strays(c.task, c.view);
@@ -173,26 +180,15 @@ Result<protocol::BalancingStatus> BalancingOperator::await_end(Client& c) {
 std::optional<Violation> BalancingOperator::finish() {
   if (auto late = await_clients()) return late;
   spawn("balancing/end", [this](Client& c) {
-    Result<protocol::BalancingStatus> status = await_end(c);
-    for (int i = 0; i < 10 && !status && c.runtime.sleep_for(c.task, 500_ms); ++i)
-      status = await_end(c);
-    if (!status)
-      blame(violated("liveness", "the balancer does not answer: {}", status.error().text()));
-    else if (status->state == "balanced")
-      blame(find_imbalance(cluster_.newest_controller()->image()));
-    else if (!may_stay_paused(status->reason))
-      blame(violated("balance-endless",
-                     "the balancer is still {} with {} moves running and {} "
-                     "waiting. {}",
-                     status->state, status->running_moves, status->waiting_moves, status->reason));
+    repeat(
+        c, {world_, "balancer", 120_s}, 500_ms, [&] { return await_end(c); },
+        "the balancer does not answer");
     for (int i = 0; i < 10; ++i)
       if (client::BalanceAdmin(c.view).set_enabled(c.task, false, c.in(2_s))) break;
   });
-  for (int i = 0; i < 6'000 && !stopped() && !look() && !world_.failure(); ++i)
-    world_.run_for(50_ms);
+  if (auto stuck = await_clients(300_s)) return stuck;
   if (auto wrong = look()) return wrong;
-  if (const auto why = cluster_.await_settled(30_s)) return Violation("liveness", *why);
-  return std::nullopt;
+  return cluster_.settle("balancer");
 }
 
 }  // namespace

@@ -74,19 +74,20 @@ Result<> Orphan::open_transaction(Client& c, client::CoordinatorLink& link) {
 
 void Orphan::await_abort(Client& c) {
   client::Admin committed(c.view, protocol::IsolationLevel::kReadCommitted);
-  for (const Instant end = c.in(kAbortedWithin); c.runtime.now() < end;) {
-    const auto readable = committed.offsets(c.task, place_, c.in(5_s));
-    if ((readable && readable->end > *orphaned_) || !c.runtime.sleep_for(c.task, 2_s)) return;
-  }
-  blame(violated("liveness", "a transaction without a coordinator stays open at {} of {}",
-                 orphaned_->value, place_.text()));
+  const auto passes = [&]() -> Result<> {
+    const client::OffsetRange readable = TRY(committed.offsets(c.task, place_, c.in(5_s)));
+    if (readable.end > *orphaned_) return {};
+    return fail(Errc::kTimedOut, fmt::format("readers stop at {}", readable.end.value));
+  };
+  repeat(c, {world_, "orphan", kAbortedWithin}, 2_s, passes,
+         fmt::format("a transaction without a coordinator stays open at {} of {}", orphaned_->value,
+                     place_.text()));
 }
 
 std::optional<Violation> Orphan::finish() {
   if (auto stuck = await_clients(); stuck || !orphaned_) return stuck;
   spawn("orphan/reader", [this](Client& c) { await_abort(c); });
-  (void)world_.run_until([this] { return stopped(); }, kAbortedWithin);
-  return await_clients();
+  return await_clients(kAbortedWithin * 2);
 }
 
 }  // namespace

@@ -79,11 +79,9 @@ class PlacementOperator final : public ClientActivity {
   std::optional<Violation> finish() override {
     const bool had_work = !stopped() || find_misplaced();
     if (auto late = await_clients()) return late;
-    for (int i = 0; i < 300 && find_misplaced() && !world_.failure(); ++i) world_.run_for(100_ms);
-    if (auto wrong = find_misplaced()) return wrong;
-    if (const auto why = had_work ? cluster_.await_settled(30_s) : std::nullopt)
-      return Violation("liveness", *why);
-    return std::nullopt;
+    const auto misplaced = [this]() -> std::optional<Missing> { return find_misplaced(); };
+    if (auto stuck = Wait(world_, "placement", 30_s).until(misplaced)) return stuck;
+    return had_work ? cluster_.settle("placement") : std::nullopt;
   }
 
  private:

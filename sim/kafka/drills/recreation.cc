@@ -240,16 +240,15 @@ std::optional<Violation> Recreation::check_swept() {
 
 std::optional<Violation> Recreation::finish() {
   if (auto stuck = await_clients()) return stuck;
-  for (int looks = 0; looks < 100 && check_swept(); ++looks) world_.run_for(100_ms);
-  blame(check_swept());
+  blame(Wait(world_, "stale offsets", 10_s).until([this]() -> std::optional<Missing> {
+    return check_swept();
+  }));
   for (const char* group : kGroups)
     spawn("recreation/final", [this, group](Client& c) {
       client::CoordinatorLink link(c.view, group);
-      const Instant end = c.in(30_s);
-      while (!fetch(c, link, group) && c.runtime.sleep_for(c.task, 200_ms) &&
-             c.runtime.now() < end) {
-      }
-      if (c.runtime.now() >= end) blame(violated("liveness", "group {} has no coordinator", group));
+      repeat(
+          c, {world_, "recreation", 30_s}, 200_ms, [&] { return fetch(c, link, group); },
+          fmt::format("group {} has no coordinator", group));
       link.close(c.task);
     });
   return await_clients();

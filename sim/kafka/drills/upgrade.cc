@@ -144,10 +144,10 @@ std::optional<Violation> RollingUpgrade::finish() {
     return controller != nullptr &&
            feature_level(controller->image(), kFormatVersion) == kFormatLevelMax;
   };
-  for (int i = 0; i < 300 && !has_risen(); ++i) world_.run_for(100_ms);
-  if (!has_risen())
-    return Violation("liveness",
-                     "all brokers are upgraded, and the level of formats does not rise");
+  if (auto stuck =
+          Wait(world_, "upgrade", 30_s)
+              .until(has_risen, "all brokers are upgraded, and the level of formats does not rise"))
+    return stuck;
   return await_clients();
 }
 

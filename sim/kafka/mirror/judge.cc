@@ -29,7 +29,7 @@ std::string text_of(const Item* item) {
 }  // namespace
 
 void Judge::blame(Violation violation, const PartitionKey* key, Offset offset) {
-  violation.at = world_.now();
+  if (!violation.at) violation.at = world_.now();
   if (key != nullptr) {
     const TopicHistory& topic = topics_[key->topic];
     violation.place = fmt::format("{}-{} at {}", topic.name, key->partition, name_of(topic.site));

@@ -27,16 +27,17 @@ constexpr const char* kQueueConfig = "share.isolation.level";
 
 Result<> Operator::repeat(Client& c, std::string_view what,
                           const std::function<Result<>()>& attempt) {
-  const Instant limit = std::max(sites_.world.now(), Instant{} + sites_.scenario.length) + 60_s;
+  Wait wait(sites_.world, "mirror's operator", 60_s,
+            std::max(sites_.world.now(), Instant{} + sites_.scenario.length));
   for (Duration pause = 20_ms;; pause = std::min(pause * 2, 200_ms)) {
     const Result<> done = attempt();
     if (done) return {};
     const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
     c.runtime.log().debug("workload", "{}", why);
-    if (sites_.world.now() > limit) {
-      Violation stuck("I-F7 catches up", why);
-      stuck.cause = what;
-      judge_.blame(std::move(stuck));
+    Violation failed("I-F7 catches up", why);
+    failed.cause = what;
+    if (auto stuck = wait.see(std::move(failed))) {
+      judge_.blame(*std::move(stuck));
       return done;
     }
     TRY(c.sleep(pause));

@@ -31,11 +31,11 @@ bool advance(Sites& sites) {
 }
 
 void judge_site(Sites& sites, Site site) {
-  std::optional<std::string> why = sites.cluster(site).await_settled({});
-  for (const Instant end = sites.world.now() + 60_s;
-       why && sites.world.now() < end && advance(sites);)
-    why = sites.cluster(site).await_settled({});
-  if (why) blame_site(sites, site, Violation("liveness", *why));
+  Wait wait(sites.world, "site", 60_s);
+  while (std::optional<Missing> missing = sites.cluster(site).unsettled()) {
+    blame_site(sites, site, wait.see(*std::move(missing)));
+    if (!advance(sites)) break;
+  }
   // The checker of a restored site knows only its old history.
   if (sites.world.failure() || sites.judge.deeds.rewound == site) return;
   const auto refuses = [&](uint32_t broker) { return sites.refuses_start(site, broker); };
@@ -45,7 +45,7 @@ void judge_site(Sites& sites, Site site) {
 
 void sum_up(Sites& sites, const RunOptions& options, RunReport& report) {
   World& world = sites.world;
-  report.violation = world.failure();
+  report.violation = world.failure() ? world.failure() : world.lateness;
   if (report.violation && !report.violation->at) report.violation->at = world.now();
   report.acked = sites.judge.acknowledged();
   report.commits =
@@ -89,9 +89,10 @@ void run_mirrors(World& world, const Scenario& scenario, const RunSettings& sett
   };
   nemesis.release();
   sites.spawn("sites/operator", [&](mirrors::Client& c) { (void)person.run(c); });
+  Wait wait(world, "two sites", 10_min, Instant{} + scenario.length);
   while (sites.has_clients() && mirrors::advance(sites))
-    if (world.now() > Instant{} + scenario.length + 10_min)
-      sites.judge.blame(Violation("liveness", "the clients of the two sites did not end"));
+    if (auto stuck = wait.see({"the clients of the two sites did not end"}))
+      sites.judge.blame(*std::move(stuck));
   for (const mirrors::Site site : {0u, 1u})
     if (!world.failure()) mirrors::judge_site(sites, site);
   sites.judge.check_writes();

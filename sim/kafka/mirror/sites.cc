@@ -140,12 +140,11 @@ ClusterOptions Sites::options_of(Site site) {
   return shape;
 }
 
-// The checks with deadlines are left to runs with one cluster.
 void Sites::watch(Site site) {
-  insides_[site].emplace(cluster(site), /*prompt=*/false).on_entry =
-      [this, site](const PartitionKey& key, const Entry& entry) {
-        judge.see_entry(site, key, entry);
-      };
+  insides_[site].emplace(cluster(site)).on_entry = [this, site](const PartitionKey& key,
+                                                                const Entry& entry) {
+    judge.see_entry(site, key, entry);
+  };
 }
 
 void Sites::spawn(std::string name, std::function<void(Client&)> body) {

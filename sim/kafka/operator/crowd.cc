@@ -56,11 +56,13 @@ int crowd_broker(Task& task, Runtime& runtime, SimCluster& cluster, uint32_t bro
 }
 
 std::optional<Violation> await_connection_counts(SimCluster& cluster) {
-  for (uint32_t i = 0; i < cluster.broker_count(); ++i)
-    if (!cluster.world().run_until([&] { return miscounted_connections(cluster, i) == 0; }, 10_s))
-      return violated("connection-limit", "{} counts {} connections more than it has",
-                      broker_name(i), miscounted_connections(cluster, i));
-  return std::nullopt;
+  return Wait(cluster.world(), "connection counts", 10_s).until([&]() -> std::optional<Missing> {
+    for (uint32_t i = 0; i < cluster.broker_count(); ++i)
+      if (const auto more = miscounted_connections(cluster, i); more != 0)
+        return violated("connection-limit", "{} counts {} connections more than it has",
+                        broker_name(i), more);
+    return std::nullopt;
+  });
 }
 
 }  // namespace taffrail::sim

@@ -12,7 +12,7 @@ namespace taffrail::sim::outside {
 // A fault holds the responses behind its own, and clients may set quotas, so any may be late.
 Oracles::Oracles(SimCluster& cluster, const NodeConfig& config)
     : cluster_(cluster),
-      inside_(std::make_unique<WhiteBox>(cluster, true)),
+      inside_(std::make_unique<WhiteBox>(cluster)),
       audit_(std::make_unique<Audit>(
           cluster, inside_->applied(),
           AuditOptions{.config = config, .faults = &stalls_, .may_throttle = true})) {

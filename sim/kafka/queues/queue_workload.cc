@@ -538,29 +538,36 @@ bool QueueWorkload::redrive_finally(Client& c) {
 void QueueWorkload::drain(Client& c) {
   if (!mend_dead_letter_topic(c) || !redrive_finally(c)) return;
   const Instant began = world_.now();
-  for (QueueCrew& crew : crews_)
+  for (QueueCrew& crew : crews_) {
+    // Each delivery restarts the first wait, so the second ends deliveries that finish nothing.
+    Instant delivered = std::max(began, crew.last_delivery);
+    std::optional<Wait> delivery(std::in_place, world_, "delivery", kTimeout, delivered);
+    Wait all(world_, "queue", kTimeout * 10, began);
     while (const std::optional<std::string> why = why_not_drained(c, crew)) {
       if (options_.has_distant_jobs) cancel_distant_jobs(c.task, c.view, crew);
+      if (crew.last_delivery > delivered)
+        delivery.emplace(world_, "delivery", kTimeout, delivered = crew.last_delivery);
       const Instant now = world_.now();
-      const Duration quiet = now - std::max(began, crew.last_delivery);
-      if (quiet > 3_s && may_stay_undrained(crew, now - 3_s)) break;
-      if (quiet > kTimeout || now - began > kTimeout * 10)
-        return blame(violated("I-Q1 all finish", "group {} does not finish its records: {}",
-                              crew.history.group, *why)
-                         .about(subject::group(crew.history.group))
-                         .about(subject::topic(kJobsTopic))
-                         .seen("administrator", "is told that " + *why));
+      if (now - delivered > 3_s && may_stay_undrained(crew, now - 3_s)) break;
+      const Violation left = violated("I-Q1 all finish", "group {} does not finish its records: {}",
+                                      crew.history.group, *why)
+                                 .about(subject::group(crew.history.group))
+                                 .about(subject::topic(kJobsTopic))
+                                 .seen("administrator", "is told that " + *why);
+      for (Wait* wait : {&*delivery, &all})
+        if (auto stuck = wait->see(left)) return blame(std::move(stuck));
       if (phase_ != Phase::kDraining || !c.runtime.sleep_for(c.task, 200_ms)) return;
     }
+  }
 }
 
 // A group that a late heartbeat has created again is deleted again. If the coordinator no longer
 // knows a group, the request does nothing.
 void QueueWorkload::remove_groups(Client& c) {
-  const Instant limit = world_.now() + kTimeout;
+  Wait wait(world_, "deleted queues", kTimeout);
   for (const std::string& group : to_delete_)
     while (std::optional<Violation> left = watch_.find_queue_of(group)) {
-      if (world_.now() > limit) return blame(std::move(left));
+      if (auto stuck = wait.see(*std::move(left))) return blame(std::move(stuck));
       if (!delete_group(c, group) && !c.runtime.sleep_for(c.task, 300_ms)) return;
     }
 }

@@ -241,8 +241,12 @@ std::optional<Violation> StreamsWorkload::finish() {
       while (!is_over_ && c.runtime.sleep_for(c.task, 50_ms)) live(c, i, /*is_calm=*/true);
     });
   }
-  for (int i = 0; i < 600 && why_not_converged() && !world_.failure(); ++i) world_.run_for(100_ms);
-  const std::optional<std::string> why = why_not_converged();
+  const auto stuck = Wait(world_, "streams", 60_s).until([this]() -> std::optional<Missing> {
+    const std::optional<std::string> why = why_not_converged();
+    if (!why) return std::nullopt;
+    return violated("liveness", "the streams group does not converge: {}", *why)
+        .about(subject::group(history_.group));
+  });
   is_over_ = !options_.commits;
   if (options_.commits)
     spawn("streams/end", [this](Client& c) {
@@ -251,9 +255,7 @@ std::optional<Violation> StreamsWorkload::finish() {
       if (c.runtime.sleep_for(c.task, 200_ms))
         (void)client::GroupAdmin(c.view).remove(c.task, history_.group, c.in(1_s));
     });
-  if (why)
-    return violated("liveness", "the streams group does not converge: {}", *why)
-        .about(subject::group(history_.group));
+  if (stuck) return stuck;
   ++reached_["streams groups converged"];
   return await_clients();
 }

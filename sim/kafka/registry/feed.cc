@@ -135,15 +135,17 @@ bool RegistryClients::check_piped() {
   return is_complete;
 }
 
-// The limit outlasts a join whose response was lost.
+// The usual time outlasts a join whose response was lost.
 void RegistryClients::finish_feed() {
   const auto missing = [this]() -> const char* {
     if (!is_fed_) return "its last transaction does not end";
     if (options_.pipes && !pipes_stop_.is_set()) return "the pipes do not copy all records";
     return readers_ > 0 ? "the clients over HTTP do not read all records" : nullptr;
   };
-  if (world_.run_until([&] { return !has_feed_ || missing() == nullptr || look(); }, 120_s)) return;
-  blame(violated("liveness", "the feed stalls: {}", missing()).about(subject::topic(kFeedTopic)));
+  blame(Wait(world_, "feed", 120_s).until([&]() -> std::optional<Missing> {
+    if (!has_feed_ || missing() == nullptr || look()) return std::nullopt;
+    return violated("liveness", "the feed stalls: {}", missing()).about(subject::topic(kFeedTopic));
+  }));
 }
 
 }  // namespace taffrail::sim::schemas

@@ -40,16 +40,18 @@ std::optional<Answer> RegistryClients::ask_any(User& u, const Query& query) {
 }
 
 std::optional<Answer> RegistryClients::insist(User& u, const Query& query, bool is_caught_up) {
-  std::optional<Answer> answer;
   const Instant since = world_.now();
-  const auto attempt = [&] { return (answer = ask(u, query, is_caught_up)).has_value(); };
-  if (look() || persist(u.c, 60_s, attempt)) return answer;
-  const std::string& gateway = world_.name(gateways_.machine(u.gateway));
-  blame(violated("liveness", "a gateway does not answer: {} fails {} with {}", gateway,
+  for (Wait wait(world_, "gateway", 60_s); !look() && !is_over_;) {
+    if (std::optional<Answer> answer = ask(u, query, is_caught_up)) return answer;
+    const std::string& gateway = world_.name(gateways_.machine(u.gateway));
+    blame(wait.see(
+        violated("liveness", "a gateway does not answer: {} fails {} with {}", gateway,
                  describe(query), last_failure_)
             .about(subject::topic(kTopic))
             .seen(world_.name(cluster_.client(0)), "begins to ask in a healed cluster", since)
-            .seen(gateway, "still fails the request"));
+            .seen(gateway, "still fails the request")));
+    if (!u.c.runtime.sleep_for(u.c.task, 100_ms)) break;
+  }
   return std::nullopt;
 }
 

@@ -133,15 +133,17 @@ void RegistryClients::operate(Client& c) {
 
 std::optional<Violation> RegistryClients::finish() {
   finish_feed();
-  const auto await_users = [this] {
-    return world_.run_until([this] { return users_ == 0; }, 600_s);
+  const auto await_users = [this](const std::string& otherwise) {
+    return Wait(world_, "registry", 600_s).until([this] { return users_ == 0; }, otherwise);
   };
-  if (!await_users()) return Violation("liveness", "the registry's clients did not end");
+  if (auto stuck = await_users("the registry's clients did not end")) return stuck;
   if (options_.may_lack_brokers && !is_ready_) return std::nullopt;
-  if (!world_.run_until([this] { return is_ready_; }, kPreparationTime))
-    return Violation("liveness", "the registry's topics could not be prepared");
+  if (auto stuck =
+          Wait(world_, "registry", kPreparationTime)
+              .until([this] { return is_ready_; }, "the registry's topics could not be prepared"))
+    return stuck;
   spawn_user("registry/final-user", &RegistryClients::compare_gateways);
-  if (!await_users()) return Violation("liveness", "the registry's last client did not end");
+  if (auto stuck = await_users("the registry's last client did not end")) return stuck;
   // A wrong answer or record explains more than the failures that follow from it.
   const std::vector<Violation> found = judge();
   return found.empty() ? std::nullopt : std::optional(found.front());

@@ -18,7 +18,10 @@ RunReport run_drills(const Scenario& scenario, const RunSettings& settings,
       World world(scenario.seed, {}, options.stacks);
       world.set_replay_token(scenario.replay_command());
       if (is_observed) observe(world, options);
-      if (auto violation = drill(world)) report.violation = std::move(violation);
+      if (auto violation = drill(world))
+        report.violation = std::move(violation);
+      else if (world.lateness)
+        report.violation = world.lateness;
       report.events += world.events();
       if (!report.violation) return;
       read_world(world, report);

@@ -10,6 +10,8 @@
 namespace taffrail::sim {
 namespace {
 
+constexpr Duration kUsualWriting = 60_s;  ///< Beyond the scenario's length.
+
 // An internal topic that is older than the third broker has two voters until it has grown. After
 // the loss of one disk, the manual asks for an unclean election, which loses nothing.
 bool has_lost_one_of_two(SimCluster& cluster) {
@@ -68,12 +70,17 @@ void Run::heal() {
     await_cluster();
     await_writers();
   }
-  if (!workload_.writers_done() && !no_topic_) blame_liveness("writers did not come to an end");
-  if (!failed()) await_cluster();
+  const auto writers = [this]() -> std::optional<Missing> {
+    if (workload_.writers_done() || no_topic_) return std::nullopt;
+    return Missing("writers did not come to an end");
+  };
+  if (await({world_, "writers", kUsualWriting + scenario_.length, last_remedy_}, writers))
+    await_cluster();
 }
 
 void Run::await_writers() {
-  const Instant limit = world_.now() + 60_s + scenario_.length;
+  last_remedy_ = world_.now();
+  const Instant limit = world_.now() + kUsualWriting + scenario_.length;
   const auto brokers = std::views::iota(0u, cluster_.broker_count());
   Instant restart_at = world_.now() + 20_s;
   std::vector<bool> replaced(cluster_.broker_count());
@@ -100,6 +107,7 @@ void Run::await_writers() {
 
 void Run::await_cluster() {
   std::vector<NodeId> core = nemesis_.core();
+  last_remedy_ = world_.now();
   // Whatever has recovered must be on the disks.
   if (settings_.on("end.power_cut")) {
     for (const NodeId broker : core) world_.power_cut(broker);
@@ -138,15 +146,22 @@ void Run::await_cluster() {
   if (check() &&
       (needs_operator() || (why && (ledger().has_missed_any() || has_lost_one_of_two(cluster_))))) {
     ++report_.waiting;
-    why = accept_loss(nemesis_.core());
+    accept_loss(nemesis_.core());
+  } else if (why) {
+    require_settled("heal", core);
   }
-  if (check()) blame_liveness(why);
+}
+
+bool Run::require_settled(std::string_view name, const std::vector<NodeId>& who) {
+  return await({world_, name, SimCluster::kUsualSettling, last_remedy_},
+               [&] { return cluster_.unsettled(who); });
 }
 
 void Run::replace_disk(uint32_t broker, std::optional<uint32_t> directory) {
   world_.wipe(cluster_.broker(broker), directory);
   world_.restart(cluster_.broker(broker));
   ++report_.refused;
+  last_remedy_ = world_.now();
 }
 
 bool Run::refuses_start(uint32_t broker) const {

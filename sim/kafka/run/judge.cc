@@ -84,11 +84,11 @@ void Run::blame(std::optional<Violation> violation) {
   report_.violation = completed(*std::move(violation));
 }
 
-void Run::blame_liveness(const std::optional<std::string>& why, std::string_view when) {
-  if (!why) return;
-  Violation stuck = completed(Violation("liveness", *why));
-  stuck.text.insert(0, when);
-  blame(std::move(stuck));
+bool Run::await(Wait wait, const std::function<std::optional<Missing>()>& goal) {
+  const std::optional<Violation> stuck =
+      wait.until([&] { return check() ? goal() : std::nullopt; });
+  blame(stuck);
+  return !failed();
 }
 
 bool Run::is_excused(const Violation& violation) {
@@ -136,13 +136,11 @@ void Run::judge() {
     if (!ledger().has_gaps(kOffsetsTopic)) add_to(found, replicas.violations);
     report_.expired = replicas.expired;
   }
-  // A connection stays for a while if its close was lost, or is still on a slow link. So does that
-  // of a group that was not asked to finish.
-  const bool closes_arrive = prompt_ && std::ranges::none_of(scenario_.faults, [](const Fault& f) {
-                               return f.kind == FaultKind::kHalfOpen ||
-                                      f.kind == FaultKind::kConnReset ||
-                                      (f.kind == FaultKind::kHealCore && f.amount != 0);
-                             });
+  // A connection stays for a while if its close was lost, or if its group was not asked to finish.
+  const bool closes_arrive = std::ranges::none_of(scenario_.faults, [](const Fault& f) {
+    return f.kind == FaultKind::kHalfOpen || f.kind == FaultKind::kConnReset ||
+           (f.kind == FaultKind::kHealCore && f.amount != 0);
+  });
   if (closes_arrive && !no_topic_ && !unavailable_ && (group_finished_ || scenario_.members == 0)) {
     // Brokers that validate records are clients of each other, and stay connected.
     if (!settings_.on("registry.validation")) add_to(found, inside_.check_left_behind());
@@ -179,6 +177,7 @@ Duration Run::clock_spread() const {
 }
 
 void Run::sum_up(const RunOptions& options) {
+  blame(world_.lateness);
   excuse_verdict();
   report_.sent = workload_.history().sends().size();
   report_.acked = workload_.history().count(History::Outcome::kAcked);

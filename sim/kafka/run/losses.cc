@@ -88,8 +88,7 @@ client::ClusterOptions Run::as_operator() const {
 
 void Run::repair_losses() {
   if (!ledger().is_open() || !check()) return;
-  const std::optional<std::string> why = accept_loss(nemesis_.core());
-  if (check()) blame_liveness(why, "after the operator has accepted the loss: ");
+  accept_loss(nemesis_.core());
   watch_holes();
 }
 
@@ -110,9 +109,9 @@ void Run::watch_holes() {
   });
 }
 
-// The operator stops the other brokers, and tells the survivors to go on without them. Returns why
-// the survivors did not settle.
-std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors) {
+// The operator stops the other brokers, and tells the survivors to go on without them. The
+// survivors then have to settle.
+void Run::accept_loss(const std::vector<NodeId>& survivors) {
   const std::vector<uint32_t> brokers = brokers_among(survivors);
   std::set<uint32_t> absent;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
@@ -146,11 +145,12 @@ std::optional<std::string> Run::accept_loss(const std::vector<NodeId>& survivors
     for (int i = 0; i < 100 && misses_running_broker(cluster_, brokers) && check(); ++i)
       world_.run_for(100_ms);
     workload_.go_without(as_operator());
+    last_remedy_ = world_.now();
     why = cluster_.await_settled(times < 3 ? brief : 30_s, survivors);
   }
+  if (why) require_settled("accepted loss", survivors);
   ledger().write_off(absent);
-  if (!why && check()) restore_metadata();
-  return why;
+  if (check()) restore_metadata();
 }
 
 // Brokers without a controller take no requests, so they are told at a start.

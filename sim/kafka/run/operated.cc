@@ -70,24 +70,25 @@ void Run::rotate_leaders() {
   for (const uint32_t i : brokers_among(nemesis_.core())) {
     const BrokerId id = id_of_broker(i);
     std::vector<PartitionKey> left = groups_to_take_over(cluster_, i);
-    for (const Instant limit = world_.now() + 60_s; !left.empty() && check();) {
-      if (world_.now() > limit)
-        return blame(
-            violated("liveness",
-                     "broker {} does not take over {}, although it is a voter and is asked to",
-                     i + 1, left.front().text())
-                .about(subject::log(left.front().text())));
-      for (const PartitionKey& key : left)
-        ask_to_hand_over(cluster_, key, [i](uint32_t broker) { return broker == i; });
-      world_.run_for(50_ms);
+    await({world_, "rotation", 60_s}, [&]() -> std::optional<Missing> {
       const std::vector<PartitionKey> open = groups_to_take_over(cluster_, i);
       std::erase_if(left,
                     [&](const PartitionKey& key) { return std::ranges::count(open, key) == 0; });
-    }
+      if (left.empty()) return std::nullopt;
+      for (const PartitionKey& key : left)
+        ask_to_hand_over(cluster_, key, [i](uint32_t broker) { return broker == i; });
+      return Missing(
+          violated("liveness",
+                   "broker {} does not take over {}, although it is a voter and is asked to", i + 1,
+                   left.front().text())
+              .about(subject::log(left.front().text())),
+          left.size());
+    });
     if (!failed() && settings_.on("audit"))
       operate([&](Task& task, client::Cluster& view) { read_everything_at(task, view, id); });
   }
   if (failed()) return;
+  last_remedy_ = world_.now();
   auto why = cluster_.await_settled(30_s, nemesis_.core());
   // A leader reads what it had only stored, and may so find damage for which it asks for a new
   // disk.
@@ -96,7 +97,7 @@ void Run::rotate_leaders() {
     replace_disk(i);
     why = cluster_.await_settled(30_s, nemesis_.core());
   }
-  blame_liveness(why, "after each replica has led: ");
+  if (why) require_settled("after the rotation", nemesis_.core());
 }
 
 // The table of findings in the manual says what to do. The others have to end by themselves.
@@ -119,7 +120,7 @@ void Run::act_on(const admin::Finding& finding) {
 // The last reader and the oracles come afterwards, and so show whether the advice has done harm.
 void Run::follow_health() {
   if (!settings_.on("end.health") || unavailable_ || no_topic_) return;
-  for (const Instant limit = world_.now() + 60_s; check(); run_checked(500_ms)) {
+  for (Wait wait(world_, "health", 60_s); check(); run_checked(500_ms)) {
     Result<admin::Health> health = fail(Errc::kUnavailable);
     operate([&](Task& task, client::Cluster& view) {
       health = admin::check_health(task, view, view.runtime().now() + 15_s);
@@ -134,11 +135,11 @@ void Run::follow_health() {
              (found.what == "stray logs" && ledger().is_beyond_promise(kMetadataPartition));
     });
     if (problems.empty()) return;
-    if (const admin::Finding& first = problems.front(); world_.now() > limit)
-      return blame(
-          violated("useless-advice",
-                   "a minute after its advice was followed, health reports \"{}\" for {}: {}",
-                   first.what, first.where, first.why));
+    const admin::Finding& first = problems.front();
+    const Violation left = violated(
+        "useless-advice", "although its advice was followed, health reports \"{}\" for {}: {}",
+        first.what, first.where, first.why);
+    if (auto stuck = wait.see({left, problems.size()})) return blame(std::move(stuck));
     for (const admin::Finding& problem : problems) act_on(problem);
   }
 }

@@ -141,13 +141,12 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
       scenario_(scenario),
       settings_(settings),
       report_(report),
-      prompt_(!scenario.has(FaultKind::kSlowCpu) && !scenario.has(FaultKind::kLinkSlow)),
       drawn_(draw_cluster(scenario, settings)),
       keyring_(make_keyring()),
       cluster_(world, cluster_options()),
       gateways_(add_gateway_machines()),
       nemesis_(world, all_machines(), scenario.faults, {.servers = scenario.brokers}),
-      inside_(cluster_, prompt_),
+      inside_(cluster_),
       watch_(cluster_),
       workload_(cluster_, draw_workload(scenario, settings)),
       strikes_(cluster_, nemesis_, workload_.options().topic),
@@ -168,7 +167,6 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   };
   strikes_.on_damage = [this](uint32_t broker) { note_damage(broker, strikes_.beyond_promise()); };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
-  inside_.holds_fiber = [this](uint32_t broker) { return holds_fiber(broker); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   inside_.only_fills_a_disk = scenario.within_promise && scenario.faults.size() == 2 &&
                               scenario.has(FaultKind::kDiskFull) && scenario.has(FaultKind::kHeal);
@@ -219,7 +217,7 @@ void Run::add_activities() {
     activities_.push_back(
         make_probes(cluster_, {load.replication_factor, load.spread,
                                scenario_.members > 0 ? GroupWorkloadOptions().group : "",
-                               prompt_ && scenario_.run == RunKind::kSurvivable}));
+                               scenario_.run == RunKind::kSurvivable}));
   const auto copies = static_cast<int16_t>(std::min(scenario_.replicas, scenario_.brokers));
   const bool append_time = scenario_.has(FaultKind::kClockJump) &&
                            !scenario_.has(KafkaFault::kRetain) &&
@@ -339,12 +337,6 @@ void Run::finish_upgrade() {
   for (uint32_t i = 0; i < scenario_.brokers; ++i)
     for (const auto& activity : activities_)
       activity->request({.kind = KafkaFault::kUpgrade, .at = world_.now(), .nodes = {i}});
-}
-
-bool Run::holds_fiber(uint32_t broker) const {
-  return std::ranges::any_of(known_faults_, [&](const Fault& f) {
-    return f.kind == FaultKind::kHold && f.nodes[0] == broker && world_.now() < f.at + f.duration;
-  });
 }
 
 void Run::strike_leader(const Fault& fault) {

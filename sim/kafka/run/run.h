@@ -52,7 +52,6 @@ class Run {
   void change_cluster(const Fault& fault);
   void strike(const Fault& fault);
   void finish_upgrade();
-  bool holds_fiber(uint32_t broker) const;
   void strike_leader(const Fault& fault);
   void add_known_fault(const Fault& fault);
   void watch_directories(bool replaces_early);
@@ -93,6 +92,8 @@ class Run {
   // heal.cc
   void await_writers();
   void await_cluster();
+  /// The brokers have to settle, in a time that counts from the operator's last remedy.
+  bool require_settled(std::string_view name, const std::vector<NodeId>& who);
   void replace_disk(uint32_t broker, std::optional<uint32_t> directory = {});
   bool refuses_start(uint32_t broker) const;
   bool needs_new_disk(uint32_t broker) const;
@@ -109,7 +110,7 @@ class Run {
   client::ClusterOptions as_operator() const;
   void repair_losses();
   void watch_holes();
-  std::optional<std::string> accept_loss(const std::vector<NodeId>& survivors);
+  void accept_loss(const std::vector<NodeId>& survivors);
   void start_uncleanly(const std::vector<uint32_t>& brokers);
   void restore_metadata();
 
@@ -126,8 +127,8 @@ class Run {
   bool failed() const { return report_.violation.has_value(); }
   /// Keeps the first violation, with its time.
   void blame(std::optional<Violation> violation);
-  /// `why` says what did not end; nothing if it did.
-  void blame_liveness(const std::optional<std::string>& why, std::string_view when = {});
+  /// Runs the cheap checks during the wait, and blames its failure. False if the run has failed.
+  bool await(Wait wait, const std::function<std::optional<Missing>()>& goal);
   void conclude(std::vector<Violation> found);
   /// Whether to drop the verdict of an oracle that does not read the ledger. Counts the excuse.
   bool is_excused(const Violation& violation);
@@ -141,7 +142,6 @@ class Run {
   const Scenario& scenario_;
   const RunSettings& settings_;
   RunReport& report_;
-  const bool prompt_;  ///< No fault slows a broker or a link.
   const DrawnCluster drawn_;
   const std::shared_ptr<Keyring> keyring_;  ///< Null in a run without security.
   SimCluster cluster_;
@@ -163,6 +163,7 @@ class Run {
   bool no_topic_ = false;         ///< Too few brokers were left to create it.
   bool unavailable_ = false;      ///< Too few brokers were left to found the cluster.
   size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
+  Instant last_remedy_{};         ///< Or the time at which the operator began to look for one.
   uint64_t excused_ = 0;
   bool group_finished_ = false;
   bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.

@@ -45,10 +45,13 @@ bool has_synced_all_commits(SimCluster& cluster, uint32_t broker) {
 void Run::settle() {
   rotate_leaders();
   finish_group();
-  for (const auto& activity : activities_)
-    if (!failed() && !no_topic_ && !unavailable_)
-      if (auto found = activity->finish(); check() && found && !is_excused(*found))
-        blame(std::move(found));
+  for (const auto& activity : activities_) {
+    if (failed() || no_topic_ || unavailable_) break;
+    const bool was_late = world_.lateness.has_value();
+    if (auto found = activity->finish(); check() && found && !is_excused(*found))
+      blame(std::move(found));
+    if (!was_late && world_.lateness && is_excused(*world_.lateness)) world_.lateness.reset();
+  }
   await_scrub();
   lose_majority();
   await_leader_return();
@@ -58,7 +61,7 @@ void Run::settle() {
     return workload_.readers_done() && std::ranges::all_of(activities_, &Activity::stopped);
   };
   for (int i = 0; i < 100 && check() && !gone(); ++i) world_.run_for(100_ms);
-  if (!failed() && !no_topic_ && !unavailable_) blame_liveness(workload_.read_finally(120_s));
+  if (!failed() && !no_topic_ && !unavailable_) blame(workload_.read_finally());
 }
 
 void Run::finish_group() {
@@ -66,10 +69,10 @@ void Run::finish_group() {
       scenario_.members > 0 && !no_topic_ && !unavailable_ &&
       group_.can_finish(nemesis_.core().size(), drawn_.options.config.groups.offsets_replicas);
   if (!failed() && group_finished_)
-    if (const auto why = group_.finish(60_s))
-      blame(Violation("liveness", *why).about(subject::group(GroupWorkloadOptions().group)));
+    if (auto stuck = group_.finish())
+      blame(std::move(*stuck).about(subject::group(GroupWorkloadOptions().group)));
   if (check() && group_finished_ && drawn_.offsets_retention > Duration{})
-    if (const auto why = group_.await_expiry(clock_spread())) blame(Violation("I-G6 expiry", *why));
+    blame(group_.await_expiry(clock_spread()));
 }
 
 void Run::await_scrub() {
@@ -103,11 +106,17 @@ void Run::lose_majority() {
   };
   const auto are_fit = [&] { return is_fit(victim) && is_fit(away) && is_fit(third); };
   // The operator's word has to be true. Otherwise the absent broker returns with committed entries
-  // that the others have replaced, and rightly goes into quarantine. A sync that was stuck at the
-  // heal stays so until its fault ends.
-  const Instant limit = world_.now() + 120_s;
-  while (world_.now() < limit && are_fit() && !has_synced_all_commits(cluster_, third))
+  // that the others have replaced, and rightly goes into quarantine.
+  const Instant limit = std::max(world_.now(), world_.quiet_from()) + 120_s;
+  while (are_fit() && !has_synced_all_commits(cluster_, third)) {
+    if (world_.failure()) return;
+    if (world_.now() >= limit)
+      return blame(violated(
+          "harness",
+          "the operator cannot vouch for broker {}, which has not synced all committed entries",
+          third + 1));
     world_.run_for(10_ms);
+  }
   if (!are_fit()) return;
   // A partition with fewer than three replicas waits for a stopped one, even after an order, and
   // a sole replica has no other copy of its end.
@@ -123,22 +132,20 @@ void Run::lose_majority() {
   world_.power_cut(survivors[1]);
   cut_power_and_rot_ends(cluster_, world_, victim);
   for (const NodeId node : survivors) world_.restart(node);
-  auto why = accept_loss(survivors);
+  accept_loss(survivors);
   ledger().write_off({});
   world_.restart(cluster_.broker(away));
-  if (!why) why = cluster_.await_settled(30_s, nemesis_.core());
-  blame_liveness(why, "by an operator's word: ");
+  if (!failed()) blame(cluster_.settle("return after an accepted loss", nemesis_.core()));
 }
 
 // A broker that is gone for good stays in sync for a while, and holds a return up until then.
 void Run::await_leader_return() {
   if (scenario_.leader_return == 0 || failed() || unavailable_ || no_topic_) return;
   const std::vector<uint32_t> healed = brokers_among(nemesis_.core());
-  const Instant limit = world_.now() + 1_s * int64_t{scenario_.leader_return} * 2 +
-                        drawn_.options.config.replica_lag_max + 20_s;
-  while (check() && find_unreturned_leader(cluster_, healed) && world_.now() < limit)
-    world_.run_for(100_ms);
-  blame(find_unreturned_leader(cluster_, healed));
+  const Duration usual =
+      1_s * int64_t{scenario_.leader_return} * 2 + drawn_.options.config.replica_lag_max + 20_s;
+  await({world_, "preferred leaders", usual},
+        [&]() -> std::optional<Missing> { return find_unreturned_leader(cluster_, healed); });
   // The last new leader's entry has yet to reach all replicas.
   if (!failed()) (void)cluster_.await_settled(10_s, nemesis_.core());
 }

@@ -36,7 +36,7 @@ Offset Branch::first_job(Offset from) const {
 }
 
 void Judge::blame(Violation violation, const PartitionKey* key) {
-  violation.at = world_.now();
+  if (!violation.at) violation.at = world_.now();
   if (key != nullptr) {
     const Topic& topic = topics[key->topic];
     violation.place = fmt::format("{}-{} at {}", topic.name, key->partition, name_of(topic.site));

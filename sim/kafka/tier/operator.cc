@@ -13,19 +13,21 @@
 namespace taffrail::sim::tiers {
 
 Result<> Operator::repeat(Client& c, std::string_view what,
-                          const std::function<Result<>()>& attempt) {
+                          const std::function<Result<>()>& attempt,
+                          const std::function<uint64_t()>& left) {
   // Brokers take a minute to abort a transaction whose marker an unclean election has lost.
-  const Duration allowed = judge_.deeds.has_lost ? 120_s : 60_s;
-  const Instant limit = std::max(sites_.world.now(), Instant{} + sites_.scenario.length) + allowed;
+  const Duration usual = judge_.deeds.has_lost ? 120_s : 60_s;
+  Wait wait(sites_.world, "bucket's operator", usual,
+            std::max(sites_.world.now(), Instant{} + sites_.scenario.length));
   for (Duration pause = 20_ms;; pause = std::min(pause * 2, 300_ms)) {
     const Result<> done = attempt();
     if (done) return {};
     const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
     c.runtime.log().debug("workload", "{}", why);
-    if (sites_.world.now() > limit) {
-      Violation stuck = violated(kCatchesUp, "{}", why);
-      stuck.cause = what;
-      judge_.blame(std::move(stuck));
+    Violation failed(kCatchesUp, why);
+    failed.cause = what;
+    if (auto stuck = wait.see({std::move(failed), left ? left() : 0})) {
+      judge_.blame(*std::move(stuck));
       return done;
     }
     TRY(c.sleep(pause));
@@ -344,7 +346,7 @@ Result<> Operator::finish(Client& c) {
   TRY(read_site(c, kEast));
   // A backup that was made by a wrong clock may stay for years.
   if (sites_.scenario.has(FaultKind::kClockJump)) return {};
-  return insist(c, "see deleted records go", [&]() -> Result<> {
+  const auto are_gone = [&]() -> Result<> {
     if (judge_.deeds.has_lost) TRY(purge(c, garbage));
     std::erase_if(garbage, [&](const std::string& path) { return !judge_.holds(path); });
     if (garbage.empty()) return {};
@@ -352,7 +354,8 @@ Result<> Operator::finish(Client& c) {
       if (backup.record.is_kept && !backup.record.is_expired) (void)remove_backup(c, &backup);
     TRY(tend(c));
     return require(false, *garbage.begin() + " stays");
-  });
+  };
+  return repeat(c, "see deleted records go", are_gone, [&] { return garbage.size(); });
 }
 
 }  // namespace taffrail::sim::tiers

@@ -1,5 +1,5 @@
 // The operator of the bucket. It uses the operations of `taffrail backup` and `taffrail tier`, and
-// configs. A step that it repeats, and that still fails a minute after the heal, is a violation.
+// configs. A step that it repeats has to succeed after the heal.
 #pragma once
 
 #include <deque>
@@ -37,15 +37,20 @@ class Operator {
   static Result<> require(bool holds, std::string why = "it has not happened") {
     return holds ? Result<>() : fail(Errc::kTimedOut, std::move(why));
   }
-  /// The time for one attempt. It is short at first, so that more steps meet faults.
-  Duration timeout() const { return sites_.nemesis().healed() ? 10_s : 2_s; }
+  /// The time for one attempt. It is short at first, so that more steps meet faults. After the heal
+  /// it doubles with each attempt that uses it up.
+  Duration timeout() const {
+    return sites_.nemesis().healed() ? std::max(10_s, sites_.world.now() - Instant{}) : 2_s;
+  }
   Result<TierReply> ask(Client& c, const TierRequest& request, Site site = kEast) {
     return admin::ask_tiers(c.task, c.at(site), request, c.in(timeout()));
   }
   PartitionKey first_of(std::string_view topic) { return {judge_.find(kEast, topic)->id, 0}; }
 
   // operator.cc
-  Result<> repeat(Client& c, std::string_view what, const std::function<Result<>()>& attempt);
+  /// `left` measures the progress of the attempts, if it is given.
+  Result<> repeat(Client& c, std::string_view what, const std::function<Result<>()>& attempt,
+                  const std::function<uint64_t()>& left = nullptr);
   Result<> set_up(Client& c);
   Result<> take_steps(Client& c);
   Result<> take(Client& c, const Fault& step);

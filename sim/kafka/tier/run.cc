@@ -32,15 +32,16 @@ bool advance(Sites& sites) {
 
 // Waits for the clients first.
 void judge_site(Sites& sites, Site site) {
+  Wait clients(sites.world, "two sites", 5_min, Instant{} + sites.scenario.length);
   while (sites.has_clients() && advance(sites))
-    if (sites.world.now() > Instant{} + sites.scenario.length + 5_min)
-      sites.judge.blame(Violation("liveness", "the clients of the two sites did not end"));
+    if (auto stuck = clients.see({"the clients of the two sites did not end"}))
+      sites.judge.blame(*std::move(stuck));
   if (sites.world.failure()) return;
-  std::optional<std::string> why = sites.cluster(site).await_settled({});
-  for (const Instant end = sites.world.now() + 60_s;
-       why && sites.world.now() < end && advance(sites);)
-    why = sites.cluster(site).await_settled({});
-  if (why) blame_site(sites, site, Violation("liveness", *why));
+  Wait wait(sites.world, "site", 60_s);
+  while (std::optional<Missing> missing = sites.cluster(site).unsettled()) {
+    blame_site(sites, site, wait.see(*std::move(missing)));
+    if (!advance(sites)) break;
+  }
   if (sites.world.failure() || !sites.is_checked(site)) return;
   const auto refuses = [&](uint32_t broker) { return sites.refuses_start(site, broker); };
   for (const Violation& found : sites.inside(site).check_settled(sites.damaged(site), refuses))
@@ -49,7 +50,7 @@ void judge_site(Sites& sites, Site site) {
 
 void sum_up(Sites& sites, const RunOptions& options, RunReport& report) {
   World& world = sites.world;
-  report.violation = world.failure();
+  report.violation = world.failure() ? world.failure() : world.lateness;
   if (report.violation && !report.violation->at) report.violation->at = world.now();
   for (const Commit& commit : sites.judge.commits)
     if (commit.acknowledged != Instant::never()) ++report.commits;

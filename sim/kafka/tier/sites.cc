@@ -112,7 +112,7 @@ void Sites::watch(Site site) {
     const Controller& controller = *it.node(broker)->controller();
     judge.see_metadata(site, controller.applied(), controller.image());
   };
-  insides_[site].emplace(it, /*prompt=*/false);
+  insides_[site].emplace(it);
   it.on_step = [this, site, &it, check = it.on_step](const PartitionKey& key,
                                                      const RaftSent* sent) {
     if (is_checked(site)) check(key, sent);

@@ -15,22 +15,33 @@ void ClientActivity::count(std::map<std::string, uint64_t>& reached) const {
 
 void ClientActivity::spawn(std::string name, std::function<void(Client&)> body) {
   Stream& draws = world_.stream(StreamKind::kWorkload, next_stream_++);
-  ++running_;
+  const auto entry = running_.insert(name);
   world_.spawn(next_machine(), std::move(name),
-               [this, body = std::move(body), &draws](Task& task, Runtime& runtime) {
+               [this, body = std::move(body), &draws, entry](Task& task, Runtime& runtime) {
                  client::ClusterOptions options = access_ ? *access_ : cluster_.bootstrap();
                  options.connection.client_id = client_id_;
                  client::Cluster view(runtime, std::move(options));
                  Client c{task, runtime, view, draws};
                  body(c);
                  view.close(task);
-                 --running_;
+                 running_.erase(entry);
                });
 }
 
-std::optional<Violation> ClientActivity::await_clients() {
-  if (world_.run_until([this] { return stopped(); }, 90_s)) return std::nullopt;
-  return Violation("liveness", "the clients of an activity did not end");
+std::optional<Violation> ClientActivity::await_clients(Duration usual) {
+  Wait wait(world_, "clients", usual);
+  while (!world_.run_until([this] { return stopped(); }, 1_s))
+    if (auto stuck =
+            wait.see({"the client " + *running_.begin() + " does not end", running_.size()}))
+      return stuck;
+  return std::nullopt;
+}
+
+void ClientActivity::repeat(Client& c, Wait wait, Duration pause,
+                            const std::function<Result<>()>& attempt,
+                            const std::string& otherwise) {
+  blame(wait.repeat(
+      c.task, c.runtime, pause, [&] { return wrong_ ? Result<>() : attempt(); }, otherwise));
 }
 
 bool ClientActivity::rest(Client& c, Duration mean) const {
@@ -68,7 +79,7 @@ TopicId ClientActivity::id_of_topic(std::string_view name) const {
 void ClientActivity::blame(std::optional<Violation> wrong) {
   if (wrong_ || !wrong) return;
   wrong_ = std::move(wrong);
-  wrong_->at = world_.now();
+  if (!wrong_->at) wrong_->at = world_.now();
 }
 
 protocol::ProduceRequest produce_request(const client::TopicPartition& to, Slice batch) {

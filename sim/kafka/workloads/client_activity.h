@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 
 #include "client/admin/admin.h"
@@ -15,7 +16,7 @@ namespace taffrail::sim {
 class ClientActivity : public Activity {
  public:
   void stop() override { stopping_ = true; }
-  bool stopped() const override { return running_ == 0; }
+  bool stopped() const override { return running_.empty(); }
   std::optional<Violation> look() override { return wrong_; }
   std::vector<Violation> judge() override;
   void count(std::map<std::string, uint64_t>& reached) const override;
@@ -38,7 +39,10 @@ class ClientActivity : public Activity {
   /// Chooses the machine for each client that is spawned.
   virtual NodeId next_machine() { return cluster_.client(0); }
   /// Runs the world until all clients have ended.
-  std::optional<Violation> await_clients();
+  std::optional<Violation> await_clients(Duration usual = 90_s);
+  /// Repeats `attempt` until it succeeds or there is a violation, such as a failure of the wait.
+  void repeat(Client& c, Wait wait, Duration pause, const std::function<Result<>()>& attempt,
+              const std::string& otherwise);
   /// Waits for `mean` on average. False if the client has to end.
   bool rest(Client& c, Duration mean) const;
   /// Tries until the topic exists. False if the client has to end.
@@ -61,7 +65,7 @@ class ClientActivity : public Activity {
  private:
   uint32_t next_stream_;
   Duration length_;
-  uint32_t running_ = 0;
+  std::multiset<std::string> running_;  ///< The names of the clients.
   bool stopping_ = false;
   std::optional<Violation> wrong_;
 };

@@ -14,6 +14,7 @@
 #include "controller/controller.h"
 #include "protocol/messages/offset_fetch.h"
 #include "sim/kafka/checkers/group_replicas.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
 
@@ -472,77 +473,74 @@ std::string GroupWorkload::told() {
   return out;
 }
 
-std::optional<std::string> GroupWorkload::finish(Duration limit) {
+std::optional<Violation> GroupWorkload::finish() {
   World& world = cluster_.world();
-  const Instant end = world.now() + limit;
   progress_->calm = true;
-  while (!all_owned() && world.now() < end && !world.failure()) world.run_for(100_ms);
-  if (!all_owned()) {
-    std::string state;
-    for (const auto& [member, partitions] : progress_->owned)
-      state += fmt::format(" member {} owns {}", member, partitions.size());
-    return fmt::format("the group does not come to own its {} partitions once each:{}; {}",
-                       options_.partitions, state, told());
-  }
+  std::optional<Violation> stuck =
+      Wait(world, "group", 60_s).until([this]() -> std::optional<Missing> {
+        if (all_owned()) return std::nullopt;
+        std::string state;
+        for (const auto& [member, partitions] : progress_->owned)
+          state += fmt::format(" member {} owns {}", member, partitions.size());
+        return Missing(fmt::format("the group does not come to own its {} partitions once each:{}",
+                                   options_.partitions, state));
+      });
+  if (stuck && !world.failure()) stuck->text += "; " + told();
+  if (stuck) return stuck;
   progress_->stop = true;
-  for (int i = 0; i < 200 && progress_->running > 0 && !world.failure(); ++i) world.run_for(100_ms);
-  if (progress_->running > 0) return "members of the group do not come to an end";
-  std::optional<std::string> problem = "what the group has committed could not be asked for";
-  (void)world.try_fiber(
-      cluster_.client(0),
-      [&](Task& task, Runtime& runtime) {
-        // A member that joins alone gets everything, and is told what is committed.
-        Recorder recorder(*this);
-        client::Cluster view(runtime, cluster_.bootstrap());
-        GroupMemberOptions options;
-        options.group = options_.group;
-        options.topics = {options_.topic};
-        options.session_timeout = 1_s;
-        options.rebalance_timeout = 2_s;
-        {
-          GroupMember member(view, options, &recorder);
-          const Instant until = runtime.now() + 20_s;
-          while (member.owned().size() != static_cast<size_t>(options_.partitions) &&
-                 runtime.now() < until)
-            if (!member.poll(task, runtime.now() + 100_ms) && !runtime.sleep_for(task, 100_ms))
-              break;
-          if (member.owned().size() == static_cast<size_t>(options_.partitions)) problem.reset();
-          (void)member.leave(task, runtime.now() + 2_s);
-          member.close(task);
-        }
-        view.close(task);
-      },
-      60_s);
-  return problem;
+  stuck = Wait(world, "group", 20_s)
+              .until([this] { return progress_->running == 0; },
+                     "members of the group do not come to an end");
+  if (stuck) return stuck;
+  inspect_on(world, cluster_.client(0), [&](Task& task, Runtime& runtime) {
+    // A member that joins alone gets everything, and is told what is committed.
+    Recorder recorder(*this);
+    client::Cluster view(runtime, cluster_.bootstrap());
+    GroupMemberOptions options;
+    options.group = options_.group;
+    options.topics = {options_.topic};
+    options.session_timeout = 1_s;
+    options.rebalance_timeout = 2_s;
+    {
+      GroupMember member(view, options, &recorder);
+      const auto join = [&]() -> Result<> {
+        const auto polled = member.poll(task, runtime.now() + 100_ms);
+        if (std::ssize(member.owned()) == options_.partitions) return {};
+        return polled ? fail(Errc::kTimedOut, "a lone member lacks partitions")
+                      : std::unexpected(polled.error());
+      };
+      stuck = Wait(world, "group", 20_s)
+                  .repeat(task, runtime, 10_ms, join,
+                          "what the group has committed cannot be asked for");
+      (void)member.leave(task, runtime.now() + 2_s);
+      member.close(task);
+    }
+    view.close(task);
+  });
+  return world.failure() ? world.failure() : stuck;
 }
 
-std::optional<std::string> GroupWorkload::await_expiry(Duration spread) {
+std::optional<Violation> GroupWorkload::await_expiry(Duration spread) {
+  World& world = cluster_.world();
+  std::optional<Violation> stuck;
+  inspect_on(world, cluster_.client(0), [&](Task& task, Runtime& runtime) {
+    client::Cluster view(runtime, cluster_.bootstrap());
+    // The first brokers that it asks may be among those that never come back.
+    const auto set = [&] {
+      return client::GroupAdmin(view).set_offsets(task, "alone", {{{options_.topic, 0}, Offset(1)}},
+                                                  runtime.now() + 20_s);
+    };
+    stuck =
+        Wait(world, "expiry", 60_s)
+            .repeat(task, runtime, 100_ms, set, "offsets of a group without members cannot be set");
+    view.close(task);
+  });
+  if (world.failure() || stuck) return world.failure() ? world.failure() : stuck;
   // Half as long again: clocks drift.
   const Duration time = options_.retention + options_.retention_check + spread + 1_s;
-  const std::string alone = "alone";
-  std::optional<std::string> problem = "offsets of a group without members could not be set";
-  (void)cluster_.world().try_fiber(
-      cluster_.client(0),
-      [&](Task& task, Runtime& runtime) {
-        client::Cluster view(runtime, cluster_.bootstrap());
-        client::GroupAdmin admin(view);
-        // The first brokers that it asks may be among those that never come back.
-        for (const Instant until = runtime.now() + 60_s; problem && runtime.now() < until;) {
-          const auto set = admin.set_offsets(task, alone, {{{options_.topic, 0}, Offset(1)}},
-                                             runtime.now() + 20_s);
-          if (set)
-            problem.reset();
-          else
-            problem = fmt::format("offsets of a group without members could not be set: {}",
-                                  set.error().text());
-          if (problem && !runtime.sleep_for(task, 100_ms)) break;
-        }
-        view.close(task);
-      },
-      100_s);
-  if (problem) return problem;
-  cluster_.world().run_for(time + time / 2);
-  return find_unexpired_group(cluster_);
+  world.run_to(std::max(world.now(), world.quiet_from()) + time + time / 2);
+  if (const auto why = find_unexpired_group(cluster_)) return Violation("I-G6 expiry", *why);
+  return std::nullopt;
 }
 
 void GroupWorkload::expect_expiry(Duration spread) {

@@ -45,11 +45,11 @@ class GroupWorkload {
   /// to make it.
   bool can_finish(size_t brokers, int16_t replicas) const;
   /// After everything has healed: waits until every partition is owned by one member, then stops
-  /// the members, and asks what is committed. The reason if that does not come within `limit`.
-  std::optional<std::string> finish(Duration limit);
+  /// the members, and asks what is committed.
+  std::optional<Violation> finish();
   /// After that, where offsets expire: waits for as long as they may be kept on clocks that are
   /// `spread` apart at most, and says what is still there.
-  std::optional<std::string> await_expiry(Duration spread);
+  std::optional<Violation> await_expiry(Duration spread);
   /// Before the history is checked, with the same `spread`.
   void expect_expiry(Duration spread);
 

@@ -103,7 +103,6 @@ class KeyedWorkload final : public ClientActivity {
   std::optional<TopicId> topic_;  ///< Once it exists.
   uint64_t next_id_ = 0;
   uint32_t clients_ = 0;
-  std::string unread_;  ///< Why the final read did not end.
 };
 
 void KeyedWorkload::start() {
@@ -232,23 +231,17 @@ Result<> KeyedWorkload::read_partition(Client& c, int32_t partition, Instant dea
 }
 
 void KeyedWorkload::read_finally(Client& c) {
-  const Instant deadline = c.in(60_s);
-  for (int32_t p = 0; p < kKeyedPartitions && unread_.empty(); ++p) {
-    Result<> read = read_partition(c, p, deadline);
-    while (!read && c.runtime.now() < deadline && c.runtime.sleep_for(c.task, 500_ms))
-      read = read_partition(c, p, deadline);
-    if (!read) unread_ = read.error().text();
-  }
+  const Wait wait(world_, "last read", 60_s);
+  for (int32_t p = 0; p < kKeyedPartitions; ++p)
+    repeat(
+        c, wait, 500_ms, [&] { return read_partition(c, p, c.in(wait.timeout())); },
+        "the compacted topic cannot be read");
 }
 
 std::optional<Violation> KeyedWorkload::finish() {
-  const auto await_all = [this] {
-    return world_.run_until([this] { return stopped(); }, 90_s + options_.spread);
-  };
-  if (await_all() && topic_) spawn("keyed/final-reader", [this](Client& c) { read_finally(c); });
-  if (!await_all()) unread_ = "the clients of the compacted topic did not end";
-  if (!unread_.empty()) return Violation("liveness", unread_);
-  return std::nullopt;
+  if (auto stuck = await_clients(90_s + options_.spread); stuck || !topic_) return stuck;
+  spawn("keyed/final-reader", [this](Client& c) { read_finally(c); });
+  return await_clients(150_s);
 }
 
 std::optional<Violation> KeyedWorkload::judge_partition(int32_t partition,

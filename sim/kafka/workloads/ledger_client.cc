@@ -9,7 +9,7 @@ namespace taffrail::sim {
 namespace {
 
 // A partition aborts a transaction that its coordinator has lost within about two minutes.
-constexpr Duration kRecoveryTimeMax = 150_s;
+constexpr Duration kUsualRecovery = 150_s;
 
 }  // namespace
 
@@ -46,14 +46,11 @@ Result<std::vector<client::ConsumedRecord>> LedgerClient::read_all(
 
 std::optional<Violation> LedgerClient::insist(const Step& step) {
   spawn(name_ + "/closer", [this, step](Client& c) {
-    const Instant end = c.in(kRecoveryTimeMax);
-    Result<> done = step(c);
-    while (!done && !look() && c.runtime.now() < end && c.runtime.sleep_for(c.task, 1_s))
-      done = step(c);
-    if (!done) blame(violated("liveness", "the {} cannot work: {}", name_, done.error().text()));
+    repeat(
+        c, {world_, "after a loss", kUsualRecovery}, 1_s, [&] { return step(c); },
+        fmt::format("the {} cannot work", name_));
   });
-  (void)world_.run_until([this] { return stopped(); }, kRecoveryTimeMax);
-  if (auto stuck = await_clients()) return stuck;
+  if (auto stuck = await_clients(kUsualRecovery * 2)) return stuck;
   return look();
 }
 
@@ -65,8 +62,7 @@ std::optional<Violation> LedgerClient::finish_with(const Step& last_work, const 
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.serving(i)) world_.restart(cluster_.broker(i));
   if (auto wrong = insist(check)) return wrong;
-  if (const auto why = cluster_.await_settled(30_s)) return Violation("liveness", *why);
-  return std::nullopt;
+  return cluster_.settle("restart after a loss");
 }
 
 }  // namespace taffrail::sim

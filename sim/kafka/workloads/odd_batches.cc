@@ -146,9 +146,9 @@ Result<> OddBatches::send_large(Client& c) {
 
 void OddBatches::insist(Client& c, Result<> (OddBatches::*step)(Client&),
                         std::string_view failure) {
-  for (int tries = 0; tries < 10; ++tries)
-    if ((this->*step)(c) || !c.runtime.sleep_for(c.task, 500_ms)) return;
-  blame(violated("liveness", "{} {}", place_.text(), failure));
+  repeat(
+      c, {world_, "odd batches", 45_s}, 500_ms, [&] { return (this->*step)(c); },
+      fmt::format("{} {}", place_.text(), failure));
 }
 
 std::optional<Violation> OddBatches::finish() {

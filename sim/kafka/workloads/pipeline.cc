@@ -239,16 +239,16 @@ std::optional<Violation> Pipeline::finish() {
   bool can_work = is_created_;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     can_work = can_work && (cluster_.serving(i) || (!inits.empty() && !fetches.empty()));
-  for (int i = 0; can_work && i < 900 && !world_.failure() && !is_drained_; ++i) {
-    world_.run_for(100_ms);
-    is_drained_ = has_drained();
-  }
+  const auto inputs = [this]() -> std::optional<Missing> {
+    if ((is_drained_ = has_drained())) return std::nullopt;
+    return Missing(violated("liveness", "the pipeline has processed its input only up to {} and {}",
+                            processed_[0].value, processed_[1].value)
+                       .about(subject::group(std::string(kPipelineGroup))),
+                   static_cast<uint64_t>(INT32_MAX - processed_[0].value - processed_[1].value));
+  };
+  const auto stuck = can_work ? Wait(world_, "pipeline", 90_s).until(inputs) : std::nullopt;
   is_over_ = true;
-  if (can_work && !is_drained_)
-    return violated("liveness", "the pipeline has processed its input only up to {} and {}",
-                    processed_[0].value, processed_[1].value)
-        .about(subject::group(std::string(kPipelineGroup)));
-  return can_work ? await_clients() : std::nullopt;
+  return can_work && !stuck ? await_clients() : stuck;
 }
 
 }  // namespace

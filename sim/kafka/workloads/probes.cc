@@ -210,11 +210,12 @@ class Probes final : public Activity {
         [prober = prober_](Task& task, Runtime& runtime) { prober->run(task, runtime); });
   }
   std::optional<Violation> finish() override {
-    if (prober_->created && prober_->options.timed)
-      (void)prober_->cluster.world().try_fiber(machine(),
-                                               [prober = prober_](Task& task, Runtime& runtime) {
-                                                 prober->time_round_trip(task, runtime);
-                                               });
+    if (!prober_->created || !prober_->options.timed) return std::nullopt;
+    World& world = prober_->cluster.world();
+    world.run_to(std::max(world.now(), world.quiet_from()));
+    (void)world.try_fiber(machine(), [prober = prober_](Task& task, Runtime& runtime) {
+      prober->time_round_trip(task, runtime);
+    });
     return std::nullopt;
   }
   void stop() override { prober_->stop = true; }

@@ -15,7 +15,7 @@ struct ProbeOptions {
   int16_t replicas = 3;
   Duration length{};   ///< How long it asks.
   std::string group;   ///< The group of the run; empty if there is none.
-  bool timed = false;  ///< Every broker comes back, and nothing is left on a slow link.
+  bool timed = false;  ///< Every broker comes back.
 };
 
 std::unique_ptr<Activity> make_probes(SimCluster& cluster, ProbeOptions options);

@@ -199,28 +199,30 @@ Result<> TxnWorkload::conclude(Task& task, client::Cluster& view) {
   return {};
 }
 
-bool TxnWorkload::await(Duration limit, const std::function<bool()>& done) {
-  World& world = cluster_.world();
-  for (const Instant end = world.now() + limit; !done(); world.run_for(100_ms))
-    if (world.now() >= end || world.failure()) return false;
-  return true;
-}
-
 std::optional<Violation> TxnWorkload::finish() {
   if (!created_ && options_.may_lack_brokers) return std::nullopt;
-  if (!await(60_s, [this] { return created_; }))
-    return Violation("liveness", "the topics for transactions cannot be created");
+  const auto wait = [this](Duration usual) {
+    return Wait(cluster_.world(), "transactions", usual);
+  };
+  if (auto stuck = wait(60_s).until([this] { return created_; },
+                                    "the topics for transactions cannot be created"))
+    return stuck;
   stop();
-  if (!await(60_s, [this] { return stopped(); }))
-    return Violation("liveness", "transactional programs do not come to an end");
-  if (!await(kTxnTimeoutMax + 15_s, [this] { return !find_unfinished_transaction(cluster_); }))
+  const auto await_programs = [&](Duration usual) {
+    return wait(usual).until([this] { return stopped(); },
+                             "transactional programs do not come to an end");
+  };
+  if (auto stuck = await_programs(60_s)) return stuck;
+  const auto open = [this]() -> std::optional<Missing> {
     return find_unfinished_transaction(cluster_);
+  };
+  if (auto stuck = wait(kTxnTimeoutMax + 15_s).until(open)) return stuck;
   // Each attempt is a new client, because the last may have asked a broker that is cut off for
   // good.
-  for (int attempt = 0; attempt < 30 && !concluded_ && stopped(); ++attempt) {
+  for (int attempt = 0; attempt < 30 && !concluded_; ++attempt) {
     spawn("txn/last",
           [this](Task& task, client::Cluster& view) { concluded_ = conclude(task, view); });
-    await(600_s, [this] { return stopped(); });
+    if (auto stuck = await_programs(600_s)) return stuck;
   }
   if (concluded_) return std::nullopt;
   return violated("liveness", "transactions do not work after healing: {}",

@@ -52,8 +52,6 @@ class TxnWorkload final : public Activity {
                    const std::function<void(int32_t, const TxnHistory::Output&)>& take);
   Result<int64_t> commit_once_more(Task& task, client::Cluster& view, TxnProgram& program);
   Result<> conclude(Task& task, client::Cluster& view);
-  /// Runs the world until `done` holds. False after `limit`.
-  bool await(Duration limit, const std::function<bool()>& done);
 
   SimCluster& cluster_;
   const TxnWorkloadOptions options_;

@@ -13,6 +13,7 @@
 #include "protocol/errors.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/describe_client_quotas.h"
+#include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/streams.h"
 #include "sim/kafka/workloads/client_notes.h"
 
@@ -22,6 +23,7 @@ namespace {
 constexpr uint64_t kNoId = UINT64_MAX;
 constexpr uint32_t kBurst = 8;        // Records.
 constexpr int64_t kQuickFactor = 16;  // Divides the pauses after `quick_from`.
+constexpr Duration kUsualLastRead = 120_s;
 
 /// A setting of a topic, and what it is to be from now on.
 std::pair<const std::string, std::optional<std::string>> drawn_setting(Stream& draws) {
@@ -313,13 +315,11 @@ void Workload::administrate() {
       });
 }
 
-// I-M3. The reason if it cannot be asked.
-std::optional<std::string> Workload::check_settings(Task& task, client::Cluster& view,
-                                                    Instant deadline) {
+// I-M3.
+Result<> Workload::check_settings(Task& task, client::Cluster& view, Instant deadline) {
   protocol::DescribeClientQuotasRequest request;
   request.components.push_back({"client-id", protocol::QuotaMatch::kAny, {}, {}});
-  const auto connection = view.connect_any(task, deadline);
-  if (!connection) return connection.error().text();
+  const auto connection = TRY(view.connect_any(task, deadline));
   // The run does not wait for brokers outside the healed core. While one of them is behind, the
   // answer may be its own, so the newest metadata counts too.
   std::set<std::string> there;
@@ -331,18 +331,17 @@ std::optional<std::string> Workload::check_settings(Task& task, client::Cluster&
       if (newest->image().settings().quotas.contains(QuotaEntity{{"client-id", name}}))
         there.insert(name);
   }
-  const auto answer = (*connection)->call(task, request, deadline);
-  if (!answer) return answer.error().text();
-  if (!answer->entries)
-    return fmt::format("quotas: error {}", static_cast<int>(answer->error_code));
-  for (const auto& entry : *answer->entries)
+  const auto answer = TRY(connection->call(task, request, deadline));
+  if (!answer.entries)
+    return fail(Errc::kUnavailable, fmt::format("error {}", static_cast<int>(answer.error_code)));
+  for (const auto& entry : *answer.entries)
     for (const auto& entity : entry.entity) there.insert(entity.entity_name.value_or(""));
   lost_setting_.reset();
   for (const std::string& name : *settings_)
     if (!there.contains(name))
       lost_setting_ =
           violated("lost-setting", "the quota of {} was acknowledged, and is not there", name);
-  return std::nullopt;
+  return {};
 }
 
 void Workload::change(int32_t partition, const std::vector<uint32_t>& brokers,
@@ -397,65 +396,63 @@ void Workload::go_without(client::ClusterOptions as_operator) {
                          });
 }
 
-std::optional<std::string> Workload::read_finally(Duration limit) {
-  std::optional<std::string> problem = "the final reader did not end";
-  const bool ended = cluster_.world().try_fiber(
-      cluster_.client(0),
-      [&](Task& task, Runtime& runtime) {
-        const Instant deadline = runtime.now() + limit;
-        client::Cluster view(runtime, cluster_.bootstrap());
-        client::Admin admin(view);
-        problem.reset();
-        if (!settings_->empty()) {
-          problem = check_settings(task, view, deadline);
-          while (problem && runtime.now() < deadline && runtime.sleep_for(task, 500_ms))
-            problem = check_settings(task, view, deadline);
-        }
-        for (int32_t p = 0; p < options_.partitions && !problem; ++p) {
-          const client::TopicPartition at{options_.topic, p};
-          Result<client::OffsetRange> asked = admin.offsets(task, at, deadline);
-          // A leader that is cut off may still be named by another that is: ask until somebody
-          // knows better.
-          while (!asked && runtime.now() < deadline && runtime.sleep_for(task, 500_ms))
-            asked = admin.offsets(task, at, deadline);
-          if (!asked) {
-            problem = fmt::format("offsets of {}: {}", at.text(), asked.error().text());
-            break;
-          }
-          const client::OffsetRange range = *asked;
-          std::vector<History::Seen> records;
-          client::Consumer consumer(view, {});
-          consumer.assign(at, client::StartAt::offset(range.begin));
-          while (consumer.position(at) < range.end) {
-            const auto polled = consumer.poll(task, deadline);
-            if (!polled || polled->empty()) {
-              problem = fmt::format("reading {} stopped at {} of {}: {}", at.text(),
-                                    consumer.position(at).value, range.end.value,
-                                    polled ? "no answer" : polled.error().text());
-              break;
-            }
-            for (const client::Polled& part : *polled)
-              for (const client::ConsumedRecord& record : part.records)
-                records.push_back({record.offset, id_of(record)});
-          }
-          consumer.close(task);
-          if (problem) break;
-          // Retention may have moved the start while it was read.
-          const Result<client::OffsetRange> now = admin.offsets(task, at, deadline);
-          if (!now) {
-            problem = fmt::format("offsets of {}: {}", at.text(), now.error().text());
-            break;
-          }
-          std::erase_if(records,
-                        [&](const History::Seen& seen) { return seen.offset < now->begin; });
-          history_.final_read({options_.topic, p}, std::move(records), now->begin, range.end,
-                              cluster_.world().now());
-        }
-        view.close(task);
-      },
-      limit + 5_s);
-  if (!ended && !problem) problem = "the final reader did not end";
-  return problem;
+std::optional<Violation> Workload::read_partition(Task& task, client::Cluster& view,
+                                                  int32_t partition) {
+  Runtime& runtime = view.runtime();
+  const client::TopicPartition at{options_.topic, partition};
+  const std::string no_offsets = fmt::format("the offsets of {} cannot be read", at.text());
+  Wait wait(cluster_.world(), "last read", kUsualLastRead);
+  client::OffsetRange range;
+  const auto ask = [&]() -> Result<> {
+    range = TRY(client::Admin(view).offsets(task, at, runtime.now() + wait.timeout()));
+    return {};
+  };
+  // A leader that is cut off may still be named by another that is.
+  std::optional<Violation> stuck = Wait(wait).repeat(task, runtime, 500_ms, ask, no_offsets);
+  if (stuck) return stuck;
+  const Offset end = range.end;
+  std::vector<History::Seen> records;
+  client::Consumer consumer(view, {});
+  consumer.assign(at, client::StartAt::offset(range.begin));
+  while (consumer.position(at) < end && !stuck) {
+    const auto polled = consumer.poll(task, runtime.now() + 1_s);
+    const Offset next = consumer.position(at);
+    const std::string where =
+        fmt::format("reading {} stopped at {} of {}", at.text(), next.value, end.value);
+    if (!polled) {
+      stuck = violated("liveness", "{}: {}", where, polled.error().text());
+      break;
+    }
+    for (const client::Polled& part : *polled)
+      for (const client::ConsumedRecord& record : part.records)
+        records.push_back({record.offset, id_of(record)});
+    if (next < end) stuck = wait.see({where, static_cast<uint64_t>(end.value - next.value)});
+  }
+  consumer.close(task);
+  if (stuck) return stuck;
+  // Retention may have moved the start while it was read.
+  if (const Result<> asked = ask(); !asked)
+    return violated("liveness", "{}: {}", no_offsets, asked.error().text());
+  std::erase_if(records, [&](const History::Seen& seen) { return seen.offset < range.begin; });
+  history_.final_read({options_.topic, partition}, std::move(records), range.begin, end,
+                      cluster_.world().now());
+  return std::nullopt;
+}
+
+std::optional<Violation> Workload::read_finally() {
+  World& world = cluster_.world();
+  std::optional<Violation> stuck;
+  inspect_on(world, cluster_.client(0), [&](Task& task, Runtime& runtime) {
+    client::Cluster view(runtime, cluster_.bootstrap());
+    Wait wait(world, "last read", kUsualLastRead);
+    const auto ask = [&] { return check_settings(task, view, runtime.now() + wait.timeout()); };
+    if (!settings_->empty())
+      stuck = wait.repeat(task, runtime, 500_ms, ask, "the quotas cannot be read");
+    for (int32_t p = 0; p < options_.partitions && !stuck; ++p)
+      stuck = read_partition(task, view, p);
+    view.close(task);
+  });
+  return world.failure() ? world.failure() : stuck;
 }
 
 }  // namespace taffrail::sim

@@ -61,9 +61,8 @@ class Workload {
   /// Readers stop at their next poll.
   void stop_readers();
   bool readers_done() const;
-  /// Reads every partition from its start to its end. The reason if that did not work within
-  /// `limit`.
-  std::optional<std::string> read_finally(Duration limit);
+  /// Reads every partition from its start to its end.
+  std::optional<Violation> read_finally();
   /// Set if read_finally() missed an acknowledged admin change.
   const std::optional<Violation>& lost_setting() const { return lost_setting_; }
 
@@ -93,7 +92,8 @@ class Workload {
  private:
   struct Progress;
   void administrate();
-  std::optional<std::string> check_settings(Task& task, client::Cluster& view, Instant deadline);
+  Result<> check_settings(Task& task, client::Cluster& view, Instant deadline);
+  std::optional<Violation> read_partition(Task& task, client::Cluster& view, int32_t partition);
 
   SimCluster& cluster_;
   WorkloadOptions options_;

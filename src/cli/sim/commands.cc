@@ -10,6 +10,7 @@
 #include "base/text/strings.h"
 #include "cli/base/quantity.h"
 #include "cli/sim/journals.h"
+#include "sim/explore/variation.h"
 
 namespace taffrail::cli {
 
@@ -34,6 +35,24 @@ void add_plant_option(CLI::App& command, std::string& plant) {
   command.add_option(
       "--plant", plant,
       "Switch on these planted bugs, such as R01 or R01,S04; needs a build with planted bugs");
+}
+
+void add_fail_on_option(CLI::App& command, sim::FailureClasses& classes) {
+  const std::vector<std::string> names(sim::kFailureClassNames.begin(),
+                                       sim::kFailureClassNames.end());
+  const auto choose = [&classes, names](const std::vector<std::string>& given) {
+    for (const std::string& name : given)
+      classes.insert(
+          static_cast<sim::FailureClass>(std::ranges::find(names, name) - names.begin()));
+  };
+  command
+      .add_option_function<std::vector<std::string>>(
+          "--fail-on", choose,
+          "Fail on any run of these classes, separated by commas, and on no other. By default one "
+          "run in 10,000 may be slow or harness")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::IsMember(names));
 }
 
 void add_seed_limit_option(CLI::App& command, uint32_t& seconds) {
@@ -116,8 +135,14 @@ Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Mod
   std::vector<std::string> warnings;
   if (what.find('\n') != std::string::npos) return model.parse(what, warnings);
   const auto text = session.host.read_whole_file(task, what, 16_MiB);
-  if (!text && text.error().code == Errc::kNotFound)
-    return fail(Errc::kNotFound, drawn.error().message + ", and there is no such file");
+  if (!text && text.error().code == Errc::kNotFound) {
+    const size_t mark = what.find_last_of("@~");
+    uint64_t seed = 0;
+    if (mark == std::string::npos || !read_number_into(what.substr(mark + 1), seed))
+      return fail(Errc::kNotFound, drawn.error().message + ", and there is no such file");
+    const sim::TrialPtr base = TRY(load_scenario(task, session, model, what.substr(0, mark)));
+    return sim::vary(model, *base, sim::Variation{what[mark]}, seed);
+  }
   if (!text) return std::unexpected(text.error());
   Result<sim::TrialPtr> scenario = model.parse(*text, warnings);
   if (!scenario) return fail(scenario.error(), what);

@@ -40,6 +40,7 @@ void add_verify_determinism(CLI::App& sim, Command& chosen, const sim::Model& mo
 // Arguments that several commands have.
 void add_scenario_argument(CLI::App& command, std::string& what);
 void add_plant_option(CLI::App& command, std::string& plant);
+void add_fail_on_option(CLI::App& command, sim::FailureClasses& classes);
 void add_seed_limit_option(CLI::App& command, uint32_t& seconds);
 void add_output_file_option(CLI::App& command, std::string name, std::string& file,
                             std::string help);
@@ -56,7 +57,8 @@ Result<NumberRange> parse_range(std::string_view option, const std::string& text
 Result<std::string> read_named_file(Task& task, Session& session, const std::string& file,
                                     ByteCount limit);
 
-/// `what` is a token, a seed, a scenario file or its text. Errors: kInvalid, with the line.
+/// `what` is a token, a seed, a scenario file or its text. A token or a file may be followed by a
+/// sim::Variation and a seed. Errors: kInvalid, with the line.
 Result<sim::TrialPtr> load_scenario(Task& task, Session& session, const sim::Model& model,
                                     const std::string& what);
 

@@ -144,6 +144,7 @@ Result<ExitCode> blame_scenario(Task& task, Session& session, const sim::Model& 
     return fail(Errc::kInvalid,
                 "the run does not report when it fails, so its time cannot be bisected");
   TRY(session.out.note(task, printable(run.violation->line())));
+  reruns.seek(*failure);
   const sim::Blame blame =
       TRY(sim::blame(*scenario, *run.violation->at, fails_with(reruns, failure->signature)));
   std::vector<sim::ExplanationLine> lines;

@@ -16,6 +16,7 @@ struct MergeArguments {
   std::vector<std::string> files;
   std::string out;
   std::string junit;
+  sim::FailureClasses fail_on;
   bool verbose = false;
 };
 
@@ -77,6 +78,16 @@ Result<> check_merge_outputs(Task& task, Session& session, const MergeArguments&
                                                           is_part_of_sum);
 }
 
+sim::Campaign without_tolerated_failures(sim::Campaign campaign, const sim::Model& model,
+                                         const sim::FailureClasses& fail_on) {
+  const std::map<sim::FailureClass, uint64_t> runs = campaign.failures_by_class(model);
+  const sim::FailureClasses failing = sim::failing_classes(runs, campaign.seeds, fail_on);
+  for (const auto& [of, count] : runs) campaign.failed -= failing.contains(of) ? 0 : count;
+  std::erase_if(campaign.signatures,
+                [&](const auto& group) { return !failing.contains(model.class_of(group.first)); });
+  return campaign;
+}
+
 Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& model,
                                const MergeArguments& arguments) {
   const std::string build = TRY(build_of(task, session, model));
@@ -103,7 +114,8 @@ Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& m
     TRY(write_results(task, session, arguments.out, sim::print_campaign(sum)));
   if (!arguments.junit.empty())
     TRY(write_results(task, session, arguments.junit,
-                      sim::print_junit(sum, model.counters(sum.setup.choices))));
+                      sim::print_junit(without_tolerated_failures(sum, model, arguments.fail_on),
+                                       model.counters(sum.setup.choices))));
 
   const std::vector<sim::KeptFailure> failures = kept_failures(sum);
   const std::vector<std::string> gaps = sim::gaps_of(sum.shards);
@@ -113,7 +125,7 @@ Result<ExitCode> merge_results(Task& task, Session& session, const sim::Model& m
   TRY(print_report(task, session, model, sum, failures, std::nullopt, !gaps.empty(),
                    arguments.verbose));
   for (const std::string& gap : gaps) TRY(session.out.note(task, gap));
-  const ExitCode code = TRY(judge_campaign(task, session, model, sum));
+  const ExitCode code = TRY(judge_campaign(task, session, model, sum, arguments.fail_on));
   return gaps.empty() || code == ExitCode::kViolated ? code : ExitCode::kNotFound;
 }
 
@@ -128,6 +140,7 @@ void add_merge(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_output_file_option(*command, "--out", arguments->out, "Write the sum to this result file");
   add_output_file_option(*command, "--junit", arguments->junit,
                          "Write a report in JUnit's XML to this file");
+  add_fail_on_option(*command, arguments->fail_on);
   command->add_flag("--verbose", arguments->verbose, kVerboseReportHelp);
   command->callback([&chosen, &model, arguments] {
     chosen.body = [&model, arguments](Task& task, Session& session) {

@@ -45,6 +45,7 @@ struct ReplayArguments {
   bool quiet = false;
   bool print = false;
   bool each = false;
+  bool ends_when_overdue = false;
 };
 
 // The run is recorded in a process of its own, so that a failed CHECK gets its page too.
@@ -68,8 +69,8 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
     return ExitCode::kOk;
   }
   if (arguments.each) {
-    const sim::RunResult report = scenario->run({});
-    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, report).print()));
+    const sim::RunResult report = scenario->run({.ends_when_overdue = arguments.ends_when_overdue});
+    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, report).print(&model)));
     return report.violation ? ExitCode::kViolated : ExitCode::kOk;
   }
   if (arguments.checkpoints || !arguments.entries.empty()) {
@@ -110,6 +111,9 @@ Result<ExitCode> replay(Task& task, Session& session, const sim::Model& model,
   Fields fields = {
       {"scenario", from_seed ? scenario->token() : arguments.what},
       {"violation", report.violation ? report.violation->line() : "none"},
+      {"class",
+       std::string(report.violation ? name_of(model.class_of(sim::signature_of(*report.violation)))
+                                    : "none")},
       {"trace hash", report.hash.text()},
       {"events", static_cast<int64_t>(report.events)},
       {"simulated ms", report.simulated.ms()},
@@ -155,6 +159,8 @@ void add_replay(CLI::App& sim, Command& chosen, const sim::Model& model, const J
                       "Start the timeline at this simulated time: seconds, such as 8.5, or 2m");
   command->add_flag("--each", arguments->each,
                     "Print only the result, as the line of JSON that `run --each` prints");
+  // Only `shrink`, `explain` and `blame` pass this, to their own processes.
+  command->add_flag("--end-when-overdue", arguments->ends_when_overdue)->needs("--each")->group("");
   command->add_flag("--print", arguments->print,
                     "Print the scenario as an editable file instead of running it");
   command->add_flag("--checkpoints", arguments->checkpoints,

@@ -50,12 +50,16 @@ Fields with_wrapped_lists(const Fields& fields) {
   return wrapped;
 }
 
-std::string failures_as_json(const std::vector<sim::KeptFailure>& failures) {
+std::string failures_as_json(const std::vector<sim::KeptFailure>& failures,
+                             const sim::Model& model) {
   std::string list;
   for (const sim::KeptFailure& failure : failures) {
     // A Value cannot hold the upper half of the seeds.
     const std::string texts =
-        render(Fields{{"violation", failure.violation}, {"replay", failure.replay}}, Format::kJson);
+        render(Fields{{"violation", failure.violation},
+                      {"replay", failure.replay},
+                      {"class", std::string(name_of(model.class_of(failure.signature)))}},
+               Format::kJson);
     append_item(list,
                 fmt::format("{{\"seed\":{},{}", failure.seed, texts.substr(1, texts.size() - 2)),
                 ",");
@@ -114,7 +118,8 @@ std::string failure_lines(const sim::KeptFailure& failure) {
 std::vector<sim::KeptFailure> kept_failures(const sim::Campaign& campaign) {
   std::vector<sim::KeptFailure> all;
   for (const auto& [signature, group] : campaign.signatures)
-    all.insert(all.end(), group.cheapest.begin(), group.cheapest.end());
+    for (const sim::KeptFailure& failure : group.cheapest)
+      all.emplace_back(failure).signature = signature;
   return all;
 }
 
@@ -134,6 +139,12 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
       {"events", number(campaign.events)},
       {"simulated seconds", number(campaign.simulated_us / 1'000'000)},
   };
+  if (campaign.failed > 0 || session.out.json()) {
+    std::map<std::string, uint64_t> classes;
+    for (const auto& [of, runs] : campaign.failures_by_class(model))
+      classes[std::string(name_of(of))] = runs;
+    fields.insert(fields.begin() + 3, {"classes", joined(classes)});
+  }
   if (facts) {
     fields.push_back({"seconds taken", facts->took.ms() / 1000});
     fields.push_back(
@@ -157,7 +168,8 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
     pairs.push_back(fmt::format("and {} more, which -o json lists", all - kPairsInATable));
   }
   fields.push_back({"faults that never struck at a step", listed(pairs)});
-  if (const auto names = campaign.undeclared(counters); !names.empty())
+  if (const auto names = campaign.undeclared(counters);
+      !names.empty() && campaign.setup.scenarios.empty())
     fields.push_back({"counters without a declaration", listed(names)});
   if (!campaign.setup.plant.empty()) fields.push_back({"planted", campaign.setup.plant});
   if (!session.out.json()) return session.out.fields(task, with_wrapped_lists(fields));
@@ -166,17 +178,30 @@ Result<> print_report(Task& task, Session& session, const sim::Model& model,
   std::string object = render(fields, Format::kJson);
   object.resize(object.rfind('}'));
   return session.out.raw(
-      task, fmt::format("{},\"failed_seeds\":{}}}\n", object, failures_as_json(failures)));
+      task, fmt::format("{},\"failed_seeds\":{}}}\n", object, failures_as_json(failures, model)));
+}
+
+Result<ExitCode> judge_failures(Task& task, Session& session, const sim::Model& model,
+                                const sim::Campaign& campaign, const sim::FailureClasses& fail_on) {
+  const std::map<sim::FailureClass, uint64_t> runs = campaign.failures_by_class(model);
+  const sim::FailureClasses failing = sim::failing_classes(runs, campaign.seeds, fail_on);
+  for (const auto& [of, count] : runs)
+    if (!failing.contains(of))
+      TRY(session.out.note(
+          task,
+          fmt::format("this campaign tolerates {} run{} of the class {}; --fail-on changes that",
+                      count, count == 1 ? "" : "s", name_of(of))));
+  return failing.empty() ? ExitCode::kOk : ExitCode::kViolated;
 }
 
 Result<ExitCode> judge_campaign(Task& task, Session& session, const sim::Model& model,
-                                const sim::Campaign& campaign) {
+                                const sim::Campaign& campaign, const sim::FailureClasses& fail_on) {
   const std::vector<std::string> missed =
       campaign.missed_rates(model.counters(campaign.setup.choices));
   for (const std::string& why : missed)
     TRY(session.out.note(task, "this campaign missed a coverage goal: " + why));
-  if (campaign.failed > 0) return ExitCode::kViolated;
-  return missed.empty() ? ExitCode::kOk : ExitCode::kGoalMissed;
+  const ExitCode code = TRY(judge_failures(task, session, model, campaign, fail_on));
+  return code == ExitCode::kOk && !missed.empty() ? ExitCode::kGoalMissed : code;
 }
 
 }  // namespace taffrail::cli

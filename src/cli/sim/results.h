@@ -41,8 +41,12 @@ struct RunFacts {
 Result<> print_report(Task& task, Session& session, const sim::Model& model,
                       const sim::Campaign& campaign, const std::vector<sim::KeptFailure>& failures,
                       const std::optional<RunFacts>& facts, bool cut_short, bool verbose);
-/// Names the rates that were missed, and returns the exit code for failures and rates.
+/// Names the failures that are tolerated, and returns the exit code for the others.
+Result<ExitCode> judge_failures(Task& task, Session& session, const sim::Model& model,
+                                const sim::Campaign& campaign, const sim::FailureClasses& fail_on);
+/// Also names the rates that were missed, and returns the exit code for failures and rates.
 Result<ExitCode> judge_campaign(Task& task, Session& session, const sim::Model& model,
-                                const sim::Campaign& campaign);
+                                const sim::Campaign& campaign,
+                                const sim::FailureClasses& fail_on = {});
 
 }  // namespace taffrail::cli

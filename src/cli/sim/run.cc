@@ -6,6 +6,7 @@
 
 #include "cli/base/quantity.h"
 #include "cli/sim/commands.h"
+#include "cli/sim/given_scenarios.h"
 #include "cli/sim/outputs.h"
 #include "cli/sim/progress.h"
 #include "cli/sim/results.h"
@@ -26,6 +27,9 @@ struct SimRunArguments {
   std::string out;
   std::string plant;
   sim::Choices choices;
+  std::vector<std::string> scenarios;
+  sim::FailureClasses fail_on;
+  bool around = false;
   bool keep_going = false;
   bool hashes = false;
   bool verbose = false;
@@ -62,7 +66,7 @@ Result<ExitCode> run_each(Task& task, Session& session, const sim::Model& model,
   for (uint64_t position = 0; position < shard.size(); ++position) {
     const sim::TrialPtr scenario = model.draw(shard.seed_at(position), choices);
     const sim::RunResult result = scenario->run({.stacks = stacks});
-    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, result).print()));
+    TRY(session.out.raw(task, sim::RunSummary::of(*scenario, result).print(&model)));
     if (result.violation) code = ExitCode::kViolated;
   }
   return code;
@@ -72,10 +76,18 @@ Result<ExitCode> run_each(Task& task, Session& session, const sim::Model& model,
 class CampaignRun {
  public:
   CampaignRun(Session& session, const sim::Model& model, const SimRunArguments& arguments)
-      : session_(session), model_(model), arguments_(arguments) {}
+      : session_(session), model_(model), arguments_(arguments) {
+    campaign_.setup = {"", arguments_.choices, arguments_.plant};
+  }
+
+  /// The model varies given scenarios, which the workers find in `copies`.
+  void vary(std::string description, std::vector<std::string> copies) {
+    campaign_.setup.scenarios = std::move(description);
+    worker_words_ = std::move(copies);
+    if (arguments_.around) worker_words_.emplace_back("--around");
+  }
 
   Result<ExitCode> run(Task& task, const sim::SeedShard& wanted) {
-    campaign_.setup = {"", arguments_.choices, arguments_.plant};
     campaign_.shards = {wanted};
     if (!arguments_.out.empty()) {
       const std::string build = campaign_.setup.build = TRY(build_of(task, session_, model_));
@@ -100,8 +112,8 @@ class CampaignRun {
     // A model may give each kind of scenario to the seeds of one remainder, and a shard may lack
     // those seeds. So only `sim merge` judges what shards have reached.
     if (!interrupted && shard().count > 1)
-      return campaign_.failed > 0 ? ExitCode::kViolated : ExitCode::kOk;
-    if (!interrupted) return judge_campaign(task, session_, model_, campaign_);
+      return judge_failures(task, session_, model_, campaign_, arguments_.fail_on);
+    if (!interrupted) return judge_campaign(task, session_, model_, campaign_, arguments_.fail_on);
     const bool endless = shard().end == sim::SeedShard::kNoEnd;
     TRY(session_.out.note(
         task,
@@ -149,13 +161,17 @@ class CampaignRun {
   }
 
   /// Adds the run to the campaign, and returns what is printed about it.
-  std::string take(const sim::RunSummary& run) {
+  std::string take(sim::RunSummary run) {
+    // A worker knows only its copy of the scenario.
+    if (!run.violation.empty() && !worker_words_.empty())
+      run.replay = model_.draw(run.seed, {})->replay_command();
     campaign_.add(run, model_);
     ++shard().done;
     const bool json = session_.out.json();
     std::string text;
     if (!run.violation.empty()) {
-      const sim::KeptFailure failure = {run.events, run.seed, run.violation, run.replay, ""};
+      const sim::KeptFailure failure = {run.events, run.seed, run.violation,
+                                        run.replay, "",       run.signature};
       if (!json) text = failure_lines(failure);
       if (json && listed_.size() < kListedFailuresMax) listed_.push_back(failure);
     }
@@ -163,6 +179,14 @@ class CampaignRun {
       text += json ? fmt::format("{{\"seed\":{},\"hash\":\"{}\"}}\n", run.seed, run.hash)
                    : fmt::format("seed {} trace hash {}\n", run.seed, run.hash);
     return text;
+  }
+
+  /// Whether the run, which has been added, fails the campaign even if all other seeds pass.
+  bool fails_campaign(const sim::RunSummary& run) {
+    const uint64_t seeds = arguments_.for_s > 0 ? campaign_.seeds : shard().size();
+    return !run.violation.empty() &&
+           sim::failing_classes(campaign_.failures_by_class(model_), seeds, arguments_.fail_on)
+               .contains(model_.class_of(run.signature));
   }
 
   /// True if the seeds or the time were used up; false after a signal or the first failure.
@@ -175,6 +199,7 @@ class CampaignRun {
       options.until = session_.runtime.now() + Duration::from_ms(arguments_.for_s * int64_t{1000});
     options.choices = arguments_.choices;
     options.plant = arguments_.plant;
+    options.words = worker_words_;
     CampaignProgress progress(session_, campaign_, options.until);
     SimWorkers workers(session_, model_, std::move(options));
     const auto collect = [&]() -> Result<bool> {
@@ -186,7 +211,7 @@ class CampaignRun {
           TRY(progress.clear(task));
           TRY(session_.out.raw(task, text));
         }
-        if (next && !(*next)->violation.empty() && !arguments_.keep_going) return false;
+        if (next && !arguments_.keep_going && fails_campaign(**next)) return false;
         if (session_.runtime.now() - saved_ >= kSaveEvery) TRY(save(task, /*ended=*/false));
         TRY(progress.show(task));
       }
@@ -202,6 +227,7 @@ class CampaignRun {
   const SimRunArguments& arguments_;
   sim::Campaign campaign_;
   std::vector<sim::KeptFailure> listed_;  ///< For the report in JSON.
+  std::vector<std::string> worker_words_;
   Instant saved_{};
 };
 
@@ -226,19 +252,42 @@ Result<ExitCode> run_campaign(Task& task, Session& session, const sim::Model& mo
         fmt::format("--seeds {} has no end: add an end, or a time with --for", arguments.seeds)));
     return ExitCode::kUsage;
   }
+  if (!arguments.scenarios.empty() && !arguments.choices.empty()) {
+    TRY(session.out.note(
+        task,
+        fmt::format("{} changes only the scenarios that seeds draw, and cannot be combined with {}",
+                    arguments.choices.begin()->first, printable(arguments.scenarios.front()))));
+    return ExitCode::kUsage;
+  }
   if (const std::string why = conflict_of_flags(model, arguments.choices); !why.empty()) {
     TRY(session.out.note(task, why));
     return ExitCode::kUsage;
   }
   TRY(choose_plant(task, session.host, arguments.plant));
-  if (arguments.each) return run_each(task, session, model, arguments.choices, shard);
+  std::unique_ptr<sim::VariedModel> varied;
+  if (!arguments.scenarios.empty())
+    varied = TRY(load_varied_model(
+        task, session, model, arguments.scenarios,
+        arguments.around ? sim::Variation::kAround : sim::Variation::kSeed, arguments.plant));
+  if (arguments.each)
+    return run_each(task, session, varied ? *varied : model, arguments.choices, shard);
   if (session.host.executable().empty())
     return fail(Errc::kUnsupported, "the system does not say where this program is");
   const OutputFile out{"--out", arguments.out};
   TRY(out.check_path());
   if (shard.size() == 0)
     TRY(session.out.note(task, fmt::format("warning: {} contains no seed", shard.text())));
-  return CampaignRun(session, model, arguments).run(task, shard);
+  if (!varied) return CampaignRun(session, model, arguments).run(task, shard);
+  const std::string directory =
+      TRY(session.host.make_temporary_directory(task, "taffrail-scenarios"));
+  const auto run = [&]() -> Result<ExitCode> {
+    CampaignRun campaign(session, *varied, arguments);
+    campaign.vary(varied->description(), TRY(copy_scenarios(task, session, *varied, directory)));
+    return campaign.run(task, shard);
+  };
+  const Result<ExitCode> code = run();
+  (void)session.host.remove_tree(task, directory);
+  return code;
 }
 
 void add_model_flag(CLI::App& command, const sim::ModelFlag& flag, sim::Choices& choices) {
@@ -266,6 +315,9 @@ auto accepted_by(Result<NumberRange> (*parse)(const std::string&)) {
 void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   auto* command = sim.add_subcommand("run", "Run and check one random scenario for each seed");
   auto arguments = std::make_shared<SimRunArguments>();
+  CLI::Option* scenarios = command->add_option(
+      "SCENARIO", arguments->scenarios,
+      "Scenario files or tokens, which the seeds run in turn instead of drawing their own");
   const CLI::Option* seeds =
       command
           ->add_option("--seeds", arguments->seeds,
@@ -291,6 +343,11 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   add_seed_limit_option(*command, arguments->seed_limit_s);
   add_plant_option(*command, arguments->plant);
   command->add_flag("--keep-going", arguments->keep_going, "Continue after a failure");
+  add_fail_on_option(*command, arguments->fail_on);
+  command
+      ->add_flag("--around", arguments->around,
+                 "Search near the scenarios: also repeat, move or add up to three faults")
+      ->needs(scenarios);
   for (const sim::ModelFlag& flag : model.flags())
     add_model_flag(*command, flag, arguments->choices);
   command->add_flag("--verbose", arguments->verbose, kVerboseReportHelp);
@@ -299,7 +356,7 @@ void add_run(CLI::App& sim, Command& chosen, const sim::Model& model) {
   command
       ->add_flag("--each", arguments->each,
                  "Run the seeds in this process, and print only a line of JSON for each")
-      ->excludes("--jobs", "--seed-limit", "--for", "--out", "--verbose");
+      ->excludes("--jobs", "--seed-limit", "--for", "--out", "--verbose", "--fail-on");
   command->callback([&chosen, &model, arguments, seeds] {
     if (arguments->for_s > 0 && seeds->count() == 0) arguments->seeds = "0..";
     chosen.winds_down = true;

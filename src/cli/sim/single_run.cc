@@ -36,6 +36,7 @@ Result<std::optional<SimFailure>> Reruns::run(
     const std::function<bool(std::string_view)>& take_line) {
   std::vector<std::string> words{std::move(command), scenario.print()};
   if (!arguments_.plant.empty()) words.push_back("--plant=" + arguments_.plant);
+  if (ends_when_overdue_ && words[0] == "replay") words.emplace_back("--end-when-overdue");
   std::optional<SimFailure> reported;
   const auto take_summary = [&](const sim::RunSummary& summary) {
     last_events_ = summary.events;
@@ -65,9 +66,13 @@ Result<std::optional<SimFailure>> Reruns::failure_of(const sim::Trial& scenario)
   return failure;
 }
 
+void Reruns::seek(const SimFailure& failure) {
+  ends_when_overdue_ = model_.class_of(failure.signature) == sim::FailureClass::kLiveness;
+}
+
 Result<Shrunk> Reruns::shrink(sim::TrialPtr scenario, const SimFailure& failure, uint64_t runs_max,
                               const std::function<Result<>(const sim::Trial&)>& on_smaller) {
-  Shrunk shrunk{std::move(scenario), failure};
+  Shrunk shrunk{scenario, failure};
   const auto fails_alike = [&](const sim::Trial& smaller) -> Result<bool> {
     // The process would end with an error, which could be mistaken for the crash that is sought.
     if (std::vector<std::string> warnings; !model_.parse(smaller.print(), warnings)) return false;
@@ -80,7 +85,21 @@ Result<Shrunk> Reruns::shrink(sim::TrialPtr scenario, const SimFailure& failure,
   const auto out_of_budget = [&] {
     return shrunk.out_of_budget = runs_max > 0 ? runs_ >= runs_max : work_ >= kEventsOfAShrink;
   };
-  const Result<> done = sim::shrink(shrunk.scenario, fails_alike, {kOtherSchedules, out_of_budget});
+  const auto shrink = [&] {
+    return sim::shrink(shrunk.scenario, fails_alike, {kOtherSchedules, out_of_budget});
+  };
+  const auto shrink_and_confirm = [&]() -> Result<> {
+    seek(failure);
+    TRY(shrink());
+    if (!std::exchange(ends_when_overdue_, false) || shrunk.scenario == scenario) return {};
+    // The smaller scenario may be merely slow.
+    const std::optional<SimFailure> full = TRY(run("replay", *shrunk.scenario, nullptr));
+    if (full && full->signature == failure.signature) return {};
+    shrunk = {scenario, failure};
+    work_ = 0;
+    return shrink();
+  };
+  const Result<> done = shrink_and_confirm();
   if (!done && !session_.stop.is_set()) return std::unexpected(done.error());
   shrunk.interrupted = !done;
   return shrunk;

@@ -37,6 +37,9 @@ class Reruns {
   Result<sim::TrialPtr> load() const;
   /// Returns nothing if the run does not fail.
   Result<std::optional<SimFailure>> failure_of(const sim::Trial& scenario);
+  /// Later calls of failure_of() seek this failure. If it is one of liveness, their runs end as
+  /// soon as a wait is overdue.
+  void seek(const SimFailure& failure);
   /// The run's notes, with their aliases resolved. A run that died has a violation, too.
   Result<sim::RecordedRun> record(const sim::Trial& scenario);
   /// Shrinks a scenario that fails with `failure`, until failure_of() has been called `runs_max`
@@ -55,6 +58,7 @@ class Reruns {
   Session& session_;
   const sim::Model& model_;
   const RerunArguments& arguments_;
+  bool ends_when_overdue_ = false;
   uint64_t runs_ = 0;
   uint64_t work_ = 0;  ///< What those runs have cost, in events.
   /// A process that dies does not report its events, so it counts as the last process that did.

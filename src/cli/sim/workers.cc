@@ -208,6 +208,7 @@ Result<uint64_t> SimWorkers::run_some(Task& task, uint64_t first, uint64_t end) 
   for (const auto& [flag, value] : options_.choices)
     arguments.push_back(fmt::format("{}={}", flag, value));
   if (!options_.plant.empty()) arguments.push_back("--plant=" + options_.plant);
+  arguments.insert(arguments.end(), options_.words.begin(), options_.words.end());
   uint64_t position = first;
   // The last result waits for the process to exit, or the campaign could end as a success first.
   sim::RunSummary last;

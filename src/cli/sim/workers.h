@@ -42,6 +42,7 @@ struct SimWorkersOptions {
   Instant until = Instant::never();
   sim::Choices choices;
   std::string plant;
+  std::vector<std::string> words = {};  ///< Further arguments of each process.
 };
 
 class SimWorkers {

@@ -18,7 +18,7 @@ inline Evidence record_run(uint64_t seed) {
   const DrawnOptions options{.operations = 300, .length = 12_s};
   World world(seed);
   SimCluster cluster(world, shape);
-  WhiteBox inside(cluster, true);
+  WhiteBox inside(cluster);
   Audit audit(cluster, inside.applied(), {.config = config, .length = options.length});
   const std::unique_ptr<Activity> clients[] = {
       make_drawn_writes(cluster, audit, options), make_pipeline(cluster, audit, options),

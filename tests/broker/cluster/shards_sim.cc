@@ -303,8 +303,7 @@ TEST(Shards, ABrokerComesBackWithAnotherNumberOfShards) {
     const auto unsettled = cluster.await_settled(30_s);
     ASSERT_FALSE(unsettled.has_value()) << *unsettled;
     workload.stop_readers();
-    const auto unread = workload.read_finally(60_s);
-    ASSERT_FALSE(unread.has_value()) << *unread;
+    ASSERT_EQ(line_of(workload.read_finally()), "");
     EXPECT_EQ(lines_of(workload.history().check(true)), std::vector<std::string>{});
     EXPECT_GT(workload.history().count(History::Outcome::kAcked), 300u);
   }

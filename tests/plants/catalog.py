@@ -89,6 +89,7 @@ def oracle_of(violation: str) -> str:
 def failures(program: str, seeds: range, flags: list[str]) -> list[Failure]:
     """Returns the failures in the order of their seeds. Exits if the seeds cannot be run."""
     command = [program, "sim", "run", "--seeds", f"{seeds.start}..{seeds.stop}", *flags]
+    command += ["--fail-on", "safety,liveness,slow,harness"]
     ran = subprocess.run([*command, "-o", "json"], capture_output=True, text=True, errors="replace")
     if ran.returncode in (0, GOALS_MISSED):
         return []

@@ -62,8 +62,12 @@ struct SalvagedImage {
 };
 
 // Entries without proof may be of two histories, so the result ends before one that does not fit.
-Result<SalvagedImage> extend_image(Task& task, Salvage& salvage, SalvagedImage out) {
-  for (ClusterImage trial = out.image;;) {
+Result<SalvagedImage> extend_snapshot(Task& task, Salvage& salvage, const OlderSnapshot& older) {
+  Result<StateSnapshot> start = decode_snapshot(older.state);
+  if (!start)
+    return fail(start.error(), fmt::format("cannot read broker {}'s snapshot", older.node.value));
+  ClusterImage trial = start->image;
+  for (SalvagedImage out{std::move(start->image), older.last};;) {
     const std::vector<Entry> entries = TRY(salvage.read_after(task, out.last));
     for (const Entry& entry : entries) {
       const Result<> fits = replay_entry(trial, entry);
@@ -431,22 +435,15 @@ void Controller::State::on_unrepaired(Task& task) {
         "a snapshot has replaced damaged entries of the metadata log; nothing is lost");
 }
 
-// Later records depend on earlier ones, so the metadata ends at the first entry that no log holds.
-// The image up to there becomes the snapshot of the whole log. Terms and memberships stay, and no
-// index is used twice.
+// Later records depend on earlier ones, so the metadata ends at the damage. The image up to there
+// becomes the snapshot of the whole log. Terms and memberships stay, and no index is used twice.
 Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
   const Caller caller(*this);
   const EntryId kept = applied;
   SalvagedImage salvaged{image, kept};
   if (image_missing) {
     const std::optional<OlderSnapshot> older = TRY(salvage.check_no_snapshot(task));
-    if (older) {
-      Result<StateSnapshot> start = decode_snapshot(older->state);
-      if (!start)
-        return fail(start.error(),
-                    fmt::format("cannot read broker {}'s snapshot", older->node.value));
-      salvaged = TRY(extend_image(task, salvage, {std::move(start->image), older->last}));
-    }
+    if (older) salvaged = TRY(extend_snapshot(task, salvage, *older));
   } else {
     const auto [first, end] = log.holes().front();
     const std::vector<Entry> intact = TRY(salvage.read_intact(task, first, end));
@@ -457,7 +454,6 @@ Result<std::string> Controller::State::give_up(Task& task, Salvage& salvage) {
     if (first <= applied.index && applied.index >= end - 1)
       return fail(Errc::kBusy, "the damage is being repaired");
     if (applied.index + 1 < first) return fail(Errc::kBusy, "earlier entries are being applied");
-    salvaged = TRY(extend_image(task, salvage, std::move(salvaged)));
   }
   // No loss is announced while a member may still bring a copy.
   TRY(salvage.check_final(task, log.last()));

@@ -558,29 +558,6 @@ TEST(UncleanElection, KeepsTheCopyOfALaggingReplicaWhoseTermIsHidden) {
   EXPECT_EQ(w.cluster.await_settled(60_s), std::nullopt);
 }
 
-TEST(UncleanElection, KeepsMetadataThatOnlyALaggingNodeHolds) {
-  LossWorld w(3);
-  LossWorld::Chunks chunks = w.next_chunks(std::string(kMetadataTopic));
-  chunks.erase(2);
-  w.create_topic("kept");
-  w.world.run_for(100_ms);
-  for (uint32_t i = 0; i < 3; ++i) w.world.kill(w.cluster.broker(i));
-  for (const uint32_t i : {0U, 1U}) w.world.restart(w.cluster.broker(i));
-  w.world.run_for(20_s);
-  for (const char* name : {"lost", "later"}) {
-    protocol::CreateTopicsRequest request;
-    request.topics.push_back({.name = name, .num_partitions = 1, .replication_factor = 1});
-    ASSERT_EQ(w.ask(0, request, 7).topics.at(0).error_code, kAccepted);
-    w.move_to_segments();
-  }
-  w.rot_headers(chunks);
-  for (uint32_t i = 0; i < 3; ++i) w.cluster.set_unclean(i, true);
-  w.restart();
-  ASSERT_TRUE(w.cluster.await_serving(30_s));
-  EXPECT_TRUE(w.has_topic("kept"));
-  EXPECT_FALSE(w.has_topic("lost"));
-}
-
 // The entry after the first hole proves the lagging replica's copy, although the second hole hides
 // a change of the term.
 TEST(UncleanElection, KeepsATransactionWhoseCopyIsProvenBetweenTwoHoles) {

@@ -5,7 +5,6 @@
 
 #include <ranges>
 
-#include "base/internal_topics.h"
 #include "broker/support/transaction_world.h"
 #include "controller/controller.h"
 #include "partition/partition.h"
@@ -66,16 +65,11 @@ struct LossWorld : TransactionCluster {
     move_to_segments();
     Chunks chunks;
     for (uint32_t i = 0; i < cluster.broker_count(); ++i)
-      if (const Log* log = log_of(i, topic))
+      if (const Partition* partition = replica(i, topic))
         for (const auto& [path, file] : world.disk(cluster.broker(i)).image().files())
-          if (path.starts_with(log->directory()) && path.ends_with(".log"))
+          if (path.starts_with(partition->log().directory()) && path.ends_with(".log"))
             chunks[i] = {path, file->size()};
     return chunks;
-  }
-  const Log* log_of(uint32_t broker, const std::string& topic) {
-    if (topic == kMetadataTopic) return &cluster.replica(broker, kMetadataPartition)->log();
-    const Partition* partition = replica(broker, topic);
-    return partition == nullptr ? nullptr : &partition->log();
   }
   /// The brokers keep running.
   void rot_headers(const Chunks& chunks) {

@@ -105,13 +105,12 @@ FailureClass KafkaModel::class_of(std::string_view signature) const {
     return std::ranges::count(names, name) > 0;
   };
   if (is_one_of({"harness", "unreached"})) return FailureClass::kHarness;
-  if (is_one_of({"slow", "slow-start", "stuck-decommission", "I-L3", "I-M13"}) ||
-      signature.ends_with(" (late)"))
-    return FailureClass::kSlow;
-  // The cause of I-F7 and I-O5 is the step that an operator cannot complete.
-  if (is_one_of({"balance-endless", "no-leader-return", "unrepaired", "useless-advice", "I-N7",
-                 "I-Q1"}) ||
-      (is_one_of({"I-F7", "I-O5"}) && name != signature))
+  if (name == "slow") return FailureClass::kSlow;
+  if (is_one_of({"balance-endless", "no-leader-return", "slow-start", "stuck-decommission",
+                 "unrepaired", "useless-advice", "I-L3", "I-M13", "I-N7"}))
+    return FailureClass::kLiveness;
+  // These invariants also have parts that concern safety, whose violations have no cause.
+  if (is_one_of({"I-F7", "I-O5", "I-Q1", "I-S10", "I-S11"}) && name != signature)
     return FailureClass::kLiveness;
   return Model::class_of(signature);
 }

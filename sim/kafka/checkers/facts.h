@@ -24,7 +24,7 @@ Violation in_partition(Violation violation, const std::string& partition);
 Violation completed(Violation violation);
 
 /// Marks a missed upper bound on time, of an invariant that also has other parts. Its class is
-/// `slow`.
+/// `liveness`.
 Violation as_late(Violation violation);
 
 }  // namespace taffrail::sim

@@ -652,7 +652,7 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   World& world = cluster_.world();
   const std::pair key(broker, partition.key());
   const bool full = partition.log().disk_full();
-  if (!partition.is_leader() || (!full && !partition.log().disk_slow()) || is_stalled(broker)) {
+  if (!partition.is_leader() || (!full && (!partition.log().disk_slow() || is_stalled(broker)))) {
     bad_disks_.erase(key);
     return std::nullopt;
   }

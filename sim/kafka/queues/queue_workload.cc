@@ -12,6 +12,7 @@
 #include "protocol/messages/describe_share_group_offsets.h"
 #include "protocol/messages/share_group_heartbeat.h"
 #include "record/builder.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/queues/group_coordinator.h"
 #include "sim/kafka/queues/queue_configs.h"
 #include "sim/kafka/queues/queue_operator.h"
@@ -549,11 +550,12 @@ void QueueWorkload::drain(Client& c) {
         delivery.emplace(world_, "delivery", kTimeout, delivered = crew.last_delivery);
       const Instant now = world_.now();
       if (now - delivered > 3_s && may_stay_undrained(crew, now - 3_s)) break;
-      const Violation left = violated("I-Q1 all finish", "group {} does not finish its records: {}",
-                                      crew.history.group, *why)
-                                 .about(subject::group(crew.history.group))
-                                 .about(subject::topic(kJobsTopic))
-                                 .seen("administrator", "is told that " + *why);
+      const Violation left =
+          as_late(violated("I-Q1 all finish", "group {} does not finish its records: {}",
+                           crew.history.group, *why)
+                      .about(subject::group(crew.history.group))
+                      .about(subject::topic(kJobsTopic))
+                      .seen("administrator", "is told that " + *why));
       for (Wait* wait : {&*delivery, &all})
         if (auto stuck = wait->see(left)) return blame(std::move(stuck));
       if (phase_ != Phase::kDraining || !c.runtime.sleep_for(c.task, 200_ms)) return;

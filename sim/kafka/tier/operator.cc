@@ -19,8 +19,11 @@ Result<> Operator::repeat(Client& c, std::string_view what,
   const Duration usual = judge_.deeds.has_lost ? 120_s : 60_s;
   Wait wait(sites_.world, "bucket's operator", usual,
             std::max(sites_.world.now(), Instant{} + sites_.scenario.length));
+  const Instant began = sites_.world.now();
   for (Duration pause = 20_ms;; pause = std::min(pause * 2, 300_ms)) {
+    repeated_for_ = sites_.world.now() - began;
     const Result<> done = attempt();
+    repeated_for_ = {};
     if (done) return {};
     const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
     c.runtime.log().debug("workload", "{}", why);

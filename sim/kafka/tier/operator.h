@@ -40,7 +40,7 @@ class Operator {
   /// The time for one attempt. It is short at first, so that more steps meet faults. After the heal
   /// it doubles with each attempt that uses it up.
   Duration timeout() const {
-    return sites_.nemesis().healed() ? std::max(10_s, sites_.world.now() - Instant{}) : 2_s;
+    return sites_.nemesis().healed() ? std::max(10_s, repeated_for_) : 2_s;
   }
   Result<TierReply> ask(Client& c, const TierRequest& request, Site site = kEast) {
     return admin::ask_tiers(c.task, c.at(site), request, c.in(timeout()));
@@ -107,6 +107,7 @@ class Operator {
   Programs& programs_;
   std::deque<Fault> steps_;
   std::map<std::string, Changes> toggled_;  ///< The final values, which a late request may undo.
+  Duration repeated_for_;  ///< The time that earlier attempts of the present step have taken.
   int32_t schema_id_ = 0;
   int32_t restores_ = 0;
   bool has_restored_ = false;  ///< At west.

@@ -68,6 +68,8 @@ void drop_scratch() {
 
 // Only calls that a signal handler may make.
 void on_interrupt(int) {
+  ::signal(SIGHUP,
+           SIG_IGN);  // The terminal may end with this process, before the files are removed.
   if (g_scratch[0] != 0 && ::fork() == 0) ::execl("/bin/rm", "rm", "-rf", g_scratch, nullptr);
   ::_exit(130);
 }
@@ -264,11 +266,14 @@ std::string make_scratch(const std::string& under) {
   std::string path =
       (under.empty() ? fs::temp_directory_path().string() : under) + "/taffrail-bench-XXXXXX";
   if (path.size() >= sizeof(g_scratch)) die("--data is too long");
-  if (::mkdtemp(path.data()) == nullptr) die(fmt::format("{}: {}", path, std::strerror(errno)));
+  if (::mkdtemp(path.data()) == nullptr)
+    die(fmt::format("cannot make a folder in {}: {}", path.substr(0, path.rfind('/')),
+                    std::strerror(errno)));
   std::memcpy(g_scratch, path.c_str(), path.size() + 1);
   std::atexit(drop_scratch);
   ::signal(SIGINT, on_interrupt);
   ::signal(SIGTERM, on_interrupt);
+  if (::signal(SIGHUP, SIG_IGN) != SIG_IGN) ::signal(SIGHUP, on_interrupt);
   ::signal(SIGPIPE, SIG_IGN);
   return path;
 }

@@ -140,7 +140,10 @@ std::vector<Workload> choose(const Options& options) {
     }
     const auto at =
         std::find_if(known.begin(), known.end(), [&](const Workload& w) { return w.name == name; });
-    if (at == known.end()) return {};
+    if (at == known.end()) {
+      fmt::print(stderr, "there is no workload {}\n", name);
+      return {};
+    }
     if (!options.beside.empty() && !at->beside) die(name + " does not run with --beside");
     if (has_other_size(*at))
       die(fmt::format("{} needs a cluster of exactly {} at --beside", name, at->beside_brokers));

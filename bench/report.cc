@@ -76,7 +76,8 @@ std::string verdict(const Measured& m, const Row& row) {
 std::string heading(const Report& report) {
   std::string out = report.machine + "\n";
   for (const Value& v : report.probes)
-    out += fmt::format("{} {} {}; ", v.figure, number(v.value), v.unit);
+    out += fmt::format("{}{} {} {}", out.back() == '\n' ? "" : "; ", v.figure, number(v.value),
+                       v.unit);
   return out + "\n";
 }
 

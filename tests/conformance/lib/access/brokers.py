@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from harness import install
-from harness.ports import free_port
 from harness.load import wait_until
+from harness.ports import free_port
 from harness.programs import program
 from wire.messages import ERRORS, LAYOUTS, Connection, Message, Writer
 from wire.probe import HUNG_UP, codes

@@ -13,8 +13,8 @@ from typing import Any
 
 from harness import install
 from harness.cluster import Cluster
-from harness.ports import free_port
 from harness.load import wait_until
+from harness.ports import free_port
 from harness.programs import attempt
 from harness.results import Results
 from wire.probe import Probe

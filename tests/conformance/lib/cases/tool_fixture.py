@@ -13,8 +13,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from harness.ports import free_port
 from harness.load import wait_until
+from harness.ports import free_port
 from wire import peek
 from wire.messages import Message
 from wire.probe import Probe

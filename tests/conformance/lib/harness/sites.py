@@ -12,9 +12,9 @@ from confluent_kafka import admin
 
 from harness import install
 from harness.cluster import Cluster
-from harness.ports import free_port
 from harness.load import wait_until
 from harness.logins import SCRAM_512, SECURITY, openssl
+from harness.ports import free_port
 from harness.programs import attempt, program
 
 SERVER = """\

@@ -8,9 +8,9 @@ import time
 from http.client import HTTPConnection
 from pathlib import Path
 
-from harness.ports import free_port
 from harness.install import EXAMPLES_FOLDER
 from harness.load import wait_until
+from harness.ports import free_port
 from harness.programs import attempt
 
 sys.path.append(f"{EXAMPLES_FOLDER}/lib")

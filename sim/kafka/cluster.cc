@@ -14,6 +14,7 @@
 #include "registry/known_ids.h"
 #include "security/credentials.h"
 #include "sim/kafka/drills/stuck.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
 namespace {

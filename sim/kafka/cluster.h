@@ -13,10 +13,11 @@
 #include "client/metadata.h"
 #include "node/node.h"
 #include "settings/node_config.h"
-#include "sim/kafka/wait.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim {
+
+struct Missing;
 
 struct ClusterOptions {
   uint32_t brokers = 3;

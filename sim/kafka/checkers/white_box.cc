@@ -10,6 +10,7 @@
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/on_medium.h"
+#include "sim/kafka/wait.h"
 #include "storage/checkpointer.h"
 #include "storage/log/parts.h"
 #include "storage/wal/format.h"

@@ -8,6 +8,7 @@
 #include "record/builder.h"
 #include "sim/kafka/operator/strays.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/watches/balance_watch.h"
 #include "sim/kafka/workloads/client_activity.h"
 

@@ -7,6 +7,7 @@
 #include "controller/controller.h"
 #include "controller/roles.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {

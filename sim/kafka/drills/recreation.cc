@@ -13,6 +13,7 @@
 #include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/checkers/recreation_rules.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {

@@ -13,6 +13,7 @@
 #include "sim/kafka/audit/ledger.h"
 #include "sim/kafka/queues/queue_watch.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {

@@ -15,6 +15,7 @@
 #include "protocol/messages/delete_topics.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/mirror/trials.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::mirrors {
 namespace {

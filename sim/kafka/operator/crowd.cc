@@ -8,6 +8,7 @@
 #include "node/shard/shard.h"
 #include "protocol/messages/api_versions.h"
 #include "sim/kafka/checkers/facts.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,5 +1,7 @@
 #include "sim/kafka/outside/causes.h"
 
+#include "sim/kafka/wait.h"
+
 namespace taffrail::sim::outside {
 namespace {
 

@@ -21,6 +21,7 @@
 #include "sim/kafka/queues/queue_watch.h"
 #include "sim/kafka/queues/queue_worker.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 
 namespace taffrail::sim {

@@ -14,6 +14,7 @@
 #include "sim/kafka/queues/queue_options.h"
 #include "sim/kafka/queues/streams_history.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 #include "sim/world/recording.h"
 

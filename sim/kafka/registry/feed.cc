@@ -5,6 +5,7 @@
 #include "pipe/pipe.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/registry/registry_clients.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::schemas {
 namespace {

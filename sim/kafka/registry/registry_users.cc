@@ -3,6 +3,7 @@
 
 #include "sim/kafka/registry/registry_clients.h"
 #include "sim/kafka/registry/registry_http.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::schemas {
 namespace {

@@ -9,6 +9,7 @@
 #include "sim/kafka/registry/registry_clients.h"
 #include "sim/kafka/registry/registry_http.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "storage/compaction/compacted_file.h"
 
 namespace taffrail::sim::schemas {

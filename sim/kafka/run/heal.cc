@@ -4,6 +4,7 @@
 
 #include "node/shard/shard.h"
 #include "sim/kafka/run/run.h"
+#include "sim/kafka/wait.h"
 #include "storage/promises.h"
 #include "storage/wal/scan.h"
 

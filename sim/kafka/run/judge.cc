@@ -13,6 +13,7 @@
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/topic_names.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/waits.h"
 #include "storage/store.h"
 

@@ -12,6 +12,7 @@
 #include "sim/kafka/operator/strays.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/compounds.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/watches/state_watch.h"
 
 namespace taffrail::sim {

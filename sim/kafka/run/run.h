@@ -13,6 +13,7 @@
 #include "sim/kafka/aimed/strikes.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "sim/kafka/run/draw.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/watches/cluster_watch.h"
 #include "sim/kafka/watches/retirement_watch.h"
 #include "sim/kafka/workloads/activity.h"

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sim/kafka/run/run.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/watches/leader_watch.h"
 #include "storage/store.h"
 

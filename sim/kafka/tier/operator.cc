@@ -9,6 +9,7 @@
 #include "controller/controller.h"
 #include "protocol/messages/delete_topics.h"
 #include "sim/faults/fault_notes.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::tiers {
 

@@ -6,6 +6,7 @@
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/tier/operator.h"
 #include "sim/kafka/topic_names.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
 namespace tiers {

@@ -1,6 +1,7 @@
 #include "sim/kafka/workloads/client_activity.h"
 
 #include "controller/controller.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
 

@@ -9,6 +9,7 @@
 #include "client/admin/admin.h"
 #include "protocol/messages/produce.h"
 #include "sim/kafka/cluster.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/activity.h"
 
 namespace taffrail::sim {

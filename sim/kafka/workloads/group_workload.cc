@@ -16,6 +16,7 @@
 #include "sim/kafka/checkers/group_replicas.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {

@@ -10,6 +10,7 @@
 #include "partition/partition.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_activity.h"
 #include "storage/compaction/compacted_file.h"
 

@@ -5,6 +5,7 @@
 #include "client/producer/transactional_producer.h"
 #include "sim/kafka/audit/items.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
 namespace {

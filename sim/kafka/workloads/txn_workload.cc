@@ -3,6 +3,7 @@
 #include "client/consumer/consumer.h"
 #include "sim/kafka/checkers/txn_replicas.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {

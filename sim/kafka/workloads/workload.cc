@@ -15,6 +15,7 @@
 #include "protocol/messages/describe_client_quotas.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/streams.h"
+#include "sim/kafka/wait.h"
 #include "sim/kafka/workloads/client_notes.h"
 
 namespace taffrail::sim {

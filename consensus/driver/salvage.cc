@@ -209,6 +209,46 @@ bool Salvage::has_stored(const ReplicaId& other, LogIndex index) const {
   });
 }
 
+// A replica that an earlier unclean election left out may have other committed entries. It does not
+// count if it differs before the hole, or if its offsets reach beyond the hole.
+Result<std::vector<Salvage::CommittedEnd>> Salvage::committed_ends(Task& task) {
+  std::vector<CommittedEnd> ends;
+  if (g_.log.holes().empty()) return ends;
+  const auto [first, end] = g_.log.holes().front();
+  if (committed_ends_.contains(end)) return committed_ends_.at(end);
+  const std::optional<Term> before = g_.log.term_at(first - 1);
+  const Result<EntryMeta> after = g_.log.read_meta(task, end);
+  const Offset limit = after ? after->base_offset : g_.log.next_offset();
+  for (const ReplicaId& other : others_) {
+    const auto answer = call_for_log_end(task, g_.driver, other.node, g_.key, LogEdge::kCommitted);
+    TRY(check_leads());
+    if (!answer && answer.error().code != Errc::kCorrupt) return may_repair(other);
+    if (!answer || !*answer || !(*answer)->committed_end) continue;
+    CommittedEnd theirs{(*answer)->last, *(*answer)->committed_end};
+    const LogIndex index = theirs.last.index;
+    if (index < first || index >= end) continue;
+    for (const LogIndex at : {index, index + 1}) {
+      if (theirs.next_offset != kNoOffset) break;
+      if (const std::vector<Entry> held = TRY(read_held(task, other, at, at + 1)); !held.empty())
+        theirs.next_offset = at == index ? held[0].meta.next_offset() : held[0].meta.base_offset;
+    }
+    const bool differs = before && TRY(contradicts(task, other, {first - 1, *before}));
+    if (!differs && theirs.next_offset <= limit) ends.push_back(theirs);
+  }
+  return committed_ends_[end] = ends;
+}
+
+// The leader that wrote a committed entry also wrote the earlier entries of that term (I-R3).
+Result<bool> Salvage::is_proven(Task& task, const ReplicaId& other, EntryId entry, bool is_stored) {
+  const Result<> same = check_same_history(g_, other, entry, is_stored);
+  if (same || same.error().code != Errc::kUnavailable) return same.has_value();
+  const auto proves = [&](EntryId later) {
+    return entry.term == later.term && entry.index <= later.index;
+  };
+  return proves(after_gap_) ||
+         std::ranges::any_of(TRY(committed_ends(task)), proves, &CommittedEnd::last);
+}
+
 // The result has the batch at `first`, or nothing. Those up to `end` are kept for the next calls.
 Result<std::vector<Entry>> Salvage::read_copy(Task& task, const ReplicaId& other, LogIndex first,
                                               LogIndex end) {
@@ -251,7 +291,7 @@ Result<std::vector<Entry>> Salvage::read_anywhere(Task& task, LogIndex first, Lo
           TRY(answer ? decode_entries(*answer) : read_copy(task, other, first, end));
       TRY(check_leads());
       // A later leader may have replaced only the last of its uncommitted entries.
-      while (!entries.empty() && !check_same_history(g_, other, entries.back().meta.id(), stored))
+      while (!entries.empty() && !TRY(is_proven(task, other, entries.back().meta.id(), stored)))
         entries.pop_back();
       if (entries.empty()) continue;
       if (answer) return entries;
@@ -268,6 +308,10 @@ Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogI
   std::vector<Entry> all;
   for (ByteCount bytes = 0; first < end && bytes < 1_MiB && all.size() < kSalvagedEntriesMax;) {
     std::vector<Entry> entries = TRY(read_anywhere(task, first, end));
+    // The first intact header from here on may prove another replica's entries.
+    if (const EntryId known = after_gap_;
+        entries.empty() && all.empty() && find_whole_gap(task, first) && after_gap_ != known)
+      entries = TRY(read_anywhere(task, first, end));
     if (entries.empty()) break;
     first = entries.back().meta.index + 1;
     for (Entry& entry : entries) {
@@ -280,9 +324,10 @@ Result<std::vector<Entry>> Salvage::read_intact(Task& task, LogIndex first, LogI
 
 // Unknown terms count as that of the next entry. With a lower one, a follower's uncommitted entry
 // of that term could pass for the replacement (I-R3).
-Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
+Result<LogGap> Salvage::find_whole_gap(Task& task, LogIndex first) {
   Log& log = g_.log;
   Result<EntryMeta> meta = log.read_meta(task, first);
+  if (meta) after_gap_ = meta->id();
   if (meta)
     return LogGap{first,      first + 1,          meta->base_offset, meta->next_offset(),
                   meta->term, meta->max_timestamp};
@@ -295,9 +340,25 @@ Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
     if ((end - first) % 1024 == 0) task.scheduler().yield(task);
   }
   const EntryMeta next = TRY(std::move(meta));
+  after_gap_ = next.id();
   // A replica whose log ends with the gap recognises it by that term.
   const Term term = g_.raft.log().term_at(next.index - 1).value_or(next.term);
   return LogGap{first, next.index, base, next.base_offset, term, next.max_timestamp};
+}
+
+// A replica accepts no other term for its last committed entry, so the gap ends with that entry.
+// If nobody knows the offset there, the later stand-ins take all offsets.
+Result<LogGap> Salvage::find_gap(Task& task, LogIndex first) {
+  LogGap gap = TRY(find_whole_gap(task, first));
+  const std::vector<CommittedEnd> ends = TRY(committed_ends(task));
+  for (const auto& [last, next_offset] : ends) {
+    if (last.index < first || last.index >= gap.end || last.term > gap.term) continue;
+    if (last.index + 1 < gap.end)
+      gap.next_offset = std::max(gap.base_offset, std::min(next_offset, gap.next_offset));
+    gap.end = last.index + 1;
+    gap.term = last.term;
+  }
+  return gap;
 }
 
 // The result is empty only if that replica certainly lacks the first entry, or has it damaged.

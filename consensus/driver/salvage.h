@@ -71,10 +71,21 @@ class Salvage {
     EntryId last;
   };
 
+  struct CommittedEnd {
+    EntryId last;
+    Offset next_offset;  ///< kNoOffset if it is unknown.
+  };
+
   Result<> check_leads() const;
+  /// The last committed entries of the other replicas, if they lie before the end of the first
+  /// hole.
+  Result<std::vector<CommittedEnd>> committed_ends(Task& task);
+  /// Whether `entry` of that replica's log is certainly this log's too.
+  Result<bool> is_proven(Task& task, const ReplicaId& other, EntryId entry, bool is_stored);
   bool has_stored(const ReplicaId& other, LogIndex index) const;
   Result<std::vector<Entry>> read_copy(Task& task, const ReplicaId& other, LogIndex first,
                                        LogIndex end);
+  Result<LogGap> find_whole_gap(Task& task, LogIndex first);
   Result<std::vector<Entry>> read_anywhere(Task& task, LogIndex first, LogIndex end);
   Result<std::vector<Entry>> read_held(Task& task, const ReplicaId& replica, LogIndex first,
                                        LogIndex end);
@@ -89,6 +100,9 @@ class Salvage {
   /// The latest run of batches from the damaged compacted file of each replica.
   std::map<ReplicaId, std::vector<Entry>> copies_;
   Offset forgotten_below_;
+  EntryId after_gap_;  ///< The first entry with an intact header that find_whole_gap() last met.
+  /// The result of committed_ends(), by the end of the hole.
+  std::map<LogIndex, std::vector<CommittedEnd>> committed_ends_;
 };
 
 }  // namespace taffrail

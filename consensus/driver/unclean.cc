@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/key_bytes.h"
 #include "consensus/driver/salvage.h"
@@ -46,7 +47,8 @@ Result<> make_survivors_the_voters(Task& task, DriverState& driver, RaftGroupSta
     if (node == driver.self.node) continue;
     const std::optional<ReplicaEnd> end = TRY(call_for_log_end(task, driver, node, group.key));
     if (!end) continue;
-    const auto [other, theirs] = *end;
+    const ReplicaId other = end->replica;
+    const EntryId theirs = end->last;
     const bool yields =
         !members.is_voter(driver.self) && (members.is_voter(other) || other < driver.self);
     if (!reaches(own, theirs) || (theirs == own && yields))
@@ -170,13 +172,14 @@ Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driv
                                                    const PartitionKey& key, LogEdge edge) {
   ByteWriter question;
   write_key(question, key);
-  if (edge == LogEdge::kPrefix) question.u8(1);
+  if (edge != LogEdge::kLast) question.u8(std::to_underlying(edge));
   const Result<Slice> answer = driver.peers.call(task, node, "log-end", {Slice(question.view())},
                                                  driver.runtime.now() + kLogEndTimeout);
   if (!answer) return fail(answer.error(), fmt::format("broker {} did not answer", node.value));
   if (answer->empty()) return std::nullopt;
   ByteReader in(*answer);
-  const ReplicaEnd end{read_replica(in), {LogIndex(in.i64()), Term(in.i64())}};
+  ReplicaEnd end{read_replica(in), {LogIndex(in.i64()), Term(in.i64())}};
+  if (edge == LogEdge::kCommitted && in.left() > 0) end.committed_end = Offset(in.i64());
   if (!in.done()) return fail(Errc::kCorrupt, "the response with the end of a log is malformed");
   return end;
 }
@@ -184,15 +187,19 @@ Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driv
 Result<Chain> serve_log_end(DriverState& driver, Slice body) {
   ByteReader in(body);
   const PartitionKey key = read_key(in);
-  const bool wants_prefix = in.left() == 1 && in.u8() != 0;
+  const LogEdge edge = in.left() == 1 ? LogEdge{in.u8()} : LogEdge::kLast;
   if (!in.done()) return fail(Errc::kCorrupt, "the request for the end of a log is malformed");
   const Log* log = driver.store.find_log(key);
   if (log == nullptr || has_left_group(driver, *log)) return Chain{};
   ByteWriter out;
   write_replica(out, driver.self);
-  const EntryId entry = wants_prefix ? log->prefix() : log->last();
+  EntryId entry = edge == LogEdge::kPrefix ? log->prefix() : log->last();
+  const RaftGroupState* g = edge == LogEdge::kCommitted ? driver.find(key) : nullptr;
+  const std::optional<Term> term = g ? g->raft.log().term_at(g->raft.commit()) : std::nullopt;
+  if (term) entry = {g->raft.commit(), *term};
   out.i64(entry.index.value);
   out.i64(entry.term.value);
+  if (term) out.i64((entry == log->last() ? log->next_offset() : kNoOffset).value);
   return Chain{Slice(out.view())};
 }
 

@@ -15,9 +15,11 @@ Result<Chain> serve_log_end(DriverState& driver, Slice body);
 struct ReplicaEnd {
   ReplicaId replica;
   EntryId last;
+  /// Set for kCommitted: the offset after that entry, or kNoOffset if the replica cannot tell.
+  std::optional<Offset> committed_end = {};
 };
-/// Versions before 0.5 refuse to report the prefix, with kCorrupt.
-enum class LogEdge : uint8_t { kLast, kPrefix };
+/// Versions before 0.5 refuse all but kLast, with kCorrupt. Version 0.5 sets no `committed_end`.
+enum class LogEdge : uint8_t { kLast, kPrefix, kCommitted };
 /// Calls that service. Returns nothing if the node has no replica.
 Result<std::optional<ReplicaEnd>> call_for_log_end(Task& task, DriverState& driver, BrokerId node,
                                                    const PartitionKey& key,

@@ -8,7 +8,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "partition/given_up.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "partition/stand_ins.h"
@@ -60,6 +62,11 @@ class UnmarkedBatches {
   bool has_news_ = false;
 };
 
+// The report precedes the change, so a failure has to qualify it.
+Result<> confirm(const Result<>& changed) {
+  return changed ? changed : fail(changed.error(), "that loss may not have taken effect");
+}
+
 class GivingUp {
  public:
   GivingUp(Task& task, PartitionState& replica, Salvage& salvage)
@@ -71,7 +78,15 @@ class GivingUp {
   std::optional<LogIndex> last_replaced() const { return last_replaced_; }
 
  private:
-  void report(std::string loss);
+  /// Call it before the change, so that a crash cannot lose the report.
+  void report(std::string loss, GivenUp part = GivenUp::kOther, std::vector<Subject> about = {});
+  Subject offsets(Offset first, Offset end) const {
+    return subject::offsets(p_.key.text(), first.value, end.value - 1);
+  }
+  Subject indexes(LogIndex first, LogIndex end) const {
+    return subject::entries(p_.key.text(), first.value, end.value - 1);
+  }
+  Result<> replace(std::span<const Entry> by);
   void report_unconfirmed(Offset first, Offset end);
   void report_transaction(ProducerId producer, Offset open_at, bool is_aborted);
   struct Merged {
@@ -115,11 +130,12 @@ Result<> GivingUp::run() {
   }
   if (p_.snapshots.is_state_missing()) {
     TRY(salvage_.check_no_snapshot(task_));
-    TRY(p_.snapshots.restart_from(task_, {}));
     report(fmt::format("the state of producers, groups and queues before offset {} is lost",
-                       p_.log.prefix_offset().value));
+                       p_.log.prefix_offset().value),
+           GivenUp::kState, {indexes(LogIndex(1), p_.log.first_index())});
     if (p_.config.is_tiered)
       report("records that were only in the bucket may now be only in backups");
+    TRY(confirm(p_.snapshots.restart_from(task_, {})));
   }
   // The applier may meet further damage, which the same election covers.
   const Instant end = p_.runtime.now() + 5_s;
@@ -140,25 +156,32 @@ std::string GivingUp::losses() const {
                      named.size() < losses_.size() ? "; the broker's log lists more" : "");
 }
 
-void GivingUp::report(std::string loss) {
+void GivingUp::report(std::string loss, GivenUp part, std::vector<Subject> about) {
   p_.runtime.log().warn("partition", "{}: unclean election: {}", p_.name(), loss);
-  p_.runtime.note(kNoteGiveUp, [&](Note& note) {
-    note.says("gives up a part of {}: {}", p_.key.text(), loss).about(subject::log(p_.key.text()));
-  });
+  note_given_up(p_.runtime, p_.key, loss, part, std::move(about));
   losses_.push_back(std::move(loss));
 }
 
 void GivingUp::report_unconfirmed(Offset first, Offset end) {
   report(fmt::format(
-      "the records at offsets {} to {} are kept from a replica that cannot confirm their commit",
-      first.value, end.value - 1));
+             "the records at offsets {} to {} are kept from a replica that cannot confirm their "
+             "commit",
+             first.value, end.value - 1),
+         GivenUp::kUnconfirmed, {offsets(first, end)});
 }
 
 void GivingUp::report_transaction(ProducerId producer, Offset open_at, bool is_aborted) {
   report(fmt::format("the transaction that producer {} had open at offset {} {}", producer.value,
                      open_at.value,
                      is_aborted ? "is aborted, with its earlier records in this partition"
-                                : "ends with the producer's next marker"));
+                                : "ends with the producer's next marker"),
+         is_aborted ? GivenUp::kAbortedTransaction : GivenUp::kUndecidedTransaction,
+         {subject::producer(producer.value), offsets(open_at, open_at + 1)});
+}
+
+Result<> GivingUp::replace(std::span<const Entry> by) {
+  last_replaced_ = std::max(last_replaced_, std::optional(by.back().meta.index));
+  return confirm(salvage_.fill(task_, by));
 }
 
 // Offsets have gaps in this file anyway, so batches that no replica can read are simply left out.
@@ -224,7 +247,8 @@ Result<> GivingUp::rewrite_compacted_file(CompactedWriter& writer) {
   const WalSequence installed = p_.log.install_compacted(prefix, std::move(file));
   for (const auto& [first, after] : lost)
     report(fmt::format("the compacted records at offsets {} to {} are lost", first.value,
-                       after.value - 1));
+                       after.value - 1),
+           GivenUp::kRecords, {offsets(first, after)});
   for (const auto& [first, after] : unconfirmed) report_unconfirmed(first, after);
   // This file may have held a value whose tombstone was in the part that another replica gave.
   if (old->state().is_merged() && old->state().forgotten_below < state.forgotten_below)
@@ -260,16 +284,13 @@ Result<> GivingUp::fill_first_hole() {
   const bool loses_queues = p_.applier.last().index < first &&
                             !p_.queues.table().queues().empty() &&
                             stand_ins.entries.back().meta.kind == EntryKind::kCommand;
-  last_replaced_ = std::max(last_replaced_, std::optional(gap->end - 1));
-  // A crash during the write would lose the report.
-  p_.runtime.log().info("partition", "{}: unclean election: replacing {} offsets from {} on",
-                        p_.name(), gap->next_offset - gap->base_offset, gap->base_offset.value);
-  TRY(salvage_.fill(task_, stand_ins.entries));
   report(gap->base_offset == gap->next_offset
              ? fmt::format("entries {} to {} are lost, which held no records", first.value,
                            gap->end.value - 1)
              : fmt::format("the records at offsets {} to {} are lost", gap->base_offset.value,
-                           gap->next_offset.value - 1));
+                           gap->next_offset.value - 1),
+         GivenUp::kRecords,
+         {indexes(first, gap->end), offsets(gap->base_offset, gap->next_offset)});
   if (loses_queues) report("queues may have lost their state, and then need `taffrail queue seek`");
   const bool may_hold_marker = gap->next_offset - gap->base_offset == 1 || gap->end - first > 1;
   for (size_t i = 0; may_hold_marker && i < markers->possible.size(); ++i) {
@@ -281,32 +302,53 @@ Result<> GivingUp::fill_first_hole() {
   }
   for (const auto& [producer, offset] : std::exchange(unreported_, {}))
     report_transaction(producer, offset, /*is_aborted=*/false);
-  return {};
+  return replace(stand_ins.entries);
 }
 
-// A later leader may have replaced such an entry. A plain batch is then only a record too many, but
-// a command would act, and a transactional batch could take a marker that was not meant for it.
-bool is_harmless_if_replaced(const Entry& entry) {
-  if (entry.meta.kind != EntryKind::kBatch) return entry.meta.kind == EntryKind::kNoop;
-  const Result<BatchView> batch = BatchView::parse(entry.payload);
-  return batch && !batch->is_transactional() && !batch->is_control();
+// A later leader may have replaced these entries. A plain batch is then only a record too many, but
+// a command would act, a transactional batch could take a marker that was not meant for it, and an
+// abort would be missing from the replicas' lists of aborted transactions. A transaction is
+// therefore taken only together with its commit marker, which states the coordinator's decision.
+size_t count_harmless(std::span<const Entry> held, const LogGap& gap, const LostMarkers& lost) {
+  size_t count = 0;
+  std::set<ProducerId> open;
+  for (const Entry& entry : held) {
+    if (entry.meta.kind == EntryKind::kCommand) {
+      const Result<PartitionCommand> command = PartitionCommand::decode(entry.payload);
+      if (!command || command->kind != PartitionCommand::Kind::kBeginTransaction) break;
+      open.insert(command->producer);
+    } else if (entry.meta.kind == EntryKind::kBatch) {
+      const Result<BatchView> batch = BatchView::parse(entry.payload);
+      if (!batch) break;
+      const ProducerId producer = batch->producer_id();
+      if (batch->is_transactional()) open.insert(producer);
+      if (batch->is_control()) {
+        if (!read_end_marker(*batch).value_or(EndMarker{}).commit) break;
+        open.erase(producer);
+      }
+    }
+    if (open.empty() && !displaces_marker(entry.meta, gap, lost))
+      count = static_cast<size_t>(entry.meta.index - gap.first) + 1;
+  }
+  return count;
 }
 
 // Returns false if no replica has entries for the beginning of the gap.
 Result<bool> GivingUp::take_unconfirmed(const LogGap& gap, const LostMarkers& markers) {
-  std::vector<Entry> entries = TRY(salvage_.read_unconfirmed(task_, gap));
-  entries.erase(std::ranges::find_if_not(entries, is_harmless_if_replaced), entries.end());
-  while (!entries.empty() && displaces_marker(entries.back().meta, gap, markers))
-    entries.pop_back();
-  if (entries.empty()) return false;
+  std::vector<Entry> held = TRY(salvage_.read_unconfirmed(task_, gap));
+  held.resize(count_harmless(held, gap, markers));
+  if (held.empty()) return false;
   // Those reads may have found an earlier hole.
   if (p_.log.holes().empty() || p_.log.holes().front().first != gap.first) return true;
-  last_replaced_ = std::max(last_replaced_, std::optional(entries.back().meta.index));
-  TRY(salvage_.fill(task_, entries));
-  if (const Offset end = entries.back().meta.next_offset(); gap.base_offset < end)
+  if (const Offset end = held.back().meta.next_offset(); gap.base_offset < end)
     report_unconfirmed(gap.base_offset, end);
   for (const EndMarker& marker : markers.possible)
     unreported_.emplace(marker.producer, gap.base_offset);
+  for (const Entry& entry : held)
+    if (const auto batch = BatchView::parse(entry.payload);
+        entry.meta.kind == EntryKind::kBatch && batch->is_control())
+      unreported_.erase(batch->producer_id());
+  TRY(replace(held));
   return true;
 }
 
@@ -453,6 +495,16 @@ void GivingUp::rank_by_later_batches(const LogGap& gap, LostMarkers& lost) {
 }
 
 }  // namespace
+
+void note_given_up(Runtime& runtime, const PartitionKey& key, std::string_view loss, GivenUp part,
+                   std::vector<Subject> about) {
+  runtime.note(kNoteGiveUp, [&](Note& note) {
+    note.says("gives up a part of {}: {}", key.text(), loss)
+        .about(subject::log(key.text()))
+        .value("part", std::to_underlying(part));
+    for (Subject& one : about) note.about(std::move(one));
+  });
+}
 
 Result<std::string> PartitionState::give_up(Task& task, Salvage& salvage) {
   GivingUp giving_up(task, *this, salvage);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "partition/given_up.h"
 #include "partition/partition_state.h"
 #include "partition/saved_state.h"
 #include "record/control.h"
@@ -178,16 +179,21 @@ Result<> Snapshots::load(Task& task, const Configuration& bootstrap) {
     state_missing_ = true;
     const Result<> fetched = fetch(task, bootstrap);
     if (task.cancelled()) return fail(Errc::kCancelled);
-    // An only replica's compacted records give a machine its state back. Producers that wrote
-    // nothing since count as expired, and queues are lost.
-    if (fetched)
+    // An only replica's compacted records give a machine its state back.
+    if (fetched) {
       remedy = "the snapshot was replaced by a copy from the leader";
-    else if (fetched.error().code != Errc::kNotFound || !p_.log.compacted() ||
-             !restart_from(task, {}))
+    } else if (fetched.error().code != Errc::kNotFound || !p_.log.compacted() ||
+               !restart_from(task, {})) {
       remedy = fmt::format(
           "this replica stands by until another replica sends a snapshot, or until an unclean "
           "election: {}",
           fetched.error().text());
+    } else {
+      remedy += fmt::format(", and the state of producers and queues before offset {} is lost",
+                            p_.log.prefix_offset().value);
+      note_given_up(p_.runtime, p_.key, remedy, GivenUp::kState,
+                    {subject::entries(p_.key.text(), 1, p_.log.prefix().index.value)});
+    }
   }
   if (!saved)
     p_.runtime.log().error("partition", "{}: {}; {}", p_.name(), saved.error().text(), remedy);

@@ -18,6 +18,7 @@ namespace {
 const NoteKind kNoteOpen("partition.open");
 const NoteKind kNoteClose("partition.close");
 const NoteKind kNoteHighWatermark("partition.high_watermark");
+const NoteKind kNoteLeadershipUnconfirmed("fallback.leadership");
 
 }  // namespace
 
@@ -258,6 +259,10 @@ std::optional<Fault> PartitionState::confirm_leads(Task& task, Instant asked, In
         group->confirm_leads(task, asked, std::min(deadline, runtime.now() + kStep));
     if (confirmed) return std::nullopt;
     if (confirmed.error().code != Errc::kTimedOut) return not_leader();
+    runtime.note(kNoteLeadershipUnconfirmed, [&](Note& note) {
+      note.says("withholds a response until a majority confirms that it leads {}", key.text())
+          .about(subject::log(key.text()));
+    });
     if (runtime.now() >= deadline) return Fault{PartitionFault::kTimedOut, {}, {}};
   }
 }

@@ -6,6 +6,8 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteClearance("node.clearance");
+const NoteKind kNoteUnconfirmed("fallback.metadata");
+const NoteKind kNoteClocksDiffer("fallback.clocks");
 
 /// Partitions that come during this pause share the next round.
 constexpr Duration kRoundPause = 20_ms;
@@ -80,6 +82,11 @@ void ShardClearances::note_time(const std::optional<MajorityTime>& time) {
     floor_ = {std::max(kept, time->reached), runtime_.now()};
     not_passed_ = time->not_passed;
   }
+  if (time && !agreed)
+    runtime_.note(kNoteClocksDiffer, [&](Note& note) {
+      note.says("knows the majority's time only to within {} ms",
+                time->not_passed.ms - time->reached.ms);
+    });
   if (agreed)
     time_due_ = Instant::never();
   else if (time_due_ != Instant::never())
@@ -95,10 +102,13 @@ void ShardClearances::note_outcome(const Result<std::optional<MajorityTime>>& an
     outcome_ = Clearance{WallTime{}, true};
   else
     outcome_ = Clearance{*answer ? std::min(own, (*answer)->reached) : WallTime{}};
+  if (!answer)
+    runtime_.note(kNoteUnconfirmed, [&](Note& note) {
+      note.says("cannot confirm its metadata: {}", answer.error().text());
+    });
   runtime_.note(kNoteClearance, [&](Note& note) {
     if (!answer)
-      note.says("allows no deletion, because its metadata is not confirmed: {}",
-                answer.error().text());
+      note.says("allows no deletion, because its metadata is not confirmed");
     else if (outcome_->is_paused)
       note.says("allows no deletion, because retention is paused");
     else if (!*answer)

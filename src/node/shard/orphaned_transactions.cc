@@ -12,6 +12,7 @@ namespace taffrail {
 namespace {
 
 const NoteKind kNoteOrphan("txn.abort_orphan");
+const NoteKind kNoteUnchecked("fallback.orphans");
 
 constexpr Duration kUnfinishedTimeout = 2_s;
 /// The timeout that clients give their transactions by default.
@@ -58,10 +59,16 @@ Result<Chain> OrphanedTransactions::serve(Task& task, BrokerContext& broker, con
 
 void OrphanedTransactions::run(Task& task) {
   Runtime& runtime = broker_.runtime();
-  while (runtime.sleep_for(task, broker_.config().housekeeping_interval))
-    if (const Result<> checked = check(task); !checked)
-      runtime.log().debug("txn", "could not check for transactions without a coordinator: {}",
-                          checked.error().text());
+  while (runtime.sleep_for(task, broker_.config().housekeeping_interval)) {
+    const Result<> checked = check(task);
+    if (checked) continue;
+    runtime.log().debug("txn", "could not check for transactions without a coordinator: {}",
+                        checked.error().text());
+    runtime.note(kNoteUnchecked, [&](Note& note) {
+      note.says("leaves old transactions open, because their coordinator has not answered: {}",
+                checked.error().text());
+    });
+  }
 }
 
 TopicId OrphanedTransactions::state_topic() const {

@@ -10,6 +10,7 @@ namespace {
 
 const NoteKind kNoteRetention("partition.retention");
 const NoteKind kNoteDropCommands("partition.drop_commands");
+const NoteKind kNoteNoCensus("fallback.census");
 
 /// The minimum pause between two checks outside housekeeping.
 constexpr Duration kLeastPause = 1_s;
@@ -175,7 +176,13 @@ void Retention::check(Task& task) {
   bool has_all_queues = false;
   if (p_.config.keeps_unfinished && needs_census()) {
     has_all_queues = p_.queues.take_census(task);
-    if (!has_all_queues) pause = std::max(pause, kFailedCensusPause);
+    if (!has_all_queues) {
+      pause = std::max(pause, kFailedCensusPause);
+      runtime.note(kNoteNoCensus, [&](Note& note) {
+        note.says("keeps the records of {} for queues that it may not know", p_.key.text())
+            .about(subject::log(p_.key.text()));
+      });
+    }
     // A census can outlast the pause, and the rest of housekeeping must still get its turn.
     due_at_ = std::max(due_at_, runtime.now() + kLeastPause);
   }

@@ -10,6 +10,7 @@ namespace taffrail::tier {
 namespace {
 
 const NoteKind kNoteUploadFailed("tier.upload_failed");
+const NoteKind kNoteKeepsLocal("fallback.drop");
 
 constexpr int64_t kPausesUntilBehind = 30;
 /// A backup that waits asks again within this time.
@@ -264,6 +265,12 @@ Result<> UploadJob::work(Task& task) {
   }
   // A drop frees space, and must not depend on further uploads, nor they on a clearance.
   const Result<> dropped = needs_drop(*TRY(led())) ? drop(task) : Result<>();
+  if (!dropped)
+    runtime_.note(kNoteKeepsLocal, [&](Note& note) {
+      note.says("keeps the uploaded records of {} on its disk: {}", key_.text(),
+                dropped.error().text())
+          .about(subject::log(key_.text()));
+    });
   if (!needs_upload(*TRY(led()))) return dropped;
   TRY(upload(task));
   uploads_expired_from_ = runtime_.now() + context_.pause() / 2;

@@ -1,6 +1,7 @@
 #include "sim/explore/model.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/text/numbers.h"
 #include "sim/world/world.h"
@@ -24,12 +25,12 @@ void read_world(World& world, RunResult& result) {
   for (const NoteKind* kind : NoteKind::all()) result.noted[kind->slot()] = world.noted(*kind);
 }
 
-TrialPtr Trial::with_seed(uint64_t seed) const {
+TrialPtr Trial::with_schedule(int64_t salt) const {
   std::vector<Fault> all = faults();
+  std::erase_if(all, std::mem_fn(&Fault::chooses_schedule));
   uint32_t id = 1;
   while (std::ranges::count(all, id, &Fault::id) > 0) ++id;
-  all.insert(all.begin(),
-             {.id = id, .kind = FaultKind::kReseed, .amount = static_cast<int64_t>(seed)});
+  if (salt != 0) all.insert(all.begin(), {.id = id, .kind = FaultKind::kReseed, .amount = salt});
   return with_faults(std::move(all));
 }
 

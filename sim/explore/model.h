@@ -88,8 +88,11 @@ class Trial {
   virtual const std::vector<Fault>& faults() const = 0;
   virtual TrialPtr with_faults(std::vector<Fault> faults) const = 0;
   /// This scenario with other random choices, and without any claim about the course of one run.
-  /// By default it gets a `reseed` at time 0.
-  virtual TrialPtr with_seed(uint64_t seed) const;
+  virtual TrialPtr with_seed(uint64_t seed) const {
+    return with_schedule(static_cast<int64_t>(seed));
+  }
+  /// This scenario with a `reseed` at time 0. Salt 0 gives the schedule of the seed itself.
+  TrialPtr with_schedule(int64_t salt) const;
   /// This scenario with the simplification of that number, such as one client fewer. It is null if
   /// the number is past the last one, and prints the same text if nothing is left to simplify.
   virtual TrialPtr simpler(size_t number) const = 0;

@@ -6,27 +6,11 @@
 namespace taffrail::sim {
 namespace {
 
-bool chooses_schedule(const Fault& fault) {
-  return fault.kind == FaultKind::kReseed && fault.at == Instant{} && !fault.when;
-}
-
-/// Salt 0 is the schedule of the seed itself.
-TrialPtr with_schedule(const Trial& trial, int64_t salt) {
-  std::vector<Fault> faults = trial.faults();
-  std::erase_if(faults, chooses_schedule);
-  uint32_t id = 1;
-  while (std::ranges::count(faults, id, &Fault::id) > 0) ++id;
-  if (salt != 0)
-    faults.insert(faults.begin(), {.id = id, .kind = FaultKind::kReseed, .amount = salt});
-  return trial.with_faults(std::move(faults));
-}
-
 TrialPtr without_faults(const Trial& trial, size_t begin, size_t end) {
   std::vector<Fault> kept;
   for (size_t i = 0; i < trial.faults().size(); ++i) {
     const Fault& fault = trial.faults()[i];
-    const bool heals = fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
-    if (i < begin || i >= end || heals || chooses_schedule(fault)) kept.push_back(fault);
+    if (i < begin || i >= end || fault.heals() || fault.chooses_schedule()) kept.push_back(fault);
   }
   return trial.with_faults(std::move(kept));
 }
@@ -47,7 +31,7 @@ class Shrinker {
   Result<> run() {
     TRY(repeat(/*schedules=*/0));
     if (options_.schedules > 0) TRY(repeat(options_.schedules));
-    TRY(keep_if_it_fails(with_schedule(*trial_, 0)));
+    TRY(keep_if_it_fails(trial_->with_schedule(0)));
     return {};
   }
 
@@ -82,7 +66,7 @@ class Shrinker {
     if (smaller == nullptr || smaller->print() == trial_->print()) return false;
     if (TRY(keep_if_it_fails(smaller))) return true;
     for (uint32_t salt = 1; salt <= schedules_; ++salt)
-      if (TRY(keep_if_it_fails(with_schedule(*smaller, salt)))) return true;
+      if (TRY(keep_if_it_fails(smaller->with_schedule(salt)))) return true;
     return false;
   }
 

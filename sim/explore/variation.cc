@@ -10,10 +10,6 @@
 namespace taffrail::sim {
 namespace {
 
-bool is_heal(const Fault& fault) {
-  return fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
-}
-
 class FaultChanger {
  public:
   FaultChanger(const Model& model, uint64_t seed)
@@ -39,7 +35,7 @@ class FaultChanger {
 
  private:
   bool change_one(std::vector<Fault>& faults) {
-    const auto heal = std::ranges::find_if(faults, is_heal);
+    const auto heal = std::ranges::find_if(faults, &Fault::heals);
     const Instant end = heal == faults.end() ? Instant::never() : heal->at;
     if (faults.empty()) return false;
     Fault& chosen = pick(faults);
@@ -95,7 +91,7 @@ class FaultChanger {
   bool splice(Fault& fault) {
     std::vector<Fault> others = model_.draw(tape_.seed(), {})->faults();
     std::erase_if(others, [](const Fault& other) {
-      return is_heal(other) || is_of_model(other.kind) || Profile::damages(other.kind);
+      return other.heals() || is_of_model(other.kind) || Profile::damages(other.kind);
     });
     if (others.empty()) return false;
     const Instant at = fault.at;

@@ -22,8 +22,6 @@ bool is_noted_by_effect(FaultKind kind) {
   return std::ranges::count(kKinds, kind) > 0;
 }
 
-bool is_heal(FaultKind kind) { return kind == FaultKind::kHeal || kind == FaultKind::kHealCore; }
-
 std::string names_from(World& world, std::span<const NodeId> machines, const Fault& fault,
                        size_t first) {
   std::string names;
@@ -109,7 +107,7 @@ void note_effect(World& world, const NoteKind& kind, std::span<const NodeId> mac
 }  // namespace
 
 void note_fault(World& world, std::span<const NodeId> machines, const Fault& fault) {
-  note_effect(world, is_heal(fault.kind) ? kNoteHeal : kNoteFault, machines, fault);
+  note_effect(world, fault.heals() ? kNoteHeal : kNoteFault, machines, fault);
 }
 
 void note_fault(World& world, std::optional<NodeId> node, const Fault& fault,

@@ -158,8 +158,7 @@ Result<Fault> parse_line(const std::string_view line) {
   for (std::string_view word = next_word(rest); !word.empty(); word = next_word(rest))
     TRY(parse_word(word, fault));
   if (fault.when && fault.when->note.empty()) return fail(Errc::kInvalid, "delay= needs when=");
-  if (fault.when && (fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore ||
-                     fault.kind == FaultKind::kReseed))
+  if (fault.when && (fault.heals() || fault.kind == FaultKind::kReseed))
     return fail(Errc::kInvalid, fmt::format("{} cannot wait for a note", name));
   if (fault.nodes.size() + (fault.when ? 1 : 0) < syntax->nodes_needed)
     return fail(Errc::kInvalid,

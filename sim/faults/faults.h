@@ -126,6 +126,9 @@ struct Fault {
   bool operator==(const Fault&) const = default;
   /// Whether the run decides when the fault begins, so that `at` is only the earliest time.
   bool waits() const { return when.has_value() || kind == FaultKind::kHold; }
+  bool heals() const { return kind == FaultKind::kHeal || kind == FaultKind::kHealCore; }
+  /// Whether it is a `reseed` at time 0, which selects all random choices of the run.
+  bool chooses_schedule() const { return kind == FaultKind::kReseed && at == Instant{} && !when; }
   /// "fault 7 one_way nodes=1,3 at=1500ms for=2s"; machines count from 1, as their names do.
   std::string text() const;
 };

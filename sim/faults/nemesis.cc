@@ -29,6 +29,10 @@ Nemesis::~Nemesis() {
 }
 
 void Nemesis::release() {
+  // A hold draws from the fibers of the last seconds.
+  for (const Fault& fault : faults_)
+    if (fault.kind == FaultKind::kHold && (!fault.when || fault.when->delay > Duration{}))
+      world_.at(std::max(world_.now(), fault.at - kRecentTurns), [this] { watch_turns(); });
   for (const Fault& fault : faults_) {
     // A scenario that people edited may name machines that this run does not have.
     const bool known = std::all_of(fault.nodes.begin(), fault.nodes.end(),

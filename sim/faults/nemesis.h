@@ -65,6 +65,8 @@ class Nemesis {
   const std::vector<NodeId>& core() const { return core_; }
 
  private:
+  static constexpr Duration kRecentTurns = 1_s;
+
   struct NoteWait {
     Fault fault;
     std::vector<bool> awaited;  ///< By NoteKind::slot().
@@ -72,10 +74,8 @@ class Nemesis {
   };
   struct FiberSearch {
     Fault fault;
-    uint64_t names_left;  ///< The number of other names that pass before one is chosen.
-    uint64_t turns_left;  ///< The number of turns that fibers of the chosen name still take freely.
-    std::set<std::string> passed{};
-    std::optional<std::string> chosen{};
+    std::string name;     ///< The fibers' name, without its number.
+    uint64_t turns_left;  ///< The number of turns that they still take freely.
   };
 
   // triggers.cc
@@ -83,6 +83,7 @@ class Nemesis {
   void see_note(const NoteKind& kind, NodeId node, Task* fiber);
   bool counts_for(const Fault& fault, uint32_t machine, const Task* fiber) const;
   void trigger(Fault fault, uint32_t machine, Task* fiber);
+  void watch_turns();
   void await_fiber(const Fault& fault);
   void see_turn(NodeId node, Task& fiber);
   void hold(Fault fault, Task& fiber);
@@ -111,6 +112,8 @@ class Nemesis {
   std::map<FaultKind, uint64_t> felt_;
   std::vector<NoteWait> note_waits_;
   std::vector<FiberSearch> fiber_searches_;
+  /// By machine: the time at which each name of a fiber last took a turn.
+  std::map<NodeId, std::map<std::string, Instant, std::less<>>> fiber_names_;
   decltype(World::on_note) earlier_on_note_;
   bool hears_notes_ = false;
   bool sees_turns_ = false;

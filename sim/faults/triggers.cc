@@ -8,6 +8,14 @@
 #include "sim/faults/nemesis.h"
 
 namespace taffrail::sim {
+namespace {
+
+uint64_t draw_turns(Stream& draws) {
+  const uint64_t most = draws.hits(1, 2, "far into a procedure") ? 16 : 4;
+  return draws.draw(most, "which of its turns");
+}
+
+}  // namespace
 
 bool Trigger::matches(std::string_view kind) const {
   if (!note.ends_with('*')) return kind == note;
@@ -69,28 +77,45 @@ void Nemesis::trigger(Fault fault, uint32_t machine, Task* fiber) {
   });
 }
 
-// The draw counts names and not turns, so that the busiest fibers are not held every time.
-void Nemesis::await_fiber(const Fault& fault) {
-  Stream& draws = world_.stream(StreamKind::kFault, fault.id);
-  const uint64_t names = draws.draw(12, "which name of a fiber");
-  const uint64_t turns = draws.draw(4, "which of its turns");
-  fiber_searches_.push_back({fault, names, turns});
+void Nemesis::watch_turns() {
   if (std::exchange(sees_turns_, true)) return;
   world_.on_turn = [this, other = world_.on_turn](NodeId node, Task& fiber) {
     if (other) other(node, fiber);
-    see_turn(node, fiber);
+    if (!healed_ || !fiber_searches_.empty()) see_turn(node, fiber);
   };
 }
 
+// The draw counts names and not turns, so that the busiest fibers are not held every time. Without
+// any recent turn, the next fiber is held.
+void Nemesis::await_fiber(const Fault& fault) {
+  watch_turns();
+  std::vector<std::string_view> names;
+  for (const auto& [name, last] : fiber_names_[machines_[fault.nodes[0]]])
+    if (last + kRecentTurns >= world_.now()) names.push_back(name);
+  if (names.empty()) names.emplace_back();
+  Stream& draws = world_.stream(StreamKind::kFault, fault.id);
+  const std::string_view name = names[draws.draw(names.size(), "which name of a fiber")];
+  fiber_searches_.push_back({fault, std::string(name), draw_turns(draws)});
+}
+
 void Nemesis::see_turn(NodeId node, Task& fiber) {
+  std::string_view name = fiber.name();
+  name = name.substr(0, name.find_first_of("0123456789"));
+  auto& names = fiber_names_[node];
+  if (const auto known = names.find(name); known != names.end())
+    known->second = world_.now();
+  else
+    names.emplace(name, world_.now());
   for (auto search = fiber_searches_.begin(); search != fiber_searches_.end(); ++search) {
-    if (machines_[search->fault.nodes[0]] != node) continue;
-    if (!search->chosen && search->passed.insert(fiber.name()).second && search->names_left-- == 0)
-      search->chosen = fiber.name();
-    if (search->chosen != fiber.name() || search->turns_left-- > 0) continue;
-    Fault fault = std::move(search->fault);
-    fiber_searches_.erase(search);
-    return hold(std::move(fault), fiber);
+    if (machines_[search->fault.nodes[0]] != node ||
+        (search->name != name && !search->name.empty()) || search->turns_left-- > 0)
+      continue;
+    const Fault fault = search->fault;
+    if (search->fault.amount-- > 0)
+      search->turns_left = draw_turns(world_.stream(StreamKind::kFault, fault.id));
+    else
+      fiber_searches_.erase(search);
+    return hold(fault, fiber);
   }
 }
 
@@ -98,8 +123,7 @@ void Nemesis::see_turn(NodeId node, Task& fiber) {
 void Nemesis::hold(Fault fault, Task& fiber) {
   fault.at = world_.now();
   for (const Fault& other : faults_)
-    if ((other.kind == FaultKind::kHeal || other.kind == FaultKind::kHealCore) &&
-        other.at >= fault.at)
+    if (other.heals() && other.at >= fault.at)
       fault.duration = std::min(fault.duration, other.at - fault.at);
   const NodeId node = machines_[fault.nodes[0]];
   world_.hold(node, fiber, fault.duration);

@@ -145,6 +145,9 @@ class SimCluster {
   /// Makes the observer of each connection of a client that starts from bootstrap().
   decltype(client::ConnectionOptions::observe) observe_clients;
 
+  /// The brokers' timers near whose ends clients place some of their requests.
+  std::vector<Duration> client_timers;
+
   struct Process;  ///< One run of a broker.
 
  private:

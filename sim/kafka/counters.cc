@@ -26,7 +26,7 @@ enum class Among : uint8_t {
   kQueues,    ///< The rate holds with --queues. Without it, only some scenarios have queues.
   kMirrors,   ///< The rate holds with --mirrors.
   kTiers,     ///< The rate holds with --tiers.
-  kFragile,   ///< Only campaigns without flags draw fragile scenarios.
+  kDefault,   ///< The rate holds without flags. No other campaign draws fragile scenarios.
   kWithoutLogins,  ///< Mostly small scenarios raise it, and none with --secure.
 };
 
@@ -67,14 +67,19 @@ constexpr LeastRate kLeastRates[] = {
     {"restarts with other shards", 40},
     {"failed data directories", 300},
     {"operator's word", 250},
-    {"entries lost", 80, Among::kFragile},
-    {"steps judged after a loss", 80, Among::kFragile},
-    {"tables judged after a loss", 800, Among::kFragile},
-    {"queues judged after a loss", 600, Among::kFragile},
+    {"entries lost", 20, Among::kDefault},
+    {"steps judged after a loss", 30, Among::kDefault},
+    {"tables judged after a loss", 800, Among::kDefault},
+    {"queues judged after a loss", 600, Among::kDefault},
     {"lost queues reset", 0},
-    {"old records handed over", 200, Among::kFragile},
-    {"ruin", 50, Among::kFragile},
+    {"old records handed over", 200, Among::kDefault},
+    {"ruin", 15, Among::kDefault},
+    {"losses audited", 20, Among::kDefault},
+    {"excused: a broken transaction", 0},
     {"excused: a disk lied", 0},
+    {"excused: a forgotten producer", 0},
+    {"excused: a lost deletion", 0},
+    {"excused: records in a hole", 0},
     {"excused: other clients after a loss", 0},
     {"excused: too few brokers", 0},
     {"excused: the cluster is lost", 0},
@@ -98,6 +103,15 @@ constexpr LeastRate kLeastRates[] = {
     {"transactions abandoned", 130},
     {"late transaction requests", 130},
     {"requests audited", 5},
+    {"faults at fallback.census", 0},
+    {"faults at fallback.clocks", 1200, Among::kDefault},
+    {"faults at fallback.drop", 0},
+    {"faults at fallback.leadership", 350, Among::kDefault},
+    {"faults at fallback.metadata", 1200, Among::kDefault},
+    {"faults at fallback.orphans", 0},
+    {"races with a producer's expiry", 0},
+    {"races with a session's end", 600, Among::kDefault},
+    {"races with a transaction's timeout", 180, Among::kDefault},
     {"requests repeated", 7},
     {"pipeline transactions", 100},
     {"logs compacted", 35},
@@ -316,7 +330,7 @@ uint32_t dilution(Among among, const Choices& choices) {
   const bool secure = choices.contains("--secure");
   const bool large = choices.contains("--groups") || choices.contains("--large");
   if (among == Among::kQueues) return choices.contains("--queues") ? 1 : kSeedsPerQueues * 2;
-  if (among == Among::kFragile) return choices.empty() ? 1 : 0;
+  if (among == Among::kDefault) return choices.empty() ? 1 : 0;
   if (among == Among::kWithoutLogins) return secure || large ? 0 : 1;
   if (among == Among::kLogins || among == Among::kTls) {
     // The access clients cannot run beside transactional programs, and seldom beside a group.
@@ -347,7 +361,12 @@ uint32_t one_in_with(const LeastRate& rate, const Choices& choices) {
     return 0;
   // A stretch leaves the faults their durations, so each meets fewer operations and other faults.
   const auto stretch = choices.contains("--stretch") ? choices.at("--stretch") : 1;
-  return rate.one_in * dilution(rate.among, choices) * static_cast<uint32_t>(stretch);
+  const uint32_t one_in =
+      rate.one_in * dilution(rate.among, choices) * static_cast<uint32_t>(stretch);
+  // Without flags, half of the seeds are fragile or have two sites.
+  const bool is_ordinary =
+      rate.among != Among::kDefault && rate.among != Among::kMirrors && rate.among != Among::kTiers;
+  return choices.empty() && is_ordinary ? one_in * 3 / 2 : one_in;
 }
 
 }  // namespace

@@ -543,20 +543,16 @@ std::string surplus_of_nodes(const Fault& fault, size_t used) {
                      nodes_needed(fault.kind) == 1 ? "machine" : "link");
 }
 
-bool is_any_heal(const Fault& fault) {
-  return fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
-}
-
 std::optional<Instant> time_of_last_heal(const Scenario& s) {
   std::optional<Instant> heal;
   for (const Fault& fault : s.faults)
-    if (is_any_heal(fault)) heal = std::max(heal.value_or(fault.at), fault.at);
+    if (fault.heals()) heal = std::max(heal.value_or(fault.at), fault.at);
   return heal;
 }
 
 // Why the fault comes too late; empty if it does not.
 std::string belated(const Fault& fault, const Scenario& s, std::optional<Instant> heal) {
-  if (is_any_heal(fault) || fault.kind == FaultKind::kReseed) return {};
+  if (fault.heals() || fault.kind == FaultKind::kReseed) return {};
   if (fault.at > Instant{} + s.length)
     return fmt::format("the fault begins after the scenario's end at {}, and may never strike",
                        print_time(s.length));
@@ -635,7 +631,7 @@ Result<Scenario> Scenario::parse(std::string_view text, std::vector<std::string>
     if (warnings != nullptr && !RunSetting::find(name)->applies_to(s))
       warnings->push_back(fmt::format("the setting {} has no effect in this scenario", name));
   // Nothing has to come right where nothing heals, and then nothing would be judged.
-  if (!s.has(FaultKind::kHeal) && !s.has(FaultKind::kHealCore))
+  if (!heal)
     s.faults.push_back({.id = ids.empty() ? 1 : *ids.rbegin() + 1,
                         .kind = FaultKind::kHeal,
                         .at = Instant{} + s.length});

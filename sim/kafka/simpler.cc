@@ -12,24 +12,20 @@ namespace {
 
 constexpr Duration kShortestRun = 2_s;
 
-bool ends_faults(const Fault& fault) {
-  return fault.kind == FaultKind::kHeal || fault.kind == FaultKind::kHealCore;
-}
-
 // The faults that begin later are dropped.
 void end_run_at(Scenario& s, Duration length) {
   length = Duration::from_ms(std::max(length, kShortestRun).ms());
   if (length >= s.length) return;
   s.length = length;
   const Instant end = Instant{} + length;
-  std::erase_if(s.faults, [&](const Fault& f) { return f.at >= end && !ends_faults(f); });
+  std::erase_if(s.faults, [&](const Fault& f) { return f.at >= end && !f.heals(); });
   for (Fault& fault : s.faults) fault.at = std::min(fault.at, end);
 }
 
 void end_run_after_last_fault(Scenario& s) {
   Instant last;
   for (const Fault& fault : s.faults)
-    if (!ends_faults(fault)) last = std::max(last, fault.at + fault.duration);
+    if (!fault.heals()) last = std::max(last, fault.at + fault.duration);
   end_run_at(s, last - Instant{} + 1_s);
 }
 

@@ -15,9 +15,9 @@ std::optional<Violation> Wait::until(const std::function<std::optional<Missing>(
 }
 
 std::optional<Violation> Wait::until(const std::function<bool()>& done,
-                                     const std::string& otherwise) {
+                                     const std::function<Missing()>& missing) {
   while (!world_.run_until(done, 1_s))
-    if (auto stuck = see(otherwise)) return stuck;
+    if (auto stuck = see(missing())) return stuck;
   return std::nullopt;
 }
 

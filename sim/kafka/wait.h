@@ -37,7 +37,11 @@ class Wait {
   [[nodiscard]] std::optional<Violation> until(const std::function<std::optional<Missing>()>& goal);
   /// Runs the world until `done` holds. It is asked after every event.
   [[nodiscard]] std::optional<Violation> until(const std::function<bool()>& done,
-                                               const std::string& otherwise);
+                                               const std::function<Missing()>& missing);
+  [[nodiscard]] std::optional<Violation> until(const std::function<bool()>& done,
+                                               const std::string& otherwise) {
+    return until(done, [&] { return Missing(otherwise); });
+  }
   /// Repeats `attempt` in a client's fiber until it succeeds, or until the fiber is cancelled. The
   /// text of a failure is `otherwise`, followed by the last error.
   [[nodiscard]] std::optional<Violation> repeat(Task& task, Runtime& runtime, Duration pause,

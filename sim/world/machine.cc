@@ -81,8 +81,7 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   }
 
   Instant now() const override {
-    if (node_.world.on_turn) [[unlikely]]
-      report_turn();
+    report_turn();
     return node_.clock.mono(node_.world.now());
   }
   Instant fine_now() override;
@@ -93,13 +92,20 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
     work();
     (void)sleep_for(task, Duration{random_.between((100_us).ns, (10_ms).ns)});
   }
-  Disk& disk() override { return *node_.disks[shard_ % node_.disks.size()]; }
-  Net& net() override { return node_.world.net_.of(node_.number, shard_); }
+  Disk& disk() override {
+    report_turn();
+    return *node_.disks[shard_ % node_.disks.size()];
+  }
+  Net& net() override {
+    report_turn();
+    return node_.world.net_.of(node_.number, shard_);
+  }
   Logger& log() override { return *node_.logger_; }
   ShardId shard() const override { return ShardId{shard_}; }
   uint32_t shard_count() const override { return node_.shard_count; }
   uint32_t directory_count() const override { return static_cast<uint32_t>(node_.disks.size()); }
   void post(ShardId to, std::move_only_function<void()> message) override {
+    report_turn();
     node_.post(shard_, to.value, std::move(message));
   }
   void stop_node(std::string_view why) override { stop_node_for(Cause::kNone, why); }
@@ -108,12 +114,13 @@ class Machine::NodeRuntime final : public Runtime, NoteListener {
   }
   bool fault_point(std::string_view point) override { return node_.world.fault_point(point); }
   Note* on_note(const NoteKind& kind) override {
-    if (node_.world.on_turn) report_turn();  // A recorded note may read the clock.
+    report_turn();  // A recorded note may read the clock.
     return node_.world.take_note(kind, NodeId(node_.number), shard_, scheduler().running());
   }
 
  private:
   void report_turn() const {
+    if (!node_.world.on_turn) return;
     Task* fiber = fibers_.running();
     if (fiber == nullptr || node_.state != NodeState::kUp) return;
     if (std::exchange(reported_slice_, node_.slices) != node_.slices)

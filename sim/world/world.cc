@@ -136,6 +136,7 @@ World::~World() {
 bool World::step() {
   if (failure_) return false;
   if (!engine_.run_one()) return false;
+  if (!unread_.empty()) deliver_notes();
   settle();
   if (engine_.events_at_this_instant() > knobs_.events_per_instant_max)
     fail_run(violated("livelock", "{} events at {} ns and time does not move",
@@ -354,6 +355,20 @@ bool World::fault_point(std::string_view point) {
 
 void World::record(Recording* recording) { recording_ = recording; }
 
+void World::read_notes(const NoteKind& kind, std::function<void(NodeId, const Note&)> read) {
+  readers_[kind.slot()].push_back(std::move(read));
+}
+
+void World::copy_recorded_note() {
+  if (recorded_ != nullptr) unread_.back().note = *std::exchange(recorded_, nullptr);
+}
+
+void World::deliver_notes() {
+  copy_recorded_note();
+  for (const UnreadNote& unread : std::exchange(unread_, {}))
+    for (const auto& read : readers_[unread.slot]) read(unread.node, unread.note);
+}
+
 Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,
                        Task* fiber) {
   // Neither a count nor a waiting fault may depend on whether the run is recorded.
@@ -361,12 +376,19 @@ Note* World::take_note(const NoteKind& kind, std::optional<NodeId> node, uint32_
     return &add_note(kind, node, shard, fiber);
   ++noted_[kind.slot()];
   if (on_note && node) on_note(kind, *node, fiber);
-  if (recording_ != nullptr) return &add_note(kind, node, shard, fiber);
+  Note* recorded = recording_ != nullptr ? &add_note(kind, node, shard, fiber) : nullptr;
+  if (node && !readers_[kind.slot()].empty()) {
+    unread_.push_back({kind.slot(), *node});
+    recorded_ = recorded;
+    if (recorded == nullptr) return &unread_.back().note;
+  }
+  if (recorded != nullptr) return recorded;
   return rehearsed_ && noted_[kind.slot()] == 1 ? &rehearsed_.emplace() : nullptr;
 }
 
 Note& World::add_note(const NoteKind& kind, std::optional<NodeId> node, uint32_t shard,
                       Task* fiber) {
+  copy_recorded_note();
   if (recording_->flush) recording_->flush();
   for (size_t i = recording_->machines.size(); i < nodes_.size(); ++i)
     recording_->machines.push_back(nodes_[i]->name);

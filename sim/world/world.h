@@ -121,7 +121,8 @@ class World {
   void slow(NodeId node, uint32_t factor);
   /// A fiber of the node does not return from its next wait until `duration` from now is over.
   void hold(NodeId node, Task& fiber, Duration duration);
-  /// If set, it is called once in each turn in which a fiber reads the clock or makes a note.
+  /// If set, it is called once in each turn in which a fiber reads the clock, makes a note, asks
+  /// for its disk or network, or posts a message.
   std::function<void(NodeId, Task&)> on_turn;
   bool up(NodeId node) const { return nodes_[node.value]->state != NodeState::kDown; }
   bool paused(NodeId node) const { return nodes_[node.value]->state == NodeState::kPaused; }
@@ -141,7 +142,11 @@ class World {
   void heal();
   /// The end of the last operation that a fault has delayed so far. A heal does not release a sync
   /// that already hangs, so this may lie long after it.
-  Instant quiet_from() const { return std::max(engine_.slowed_until, engine_.disks_slowed_until); }
+  Instant quiet_from() const {
+    return std::max({engine_.slowed_until, engine_.disks_slowed_until, disturbed_});
+  }
+  /// The world is not quiet at this moment, for example because an operator restarts a node.
+  void disturb() { disturbed_ = now(); }
 
   // Looking. None of these changes what happens.
 
@@ -195,6 +200,8 @@ class World {
   uint64_t noted(const NoteKind& kind) const { return noted_[kind.slot()]; }
   /// If set, it is called for each note of a machine, with the fiber that makes it, if any.
   std::function<void(const NoteKind&, NodeId, Task*)> on_note;
+  /// Calls `read` with each later note of that kind, when the event that has made it is over.
+  void read_notes(const NoteKind& kind, std::function<void(NodeId, const Note&)> read);
   /// As Runtime::note(), for what the world does to a machine, or to none.
   template <class Describe>
   void note(const NoteKind& kind, std::optional<NodeId> node, Describe&& describe) {
@@ -207,7 +214,15 @@ class World {
   class Reseeds;
   class Running;
 
+  struct UnreadNote {
+    uint32_t slot;
+    NodeId node;
+    Note note = {};
+  };
+
   bool step();
+  void copy_recorded_note();
+  void deliver_notes();
   void settle();
   bool defer(std::function<void()> call);
   bool fault_point(std::string_view name);
@@ -235,6 +250,10 @@ class World {
   std::vector<uint64_t> noted_ = std::vector<uint64_t>(NoteKind::all().size());  // By slot.
   Recording* recording_ = nullptr;
   std::optional<Note> rehearsed_;
+  std::vector<std::vector<std::function<void(NodeId, const Note&)>>> readers_{noted_.size()};
+  std::vector<UnreadNote> unread_;
+  const Note* recorded_ = nullptr;  ///< The last of `unread_`, if it is filled in a recording.
+  Instant disturbed_{};
   std::string replay_token_;
 };
 

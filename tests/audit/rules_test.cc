@@ -179,6 +179,7 @@ TEST(Audit, FindsTransactionsThatGoWrong) {
                 for (Evidence::Clocks& clocks : evidence.clocks) {
                   clocks.least_ms -= 5'000;
                   clocks.most_ms -= 5'000;
+                  clocks.agreed_ms -= 5'000;
                 }
               }),
               reports("too-late", "its timeout is"));

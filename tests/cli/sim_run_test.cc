@@ -55,7 +55,7 @@ TEST(SimRun, ASeedThatTakesTooLongHasFailed) {
   EXPECT_EQ(ran.status, 20) << ran.text;
   EXPECT_THAT(ran.text, HasSubstr("\"failures\":\"time 2\""));
   EXPECT_THAT(ran.text, HasSubstr("{\"seed\":6,\"violation\":\"time: it has not ended after 1 s\","
-                                  "\"replay\":\"taffrail sim replay TF1-6x10000\","
+                                  "\"replay\":\"taffrail sim replay TF1-6ox10000\","
                                   "\"class\":\"liveness\"}"));
   const Ran first = run_sim("run --seeds 5..7 --stretch 10000 --seed-limit 1");
   EXPECT_EQ(first.status, 20) << first.text;

@@ -38,14 +38,14 @@ TEST(MirrorSeeds, AFileGivesTheSameRunAsItsSeed) {
   }
 }
 
-TEST(MirrorSeeds, OneDefaultSeedInTenHasTwoClustersAndEachHasAToken) {
+TEST(MirrorSeeds, OneDefaultSeedInSevenHasTwoClustersAndEachHasAToken) {
   int mirrored = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) {
     mirrored += has_mirrors(Scenario::from_seed(seed)) ? 1 : 0;
     const Scenario drawn = mirror_scenario(seed).stretched(seed % 3 == 0 ? 2 : 1);
     EXPECT_EQ(Scenario::from_token(drawn.token()).value().print(), drawn.print());
   }
-  EXPECT_NEAR(mirrored, 40, 10);
+  EXPECT_NEAR(mirrored, 60, 18);
 }
 
 TEST(MirrorSeeds, AFaultForAnotherNumberOfClustersGetsAWarning) {

@@ -41,24 +41,6 @@ struct Told {
   void finally_all() { finally({seen(0, 10), seen(1, 11), seen(2, 12)}); }
 };
 
-TEST(History, ALossExcusesOnlyTheLostRecords) {
-  for (const uint64_t lost : {11, 12}) {
-    Told told;
-    told.history.final_read(kAt, {seen(0, 10), seen(2, 12)}, Offset(0), Offset(3));
-    told.history.lose({kAt, {{Offset(static_cast<int64_t>(lost) - 10), lost}}});
-    EXPECT_EQ(told.history.check(true).empty(), lost == 11);
-  }
-}
-
-TEST(History, ARecordThatIsAcknowledgedAfterALossMustStay) {
-  Told told;
-  told.history.sent(13, kWriter, kAt);
-  told.history.settled(13, History::Outcome::kAcked, Offset(2), Instant{} + 100_s);
-  told.history.final_read(kAt, {seen(0, 10), seen(1, 11)}, Offset(0), Offset(2));
-  told.history.lose({kAt, {{Offset(2), 12}}, std::pair(Offset(2), Instant{} + 50_s)});
-  EXPECT_THAT(lines_of(told.history.check(true)), ElementsAre(StartsWith("lost-write: record 13")));
-}
-
 TEST(History, ACorrectHistoryPasses) {
   Told told;
   told.poll(0, 2, {seen(0, 10), seen(1, 11)});

@@ -6,14 +6,15 @@
 #include "sim/kafka/queues/queue_watch.h"
 #include "sim/kafka/queues/streams_history.h"
 #include "sim/kafka/themes/queues.h"
+#include "sim/kafka/themes/sizes.h"
 
 namespace taffrail::sim {
 namespace {
 
-TEST(QueueScenario, AboutOneSeedInTenHasQueues) {
+TEST(QueueScenario, AboutOneOrdinarySeedInTenHasQueues) {
   int with = 0;
-  for (uint64_t seed = 0; seed < 400; ++seed) with += has_queues(Scenario::from_seed(seed)) ? 1 : 0;
-  EXPECT_NEAR(with, 32, 15);  // The seeds with mirrors or tiers have none.
+  for (uint64_t seed = 0; seed < 400; ++seed) with += has_queues(ordinary_scenario(seed)) ? 1 : 0;
+  EXPECT_NEAR(with, 40, 15);
 }
 
 TEST(QueueScenario, AFileWithoutTheSettingsHasNoQueues) {

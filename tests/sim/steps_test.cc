@@ -30,12 +30,12 @@ TEST(StepFaults, RareStepsAreAwaitedAsOftenAsCommonOnes) {
   EXPECT_GT(awaited["txn.prepare"], 5);
 }
 
-TEST(Upgrades, AboutOneSeedInFifteenHasOne) {
+TEST(Upgrades, AboutOneSeedInTwentyFiveHasOne) {
   int upgrades = 0;
   for (uint64_t seed = 0; seed < 800; ++seed)
     upgrades += RunSettings(Scenario::from_seed(seed)).get("upgrade.from_level") >= 0 ? 1 : 0;
-  EXPECT_GT(upgrades, 35);
-  EXPECT_LT(upgrades, 75);
+  EXPECT_GT(upgrades, 20);
+  EXPECT_LT(upgrades, 50);
 }
 
 TEST(Upgrades, TransactionsWaitForTheLastBroker) {

@@ -29,9 +29,10 @@ class Triggers : public testing::Test {
           }
         });
         for (int k = 0; k < 12; ++k)
-          rt.spawn(*scope, std::to_string(k), [this, i, k, &rt](Task& task) {
-            while (rt.sleep_for(task, 10_ms)) ++ticks[i][k];
-          });
+          rt.spawn(*scope, std::string(1, static_cast<char>('a' + k)),
+                   [this, i, k, &rt](Task& task) {
+                     while (rt.sleep_for(task, 10_ms)) ++ticks[i][k];
+                   });
         return scope;
       });
     }
@@ -94,6 +95,13 @@ TEST_F(Triggers, AHoldWithoutANoteDrawsOneFiberOfItsNode) {
   const auto is_late = [](int count) { return count < 110; };
   EXPECT_EQ(std::ranges::count_if(ticks[1], is_late), 1);
   EXPECT_EQ(std::ranges::count_if(ticks[0], is_late), 0);
+}
+
+TEST_F(Triggers, AHoldWithAnAmountReturnsToTheSameFiber) {
+  release("fault 1 hold nodes=2 at=105ms for=300ms amount=2\n");
+  world.run_for(2_s);
+  EXPECT_EQ(struck.size(), 3U);
+  EXPECT_EQ(std::ranges::count_if(ticks[1], [](int count) { return count < 120; }), 1);
 }
 
 TEST(TriggerLines, MistakesAreRefusedWithTheirReason) {

@@ -191,16 +191,13 @@ void NodeStrikes::readdress(const Fault& fault) {
   }
 }
 
-void NodeStrikes::stutter(const Fault& fault) {
-  World& world = stage_.world;
-  Stream& draws = stage_.draws(fault);
-  stage_.nemesis.took(fault.kind);
+void stutter(World& world, const Nemesis& nemesis, const Fault& fault, NodeId last) {
+  Stream& draws = world.stream(StreamKind::kFault, fault.id);
   const Instant end = world.now() + fault.duration;
-  const NodeId last = stage_.cluster.broker(stage_.cluster.broker_count() - 1);
-  world.on_turn = [=, this, &world, &draws, other = world.on_turn, salt = draws.next()](
+  world.on_turn = [=, &world, &nemesis, &draws, other = world.on_turn, salt = draws.next()](
                       NodeId node, Task& fiber) {
     if (other) other(node, fiber);
-    if (node > last || world.now() >= end || stage_.nemesis.healed()) return;
+    if (node > last || world.now() >= end || nemesis.healed()) return;
     const std::string_view name = fiber.name();
     if (mix64(salt, digest(name.substr(0, name.find_first_of("0123456789")))) % 4 == 0 &&
         draws.hits(1, 3, "this turn"))

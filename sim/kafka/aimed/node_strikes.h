@@ -8,6 +8,9 @@
 
 namespace taffrail::sim {
 
+/// Carries out the fault on the machines up to `last`. It adds to World::on_turn.
+void stutter(World& world, const Nemesis& nemesis, const Fault& fault, NodeId last);
+
 class NodeStrikes {
  public:
   explicit NodeStrikes(Stage& stage) : stage_(stage) {}
@@ -20,7 +23,6 @@ class NodeStrikes {
   /// Fails the run if the copy serves while the original does.
   void copy(const Fault& fault);
   void readdress(const Fault& fault);
-  void stutter(const Fault& fault);
   /// Mounts the directories again, and ends the copies.
   void heal();
   /// Call for each message of Raft that leaves a replica.

@@ -1,5 +1,6 @@
 #include "sim/kafka/aimed/ruin.h"
 
+#include "sim/kafka/checkers/loss_judge.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/checkers/stored_logs.h"
 #include "sim/kafka/kafka_faults.h"
@@ -31,13 +32,15 @@ std::vector<StoredLog::Place> places_to_ruin(const StoredLog& log, RuinIn in, ui
 
 }  // namespace
 
-void ruin(SimCluster& cluster, Nemesis& nemesis, const Fault& fault, const PartitionKey& key) {
+void ruin(SimCluster& cluster, Nemesis& nemesis, LossJudge& losses, const Fault& fault,
+          const PartitionKey& key) {
   World& world = cluster.world();
   Stream& draws = world.stream(StreamKind::kFault, fault.id);
   const RuinIn in{fault.words[0]};
   uint64_t per_cent = draws.draw(100, "which entry");
   const uint32_t reach = draws.hits(1, 2, "beyond the header") ? 160 : 16;
   for (const uint32_t broker : fault.nodes) {
+    losses.note_damage(broker, /*careful=*/false);
     nemesis.begin({fault.id,
                    in == RuinIn::kDisk ? FaultKind::kWipe : FaultKind::kPowerCut,
                    world.now(),
@@ -50,6 +53,7 @@ void ruin(SimCluster& cluster, Nemesis& nemesis, const Fault& fault, const Parti
     if (draws.hits(1, 3, "another entry on the next broker"))
       per_cent = draws.draw(100, "which entry");
   }
+  losses.survey();
 }
 
 }  // namespace taffrail::sim

@@ -39,7 +39,11 @@ void Strikes::begin(const Fault& fault) {
   if (kind == KafkaFault::kStaleLeader) return stale_leader(stage_, fault);
   if (kind == KafkaFault::kGarble) return garble(stage_, fault);
   if (kind == KafkaFault::kBreakLane) return break_lane(stage_, fault);
-  if (kind == KafkaFault::kStutter) return nodes_.stutter(fault);
+  if (kind == KafkaFault::kStutter) {
+    stage_.nemesis.took(kind);
+    return stutter(stage_.world, stage_.nemesis, fault,
+                   stage_.cluster.broker(stage_.cluster.broker_count() - 1));
+  }
   if (kind == KafkaFault::kStop) return nodes_.stop(fault);
   if (kind == KafkaFault::kUnmount) return nodes_.unmount(fault);
   if (kind == KafkaFault::kRestore) return nodes_.restore(fault);

@@ -195,6 +195,7 @@ void Audit::watch_replicas() {
         cluster_.world().runtime(cluster_.broker(i)).wall_now().ms - now.ns / 1'000'000;
     clocks = {now, std::min(ahead_ms, clocks ? clocks->least_ms : ahead_ms),
               std::max(ahead_ms, clocks ? clocks->most_ms : ahead_ms)};
+    most_ahead_ms_[i] = std::max(ahead_ms, most_ahead_ms_.try_emplace(i, ahead_ms).first->second);
     for (const Partition* replica : node->partitions()) {
       // A leader may append under one config long before the log's first entry is applied.
       const TopicConfig config = as_set(replica->config());
@@ -215,7 +216,14 @@ void Audit::watch_replicas() {
         log.clean_points.push_back({file->state().next_offset, watched_, now});
     }
   }
-  if (clocks) evidence_.clocks.push_back(*clocks);
+  if (clocks) {
+    // A cluster that grows from one node may have no second witness yet.
+    std::vector<int64_t> sorted;
+    for (const auto& [broker, ahead_ms] : most_ahead_ms_) sorted.push_back(ahead_ms);
+    std::ranges::sort(sorted, std::greater());
+    clocks->agreed_ms = sorted[cluster_.seed_count() > 1 && sorted.size() > 1 ? 1 : 0];
+    evidence_.clocks.push_back(*clocks);
+  }
   watched_ = now;
 }
 
@@ -244,11 +252,14 @@ std::optional<Violation> Audit::finish() {
 bool Audit::has_damage() const {
   return options_.faults != nullptr &&
          std::ranges::any_of(*options_.faults, [](const Fault& fault) {
-           return Profile::damages(fault.kind) || fault.kind == KafkaFault::kHarm;
+           return Profile::damages(fault.kind) || fault.kind == KafkaFault::kHarm ||
+                  fault.kind == KafkaFault::kRuin;
          });
 }
 
-void Audit::add_periods() {
+void Audit::find_periods() {
+  evidence_.troubled.clear();
+  evidence_.stalled.clear();
   const Period always{Instant{}, Instant::never()};
   if (options_.may_throttle) evidence_.troubled.push_back(always);
   if (options_.may_refuse_appends) evidence_.stalled.push_back(always);
@@ -266,18 +277,74 @@ void Audit::add_periods() {
   }
 }
 
-std::vector<Violation> Audit::judge() {
-  if (*recording_ == nullptr) return {};
+// An allowance is counted if the verdict depends on it.
+void Audit::judge_branch() {
+  constexpr std::pair<Allowance, const char*> kCounters[] = {
+      {Allowance::kLostRecords, "excused: records in a hole"},
+      {Allowance::kTransactions, "excused: a broken transaction"},
+      {Allowance::kProducers, "excused: a forgotten producer"},
+      {Allowance::kCommands, "excused: a lost deletion"}};
   watch_replicas();
   follow_logs();
+  find_periods();
+  if (found_.empty()) found_ = audit(evidence_);
+  if (!found_.empty() || !counts_.contains("losses audited")) return;
+  for (const auto& [allowance, counter] : kCounters) {
+    if (counts_.contains(counter)) continue;
+    auto kept = evidence_.logs;
+    bool had_any = false;
+    for (auto& [key, log] : evidence_.logs) had_any |= log.withdraw(allowance);
+    if (had_any && !audit(evidence_).empty()) ++counts_[counter];
+    for (auto& [key, log] : kept) evidence_.logs[key] = std::move(log);
+  }
+}
+
+// A request that is under way may be answered from either branch, so its response is not judged.
+void Audit::end_branch() {
+  if (std::exchange(branched_, cluster_.world().now()) == cluster_.world().now()) return;
+  judge_branch();
+  ++counts_["losses audited"];
+  const auto put_aside = [](auto& calls) {
+    for (Exchange& call : calls) call.is_current = false;
+  };
+  std::apply([&](auto&... calls) { (put_aside(calls), ...); }, evidence_.all_calls);
+}
+
+void Audit::see_hole(const PartitionKey& key, const Hole& hole) {
+  if (*recording_ == nullptr) return;
+  follow_logs();
+  ++counts_["losses audited"];
+  evidence_.logs.at(key).lose(hole);
+}
+
+void Audit::see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) {
+  if (*recording_ == nullptr) return;
+  end_branch();
+  if (evidence_.logs.contains(key)) evidence_.logs.at(key).cut(from, prefix);
+}
+
+void Audit::see_dropped(const TopicId& topic) {
+  if (*recording_ == nullptr) return;
+  end_branch();
+  for (auto& [key, log] : evidence_.logs) {
+    if (key.topic != topic) continue;
+    log.cut(LogIndex(1), {});
+    log.is_dropped = true;
+  }
+}
+
+std::vector<Violation> Audit::judge() {
+  if (*recording_ == nullptr) return {};
+  judge_branch();
   *recording_ = nullptr;
-  add_periods();
-  return audit(evidence_);
+  return found_;
 }
 
 void Audit::count(std::map<std::string, uint64_t>& reached) const {
   std::apply([&](const auto&... calls) { reached["requests audited"] = (calls.size() + ...); },
              evidence_.all_calls);
+  reached.insert(counts_.begin(), counts_.end());
+  if (!cluster_.client_timers.empty()) count_races(evidence_, reached);
 }
 
 }  // namespace taffrail::sim

@@ -1,5 +1,6 @@
 // The audit records the requests of all clients, the responses and the committed logs, and compares
-// them at the end (evidence.h). It sends nothing itself, so it judges every workload of a run.
+// them at the end, and whenever a history branches (evidence.h). It sends nothing itself, so it
+// judges every workload of a run.
 #pragma once
 
 #include <memory>
@@ -21,7 +22,7 @@ struct AuditOptions {
   bool draws_versions = false;
 };
 
-class Audit final : public Activity {
+class Audit final : public Activity, public LossListener {
  public:
   /// Observes the clients that start from now on. `cluster` and `applied` outlive it.
   Audit(SimCluster& cluster, const AppliedLogs& applied, AuditOptions options);
@@ -39,6 +40,10 @@ class Audit final : public Activity {
     evidence_.excused.emplace(key, std::move(batch));
   }
 
+  void see_hole(const PartitionKey& key, const Hole& hole) override;
+  void see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) override;
+  void see_dropped(const TopicId& topic) override;
+
   bool has_damage() const;
   /// Up to this moment. References to calls stay valid while more are added.
   const Evidence& evidence();
@@ -48,17 +53,24 @@ class Audit final : public Activity {
   void follow_logs();
   void watch_replicas();
   void watch_periodically();
-  void add_periods();
+  void find_periods();
+  void judge_branch();
+  void end_branch();
   std::vector<Standing> standings(uint32_t broker) const;
 
   SimCluster& cluster_;
   const AppliedLogs& applied_;
   const AuditOptions options_;
   Evidence evidence_;
+  std::vector<Violation> found_;  ///< In the first branch that had any.
+  std::map<std::string, uint64_t> counts_;
   Instant settled_ = Instant::never();
   std::map<protocol::ApiKey, int16_t> versions_;
   Instant followed_;  ///< When follow_logs() last ran.
   Instant watched_;
+  std::map<uint32_t, int64_t>
+      most_ahead_ms_;  ///< By broker: how far its wall clock has been ahead.
+  Instant branched_ = Instant::never();
   std::map<PartitionKey, std::optional<TopicConfig>> first_configs_;  ///< Empty after a change.
   /// Null once the recording has ended. Connections and timers may outlive the audit.
   std::shared_ptr<Audit*> recording_ = std::make_shared<Audit*>(this);

@@ -52,12 +52,14 @@ Window Exchange::window(const Ledger& log) const {
 const Ledger* Evidence::find(std::string_view topic, const TopicId& id, int32_t partition) const {
   if (!id.is_zero()) {
     const auto found = logs.find({id, partition});
-    return found == logs.end() || found->second.topic.empty() ? nullptr : &found->second;
+    return found == logs.end() || found->second.topic.empty() || found->second.is_dropped
+               ? nullptr
+               : &found->second;
   }
   const Ledger* named = nullptr;
   for (const auto& [key, log] : logs) {
     if (key.partition != partition || log.topic != topic || topic.empty()) continue;
-    if (named != nullptr) return nullptr;
+    if (named != nullptr || log.is_dropped) return nullptr;
     named = &log;
   }
   return named;
@@ -73,6 +75,15 @@ bool Evidence::is_prompt(Instant from, Instant to) const {
 
 int64_t Evidence::latest_wall_ms(Instant time) const {
   return time.ns / 1'000'000 + clocks_by(clocks, time).most_ms + 2;
+}
+
+int64_t Evidence::agreed_wall_ms(Instant time) const {
+  return time.ns / 1'000'000 + clocks_by(clocks, time).agreed_ms + 2;
+}
+
+Duration Evidence::agreed_spread(Instant time) const {
+  const Clocks seen = clocks_by(clocks, time);
+  return Duration::from_ms(std::max<int64_t>(seen.agreed_ms - seen.least_ms, 0) + 2);
 }
 
 Duration Evidence::clock_spread(Instant time) const {

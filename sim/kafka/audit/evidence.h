@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -66,6 +67,8 @@ struct Exchange {
   uint32_t broker = 0;  ///< Numbered from 0.
   uint32_t shards = 1;
   bool drawn = false;  ///< Its client id is kDrawnClient.
+  /// It was sent since a history last branched. An earlier request is only a cause of entries.
+  bool is_current = true;
   Instant sent;
   Instant answered = Instant::never();
   Instant turn;  ///< When it was sent, or when the response before it arrived if that was later.
@@ -98,6 +101,7 @@ struct Evidence {
     Instant at;
     int64_t least_ms = 0;
     int64_t most_ms = 0;
+    int64_t agreed_ms = 0;  ///< No majority of the clocks has been further ahead.
   };
 
   CallsOf<protocol::ProduceRequest, protocol::FetchRequest, protocol::ListOffsetsRequest,
@@ -131,6 +135,13 @@ struct Evidence {
   const auto& calls() const {
     return std::get<std::deque<Call<Request>>>(all_calls);
   }
+  /// The calls whose responses are to be judged.
+  template <class Request>
+  auto answered() const {
+    return calls<Request>() | std::views::filter([](const Call<Request>& call) {
+             return call.response && call.is_current;
+           });
+  }
   /// By id unless that is zero. Null if no such partition is known, or several topics had the name.
   const Ledger* find(std::string_view topic, const TopicId& id, int32_t partition) const;
 
@@ -138,6 +149,10 @@ struct Evidence {
   bool is_prompt(Instant from, Instant to) const;
   /// No broker's wall clock showed more than this at that time.
   int64_t latest_wall_ms(Instant time) const;
+  /// The same for the time by which brokers may delete. One wrong clock must not move it.
+  int64_t agreed_wall_ms(Instant time) const;
+  /// The most that this time was ahead of any wall clock.
+  Duration agreed_spread(Instant time) const;
   /// The most that two wall clocks differed until that time.
   Duration clock_spread(Instant time) const;
 };
@@ -169,6 +184,8 @@ Violation refuted(Rule rule, const Exchange& call, std::string answer, const Led
 Violation refuted(Rule rule, const Ledger& log, const Applied& entry, std::string holds,
                   std::string why);
 
+bool is_asked_to_commit(const Evidence& evidence, ProducerId producer, ProducerEpoch epoch);
+
 using Verdict = std::optional<Violation>;
 
 /// What data partitions hold and delete: sequences, limits of topics, retention and compaction.
@@ -181,6 +198,8 @@ Verdict check_reads(const Evidence& evidence);
 Verdict check_transactions(const Evidence& evidence);
 /// The group coordinators' logs and responses.
 Verdict check_groups(const Evidence& evidence);
+/// Counts the timers that have acted while a request about the same subject was under way.
+void count_races(const Evidence& evidence, std::map<std::string, uint64_t>& reached);
 /// All of the above; at most one violation of each.
 std::vector<Violation> audit(const Evidence& evidence);
 

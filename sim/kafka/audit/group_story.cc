@@ -66,6 +66,7 @@ void read_group_log(const Evidence& evidence, const Ledger& log, GroupStories& s
       } else {
         members.apply(**decoded);
         changed.insert(story.id);
+        story.has_lost_members |= batch.is_lost;
       }
     }
     for (const std::string& id : changed) {
@@ -180,11 +181,13 @@ GroupStories tell_stories(const Evidence& evidence) {
 }
 
 Verdict check_groups(const Evidence& evidence) {
-  const GroupStories stories = tell_stories(evidence);
+  GroupStories stories = tell_stories(evidence);
+  const Verdict of_offsets = check_offsets(evidence, stories);
+  std::erase_if(stories, [](const auto& story) { return story.second.has_lost_members; });
   if (Verdict wrong = check_members(evidence, stories)) return wrong;
   for (const auto& [id, story] : stories)
     if (Verdict wrong = check_sessions(evidence, story)) return wrong;
-  return check_offsets(evidence, stories);
+  return of_offsets;
 }
 
 }  // namespace taffrail::sim

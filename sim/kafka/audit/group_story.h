@@ -69,6 +69,8 @@ struct GroupStory {
   std::vector<Roster> rosters{Roster{}};  ///< The first stands for the time before the group.
   std::map<group::TopicPartition, std::vector<OffsetWrite>> offsets;
   std::vector<Contact> contacts;  ///< In the order in which they were sent.
+  /// The log has lost a record of the members, so its later records may fit no roster.
+  bool has_lost_members = false;
 
   /// The position of the roster that holds once entry `index` is applied.
   size_t position_at(LogIndex index) const;

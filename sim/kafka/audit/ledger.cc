@@ -25,6 +25,9 @@ std::vector<LedgerRecord> records_of(const BatchView& batch) {
 }
 
 void LedgerProducer::add(const LedgerBatch& batch) {
+  if (batch.is_forgotten) *this = {.recent = {}, .forgotten = batch.index, .is_unknown = true};
+  if (batch.is_forgotten || (is_unknown && batch.marker)) return;
+  is_unknown = false;
   if (batch.epoch > epoch) last = kNoSequence;
   if (batch.epoch > epoch || batch.marker) recent.clear();
   epoch = std::max(epoch, batch.epoch);
@@ -41,12 +44,16 @@ void LedgerProducer::add(const LedgerBatch& batch) {
 
 void Ledger::extend(const AppliedLog& log, Instant after, Instant by) {
   const LogIndex known = entries.empty() ? LogIndex{} : entries.back().index;
-  if (log.empty() || log.rbegin()->first <= known) return;
+  if (is_dropped || log.empty() || log.rbegin()->first <= known) return;
   for (auto it = log.upper_bound(known); it != log.end(); ++it) {
     const Entry& entry = it->second;
     entries.push_back({entry.meta.index, entry.meta.term, after, by});
-    if (entry.meta.kind == EntryKind::kBatch) add_batch(entries.back(), entry);
-    if (entry.meta.kind == EntryKind::kCommand) add_command(entries.back(), entry);
+    if (std::ranges::any_of(holes, [&](const Hole& hole) { return hole.replaces(it->first); }))
+      stand_ins_[it->first] = entry.meta.next_offset();
+    else if (entry.meta.kind == EntryKind::kBatch)
+      add_batch(entries.back(), entry);
+    else if (entry.meta.kind == EntryKind::kCommand)
+      add_command(entries.back(), entry);
   }
 }
 
@@ -63,13 +70,18 @@ void Ledger::add_batch(const Applied& applied, const Entry& entry) {
     record.batch = position;
     records.push_back(std::move(record));
   }
-  if (marker) {
-    for (const size_t ended : std::exchange(open_[marker->producer], {})) {
+  link(position);
+}
+
+void Ledger::link(size_t position) {
+  const LedgerBatch& batch = batches[position];
+  if (batch.marker) {
+    for (const size_t ended : std::exchange(open_[batch.producer], {})) {
       batches[ended].ended_by = position;
-      if (marker->commit) commit_keys(ended);
+      if (batch.marker->commit) commit_keys(ended);
     }
-  } else if (view->is_transactional()) {
-    open_[view->producer_id()].push_back(position);
+  } else if (batch.transactional) {
+    open_[batch.producer].push_back(position);
   } else {
     commit_keys(position);
   }
@@ -121,30 +133,39 @@ Instant Ledger::opened(Term term) const {
 
 Offset Ledger::end_at(LogIndex index) const {
   const auto later = std::ranges::upper_bound(batches, index, {}, &Applied::index);
-  return later == batches.begin() ? Offset(0) : std::prev(later)->next;
+  const Offset end = later == batches.begin() ? Offset(0) : std::prev(later)->next;
+  const auto stand_in = stand_ins_.upper_bound(index);
+  return stand_in == stand_ins_.begin() ? end : std::max(end, std::prev(stand_in)->second);
 }
 
-Offset Ledger::highest(LedgerCommand::Kind kind, LogIndex index) const {
-  Offset found(0);
-  for (const LedgerCommand& command : commands)
-    if (command.kind == kind && command.index <= index) found = std::max(found, command.below);
+Bounds Ledger::highest(LedgerCommand::Kind kind, LogIndex index) const {
+  Bounds found{Offset(0), Offset(0)};
+  for (const LedgerCommand& command : commands) {
+    if (command.kind != kind || command.index > index) continue;
+    found.most = std::max(found.most, command.below);
+    if (!command.is_lost) found.least = std::max(found.least, command.below);
+  }
   return found;
 }
 
-Offset Ledger::start_at(LogIndex index) const {
+Bounds Ledger::start_at(LogIndex index) const {
   return highest(LedgerCommand::Kind::kStart, index);
 }
 
-Offset Ledger::stable_at(LogIndex index) const {
+Bounds Ledger::stable_at(LogIndex index) const {
+  Offset least = end_at(index);
   for (const LedgerBatch& batch : batches) {
     if (batch.index > index) break;
-    if (batch.transactional && (!batch.ended_by || batches[*batch.ended_by].index > index))
-      return batch.base;
+    if (batch.is_broken)
+      least = std::min(least, batch.base);
+    else if (batch.transactional && (!batch.ended_by || batches[*batch.ended_by].index > index))
+      return {std::min(least, batch.base), batch.base};
   }
-  return end_at(index);
+  return {least, end_at(index)};
 }
 
 bool Ledger::expires_after(const LedgerBatch& batch, LogIndex index) const {
+  if (batch.is_forgotten) return false;
   return std::ranges::any_of(commands, [&](const LedgerCommand& command) {
     const auto intervenes = [&](const LedgerBatch& other) {
       return other.producer == batch.producer && other.index > batch.index &&
@@ -166,10 +187,11 @@ std::map<ProducerId, LedgerProducer> Ledger::producers_at(LogIndex index) const 
 }
 
 bool Ledger::must_stay(const LedgerRecord& record, LogIndex index) const {
-  if (config_changed) return false;
+  const LedgerBatch& batch = batches[record.batch];
+  if (config_changed || batch.is_lost) return false;
   if (!config.compacted) return true;
-  if (!is_committed(batches[record.batch]) || record.replaced_at < end_at(index)) return false;
-  return record.value || record.offset >= highest(LedgerCommand::Kind::kForget, index);
+  if (!is_committed(batch) || batch.may_vanish || record.replaced_at < end_at(index)) return false;
+  return record.value || record.offset >= highest(LedgerCommand::Kind::kForget, index).most;
 }
 
 bool Ledger::is_committed(const LedgerBatch& batch) const {

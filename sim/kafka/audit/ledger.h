@@ -1,6 +1,9 @@
 // Everything that was ever committed in one partition, including what brokers have since compacted
 // or deleted. The audit derives from it what a broker may answer. It uses none of the broker's own
 // tables.
+//
+// A ledger holds the present branch of the partition's history. A lost end starts a new branch,
+// and a hole leaves marks on the entries that it concerns (losses.cc).
 #pragma once
 
 #include <map>
@@ -12,6 +15,7 @@
 #include "partition/topic_config.h"
 #include "record/control.h"
 #include "sim/kafka/checkers/keyed_log.h"
+#include "sim/kafka/checkers/loss.h"
 
 namespace taffrail::sim {
 
@@ -34,6 +38,14 @@ struct LedgerBatch : Applied {
   bool transactional = false;  ///< False for a marker.
   std::optional<EndMarker> marker;
   std::optional<size_t> ended_by;  ///< The position of its transaction's marker among the batches.
+
+  bool is_lost = false;
+  /// A replica may not know this batch when it judges the producer's later ones.
+  bool is_forgotten = false;
+  /// A loss has hit its transaction, which a replica may therefore hold open, or have ended.
+  bool is_broken = false;
+  bool may_vanish = false;  ///< A commit may have become an abort, as a broker has announced.
+  bool may_appear = false;  ///< The reverse.
 };
 
 struct LedgerRecord {
@@ -51,6 +63,7 @@ struct LedgerCommand : Applied {
   Offset below;                       ///< The new log start, or the end of forgotten tombstones.
   ProducerId producer = kNoProducer;  ///< kExpire: the producer, and its newest entry.
   LogIndex newest;
+  bool is_lost = false;  ///< A replica may or may not have carried it out.
 };
 
 /// What a partition has to know of a producer.
@@ -60,11 +73,22 @@ struct LedgerProducer {
   Offset open = kNoOffset;      ///< The first offset of its open transaction.
   int32_t coordinator_epoch = 0;
   std::vector<const LedgerBatch*> recent;  ///< Its batches of this epoch since the last marker.
-  LogIndex newest;
+  LogIndex newest = {};
+  LogIndex forgotten = {};  ///< Its last batch that a replica may not know.
+  bool is_unknown = false;  ///< It has written no records since, and the fields above are empty.
 
   void add(const LedgerBatch& batch);
   Sequence expected() const { return last == kNoSequence ? Sequence(0) : increment(last, 1); }
 };
+
+/// After a loss, a replica's offset may lie anywhere between two bounds.
+struct Bounds {
+  Offset least;
+  Offset most;
+};
+
+/// What the audit allows after a loss. docs/operate/recovery.md is the source of each.
+enum class Allowance : uint8_t { kLostRecords, kTransactions, kProducers, kCommands };
 
 struct Ledger {
   static constexpr LogIndex kEnd{INT64_MAX};
@@ -85,9 +109,22 @@ struct Ledger {
   std::vector<LedgerBatch> batches;
   std::vector<LedgerRecord> records;  ///< Markers count as records.
   std::vector<LedgerCommand> commands;
+  std::vector<Hole> holes;
+  std::vector<LedgerBatch> cut_off;  ///< The batches that only earlier branches have.
+  bool is_dropped = false;           ///< The metadata has lost its topic.
 
   /// Adds the entries of `log` beyond the last one here, as applied between the two moments.
   void extend(const AppliedLog& log, Instant after, Instant by);
+
+  // losses.cc
+  void lose(const Hole& hole);
+  /// Starts a branch without the entries from `from` on. A replica may have forgotten the state
+  /// that the entries up to `prefix` had led to.
+  void cut(LogIndex from, LogIndex prefix);
+  /// Removes the marks of that kind. Returns false if there were none.
+  bool withdraw(Allowance allowance);
+  /// Whether the offset lies in a hole of that kind, or of any kind.
+  bool is_in_hole(Offset offset, std::optional<GivenUp> kind = {}) const;
 
   std::string name() const;  ///< "orders-0".
   bool may_be_compacted() const { return config.compacted || config_changed; }
@@ -100,8 +137,8 @@ struct Ledger {
 
   // The state of the partition once entry `index` is applied.
   Offset end_at(LogIndex index) const;
-  Offset start_at(LogIndex index) const;
-  Offset stable_at(LogIndex index) const;
+  Bounds start_at(LogIndex index) const;
+  Bounds stable_at(LogIndex index) const;
   std::map<ProducerId, LedgerProducer> producers_at(LogIndex index) const;
   /// Whether the batch's producer is forgotten by `index`, and before its next batch.
   bool expires_after(const LedgerBatch& batch, LogIndex index) const;
@@ -117,10 +154,14 @@ struct Ledger {
  private:
   void add_batch(const Applied& applied, const Entry& entry);
   void add_command(const Applied& applied, const Entry& entry);
+  void link(size_t position);
   void commit_keys(size_t batch);
-  Offset highest(LedgerCommand::Kind kind, LogIndex index) const;
+  Bounds highest(LedgerCommand::Kind kind, LogIndex index) const;
+  void forget_up_to(LogIndex last);
 
   std::map<ProducerId, std::vector<size_t>> open_;  ///< Batches without a marker yet.
+  /// The next offset after each stand-in that took the place of an entry which nobody had applied.
+  std::map<LogIndex, Offset> stand_ins_;
 };
 
 /// The records of a batch; none if it cannot be read.

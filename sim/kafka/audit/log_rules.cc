@@ -24,7 +24,8 @@ Verdict check_sequences(const Ledger& log) {
   for (const LedgerBatch& batch : log.batches) {
     if (batch.producer == kNoProducer) continue;
     const auto [known, fresh] = producers.try_emplace(batch.producer);
-    if (const auto why = fresh ? std::nullopt : why_fenced(known->second, batch))
+    const bool is_judged = !fresh && !known->second.is_unknown;
+    if (const auto why = !is_judged ? std::nullopt : why_fenced(known->second, batch))
       return refuted(Rule::kNotRefused, log, batch,
                      fmt::format("holds a {} of producer {} with epoch {} and sequence {}",
                                  batch.marker ? "marker" : "batch", batch.producer.value,
@@ -87,15 +88,17 @@ Verdict check_start(const Evidence& evidence, const Ledger& log, const LedgerCom
   if (command.below > log.end_at(command.index))
     return wrong(Rule::kNotRefused, fmt::format("it ends at {}", log.end_at(command.index).value));
   // A command that leaves the start where it is deletes only the entries of queues.
-  if (log.config_changed || command.below <= log.start_at(command.index - 1)) return std::nullopt;
+  if (log.config_changed || command.below <= log.start_at(command.index - 1).most)
+    return std::nullopt;
   if (log.config.compacted && !log.config.deleted)
     return wrong(Rule::kNotRefused, "its cleanup.policy is compact");
   if (is_asked_for(evidence, log, command)) return std::nullopt;
-  if (const Offset stable = log.stable_at(command.index); stable < command.below)
+  if (const Offset stable = log.stable_at(command.index).most; stable < command.below)
     return wrong(Rule::kTooEarly, fmt::format("a transaction is open from {}", stable.value));
   if (log.config.retention_bytes >= 0) return std::nullopt;
-  for (const LedgerRecord& record : log.between(log.start_at(command.index - 1), command.below)) {
-    const int64_t age_ms = evidence.latest_wall_ms(command.by) - record.timestamp;
+  for (const LedgerRecord& record :
+       log.between(log.start_at(command.index - 1).most, command.below)) {
+    const int64_t age_ms = evidence.agreed_wall_ms(command.by) - record.timestamp;
     if (log.must_stay(record, command.index) &&
         (log.config.retention_ms < 0 || age_ms < log.config.retention_ms))
       return wrong(Rule::kTooEarly,
@@ -118,7 +121,7 @@ Verdict check_forgetting(const Evidence& evidence, const Ledger& log,
   const Duration saving = (evidence.sync + evidence.removal + evidence.read) * 10 + 50_ms;
   if (pass != log.clean_points.end() && evidence.is_calm(since, pass->by))
     since = std::max(since, pass->after - saving);
-  const Duration kept = command.by - since + evidence.clock_spread(command.by);
+  const Duration kept = command.by - since + evidence.agreed_spread(command.by);
   if (kept.ms() >= log.config.delete_retention_ms) return std::nullopt;
   return refuted(Rule::kTooEarly, log, command,
                  fmt::format("lets the tombstones below {} go", command.below.value),
@@ -132,7 +135,7 @@ Verdict check_expiry(const Evidence& evidence, const Ledger& log, const LedgerCo
   const Duration least = at_least(evidence.config.producer_expiration / 8);
   const auto last = std::ranges::find(log.batches, command.newest, &Applied::index);
   const bool is_open = last != log.batches.end() && last->transactional;
-  if (!is_open && command.by - Instant{} + evidence.clock_spread(command.by) >= least)
+  if (!is_open && command.by - Instant{} + evidence.agreed_spread(command.by) >= least)
     return std::nullopt;
   return refuted(Rule::kTooEarly, log, command,
                  fmt::format("forgets producer {}", command.producer.value),
@@ -150,11 +153,11 @@ Verdict check_clean_point(const Evidence& evidence, const Ledger& log,
                    fmt::format("is compacted below offset {}", pass.offset.value), std::move(why))
         .about(offsets_in(log, offset, offset));
   };
-  if (const Offset stable = log.stable_at(index); stable < pass.offset)
+  if (const Offset stable = log.stable_at(index).most; stable < pass.offset)
     return wrong(stable, fmt::format("its last stable offset is {}", stable.value));
   if (log.config_changed || log.config.min_compaction_lag_ms == 0) return std::nullopt;
-  for (const LedgerRecord& record : log.between(log.start_at(index), pass.offset))
-    if (const int64_t age_ms = evidence.latest_wall_ms(pass.by) - record.timestamp;
+  for (const LedgerRecord& record : log.between(log.start_at(index).most, pass.offset))
+    if (const int64_t age_ms = evidence.agreed_wall_ms(pass.by) - record.timestamp;
         age_ms < log.config.min_compaction_lag_ms)
       return wrong(record.offset,
                    fmt::format("the record at {} is at most {} ms old, and "
@@ -166,7 +169,8 @@ Verdict check_clean_point(const Evidence& evidence, const Ledger& log,
 Verdict check_log(const Evidence& evidence, const Ledger& log) {
   using Kind = LedgerCommand::Kind;
   for (const LedgerCommand& command : log.commands)
-    if (Verdict wrong = command.kind == Kind::kStart    ? check_start(evidence, log, command)
+    if (Verdict wrong = command.is_lost                 ? std::nullopt
+                        : command.kind == Kind::kStart  ? check_start(evidence, log, command)
                         : command.kind == Kind::kForget ? check_forgetting(evidence, log, command)
                                                         : check_expiry(evidence, log, command))
       return wrong;

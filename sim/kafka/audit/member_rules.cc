@@ -23,7 +23,8 @@ Flaw flaw_of_target(const Evidence& evidence, const Roster& roster) {
         return fmt::format("member {} does not subscribe to {} of its target", id, log->name());
     }
   for (const auto& [key, log] : evidence.logs) {
-    if (is_internal_topic(log.topic)) continue;  // The operator may have widened it since.
+    // The operator may have widened an internal topic since.
+    if (is_internal_topic(log.topic) || log.is_dropped) continue;
     const auto sibling = given.lower_bound({key.topic, 0});
     if (sibling != given.end() && sibling->first == key.topic &&
         !given.contains({key.topic, key.partition}))
@@ -184,10 +185,9 @@ bool fits_roster(const Call<ConsumerBeat>& call, const Roster& roster) {
 // What a member is told has been recorded.
 template <class Request>
 Verdict check_recorded(const Evidence& evidence, const GroupStories& stories) {
-  for (const Call<Request>& call : evidence.calls<Request>()) {
+  for (const Call<Request>& call : evidence.answered<Request>()) {
     const auto found = stories.find(call.request.group_id);
-    if (found == stories.end() || !call.response || call.response->error_code != ErrorCode::kNone)
-      continue;
+    if (found == stories.end() || call.response->error_code != ErrorCode::kNone) continue;
     const GroupStory& story = found->second;
     const std::span<const Roster> rosters = story.within(call.window(*story.log));
     if (std::ranges::any_of(rosters, [&](const Roster& one) { return fits_roster(call, one); }))
@@ -217,7 +217,9 @@ Verdict check_members(const Evidence& evidence, const GroupStories& stories) {
             .about(subject::group(id));
     }
     for (const Contact& contact : story.contacts)
-      if (Verdict wrong = check_fencing(evidence, story, contact)) return wrong;
+      if (Verdict wrong =
+              contact.call->is_current ? check_fencing(evidence, story, contact) : std::nullopt)
+        return wrong;
   }
   if (Verdict wrong = check_recorded<protocol::JoinGroupRequest>(evidence, stories)) return wrong;
   if (Verdict wrong = check_recorded<protocol::SyncGroupRequest>(evidence, stories)) return wrong;

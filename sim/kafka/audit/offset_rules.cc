@@ -77,7 +77,7 @@ bool may_commit(const Evidence& evidence, const GroupStory& story, const CommitI
   if (commit.metadata.size() > static_cast<size_t>(evidence.config.groups.offset_metadata_max))
     return false;
   // The audit does not follow the members of a streams group, whose own client judges its commits.
-  if (story.id.starts_with(kQueueGroupPrefix)) return true;
+  if (story.id.starts_with(kQueueGroupPrefix) || story.has_lost_members) return true;
   if (by.epoch < 0) {
     if (commit.producer != kNoProducer && by.member.empty() && !by.instance) return true;
     // The record that the last member has left may have been refused.
@@ -105,7 +105,7 @@ bool is_subscribed(const GroupStory& story, size_t position, const std::string& 
 const char* why_it_stays(const Evidence& evidence, const GroupStory& story,
                          const group::TopicPartition& at, const LedgerBatch& batch) {
   if (evidence.config.groups.offsets_retention < 3'600_s) return nullptr;
-  const size_t position = story.position_at(batch.index - 1);
+  const size_t position = story.has_lost_members ? 0 : story.position_at(batch.index - 1);
   const Roster& roster = story.rosters[position];
   const char* why = "nobody asked for that, and its retention is not over";
   for (const auto& call : evidence.calls<protocol::DeleteGroupsRequest>()) {
@@ -165,19 +165,23 @@ Verdict check_offset_writes(const Evidence& evidence, const GroupStory& story,
 struct StoredOffset {
   protocol::OffsetCommitValue value{.offset = kNoOffset};
   bool is_staged = false;
+  bool is_unknown = false;  ///< A loss has hit the last write, or a transaction that had one.
 };
 
 // The last committed record in the log counts, whatever the order of the markers.
 StoredOffset stored_at(const Ledger& log, std::span<const OffsetWrite> writes, LogIndex index) {
   StoredOffset stored;
+  bool is_broken = false;
   for (const OffsetWrite& write : writes) {
     const LedgerBatch& batch = *write.batch;
     if (batch.index > index) break;
     if (batch.transactional && (!batch.ended_by || log.batches[*batch.ended_by].index > index))
       stored.is_staged = true;
     else if (log.is_committed(batch))
-      stored = {write.value.value_or(StoredOffset().value), false};
+      stored = {write.value.value_or(StoredOffset().value), false, batch.is_lost};
+    is_broken |= batch.is_broken;
   }
+  stored.is_unknown |= is_broken;
   return stored;
 }
 
@@ -193,6 +197,7 @@ Verdict check_told(const Call<protocol::OffsetFetchRequest>& call, const GroupSt
   StoredOffset stored;
   for (LogIndex index = window.first; index <= window.last; index = index + 1) {
     stored = stored_at(*story.log, writes, index);
+    if (stored.is_unknown) return std::nullopt;
     if ((stored.is_staged && call.request.require_stable) != is_unstable) continue;
     if (is_unstable ||
         (stored.value.offset == told.committed_offset &&
@@ -244,8 +249,8 @@ Verdict check_fetched(const Evidence& evidence, const GroupStories& stories,
 }
 
 Verdict check_offset_fetches(const Evidence& evidence, const GroupStories& stories) {
-  for (const auto& call : evidence.calls<protocol::OffsetFetchRequest>()) {
-    if (!call.response || call.response->error_code != ErrorCode::kNone) continue;
+  for (const auto& call : evidence.answered<protocol::OffsetFetchRequest>()) {
+    if (call.response->error_code != ErrorCode::kNone) continue;
     if (call.version < 8)
       if (Verdict wrong = check_fetched(evidence, stories, call, call.request.group_id,
                                         call.request.topics, call.response->topics))
@@ -269,7 +274,7 @@ Verdict check_acknowledged_commits(const GroupStory& story, const Ledger& read,
     const auto stores = [&](const OffsetWrite& write) {
       return commit.is_stored_by(write) && write.batch->by <= commit.by.call->answered;
     };
-    if (commit.by.succeeded() &&
+    if (commit.by.succeeded() && commit.by.call->is_current &&
         (writes == story.offsets.end() || std::ranges::none_of(writes->second, stores)))
       return refuted(Rule::kFalseAck, *commit.by.call,
                      fmt::format("acknowledges offset {} of {} for group {}", commit.offset.value,
@@ -284,14 +289,14 @@ Verdict check_acknowledged_commits(const GroupStory& story, const Ledger& read,
 Verdict check_deleted(const Evidence& evidence, const GroupStory& story,
                       const group::TopicPartition& at) {
   std::vector<const Exchange*> claims;
-  for (const auto& call : evidence.calls<protocol::DeleteGroupsRequest>())
-    if (call.response && std::ranges::any_of(call.response->results, [&](const auto& result) {
+  for (const auto& call : evidence.answered<protocol::DeleteGroupsRequest>())
+    if (std::ranges::any_of(call.response->results, [&](const auto& result) {
           return result.group_id == story.id && (result.error_code == ErrorCode::kNone ||
                                                  result.error_code == ErrorCode::kGroupIdNotFound);
         }))
       claims.push_back(&call);
-  for (const auto& call : evidence.calls<protocol::OffsetDeleteRequest>()) {
-    if (!call.response || call.request.group_id != story.id) continue;
+  for (const auto& call : evidence.answered<protocol::OffsetDeleteRequest>()) {
+    if (call.request.group_id != story.id) continue;
     if (call.response->error_code == ErrorCode::kGroupIdNotFound) claims.push_back(&call);
     for (const auto& item : items_of(call.response->topics))
       if (item.topic == at.topic && item.index == at.partition &&
@@ -302,8 +307,10 @@ Verdict check_deleted(const Evidence& evidence, const GroupStory& story,
   for (const Exchange* call : claims) {
     const LogIndex last = log.index_by(call->answered);
     LogIndex index = log.index_by(call->sent);
-    while (index <= last && stored_at(log, story.offsets.at(at), index).value.offset != kNoOffset)
-      index = index + 1;
+    for (; index <= last; index = index + 1) {
+      const StoredOffset stored = stored_at(log, story.offsets.at(at), index);
+      if (stored.value.offset == kNoOffset || stored.is_unknown) break;
+    }
     if (index > last)
       return refuted(Rule::kFalseAck, *call,
                      fmt::format("reports the offset of {}-{} for group {} as deleted", at.topic,

@@ -21,11 +21,13 @@ struct Reading {
     return refuted(rule, call, std::move(answer), log, std::move(truth))
         .about(offsets_in(log, about, about));
   }
-  Offset stable_at(LogIndex index) const {
-    return std::max(log.stable_at(index), log.start_at(index));
+  Bounds stable_at(LogIndex index) const {
+    const Bounds stable = log.stable_at(index);
+    const Bounds start = log.start_at(index);
+    return {std::max(stable.least, start.least), std::max(stable.most, start.most)};
   }
-  Offset readable_at(LogIndex index) const {
-    return committed_only ? stable_at(index) : log.end_at(index);
+  Bounds readable_at(LogIndex index) const {
+    return committed_only ? stable_at(index) : Bounds{log.end_at(index), log.end_at(index)};
   }
   Verdict check_within(Rule rule, std::string_view what, Offset told, Offset least,
                        Offset most) const {
@@ -63,15 +65,34 @@ Verdict check_watermarks(const Reading& read, const FetchResponse::Partition& an
     return wrong;
   if (Verdict wrong =
           read.check_within(Rule::kFalseFetch, "last stable offset", answer.last_stable_offset,
-                            read.stable_at(first), read.stable_at(last)))
+                            read.stable_at(first).least, read.stable_at(last).most))
     return wrong;
   if (read.call.version < 5) return std::nullopt;
   return read.check_within(Rule::kFalseFetch, "log start", answer.log_start_offset,
-                           log.start_at(first), log.start_at(last));
+                           log.start_at(first).least, log.start_at(last).most);
+}
+
+// Whether a producer has sent the record, and has asked to commit it if a reader needs that.
+bool was_offered(const Evidence& evidence, const Reading& read,
+                 const client::ConsumedRecord& given) {
+  const auto is_given = [&](const LedgerRecord& one) {
+    return one.key == given.key && one.value == given.value;
+  };
+  for (const auto& call : evidence.calls<protocol::ProduceRequest>())
+    for (const auto& item : items_of(call.request.topic_data)) {
+      const Slice bytes = item.fields->records.flat();
+      const Result<BatchView> sent = BatchView::parse(bytes);
+      if (!sent || std::ranges::none_of(records_of(*sent), is_given)) continue;
+      if (!read.committed_only || !sent->is_transactional() ||
+          is_asked_to_commit(evidence, sent->producer_id(), sent->producer_epoch()))
+        return true;
+    }
+  return false;
 }
 
 // Reads the response as a consumer would, and compares the result with the log.
-Verdict check_records(const Reading& read, Offset from, const FetchResponse::Partition& answer) {
+Verdict check_records(const Evidence& evidence, const Reading& read, Offset from,
+                      const FetchResponse::Partition& answer) {
   const Ledger& log = read.log;
   const auto wrong = [&](Offset offset, const char* verb, const char* truth) {
     return read.wrong(
@@ -85,23 +106,31 @@ Verdict check_records(const Reading& read, Offset from, const FetchResponse::Par
     for (const auto& one : *answer.aborted_transactions)
       aborted.push_back({one.producer_id, one.first_offset});
   const Slice bytes = answer.records.flat();
-  const Result<client::Fetched> fetched = client::read_fetched(bytes, from, aborted);
+  Result<client::Fetched> fetched = client::read_fetched(bytes, from, aborted);
   if (!fetched) return wrong(from, "damages", "has a batch that can be read");
   const Offset bound = read.committed_only ? answer.last_stable_offset : answer.high_watermark;
   if (fetched->next > std::max(from, bound))
     return wrong(bound, "returns", "is readable only below that offset, by the same response");
   if (fetched->next > log.end_at(Ledger::kEnd)) return std::nullopt;  // It is not applied yet.
+  std::erase_if(fetched->records, [&](const client::ConsumedRecord& record) {
+    if (!log.is_in_hole(record.offset, GivenUp::kUnconfirmed)) return false;
+    const LedgerRecord* committed = log.find(record.offset);
+    return (committed == nullptr || log.batches[committed->batch].is_lost) &&
+           was_offered(evidence, read, record);
+  });
   auto given = fetched->records.begin();
   for (const LedgerRecord& record : log.between(from, fetched->next)) {
     const LedgerBatch& batch = log.batches[record.batch];
     const bool is_visible = !batch.marker && (!read.committed_only || log.is_committed(batch));
     if (given == fetched->records.end() || given->offset != record.offset) {
-      if (is_visible && record.offset >= log.start_at(read.window.last) &&
+      if (is_visible && !(read.committed_only && batch.may_vanish) &&
+          record.offset >= log.start_at(read.window.last).most &&
           log.must_stay(record, read.window.last))
         return wrong(record.offset, "skips", "has that record, and nothing allows its removal");
       continue;
     }
-    if (!is_visible) return wrong(record.offset, "returns", "does not commit its transaction");
+    if (!is_visible && !batch.may_appear)
+      return wrong(record.offset, "returns", "does not commit its transaction");
     if (given->key != record.key || given->value != record.value ||
         given->timestamp_ms != record.timestamp || given->leader_epoch != batch.term.value)
       return wrong(record.offset, "alters", "has another key, value, time or leader epoch there");
@@ -132,12 +161,12 @@ Verdict check_position(const Reading& read, const FetchRequest::Partition& asked
   if (Verdict wrong = check_leader_epoch(read, asked.current_leader_epoch, answer.error_code))
     return wrong;
   if (answer.error_code == ErrorCode::kOffsetOutOfRange && read.window.steady &&
-      from >= log.start_at(read.window.last) && from <= log.end_at(read.window.first))
+      from >= log.start_at(read.window.last).most && from <= log.end_at(read.window.first))
     return read.wrong(Rule::kWronglyRefused,
                       fmt::format("calls offset {} out of range", from.value),
                       "includes that offset", from);
   if (answer.error_code != ErrorCode::kNone) return std::nullopt;
-  if (read.window.steady && (from < log.start_at(read.window.first) ||
+  if (read.window.steady && (from < log.start_at(read.window.first).least ||
                              (read.window.idle && from > log.end_at(read.window.last))))
     return read.wrong(Rule::kNotRefused, fmt::format("accepts a fetch from {}", from.value),
                       "does not include that offset", from);
@@ -147,11 +176,11 @@ Verdict check_position(const Reading& read, const FetchRequest::Partition& asked
                       fmt::format("returns {} bytes in several batches for a limit of {}",
                                   answer.records.size_bytes(), asked.partition_max_bytes),
                       "has a first batch that is smaller", from);
-  if (is_empty && read.window.steady && from < read.readable_at(read.window.first) &&
-      from >= log.start_at(read.window.last))
+  if (is_empty && read.window.steady && from < read.readable_at(read.window.first).least &&
+      from >= log.start_at(read.window.last).most)
     return read.wrong(
         Rule::kFalseFetch, fmt::format("returns nothing from {}", from.value),
-        fmt::format("is readable up to {}", read.readable_at(read.window.first).value), from);
+        fmt::format("is readable up to {}", read.readable_at(read.window.first).least.value), from);
   return std::nullopt;
 }
 
@@ -179,14 +208,14 @@ Verdict check_wait(const Evidence& evidence, const Call<FetchRequest>& call, con
   Instant due = call.turn + at_most(Duration::from_ms(call.request.max_wait_ms));
   for (LogIndex index = read.window.first; index <= read.window.last; index = index + 1) {
     if (call.request.min_bytes > 1) break;
-    if (from >= read.readable_at(index)) continue;
+    if (from >= read.readable_at(index).least) continue;
     const auto entry = std::ranges::lower_bound(read.log.entries, index, {}, &Applied::index);
     due = std::min(due, std::max(call.turn, entry->by) + 100_ms);
     break;
   }
   // A read that compaction or the log's start overtakes has read batches that the response lacks.
   const bool is_trimmed =
-      read.log.start_at(read.window.first) < read.log.start_at(read.window.last);
+      read.log.start_at(read.window.first).least < read.log.start_at(read.window.last).most;
   if (read.log.may_be_compacted() || is_trimmed)
     due = due + evidence.read * (2 * std::ssize(read.log.batches));
   if (call.answered <= due || call.answered <= due + time_to_deliver(evidence, *call.response))
@@ -228,7 +257,8 @@ Verdict check_fetch(const Evidence& evidence, const Call<FetchRequest>& call) {
     Verdict wrong = question ? check_position(read, *question, answer, is_empty) : std::nullopt;
     if (!wrong && answer.error_code == ErrorCode::kNone) wrong = check_watermarks(read, answer);
     if (!wrong && answer.records.size_bytes() > 0)
-      wrong = check_records(read, question ? question->fetch_offset : first_offset(answer), answer);
+      wrong = check_records(evidence, read,
+                            question ? question->fetch_offset : first_offset(answer), answer);
     if (!wrong && question) wrong = check_wait(evidence, call, read, question->fetch_offset);
     if (wrong) return wrong;
   }
@@ -245,22 +275,24 @@ Verdict check_lookup(const Reading& read, int64_t time,
                                   answer.offset.value, answer.timestamp, time),
                       std::move(truth), offset);
   };
-  Offset end = read.readable_at(read.window.first);
+  Offset end = read.readable_at(read.window.first).least;
   if (answer.offset != kNoOffset) {
     if (answer.offset >= log.end_at(Ledger::kEnd) && !read.committed_only) return std::nullopt;
+    if (log.is_in_hole(answer.offset)) return std::nullopt;  // A stand-in may be a marker.
     const LedgerRecord* found = log.find(answer.offset);
     if (found == nullptr || found->timestamp != answer.timestamp || found->timestamp < time)
       return wrong(answer.offset, "has no such record");
-    if (read.committed_only && answer.offset >= read.stable_at(read.window.last))
+    if (read.committed_only && answer.offset >= read.stable_at(read.window.last).most)
       return wrong(answer.offset, "is not stable there");
-    if (!wants_newest && read.window.steady && answer.offset < log.start_at(read.window.first))
+    if (!wants_newest && read.window.steady &&
+        answer.offset < log.start_at(read.window.first).least)
       return wrong(answer.offset, "starts after that offset");
     if (!wants_newest) end = answer.offset;
   } else if (wants_newest && read.committed_only) {
     return std::nullopt;  // The newest record may not be stable.
   }
   const int64_t better = wants_newest ? answer.timestamp + 1 : time;
-  for (const LedgerRecord& record : log.between(log.start_at(read.window.last), end))
+  for (const LedgerRecord& record : log.between(log.start_at(read.window.last).most, end))
     if (record.timestamp >= better && log.must_stay(record, read.window.last))
       return wrong(record.offset, fmt::format("has the time {} at offset {}", record.timestamp,
                                               record.offset.value));
@@ -277,12 +309,12 @@ Verdict check_listed(const Reading& read, const protocol::ListOffsetsRequest::Pa
     return check_lookup(read, asked.timestamp, answer);
   if (asked.timestamp == ListOffsetsTimestamp::kLatest)
     return read.check_within(
-        Rule::kFalseOffset, "latest offset", answer.offset, read.readable_at(first),
-        read.committed_only || read.window.idle ? read.readable_at(last) : Offset(INT64_MAX));
+        Rule::kFalseOffset, "latest offset", answer.offset, read.readable_at(first).least,
+        read.committed_only || read.window.idle ? read.readable_at(last).most : Offset(INT64_MAX));
   if (asked.timestamp == ListOffsetsTimestamp::kEarliest ||
       asked.timestamp == ListOffsetsTimestamp::kEarliestLocal)
     return read.check_within(Rule::kFalseOffset, "earliest offset", answer.offset,
-                             read.log.start_at(first), read.log.start_at(last));
+                             read.log.start_at(first).least, read.log.start_at(last).most);
   return std::nullopt;
 }
 
@@ -305,10 +337,10 @@ Verdict check_list(const Evidence& evidence, const Call<protocol::ListOffsetsReq
 }  // namespace
 
 Verdict check_reads(const Evidence& evidence) {
-  for (const auto& call : evidence.calls<FetchRequest>())
-    if (Verdict wrong = call.response ? check_fetch(evidence, call) : std::nullopt) return wrong;
-  for (const auto& call : evidence.calls<protocol::ListOffsetsRequest>())
-    if (Verdict wrong = call.response ? check_list(evidence, call) : std::nullopt) return wrong;
+  for (const auto& call : evidence.answered<FetchRequest>())
+    if (Verdict wrong = check_fetch(evidence, call)) return wrong;
+  for (const auto& call : evidence.answered<protocol::ListOffsetsRequest>())
+    if (Verdict wrong = check_list(evidence, call)) return wrong;
   return std::nullopt;
 }
 

@@ -141,7 +141,7 @@ Verdict check_overdue(const Evidence& evidence, const GroupStory& story, const C
 
 Verdict check_sessions(const Evidence& evidence, const GroupStory& story) {
   for (const Contact& contact : story.contacts)
-    if (is_accepted_heartbeat(contact))
+    if (contact.call->is_current && is_accepted_heartbeat(contact))
       if (Verdict wrong = check_overdue(evidence, story, contact)) return wrong;
   return check_removals(evidence, story);
 }

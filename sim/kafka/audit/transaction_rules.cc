@@ -14,6 +14,7 @@ using txn::Transaction;
 
 struct TxnStep : Applied {
   std::optional<Transaction> state;  ///< None: the id is not known.
+  bool is_lost = false;              ///< The coordinator may have any earlier state in its place.
 };
 
 /// The steps of one transactional id. The first stands for the time before it was known.
@@ -37,6 +38,12 @@ struct Recorded {
   Instant prepared = Instant::never();
   Instant completed = Instant::never();
 };
+
+auto decode_step(const LedgerRecord& record) {
+  std::optional<ByteView> value;
+  if (record.value) value = as_bytes(*record.value);
+  return txn::decode(as_bytes(record.key.value_or("")), value).value_or(std::nullopt);
+}
 
 std::string text_of_step(const TxnStep& step) {
   if (!step.state) return "no state";
@@ -82,6 +89,7 @@ class TransactionRules {
   bool is_initialised(const std::string& id, const TxnStep& step, const TxnStep& before) const;
   Verdict check_step(const std::string& id, const TxnSteps& of, size_t at, size_t began) const;
   Verdict check_steps(const std::string& id, const TxnSteps& of);
+  void note_broken(const Ledger& log, const LedgerBatch& batch);
   Verdict check_markers(const Ledger& log) const;
   /// After a success some step in the window has to fit. A current producer must not be fenced.
   Verdict check_answer(const Exchange& call, std::string_view api, const std::string& id,
@@ -94,21 +102,38 @@ class TransactionRules {
   const Evidence& evidence_;
   std::map<std::string, TxnSteps> ids_;
   std::vector<Recorded> recorded_;
+  /// The producers and epochs whose transactions have lost a step, a batch or a marker.
+  std::set<std::pair<ProducerId, int32_t>> broken_;
 };
 
 TransactionRules::TransactionRules(const Evidence& evidence) : evidence_(evidence) {
   for (const auto& [key, log] : evidence.logs) {
+    for (const LedgerBatch& batch : log.cut_off) note_broken(log, batch);
+    for (const LedgerBatch& batch : log.batches)
+      if (batch.is_lost || batch.is_broken) note_broken(log, batch);
     if (log.topic != kTransactionsTopic) continue;
     for (const LedgerRecord& record : log.records) {
-      std::optional<ByteView> value;
-      if (record.value) value = as_bytes(*record.value);
-      const auto decoded = txn::decode(as_bytes(record.key.value_or("")), value);
-      if (!decoded || !*decoded) continue;
-      TxnSteps& of = ids_[(*decoded)->id];
+      const auto decoded = decode_step(record);
+      if (!decoded) continue;
+      TxnSteps& of = ids_[decoded->id];
       of.log = &log;
-      of.steps.push_back({log.batches[record.batch], (*decoded)->transaction});
+      const LedgerBatch& batch = log.batches[record.batch];
+      of.steps.push_back({batch, decoded->transaction, batch.is_lost});
     }
   }
+}
+
+// A marker, and the step that decides it, may have the epoch after that of the transaction.
+void TransactionRules::note_broken(const Ledger& log, const LedgerBatch& batch) {
+  const auto add = [this](const Identity& of, bool is_ending) {
+    broken_.emplace(of.producer, of.epoch.value);
+    if (is_ending) broken_.emplace(of.producer, of.epoch.value - 1);
+  };
+  if (log.topic != kTransactionsTopic)
+    return add({batch.producer, batch.epoch}, batch.marker.has_value());
+  for (const LedgerRecord& record : records_of(BatchView::parse(batch.bytes).value()))
+    if (const auto step = decode_step(record); step && step->transaction)
+      add(step->transaction->producer, step->transaction->status != Status::kOngoing);
 }
 
 bool TransactionRules::is_ended_by_request(const std::string& id, const TxnStep& step,
@@ -137,6 +162,7 @@ Verdict TransactionRules::check_step(const std::string& id, const TxnSteps& of, 
                                      size_t began) const {
   const TxnStep& step = of.steps[at];
   const TxnStep& before = of.steps[at - 1];
+  if (before.is_lost) return std::nullopt;
   const auto wrong = [&](Rule rule, std::string why) {
     return refuted(
                rule, *of.log, step,
@@ -148,7 +174,7 @@ Verdict TransactionRules::check_step(const std::string& id, const TxnSteps& of, 
     return wrong(Rule::kNotRefused, why);
   if (!step.state) {
     const int64_t limit_ms = evidence_.config.transactions.id_expiration.ms();
-    if (!before.state || evidence_.latest_wall_ms(step.by) - before.state->updated_ms >= limit_ms)
+    if (!before.state || evidence_.agreed_wall_ms(step.by) - before.state->updated_ms >= limit_ms)
       return std::nullopt;
     return wrong(Rule::kTooEarly, fmt::format("the id was used within {} ms", limit_ms));
   }
@@ -189,11 +215,15 @@ Verdict TransactionRules::check_steps(const std::string& id, const TxnSteps& of)
     if (Verdict wrong = check_step(id, of, at, began)) return wrong;
     const TxnStep& step = of.steps[at];
     const std::optional<Transaction>& before = of.steps[at - 1].state;
-    if (!step.state || !before) continue;
-    if (step.state->status == Status::kOngoing && before->status != Status::kOngoing) {
+    const bool is_after_loss = of.steps[at - 1].is_lost;
+    if (!step.state || (!before && !is_after_loss)) continue;
+    if (step.state->status == Status::kOngoing &&
+        (is_after_loss || before->status != Status::kOngoing)) {
       began = at;
       recorded_.push_back({step.state->producer, {}});
     }
+    // That step may end an earlier transaction than the last one here.
+    if (is_after_loss && began != at) began = 0;
     if (began == 0) continue;
     Recorded& transaction = recorded_.back();
     if (step.state->status == Status::kOngoing) {
@@ -216,7 +246,15 @@ Verdict TransactionRules::check_markers(const Ledger& log) const {
     if (!batch.transactional) continue;
     const LedgerBatch* end = batch.ended_by ? &log.batches[*batch.ended_by] : nullptr;
     std::string why = "its coordinator had no transaction of that epoch with this partition";
-    for (const Recorded& transaction : recorded_) {
+    // After a loss, the partitions of a transaction may disagree. None may commit it unasked.
+    const bool is_broken = broken_.contains({batch.producer, batch.epoch.value});
+    if (is_broken) {
+      if (!end || !end->marker->commit || batch.is_lost || batch.may_vanish ||
+          is_asked_to_commit(evidence_, batch.producer, batch.epoch))
+        continue;
+      why = "its producer had not asked for a commit";
+    }
+    for (const Recorded& transaction : is_broken ? std::span<const Recorded>() : recorded_) {
       const auto added = transaction.added.find(log.key);
       if (transaction.producer != Identity{batch.producer, batch.epoch} ||
           added == transaction.added.end() || added->second > batch.by)
@@ -251,10 +289,10 @@ Verdict TransactionRules::check_answer(const Exchange& call, std::string_view ap
   const Ledger& log = *known->second.log;
   const std::span<const TxnStep> steps = known->second.within(call.window(log));
   const auto is_fitting = [&](const TxnStep& step) {
-    return step.state && fits(step, *step.state);
+    return step.is_lost || (step.state && fits(step, *step.state));
   };
   const auto is_current = [&](const TxnStep& step) {
-    return step.state && step.state->current() == from;
+    return !step.is_lost && step.state && step.state->current() == from;
   };
   const bool is_fenced = code == ErrorCode::kProducerFenced ||
                          code == ErrorCode::kInvalidProducerEpoch ||
@@ -271,8 +309,8 @@ Verdict TransactionRules::check_answer(const Exchange& call, std::string_view ap
 }
 
 Verdict TransactionRules::check_inits() const {
-  for (const auto& call : evidence_.calls<protocol::InitProducerIdRequest>()) {
-    if (!call.response || !call.request.transactional_id) continue;
+  for (const auto& call : evidence_.answered<protocol::InitProducerIdRequest>()) {
+    if (!call.request.transactional_id) continue;
     const Identity has = identity_in(call.request);
     const auto fits = [&](const TxnStep& step, const Transaction& state) {
       if (state.current() != identity_in(*call.response) || state.is_being_ended()) return false;
@@ -302,9 +340,8 @@ Verdict TransactionRules::check_adds() const {
     }
     return std::nullopt;
   };
-  for (const auto& call : evidence_.calls<protocol::AddPartitionsToTxnRequest>()) {
+  for (const auto& call : evidence_.answered<protocol::AddPartitionsToTxnRequest>()) {
     const protocol::AddPartitionsToTxnRequest& request = call.request;
-    if (!call.response) continue;
     if (Verdict wrong =
             check_add(call, request.v3_and_below_transactional_id,
                       {request.v3_and_below_producer_id, request.v3_and_below_producer_epoch},
@@ -316,8 +353,7 @@ Verdict TransactionRules::check_adds() const {
                                     identity_in(request.transactions[i]), results[i].topic_results))
         return wrong;
   }
-  for (const auto& call : evidence_.calls<protocol::AddOffsetsToTxnRequest>()) {
-    if (!call.response) continue;
+  for (const auto& call : evidence_.answered<protocol::AddOffsetsToTxnRequest>()) {
     const auto fits = [&](const TxnStep&, const Transaction& state) {
       return state.status == Status::kOngoing && state.producer == identity_in(call.request);
     };
@@ -329,8 +365,7 @@ Verdict TransactionRules::check_adds() const {
 }
 
 Verdict TransactionRules::check_ends() const {
-  for (const auto& call : evidence_.calls<protocol::EndTxnRequest>()) {
-    if (!call.response) continue;
+  for (const auto& call : evidence_.answered<protocol::EndTxnRequest>()) {
     const Identity from = identity_in(call.request);
     const auto fits = [&](const TxnStep&, const Transaction& state) {
       if (state.status == Status::kEmpty || state.status == Status::kOngoing ||
@@ -348,13 +383,13 @@ Verdict TransactionRules::check_ends() const {
 }
 
 Verdict TransactionRules::check_descriptions() const {
-  for (const auto& call : evidence_.calls<protocol::DescribeTransactionsRequest>()) {
-    if (!call.response) continue;
+  for (const auto& call : evidence_.answered<protocol::DescribeTransactionsRequest>()) {
     for (const auto& told : call.response->transaction_states) {
       const auto known = ids_.find(told.transactional_id);
       const bool is_absent = told.error_code == ErrorCode::kTransactionalIdNotFound;
       if (known == ids_.end() || (told.error_code != ErrorCode::kNone && !is_absent)) continue;
       const auto fits = [&](const TxnStep& step) {
+        if (step.is_lost) return true;
         if (!step.state || is_absent) return !step.state && is_absent;
         return txn::status_name(step.state->status) == told.transaction_state &&
                step.state->producer == identity_in(told) &&
@@ -388,6 +423,12 @@ Verdict TransactionRules::check() {
 }
 
 }  // namespace
+
+bool is_asked_to_commit(const Evidence& evidence, ProducerId producer, ProducerEpoch epoch) {
+  return std::ranges::any_of(evidence.calls<protocol::EndTxnRequest>(), [&](const auto& call) {
+    return call.request.committed && identity_in(call.request) == Identity{producer, epoch};
+  });
+}
 
 Verdict check_transactions(const Evidence& evidence) { return TransactionRules(evidence).check(); }
 

@@ -54,7 +54,7 @@ Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchV
         .about(subject::producer(sent.producer_id().value));
   };
   // A batch may be acknowledged before it is applied.
-  if (base >= log.end_at(Ledger::kEnd)) return std::nullopt;
+  if (base >= log.end_at(Ledger::kEnd) || log.is_in_hole(base)) return std::nullopt;
   const LedgerRecord* first = log.find(base);
   const LedgerBatch* stored = first == nullptr ? nullptr : &log.batches[first->batch];
   if (stored == nullptr || stored->base != base || !holds_batch(log, *stored, sent))
@@ -66,7 +66,8 @@ Verdict check_acknowledged(const Exchange& call, const Ledger& log, const BatchV
   const Window window = call.window(log);
   if (!window.steady || !sent.has_producer() || stored->index > window.first) return std::nullopt;
   const LedgerProducer producer = log.producers_at(window.first)[sent.producer_id()];
-  if (std::ranges::count(producer.recent, stored) > 0) return std::nullopt;
+  if (stored->index <= producer.forgotten || std::ranges::count(producer.recent, stored) > 0)
+    return std::nullopt;
   return wrong(Rule::kNotRefused, "had ended the epoch or the transaction of that batch");
 }
 
@@ -76,8 +77,8 @@ Verdict check_out_of_order(const Exchange& call, const Ledger& log, const BatchV
   const Window window = call.window(log);
   const auto producers = log.producers_at(window.last);
   const auto known = producers.find(sent.producer_id());
-  if (!window.idle || known == producers.end() || known->second.newest > window.first ||
-      sent.producer_epoch() < known->second.epoch)
+  if (!window.idle || known == producers.end() || known->second.is_unknown ||
+      known->second.newest > window.first || sent.producer_epoch() < known->second.epoch)
     return std::nullopt;
   const LedgerProducer& producer = known->second;
   const bool is_same_epoch = sent.producer_epoch() == producer.epoch;
@@ -141,11 +142,11 @@ Verdict check_deletion(const Evidence& evidence, const Call<protocol::DeleteReco
     if (item.fields->error_code != ErrorCode::kNone) continue;
     const Window window = call.window(*log);
     const Offset low = item.fields->low_watermark;
-    if (wanted <= low && low <= log->start_at(window.last)) continue;
+    if (wanted <= low && low <= log->start_at(window.last).most) continue;
     return refuted(Rule::kFalseAck, call,
                    fmt::format("acknowledges a deletion below offset {} with the log start {}",
                                wanted.value, low.value),
-                   *log, fmt::format("starts at {}", log->start_at(window.last).value))
+                   *log, fmt::format("starts at {}", log->start_at(window.last).most.value))
         .about(offsets_in(*log, wanted, low));
   }
   return std::nullopt;
@@ -156,11 +157,23 @@ std::string text_of_producer(ProducerId id, int32_t epoch, int32_t sequence, Off
                      sequence, open.value);
 }
 
-std::string text_of_producers(const Ledger& log, LogIndex index) {
-  std::string text;
-  for (const auto& [id, producer] : log.producers_at(index))
-    text += text_of_producer(id, producer.epoch.value, producer.last.value, producer.open);
-  return text;
+// A producer that a replica may have forgotten in part is compared by its epoch and sequence, once
+// it has written again. Returns what the replica has told, and what the log has.
+std::pair<std::string, std::string> texts_of_producers(const auto& told, const Ledger& log,
+                                                       LogIndex index) {
+  const auto producers = log.producers_at(index);
+  std::pair<std::string, std::string> texts;
+  for (const auto& one : told) {
+    const auto known = producers.find(one.producer_id);
+    const bool is_whole = known == producers.end() || known->second.forgotten == LogIndex{};
+    if (is_whole || !known->second.is_unknown)
+      texts.first += text_of_producer(one.producer_id, one.producer_epoch, one.last_sequence,
+                                      is_whole ? one.current_txn_start_offset : known->second.open);
+  }
+  for (const auto& [id, one] : producers)
+    if (!one.is_unknown)
+      texts.second += text_of_producer(id, one.epoch.value, one.last.value, one.open);
+  return texts;
 }
 
 Verdict check_description(const Evidence& evidence,
@@ -173,16 +186,15 @@ Verdict check_description(const Evidence& evidence,
     const Ledger* log = item.log(evidence);
     if (log == nullptr || item.fields->error_code != ErrorCode::kNone) continue;
     const Window window = call.window(*log);
-    std::string told;
-    for (const auto& one : item.fields->active_producers)
-      told += text_of_producer(one.producer_id, one.producer_epoch, one.last_sequence,
-                               one.current_txn_start_offset);
     bool fits = !window.steady;
-    for (LogIndex index = window.first; !fits && index <= window.last; index = index + 1)
-      fits = told == text_of_producers(*log, index);
+    std::pair<std::string, std::string> texts;
+    for (LogIndex index = window.last; !fits && index >= window.first; index = index - 1) {
+      texts = texts_of_producers(item.fields->active_producers, *log, index);
+      fits = texts.first == texts.second;
+    }
     if (!fits)
-      return refuted(Rule::kFalseDescription, call, "describes the producers " + told, *log,
-                     "has " + text_of_producers(*log, window.first))
+      return refuted(Rule::kFalseDescription, call, "describes the producers " + texts.first, *log,
+                     "has " + texts.second)
           .about(subject::entries(log->name(), window.first.value, window.last.value));
   }
   return std::nullopt;
@@ -191,13 +203,12 @@ Verdict check_description(const Evidence& evidence,
 }  // namespace
 
 Verdict check_writes(const Evidence& evidence) {
-  for (const auto& call : evidence.calls<protocol::ProduceRequest>())
-    if (Verdict wrong = call.response ? check_produce(evidence, call) : std::nullopt) return wrong;
-  for (const auto& call : evidence.calls<protocol::DeleteRecordsRequest>())
-    if (Verdict wrong = call.response ? check_deletion(evidence, call) : std::nullopt) return wrong;
-  for (const auto& call : evidence.calls<protocol::DescribeProducersRequest>())
-    if (Verdict wrong = call.response ? check_description(evidence, call) : std::nullopt)
-      return wrong;
+  for (const auto& call : evidence.answered<protocol::ProduceRequest>())
+    if (Verdict wrong = check_produce(evidence, call)) return wrong;
+  for (const auto& call : evidence.answered<protocol::DeleteRecordsRequest>())
+    if (Verdict wrong = check_deletion(evidence, call)) return wrong;
+  for (const auto& call : evidence.answered<protocol::DescribeProducersRequest>())
+    if (Verdict wrong = check_description(evidence, call)) return wrong;
   return std::nullopt;
 }
 

@@ -60,16 +60,6 @@ class History {
     Instant when{};
   };
 
-  /// Committed records of one partition that no disk holds any more.
-  struct Loss {
-    HistoryKey at;
-    std::map<Offset, uint64_t> records = {};
-    /// Where and when the log was cut. Empty for a hole, whose offsets are not assigned again.
-    std::optional<std::pair<Offset, Instant>> end = {};
-    bool has_command = false;  ///< A deletion may be among the lost entries.
-    bool takes(const Seen& record, Instant told) const;
-  };
-
   void writer(uint32_t writer, WriterPromise promise) { promises_[writer] = promise; }
   void sent(uint64_t id, uint32_t writer, const HistoryKey& to);
   void settled(uint64_t id, Outcome outcome, Offset offset, Instant at);
@@ -83,8 +73,6 @@ class History {
   /// The record was acknowledged from memory at `offset`, and lost in a way that write.caching
   /// permits. This excuses only that acknowledgement: whatever a reader saw must stay.
   void excuse_loss(uint64_t id, Offset offset) { excused_[id] = once_lost_[id] = offset; }
-  /// Removes the acknowledgements and reads of these records. Call it on a complete history.
-  void lose(const Loss& loss);
   /// The record was acknowledged again after such a loss.
   void withdraw_excuse(uint64_t id) { excused_.erase(id); }
   /// The records whose writer got an acknowledgement that is excused.
@@ -119,7 +107,6 @@ class History {
   Violation with_claim(Violation violation, const HistoryKey& at, Offset offset, uint64_t id) const;
   Violation with_answer(Violation violation, uint64_t id) const;
   Violation with_final(Violation violation, const HistoryKey& at, Offset offset) const;
-  void lose_polled_end(const Loss& loss);
   void check_offsets(std::vector<Violation>& out) const;
   void check_reads(std::vector<Violation>& out) const;
   void check_final(std::vector<Violation>& out) const;

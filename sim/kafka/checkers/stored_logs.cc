@@ -217,4 +217,11 @@ bool StoredLog::ends_without(LogIndex index) const {
 
 StoredLogs read_stored_logs(const DiskImage& disk) { return StoredLogReader(disk).read(); }
 
+StoredLogs read_stored_logs(World& world, NodeId machine) {
+  StoredLogs logs;
+  for (uint32_t d = 0; d < world.disk_count(machine); ++d)
+    logs.merge(read_stored_logs(world.disk(machine, d).image()));
+  return logs;
+}
+
 }  // namespace taffrail::sim

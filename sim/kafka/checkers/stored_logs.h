@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "sim/world/disk_image.h"
+#include "sim/world/world.h"
 #include "storage/wal/format.h"
 
 namespace taffrail::sim {
@@ -43,5 +43,7 @@ using StoredLogs = std::map<PartitionKey, StoredLog>;
 
 /// Returns the logs as a process would find them now. Files that were set aside do not count.
 StoredLogs read_stored_logs(const DiskImage& disk);
+/// The same for all disks of a machine.
+StoredLogs read_stored_logs(World& world, NodeId machine);
 
 }  // namespace taffrail::sim

@@ -11,16 +11,14 @@
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "sim/kafka/wait.h"
-#include "storage/checkpointer.h"
-#include "storage/log/parts.h"
 #include "storage/wal/format.h"
 
 namespace taffrail::sim {
 
 WhiteBox::WhiteBox(SimCluster& cluster) : cluster_(cluster) {
   cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) { look(key, sent); };
-  ledger_.committed = [this] {
-    std::map<PartitionKey, LossLedger::Committed> all;
+  losses_.committed = [this] {
+    std::map<PartitionKey, LossJudge::Committed> all;
     for (const auto& [key, group] : groups_)
       all[key] = {&group.checker.committed_log(), &group.members};
     return all;
@@ -140,7 +138,7 @@ bool WhiteBox::is_durable(uint32_t broker, const RaftGroup& replica, LogIndex in
   const auto [same, fresh] =
       group.payloads.emplace(found.frame->meta.id(), found.frame->payload_crc);
   // An unclean election replaces a lost entry by a stand-in.
-  if (same->second != found.frame->payload_crc && !ledger_.has_missed(replica.key(), index))
+  if (same->second != found.frame->payload_crc && !losses_.has_missed(replica.key(), index))
     blame(violated("I-R2 entry identity",
                    "entry {} of term {} has other bytes on broker {} than on another replica",
                    index.value, found.frame->meta.term.value, broker + 1)
@@ -171,9 +169,9 @@ std::optional<Violation> WhiteBox::check_restarted(Group& group, const Partition
     if ((!held && !raft.in_doubt()) || !kept) lied_to_.insert(key.text());
     return std::nullopt;
   }
-  // A voter with nobody to ask may have ended its doubt already. I-R4 compares its log with the
-  // ledger.
-  const bool is_alone = ledger_.is_beyond_promise(key) &&
+  // A voter with nobody to ask may have ended its doubt already. The judge of losses decides
+  // whether it may lack entries.
+  const bool is_alone = losses_.is_beyond_promise(key) &&
                         (group.members.voters.size() == 1 ||
                          voters_to_poll(group.members, raft.assignment()).size() == 1);
   if (!held && !raft.in_doubt() && !is_alone)
@@ -337,6 +335,24 @@ void WhiteBox::Group::restart_checks(std::optional<LogIndex> cut) {
   std::erase_if(payloads, [&](const auto& known) { return known.first.index >= *cut; });
 }
 
+WhiteBox::Commits WhiteBox::commits() const {
+  Commits all;
+  for (const auto& [key, group] : groups_) all[key] = group.checker.committed();
+  return all;
+}
+
+// The replicas have forgotten their later terms, votes and acknowledgements too.
+void WhiteBox::rewind(const Commits& then) {
+  for (auto& [key, group] : groups_) {
+    const LogIndex from = (then.contains(key) ? then.at(key) : LogIndex{}) + 1;
+    losses_.put_back(key, from);
+    Group fresh;
+    fresh.payloads = std::move(group.payloads);
+    fresh.restart_checks(from);
+    group = std::move(fresh);
+  }
+}
+
 void WhiteBox::Group::note_departed(const Assignment& assignment) {
   if (assignment.finished.empty()) return;
   for (const auto& [id, stay] : joined)
@@ -364,7 +380,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
       if (const auto violation = check_summaries(*group)) return blame(*violation, key);
     views_.push_back({group->raft().self(), cluster_.world().incarnation(cluster_.broker(i)),
                       &group->raft(), nullptr, nullptr, false,
-                      ledger_.is_ordered() || ledger_.is_beyond_promise(key)});
+                      losses_.is_ordered() || losses_.is_beyond_promise(key)});
   }
   Group& group = groups_[key];
   group.checker.set_time(cluster_.world().now());
@@ -404,10 +420,10 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   const auto differs_from = [&](const LogView& log) {
     return std::ranges::any_of(views_, [&](const ReplicaView& view) {
       const auto apart = first_difference(view.raft->log(), log);
-      return apart && *apart <= view.raft->commit() && ledger_.has_missed(key, *apart);
+      return apart && *apart <= view.raft->commit() && losses_.has_missed(key, *apart);
     });
   };
-  if (ledger_.has_gaps(key) && (differs_from(group.checker.committed_log()) ||
+  if (losses_.has_gaps(key) && (differs_from(group.checker.committed_log()) ||
                                 std::ranges::any_of(views_, [&](const ReplicaView& view) {
                                   return differs_from(view.raft->log());
                                 }))) {
@@ -418,7 +434,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
     blame(*violation, key);
     return;
   }
-  if (!ledger_.is_beyond_promise(key) && (lied_to_.empty() || !lied_to_.contains(key.text())))
+  if (!losses_.is_beyond_promise(key) && (lied_to_.empty() || !lied_to_.contains(key.text())))
     if (auto violation = group.checker.check_claims(views_)) return blame(*violation, key);
   check_elections(group, key);
   for (const ReplicaView& view : views_) {
@@ -431,7 +447,7 @@ void WhiteBox::look(const PartitionKey& key, const RaftSent* sent) {
   }
 }
 
-// A new leader may lack committed entries only if the ledger has missed them. The checks of Raft
+// A new leader may lack committed entries only if a survey has missed them. The checks of Raft
 // then begin anew from the logs that are left.
 void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
   for (const ReplicaView& view : views_) {
@@ -443,7 +459,7 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
       group.members = log.configuration_at(raft.commit());
     if (raft.role() != Role::kLeader) continue;
     // An unclean election may repeat a term that only lost disks knew.
-    if (ledger_.is_ordered())
+    if (losses_.is_ordered())
       for (auto it = group.payloads.lower_bound({group.checker.committed() + 1, Term()});
            it != group.payloads.end();)
         it = is_held_nowhere(cluster_, key, it->first) ? group.payloads.erase(it) : std::next(it);
@@ -455,15 +471,15 @@ void WhiteBox::note_leaders(Group& group, const PartitionKey& key) {
     // Terms begin again when all disks are lost, so equal terms do not prove equal entries.
     if (!log.runs().empty() && log.runs().back().term == raft.term())
       from = std::min(from, log.runs().back().first);
-    if (ledger_.give_up(key, from, group.checker.committed())) {
+    if (losses_.give_up(key, from)) {
       group.restart_checks(from);
       group.note_departed(raft.assignment());
     }
     // A sole voter's start may have made holes, which this leader is about to fill with stand-ins.
     const RaftGroup* leader = cluster_.replica(static_cast<uint32_t>(view.id.node.value) - 1, key);
-    if (ledger_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&
+    if (losses_.is_beyond_promise(key) && raft.configuration().all_voters().size() == 1 &&
         leader != nullptr && !leader->log().holes().empty())
-      ledger_.survey();
+      losses_.survey();
   }
 }
 
@@ -701,34 +717,8 @@ std::optional<Violation> WhiteBox::check_bad_disk(uint32_t broker, const Partiti
   return std::nullopt;
 }
 
-// I-S11: a full disk does not keep the files below a durable start. The checkpointer waits only
-// with the lock, or between two attempts. The looks span three such pauses.
-std::optional<Violation> WhiteBox::check_freeing(uint32_t broker, const Log& log) {
-  const std::pair key(broker, log.key());
-  Store& store = log.store();
-  const SegmentSet* files = log.disk_full() ? &store.parts_of(log).segments : nullptr;
-  if (files == nullptr || files->all().empty() ||
-      files->all().front()->next() > log.first_index() || is_stalled(broker) ||
-      store.wal().failed() || !store.checkpointer().is_running() ||
-      !store.checkpointer().wants_unlink() || store.checkpointer().files_are_locked()) {
-    unfreed_.erase(key);
-    return std::nullopt;
-  }
-  const Segment& oldest = *files->all().front();
-  const Instant now = cluster_.world().now();
-  Unfreed& unfreed = unfreed_[key];
-  if (unfreed.segment != oldest.first()) unfreed = {oldest.first(), now};
-  if (now < unfreed.seen + store.options().full_disk_retry / 10 ||
-      store.wal().durable() < store.wal().last())
-    return std::nullopt;
-  unfreed.seen = now;
-  if (++unfreed.looks <= 30) return std::nullopt;
-  return as_late(violated("I-S11 a bad disk",
-                          "broker {} keeps {} on a full disk, although the log starts after it",
-                          broker + 1, oldest.path()));
-}
-
 std::optional<Violation> WhiteBox::check_now() {
+  if (auto wrong = losses_.look()) return wrong;
   if (seen_) return seen_;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
     taffrail::Node* node = cluster_.node(i);

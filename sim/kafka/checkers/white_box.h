@@ -12,7 +12,7 @@
 
 #include "consensus/raft/invariants.h"
 #include "sim/kafka/checkers/keyed_log.h"
-#include "sim/kafka/checkers/loss_ledger.h"
+#include "sim/kafka/checkers/loss_judge.h"
 #include "sim/kafka/cluster.h"
 
 namespace taffrail::sim {
@@ -52,10 +52,16 @@ class WhiteBox {
   /// Waits for the data files that nothing names to go (I-S16). `damaged`: brokers to leave out.
   std::optional<Violation> check_reclaimed(const std::vector<bool>& damaged);
 
+  /// The last committed entry of each group.
+  using Commits = std::map<PartitionKey, LogIndex>;
+  Commits commits() const;
+  /// All brokers are down, and their disks were put back to the time of `then`.
+  void rewind(const Commits& then);
+
   const AppliedLogs& applied() const { return *applied_; }
   /// Pieces of logs that were repaired from other replicas.
   uint64_t repairs() const { return repairs_; }
-  LossLedger& ledger() { return ledger_; }
+  LossJudge& losses() { return losses_; }
   /// Whether it is Raft's violation in a group that has lost an entry or a vote to a faked sync.
   bool follows_from_lie(const Violation& violation) const {
     return violation.invariant.starts_with("I-R") && lied_to_.contains(violation.place);
@@ -156,7 +162,7 @@ class WhiteBox {
   /// Shared with partitions, which may outlive this checker.
   const std::shared_ptr<AppliedLogs> applied_ = std::make_shared<AppliedLogs>();
   Instant looked_{};  ///< The time of the last check_now().
-  LossLedger ledger_{cluster_, *applied_};
+  LossJudge losses_{cluster_, *applied_};
   std::set<std::string> lied_to_;
   /// By broker that reaches no quorum, and by each of its leaderships: since when.
   std::map<uint32_t, std::map<std::pair<PartitionKey, Term>, Instant>> cut_off_;

@@ -59,10 +59,14 @@ bool was_compacted(const SimCluster& cluster, const Partition& partition) {
   return partition.config().compacted;
 }
 
-// A state that was cut is exact again only when the replay has caught up.
-bool may_be_replaying(const Partition& partition, const AppliedLog& history) {
-  return partition.log().prefix().index > LogIndex(0) && !history.empty() &&
-         partition.applied().index < history.rbegin()->first && !partition.log_start_is_current();
+// A state that was cut is exact again only when the replay has caught up. After a loss, the audit
+// judges a replica's producers by its responses.
+bool has_exact_state(const LossJudge& losses, const Partition& partition,
+                     const AppliedLog& history) {
+  const bool may_be_replaying = partition.log().prefix().index > LogIndex(0) && !history.empty() &&
+                                partition.applied().index < history.rbegin()->first &&
+                                !partition.log_start_is_current();
+  return !may_be_replaying && !losses.has_lost(partition.key());
 }
 
 void replay_for_producers(const Entry& entry, ProducerTable& table) {
@@ -107,27 +111,6 @@ Violation other_producers(uint32_t broker, const ProducerTable& live,
   return std::move(wrong)
       .seen("a replay", "gives " + rest_of(replayed))
       .seen(broker_name(broker), "has " + rest_of(live));
-}
-
-// After a lost end, the state was cut back to the log's prefix, and has forgotten some of what
-// precedes that. The newest batch of each producer that has written since is still exact.
-std::optional<Violation> check_later_producers(uint32_t broker, const Partition& partition,
-                                               const ProducerTable& replayed) {
-  const ProducerTable& live = partition.producer_table();
-  for (const auto& [id, wanted] : replayed.applied()) {
-    if (wanted.last_entry.index <= partition.log().prefix().index) continue;
-    const auto found = live.applied().find(id);
-    if (found == live.applied().end() || found->second.last_entry != wanted.last_entry)
-      return other_producers(broker, live, replayed);
-    // The leader aborts an orphan in the epoch that it knows, so that marker restores no epoch.
-    const size_t count = wanted.count();
-    const bool is_forgotten = found->second.epoch == ProducerEpoch(0) && count >= 2 &&
-                              wanted.at(count - 1).first == kNoSequence &&
-                              wanted.at(count - 2).entry.index <= partition.log().prefix().index;
-    if (found->second.epoch != wanted.epoch && !is_forgotten)
-      return other_producers(broker, live, replayed);
-  }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -296,19 +279,18 @@ Result<std::optional<Violation>> WhiteBox::check_compacted(Task& task, uint32_t 
                                                            const Partition& partition,
                                                            std::vector<EntryMeta>& walked) {
   const std::shared_ptr<CompactedFile> file = partition.log().compacted();
-  if (!file || ledger_.has_gaps(partition.key())) return std::nullopt;
+  if (!file) return std::nullopt;
   const std::vector<Entry> entries = TRY(read_whole(task, file));
   for (const Entry& entry : entries) walked.push_back(entry.meta);
+  if (losses_.has_gaps(partition.key())) return std::nullopt;
   const AppliedLog& history = (*applied_)[partition.key()];
   const Offset start = partition.view().log_start;
   if (auto wrong = KeyedLog(history).check_file(entries, start, file->state().next_offset))
     return wrong;
   // It neither leads nor serves until another replica has sent the table.
-  if (partition.awaits_producer_table() || may_be_replaying(partition, history))
+  if (partition.awaits_producer_table() || !has_exact_state(losses_, partition, history))
     return std::nullopt;
   ProducerTable replayed = producers_of_history(history, partition.applied().index);
-  if (ledger_.ends_lost(partition.key()) > 0)
-    return check_later_producers(broker, partition, replayed);
   const ProducerTable& live = partition.producer_table();
   for (Offset stable; const AbortedRange& range : live.aborted().all()) {
     if (range.first < stable)
@@ -407,38 +389,26 @@ bool WhiteBox::read_logs(uint32_t i, Logs& logs, States& states, std::vector<Vio
                            .about(entry_at(entry.meta.index.value)));
             }
           }
-          if (ledger_.has_gaps(partition->key())) continue;
           if (auto wrong = check_epochs(log, walked); wrong && log.compacted() == compacted)
             report(*wrong);
           if (auto wrong = check_times(task, log, walked); wrong && log.compacted() == compacted)
             report(*wrong);
+          const AppliedLog& history = (*applied_)[partition->key()];
+          if (!has_exact_state(losses_, *partition, history)) continue;
           // It may have gone on while something was read.
           const bool comparable =
               log.first_index() == LogIndex(1) && partition->applied().index == log.committed() &&
               (walked.empty() ? LogIndex{} : walked.back().index) == log.committed();
           replayed.apply_start(partition->tiering().local_start());
-          ProducerTable live = partition->producer_table();
-          // A start outlives the lost entry that set it. Aborted ranges below it hide no record.
-          if (ledger_.ends_lost(partition->key()) > 0)
-            live.apply_start(partition->view().log_start);
+          const ProducerTable& live = partition->producer_table();
           if (comparable &&
               (replayed.applied() != live.applied() || !(replayed.aborted() == live.aborted())))
             report(other_producers(i, live, replayed));
           const LogIndex at = partition->applied().index;
-          // Each replica drops aborted ranges when it has compacted their records. After a lost
-          // end, one may also have a later log start than the others.
-          const Offset from =
-              was_compacted(cluster_, *partition) || ledger_.ends_lost(partition->key()) > 0
-                  ? Offset(INT64_MAX)
-                  : partition->tiering().local_start();
-          const AppliedLog& history = (*applied_)[partition->key()];
-          if (may_be_replaying(*partition, history)) continue;
-          if (log.first_index() > LogIndex(1) && ledger_.ends_lost(partition->key()) > 0) {
-            if (auto wrong =
-                    check_later_producers(i, *partition, producers_of_history(history, at)))
-              report(*wrong);
-            continue;
-          }
+          // Each replica drops aborted ranges when it has compacted their records.
+          const Offset from = was_compacted(cluster_, *partition)
+                                  ? Offset(INT64_MAX)
+                                  : partition->tiering().local_start();
           const Slice state = comparable_producers(live, from);
           compare_state(states, partition->key(), at, i, state, out);
           if (comparable) continue;

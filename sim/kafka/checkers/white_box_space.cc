@@ -2,7 +2,9 @@
 
 #include "node/shard/shard.h"
 #include "partition/partition.h"
+#include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/white_box.h"
+#include "storage/checkpointer.h"
 #include "storage/log/parts.h"
 #include "storage/store.h"
 
@@ -73,6 +75,33 @@ std::optional<Violation> WhiteBox::check_start_follows(uint32_t broker,
                   "broker {} keeps {} from offset {} on a full disk, {} ms after another replica "
                   "has deleted that record",
                   broker + 1, log.key().text(), late.first.value, (world.now() - late.second).ms());
+}
+
+// I-S11: a full disk does not keep the files below a durable start. The checkpointer waits only
+// with the lock, or between two attempts. The looks span three such pauses.
+std::optional<Violation> WhiteBox::check_freeing(uint32_t broker, const Log& log) {
+  const std::pair key(broker, log.key());
+  Store& store = log.store();
+  const SegmentSet* files = log.disk_full() ? &store.parts_of(log).segments : nullptr;
+  if (files == nullptr || files->all().empty() ||
+      files->all().front()->next() > log.first_index() || is_stalled(broker) ||
+      store.wal().failed() || !store.checkpointer().is_running() ||
+      !store.checkpointer().wants_unlink() || store.checkpointer().files_are_locked()) {
+    unfreed_.erase(key);
+    return std::nullopt;
+  }
+  const Segment& oldest = *files->all().front();
+  const Instant now = cluster_.world().now();
+  Unfreed& unfreed = unfreed_[key];
+  if (unfreed.segment != oldest.first()) unfreed = {oldest.first(), now};
+  if (now < unfreed.seen + store.options().full_disk_retry / 10 ||
+      store.wal().durable() < store.wal().last())
+    return std::nullopt;
+  unfreed.seen = now;
+  if (++unfreed.looks <= 30) return std::nullopt;
+  return as_late(violated("I-S11 a bad disk",
+                          "broker {} keeps {} on a full disk, although the log starts after it",
+                          broker + 1, oldest.path()));
 }
 
 std::optional<Violation> WhiteBox::check_reclaimed(const std::vector<bool>& damaged) {

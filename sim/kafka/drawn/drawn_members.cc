@@ -90,7 +90,10 @@ void DrawnMembers::step(Client& c, Member& member) {
     const Duration session = member.is_classic
                                  ? member.session
                                  : audit_.evidence().config.groups.consumer_session_timeout;
-    (void)c.runtime.sleep_for(c.task, session * one_of(c, {80, 140}, "silence") / 100);
+    const bool is_close =
+        !cluster_.client_timers.empty() && !c.draws.hits(1, 4, "far from the end");
+    (void)c.runtime.sleep_for(c.task, is_close ? near_timer(c, session)
+                                               : session * one_of(c, {80, 140}, "silence") / 100);
   } else if (drawn >= 70) {
     member.keeps_until = c.in(member.rebalance * 2);
   } else if (drawn >= 68 || (!member.subscribes && drawn >= 50)) {

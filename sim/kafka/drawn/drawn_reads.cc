@@ -207,7 +207,7 @@ void DrawnReads::sweep(Client& c, uint32_t broker, int fetches) {
       const Partition* replica =
           cluster_.serving(broker) ? cluster_.node(broker)->find_partition(key) : nullptr;
       if (replica == nullptr || !batch.ended_by || log.is_committed(batch) ||
-          batch.base < std::max(log.start_at(Ledger::kEnd), replica->log().prefix_offset()))
+          batch.base < std::max(log.start_at(Ledger::kEnd).most, replica->log().prefix_offset()))
         continue;
       protocol::FetchRequest request;
       request.isolation_level = protocol::IsolationLevel::kReadCommitted;
@@ -251,11 +251,11 @@ void DrawnReads::fetch(Client& c, uint32_t broker, const std::vector<Named>& par
     partition.current_leader_epoch = named.epoch;
     partition.partition_max_bytes = one_of(c, {1, 400, 1'500, 1 << 20}, "bytes of a partition");
     if (named.log == nullptr) continue;
-    const Offset start = named.log->start_at(Ledger::kEnd);
+    const Offset start = named.log->start_at(Ledger::kEnd).most;
     const Offset end = named.log->end_at(Ledger::kEnd);
     const Offset any(c.draws.draw_between(start.value, end.value, "offset"));
     partition.fetch_offset =
-        waits ? (committed ? named.log->stable_at(Ledger::kEnd) : end)
+        waits ? (committed ? named.log->stable_at(Ledger::kEnd).most : end)
               : one_of(c, {any, any, any, any, start, start, start - 1, end, end + 1}, "from");
   }
   (void)ask(c, broker, request, version_from<decltype(request)>(c, 0), 500_ms);

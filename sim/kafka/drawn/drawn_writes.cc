@@ -31,6 +31,7 @@ class DrawnWrites final : public DrawnActivity {
     std::optional<std::string> id;  ///< None: it is only idempotent.
     bool bumps_epochs = true;       ///< It speaks version 2 of transactions.
     Duration timeout;
+    Instant began;  ///< The last step before its transaction was open.
     txn::Identity identity = {};
     txn::Identity former = {};
     bool is_ready = false;
@@ -81,10 +82,14 @@ void DrawnWrites::step(Client& c, Writer& writer) {
   if (!writer.is_ready) return;
   const uint64_t drawn = c.draws.draw(100, "step");
   if (!writer.id) return drawn < 80 ? produce(c, writer) : delete_records(c);
+  if (!writer.is_open) writer.began = c.runtime.now();
   if (drawn < 2) return init(c, writer);
   if (drawn < 4) return end(c, writer);
   if (drawn < 22) return commit_offsets(c, writer);
   if (drawn < 70 || !writer.is_open) return produce(c, writer);
+  if (drawn >= 85 && drawn < 95 && writer.timeout <= 2_s && !cluster_.client_timers.empty())
+    (void)c.runtime.sleep_for(c.task,
+                              writer.began + near_timer(c, writer.timeout) - c.runtime.now());
   if (drawn < 95 || writer.timeout > 2_s) return end(c, writer);
   // It keeps its transaction busy for about as long as the timeout allows.
   for (int64_t left = c.draws.draw_between(2, 3, "halves of a timeout"); left > 0; --left) {
@@ -350,19 +355,19 @@ std::optional<Violation> DrawnWrites::find_overdue(bool tombstones_too) {
 // The clients fall silent. Timers alone have to end their transactions and compact the log.
 std::optional<Violation> DrawnWrites::finish() {
   if (auto stuck = DrawnActivity::finish()) return stuck;
-  const auto await = [this](const std::function<std::optional<Violation>()>& find) {
-    for (int i = 0; i < 300 && !world_.failure() && find(); ++i) world_.run_for(100_ms);
-    std::optional<Violation> found = find();
-    if (found) found->at = world_.now();
-    return found;
+  const auto await = [this](Duration usual, const std::function<std::optional<Violation>()>& find) {
+    return Wait(world_, "timers", usual).until([&]() -> std::optional<Missing> { return find(); });
   };
-  if (auto open = await([this] { return find_unfinished_transaction(cluster_); })) return open;
+  // A partition aborts a transaction that its coordinator has lost within about two minutes.
+  if (auto open = await(audit_.has_damage() ? 150_s : 30_s,
+                        [this] { return find_unfinished_transaction(cluster_); }))
+    return open;
   // Ages count by wall clocks, and damage has to be repaired first.
   if (audit_.has_damage() || audit_.evidence().clock_spread(world_.now()) > 1_s)
     return std::nullopt;
   const bool tombstones_too = world_.stream(StreamKind::kWorkload, kFirstDrawnWriteStream - 1)
                                   .hits(1, 2, "tombstones go in the end");
-  return await([&] { return find_overdue(tombstones_too); });
+  return await(30_s, [&] { return find_overdue(tombstones_too); });
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace {
 
 class CachingClients final : public ClientActivity {
  public:
-  CachingClients(SimCluster& cluster, const LossLedger& ledger, History& history, Audit* audit,
+  CachingClients(SimCluster& cluster, const LossJudge& losses, History& history, Audit* audit,
                  CachingOptions options);
 
   void start() override;
@@ -40,12 +40,12 @@ class CachingClients final : public ClientActivity {
   uint64_t next_value_ = 0;
 };
 
-CachingClients::CachingClients(SimCluster& cluster, const LossLedger& ledger, History& history,
+CachingClients::CachingClients(SimCluster& cluster, const LossJudge& losses, History& history,
                                Audit* audit, CachingOptions options)
     : ClientActivity(cluster, kFirstCachingStream, options.length),
       history_(history),
       options_(std::move(options)),
-      watch_(cluster, ledger) {
+      watch_(cluster, losses) {
   watch_.on_excused_loss = [this, audit](const Partition& partition, const Slice& batch) {
     if (audit != nullptr) audit->excuse_loss(partition.key(), batch);
     for (const History::Seen& record : in_history(partition, batch)) {
@@ -147,9 +147,9 @@ Result<> CachingClients::write_and_ask(Client& c) {
 
 }  // namespace
 
-std::unique_ptr<Activity> make_caching(SimCluster& cluster, const LossLedger& ledger,
+std::unique_ptr<Activity> make_caching(SimCluster& cluster, const LossJudge& losses,
                                        History& history, Audit* audit, CachingOptions options) {
-  return std::make_unique<CachingClients>(cluster, ledger, history, audit, std::move(options));
+  return std::make_unique<CachingClients>(cluster, losses, history, audit, std::move(options));
 }
 
 }  // namespace taffrail::sim

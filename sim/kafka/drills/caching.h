@@ -14,7 +14,7 @@
 namespace taffrail::sim {
 
 class Audit;
-class LossLedger;
+class LossJudge;
 
 struct CachingOptions {
   std::string topic;                ///< The topic whose records are in the history.
@@ -24,9 +24,9 @@ struct CachingOptions {
   bool switches = false;  ///< The config is switched off and on again during the run.
 };
 
-/// `history` and `audit`, which may be null, learn of each excused loss. They and `ledger` outlive
+/// `history` and `audit`, which may be null, learn of each excused loss. They and `losses` outlive
 /// the result.
-std::unique_ptr<Activity> make_caching(SimCluster& cluster, const LossLedger& ledger,
+std::unique_ptr<Activity> make_caching(SimCluster& cluster, const LossJudge& losses,
                                        History& history, Audit* audit, CachingOptions options);
 
 }  // namespace taffrail::sim

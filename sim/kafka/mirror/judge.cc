@@ -50,7 +50,7 @@ PartitionKey Judge::source_of(const PartitionKey& key) {
 
 // A forced promotion may have lost the change of the policy, as it may lose any change.
 bool Judge::may_lack(const PartitionKey& key, Offset offset) {
-  const LogHistory& log = logs_[key];
+  const LogHistory& log = logs_[key].present();
   return offset < log.start ||
          (topics_[key.topic].was_compacted && log.is_obsolete(offset, !deeds.has_forced));
 }
@@ -61,8 +61,47 @@ void Judge::see_entry(Site site, const PartitionKey& key, const Entry& entry) {
     when_applied(place.key, place.offset, std::move(check));
 }
 
+void Judge::expect_loss(Site site) {
+  deeds.rewound = site;
+  for (const auto& [id, topic] : topics_)
+    for (int32_t p = 0; p < topic.partitions && topic.site == site; ++p)
+      logs_[{id, p}].successor = std::make_shared<LogHistory>(logs_[{id, p}]);
+}
+
+// The judge of losses has accepted this cut, so the claims about its records end here.
+void Judge::see_cut(const PartitionKey& key, LogIndex from, LogIndex /*prefix*/) {
+  const std::shared_ptr<LogHistory> log = logs_[key].successor;
+  if (log == nullptr) return;
+  const Items before = log->items;
+  log->cut(from);
+  for (const auto& [at, item] : before) {
+    const Item* kept = log->find(at);
+    const std::string value = item.record.value.value_or("");
+    if (kept == nullptr) acks_.erase(value), written_.erase(value);
+    if (kept == nullptr || kept->fate == Item::Fate::kOpen) outcomes_.erase(value);
+  }
+}
+
+void Judge::apply_after_loss(const PartitionKey& key, const Entry& entry) {
+  const std::shared_ptr<LogHistory> log = logs_[key].successor;
+  if (log == nullptr || is_internal_topic(topics_[key.topic].name)) return;
+  if (entry.meta.kind == EntryKind::kCommand) {
+    const PartitionCommand command = PartitionCommand::decode(entry.payload).value();
+    if (command.kind == PartitionCommand::Kind::kForget)
+      log->forget_below = std::max(log->forget_below, command.start);
+    if (command.kind == PartitionCommand::Kind::kSetLogStart)
+      log->start = std::max(log->start, command.start);
+  }
+  if (entry.meta.kind != EntryKind::kBatch) return;
+  for (auto& [offset, item] : items_in(entry)) {
+    if (item.record.value) written_.try_emplace(*item.record.value, Place{key, offset});
+    log->add(offset, std::move(item));
+  }
+  log->end = entry.meta.next_offset();
+}
+
 void Judge::apply(Site site, const PartitionKey& key, const Entry& entry) {
-  if (deeds.rewound == site) return logs_[key].rewritten.merge(items_in(entry));
+  if (deeds.rewound == site) return apply_after_loss(key, entry);
   const std::string& name = topics_[key.topic].name;
   if (name == kOffsetsTopic && !deeds.rewound) see_offsets(site, entry);
   if (is_internal_topic(name)) return;
@@ -120,9 +159,7 @@ void Judge::see_own(const PartitionKey& key, Items items) {
 
 // Brokers serve an entry once it is committed, which may be before any of them has applied it.
 void Judge::when_applied(const PartitionKey& key, Offset end, std::function<void()> check) {
-  const bool is_restoring =
-      deeds.rewound == topics_[key.topic].site && logs_[key].rewritten.empty();
-  if (end <= logs_[key].newest_end() && !is_restoring) return check();
+  if (end <= logs_[key].present().end) return check();
   waiting_.push_back({{key, end}, std::move(check)});
 }
 
@@ -200,8 +237,9 @@ void Judge::see_expiry(const PartitionKey& key, ProducerId producer, EntryId new
 // topic only the last value of each key counts, which check_lost_keys() judges.
 void Judge::see_rewritten(const PartitionKey& key, Offset offset, const Item& item) {
   const LogHistory& source = logs_[source_of(key)];
+  const Items& rewritten = source.present().items;
   const auto is_rewritten = [&](Offset at, const Item& copy) {
-    return source.rewritten.contains(at) && source.rewritten.at(at).is_same(copy);
+    return rewritten.contains(at) && rewritten.at(at).is_same(copy);
   };
   if (!is_rewritten(offset, item))
     return blame(violated(kSameRecords, "the copy has {} at offset {}, where the source has {}",
@@ -209,9 +247,8 @@ void Judge::see_rewritten(const PartitionKey& key, Offset offset, const Item& it
                  &key, offset);
   if (logs_[key].items.begin()->first == offset) return;
   const auto& [at, last] = *std::prev(logs_[key].items.find(offset));
-  if (!source.rewritten.contains(at) || is_rewritten(at, last) || !source.items.contains(at))
-    return;
-  const bool repeats_epoch = source.rewritten.at(at).term <= source.items.at(at).term;
+  if (!rewritten.contains(at) || is_rewritten(at, last) || !source.items.contains(at)) return;
+  const bool repeats_epoch = rewritten.at(at).term <= source.items.at(at).term;
   if (repeats_epoch && (topics_[key.topic].was_compacted || at + 1 < offset)) return;
   blame(violated(kSameRecords, "the copy goes on after {} at offset {}, which the source has lost",
                  text_of(&last), at.value),
@@ -304,7 +341,7 @@ void Judge::check_keys(const PartitionKey& key) {
 void Judge::check_lost_keys(const PartitionKey& key) {
   const LogHistory& log = logs_[key];
   if (!topics_[key.topic].was_compacted || topics_[key.topic].took_gap) return;
-  for (const auto& [at, item] : logs_[source_of(key)].rewritten)
+  for (const auto& [at, item] : logs_[source_of(key)].present().items)
     if (const Item* held = log.find(at); held != nullptr && held->record.value &&
                                          !held->is_same(item) && log.newest(held->record.key) == at)
       blame(violated(kSameRecords, "the copy goes on with {} for a key, which the source has lost",
@@ -341,8 +378,7 @@ void Judge::see_read(const PartitionKey& key, Offset from, const client::Fetched
 
 void Judge::check_read(const PartitionKey& key, Offset from, const client::Fetched& read,
                        bool committed) {
-  if (deeds.rewound) return;
-  const LogHistory& log = logs_[key];
+  const LogHistory& log = logs_[key].present();
   const char* reader = committed ? "a read_committed fetch" : "a read_uncommitted fetch";
   std::set<Offset> given;
   for (const client::ConsumedRecord& r : read.records) {
@@ -385,7 +421,6 @@ void Judge::check_rescued(const TopicHistory& topic) {
 }
 
 void Judge::check_writes() {
-  if (deeds.rewound) return;
   for (const auto& [place, check] : waiting_)
     if (!topics_[place.key.topic].is_deleted) check();
   for (const auto& [value, ack] : acks_) {
@@ -407,7 +442,7 @@ void Judge::check_writes() {
     const auto place = written_.find(value);
     if (place == written_.end()) continue;
     const auto& [key, offset] = place->second;
-    if (logs_[key].find(offset)->fate ==
+    if (logs_[key].present().find(offset)->fate ==
         (is_committed ? Item::Fate::kAborted : Item::Fate::kCommitted))
       blame(violated(kWritesStored, "the writer of offset {} was told that it was {}", offset.value,
                      is_committed ? "committed" : "refused or aborted"),

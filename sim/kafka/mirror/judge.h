@@ -12,15 +12,12 @@
 
 #include "client/consumer/fetched.h"
 #include "controller/image/cluster_image.h"
+#include "sim/kafka/checkers/loss.h"
 #include "sim/kafka/mirror/logs.h"
+#include "sim/kafka/sites/site.h"
 #include "sim/world/world.h"
 
 namespace taffrail::sim::mirrors {
-
-/// 0 is east, and 1 is west.
-using Site = uint32_t;
-constexpr Site other(Site site) { return 1 - site; }
-constexpr const char* name_of(Site site) { return site == 0 ? "east" : "west"; }
 
 inline constexpr const char* kOrders = "orders";
 inline constexpr const char* kTable = "table";
@@ -74,18 +71,23 @@ struct Deeds {
   bool has_forced = false;
   bool has_misdirected = false;
   bool tombstones_expire = false;
-  std::optional<Site> paused;  ///< The operator wants its retention to stay paused.
-  std::optional<Site> rewound;
+  std::optional<Site> rewound;  ///< It was put back to old disks, or has lost a majority of them.
   std::map<std::pair<Site, client::TopicPartition>, Offset> trims;
 };
 
-class Judge {
+class Judge final : public LossListener {
  public:
   explicit Judge(World& world) : world_(world) {}
 
   // What the brokers commit.
   void see_metadata(Site site, LogIndex index, const ClusterImage& image);
   void see_entry(Site site, const PartitionKey& key, const Entry& entry);
+  /// Call before the site loses anything. Its logs then go on in branches of their own.
+  void expect_loss(Site site);
+  void see_cut(const PartitionKey& key, LogIndex from, LogIndex prefix) override;
+  /// A trial gives up one compacted marker, which LogHistory::has_lost_commit states.
+  void see_hole(const PartitionKey& /*key*/, const Hole& /*hole*/) override {}
+  void see_dropped(const TopicId& topic) override { topics_[topic].is_deleted = true; }
 
   // What clients are told. Values are unique, and begin with the name of the site that got them.
   void see_ack(const std::string& value, const client::TopicPartition& to, Offset offset) {
@@ -130,6 +132,7 @@ class Judge {
   PartitionKey source_of(const PartitionKey& key);
   bool may_lack(const PartitionKey& key, Offset offset);
   void when_applied(const PartitionKey& key, Offset end, std::function<void()> check);
+  void apply_after_loss(const PartitionKey& key, const Entry& entry);
   void apply(Site site, const PartitionKey& key, const Entry& entry);
   void see_own(const PartitionKey& key, Items items);
   void see_copied(const PartitionKey& key, Items items, Offset end);

@@ -181,13 +181,12 @@ std::string Judge::what_lags(const TopicHistory& copy, bool may_stop) {
     const LogHistory& log = logs_[{copy.id, p}];
     const LogHistory& original = logs_[{source.id, p}];
     if (log.state.stop != MirrorStop::kNone) continue;
-    // The end of a restored log is known only once it has applied a record again.
-    if (deeds.rewound && original.rewritten.empty()) continue;
-    const Offset end = original.newest_end();
+    const LogHistory& present = original.present();
+    const Offset end = present.end;
     // A restored source that has not reached the copy's epoch again, and has compacted the copy's
     // last offset, gives no evidence either way. The partition waits, and says why.
-    if (copy.was_compacted && deeds.rewound &&
-        original.rewritten.rbegin()->second.term.value < log.state.source_epoch)
+    if (copy.was_compacted && deeds.rewound && !present.items.empty() &&
+        present.items.rbegin()->second.term.value < log.state.source_epoch)
       continue;
     if (log.end < end)
       return fmt::format("has reached offset {} of {} in partition {}", log.end.value, end.value,

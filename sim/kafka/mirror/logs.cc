@@ -1,6 +1,8 @@
 #include "sim/kafka/mirror/logs.h"
 
 #include <algorithm>
+#include <ranges>
+#include <set>
 
 #include "record/control.h"
 #include "record/records.h"
@@ -24,6 +26,7 @@ Items items_in(const Entry& entry) {
     item.term = entry.meta.term;
     item.index = entry.meta.index;
     if (batch.is_transactional()) item.fate = marker ? Item::Fate::kMarker : Item::Fate::kOpen;
+    item.is_transactional = batch.is_transactional();
     item.commits = marker && marker->commit;
   }
   return items;
@@ -32,6 +35,17 @@ Items items_in(const Entry& entry) {
 const Item* LogHistory::find(Offset offset) const {
   const auto found = items.find(offset);
   return found == items.end() ? nullptr : &found->second;
+}
+
+void LogHistory::cut(LogIndex from) {
+  std::erase_if(items, [&](const auto& one) { return one.second.index >= from; });
+  end = items.empty() ? Offset(0) : items.rbegin()->first + 1;
+  start = std::min(start, end);
+  std::set<ProducerId> ended;
+  for (auto& [at, item] : items | std::views::reverse) {
+    if (item.fate == Item::Fate::kMarker) ended.insert(item.producer);
+    if (item.is_transactional && !ended.contains(item.producer)) item.fate = Item::Fate::kOpen;
+  }
 }
 
 std::vector<Offset> LogHistory::end_transaction(ProducerId producer, bool commits) {

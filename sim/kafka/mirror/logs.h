@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,7 @@ struct Item {
   Term term = {};
   LogIndex index = {};
   Fate fate = Fate::kCommitted;
+  bool is_transactional = false;
   bool commits = false;  ///< For a marker.
   bool replaces = true;  ///< False if it was written after compaction was switched off.
 
@@ -45,9 +47,13 @@ struct LogHistory {
   Offset owed;                    ///< The source's end when a planned promotion began.
   Offset unfinished = kNoOffset;  ///< The first job that a queue of this copy still needs.
   bool is_given = false;  ///< Its copy was promoted under a seal, and it does not follow yet.
-  Items rewritten;        ///< What it has applied since its cluster was restored from old disks.
+  /// The branch in which it goes on after its cluster has lost entries. Copies may still hold the
+  /// records of this one.
+  std::shared_ptr<LogHistory> successor;
 
-  Offset newest_end() const { return rewritten.empty() ? end : rewritten.rbegin()->first + 1; }
+  const LogHistory& present() const { return successor ? *successor : *this; }
+  /// Removes the items from that entry on, and opens the transactions that they had ended.
+  void cut(LogIndex from);
   const Item* find(Offset offset) const;
   /// Returns the offsets of the records whose transaction the item ends.
   std::vector<Offset> add(Offset offset, Item item);

@@ -15,7 +15,6 @@
 #include "protocol/messages/delete_topics.h"
 #include "sim/faults/fault_notes.h"
 #include "sim/kafka/mirror/trials.h"
-#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::mirrors {
 namespace {
@@ -28,21 +27,7 @@ constexpr const char* kQueueConfig = "share.isolation.level";
 
 Result<> Operator::repeat(Client& c, std::string_view what,
                           const std::function<Result<>()>& attempt) {
-  Wait wait(sites_.world, "mirror's operator", 60_s,
-            std::max(sites_.world.now(), Instant{} + sites_.scenario.length));
-  for (Duration pause = 20_ms;; pause = std::min(pause * 2, 200_ms)) {
-    const Result<> done = attempt();
-    if (done) return {};
-    const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
-    c.runtime.log().debug("workload", "{}", why);
-    Violation failed("I-F7 catches up", why);
-    failed.cause = what;
-    if (auto stuck = wait.see(std::move(failed))) {
-      judge_.blame(*std::move(stuck));
-      return done;
-    }
-    TRY(c.sleep(pause));
-  }
+  return sites_.repeat(c, {what, "I-F7 catches up"}, [&](Duration) { return attempt(); });
 }
 
 Result<> Operator::run(Client& c) {
@@ -403,12 +388,15 @@ Result<> Operator::elect_unclean(Client& c) {
   if (partition == nullptr || sites_.cluster(primary_).broker_count() < 5) return {};
   const std::vector<ReplicaId> replicas = partition->replicas;
   TRY(programs_.drain(c));
-  sites_.world.after({}, [=, this] { sites_.kill(primary_, replicas[2].node, 1'500_ms); });
+  sites_.world.after(
+      {}, [=, this] { sites_.take_down(FaultKind::kKill, primary_, replicas[2].node, 1'500_ms); });
   TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {kOrders, 0}, 2); }));
   TRY(c.sleep(200_ms));
   sites_.world.after({}, [=, this] {
-    for (const size_t i : {0u, 1u}) sites_.wipe(primary_, replicas[i].node);
-    sites_.rewind(primary_);
+    judge_.expect_loss(primary_);
+    for (const size_t i : {0u, 1u})
+      sites_.take_down(FaultKind::kWipe, primary_, replicas[i].node, 1_ms);
+    sites_.restart(primary_);
   });
   TRY(c.sleep(1'500_ms));
   for (const auto& [id, topic] : judge_.topics())
@@ -427,7 +415,7 @@ Result<> Operator::elect_unclean(Client& c) {
 Result<> Operator::rewind(Client& c, const Fault& step) {
   sites_.world.after({}, [this, step] {
     if (step.amount >= 1) sites_.restart(primary_);
-    sites_.back_up(primary_);
+    sites_.copy_disks(primary_);
   });
   TRY(c.sleep(step.duration + 1_ms));
   for (const char* topic : {kOrders, kTable})
@@ -447,8 +435,10 @@ Result<> Operator::rewind(Client& c, const Fault& step) {
     TRY(insist(c, "pause",
                [&] { return admin::pause_mirror(c.task, c.at(standby()), whole(), c.in(2_s)); }));
   }
-  sites_.world.after({}, [this] { sites_.rewind(primary_); });
-  TRY(c.sleep(1_ms));
+  TRY(sites_.outside(c, [this] {
+    judge_.expect_loss(primary_);
+    sites_.put_disks_back(primary_);
+  }));
   ++judge_.reached["sources rewound"];
   // A new client knows no epoch that the cluster has lost.
   return apart(c, [this](Client& fresh) { (void)overwrite(fresh); }, [] {});
@@ -471,7 +461,7 @@ Result<> Operator::overwrite(Client& c) {
     if (topic.site != primary_ || topic.is_deleted) continue;
     for (int32_t p = 0; p < topic.partitions && (topic.name == kOrders || topic.name == kTable);
          ++p)
-      for (const LogHistory& log = judge_.log({id, p}); !log.rewritten.contains(log.end);)
+      for (const LogHistory& log = judge_.log({id, p}); !log.present().items.contains(log.end);)
         TRY(insist(c, "write", [&] { return programs_.write(c, primary_, {topic.name, p}); }));
   }
   // Compaction may remove the batch by which a paused copy would see the divergence.
@@ -543,8 +533,9 @@ Result<> Operator::check_figures() {
 Result<> Operator::finish(Client& c) {
   TRY(programs_.drain(c));
   if (link_ == Link::kFollows) TRY(catch_up(c, /*may_stop=*/true));
-  if (judge_.deeds.rewound) return {};
-  if (link_ == Link::kFollows) {
+  // A copy of a source that has lost records may stay stopped.
+  const bool must_follow = link_ == Link::kFollows && !judge_.deeds.rewound;
+  if (must_follow) {
     TRY(insist(c, "see the same settings", [&]() -> Result<> {
       TRY(catch_up(c, /*may_stop=*/false));
       TRY(check_accounts());
@@ -557,7 +548,7 @@ Result<> Operator::finish(Client& c) {
   for (const auto& [id, topic] : judge_.topics())
     for (int32_t p = 0; p < topic.partitions && topic.mirror.serial > 0; ++p)
       TRY(insist(c, "read", [&]() -> Result<> {
-        if (link_ == Link::kFollows) TRY(catch_up(c, /*may_stop=*/false));
+        if (must_follow) TRY(catch_up(c, /*may_stop=*/false));
         if (topic.is_deleted) return {};
         TRY(programs_.read_all(c, {id, p}, /*committed=*/true));
         return programs_.read_all(c, {id, p}, /*committed=*/false);

@@ -318,9 +318,16 @@ Result<Offset> Programs::read(Client& c, const PartitionKey& key, Offset from, b
 }
 
 Result<> Programs::read_all(Client& c, const PartitionKey& key, bool committed) {
-  const LogHistory& log = judge_.log(key);
+  const LogHistory& log = judge_.log(key).present();
   const int32_t bytes = c.draws.hits(1, 8, "the smallest fetch") ? 1 : 1 << 20;
-  for (Offset next = log.start; next < log.end;) next = TRY(read(c, key, next, committed, bytes));
+  // A copy that has stopped may never get the marker of its last transaction.
+  const auto end = [&] {
+    for (const auto& [at, item] : log.items)
+      if (committed && log.state.stop != MirrorStop::kNone && item.fate == Item::Fate::kOpen)
+        return at;
+    return log.end;
+  };
+  for (Offset next = log.start; next < end();) next = TRY(read(c, key, next, committed, bytes));
   return {};
 }
 

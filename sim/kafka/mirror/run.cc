@@ -1,104 +1,26 @@
-// One run of a scenario with two clusters.
+// One run of a scenario with mirrors.
 #include <algorithm>
 
-#include "sim/explore/story.h"
-#include "sim/kafka/checkers/facts.h"
-#include "sim/kafka/drills/drills.h"
 #include "sim/kafka/mirror/operator.h"
-#include "sim/kafka/topic_names.h"
-#include "sim/kafka/wait.h"
 
 namespace taffrail::sim {
-namespace mirrors {
-namespace {
-
-// Each cluster numbers its brokers from 1.
-void blame_site(Sites& sites, Site site, std::optional<Violation> violation) {
-  if (!violation) return;
-  Violation found = completed(*std::move(violation));
-  found.text.insert(0, fmt::format("at {}, ", name_of(site)));
-  sites.judge.blame(std::move(found));
-}
-
-bool advance(Sites& sites) {
-  sites.world.run_for(50_ms);
-  for (const Site site : {0u, 1u}) blame_site(sites, site, sites.inside(site).check_now());
-  if (!sites.nemesis().healed()) return !sites.world.failure();
-  sites.replace_disks();
-  // A damaged broker may report a loss of metadata, which an operator has to confirm.
-  for (const Site site : {0u, 1u})
-    if (sites.judge.deeds.paused != site) resume_retention(sites.cluster(site));
-  return !sites.world.failure();
-}
-
-void judge_site(Sites& sites, Site site) {
-  Wait wait(sites.world, "site", 60_s);
-  while (std::optional<Missing> missing = sites.cluster(site).unsettled()) {
-    blame_site(sites, site, wait.see(*std::move(missing)));
-    if (!advance(sites)) break;
-  }
-  // The checker of a restored site knows only its old history.
-  if (sites.world.failure() || sites.judge.deeds.rewound == site) return;
-  const auto refuses = [&](uint32_t broker) { return sites.refuses_start(site, broker); };
-  for (const Violation& found : sites.inside(site).check_settled(sites.damaged(site), refuses))
-    blame_site(sites, site, found);
-}
-
-void sum_up(Sites& sites, const RunOptions& options, RunReport& report) {
-  World& world = sites.world;
-  report.violation = world.failure() ? world.failure() : world.lateness;
-  if (report.violation && !report.violation->at) report.violation->at = world.now();
-  report.acked = sites.judge.acknowledged();
-  report.commits =
-      static_cast<uint64_t>(std::ranges::count_if(sites.judge.commits, &Commit::is_acknowledged));
-  report.asides = sites.judge.reached;
-  for (const Site site : {0u, 1u}) {
-    report.elections += sites.inside(site).elections();
-    report.truncations += sites.inside(site).truncations();
-    report.repairs += sites.inside(site).repairs();
-    for (uint32_t i = 0; i < sites.cluster(site).broker_count(); ++i)
-      report.recoveries += world.incarnation(sites.cluster(site).broker(i)) - 1;
-  }
-  for (const FaultSyntax& row : fault_kinds())
-    if (const uint64_t n = sites.nemesis().took_effect(row.kind))
-      report.faults[std::string(row.name)] = n;
-  for (const Stop& stop : world.stops())
-    report.stops.push_back(fmt::format("{}: {}", world.name(stop.node), stop.why));
-  const TopicNames east(sites.cluster(0));
-  const TopicNames west(sites.cluster(1));
-  if (options.time_line)
-    report.time_line = time_line_of(
-        world.trace(), report.violation, options.shown,
-        [&](const std::string& text) { return west.replace_ids(east.replace_ids(text)); });
-  if (!report.violation || (options.recording != nullptr && !options.time_line)) return;
-  east.replace_ids(*report.violation);
-  west.replace_ids(*report.violation);
-}
-
-}  // namespace
-}  // namespace mirrors
 
 void run_mirrors(World& world, const Scenario& scenario, const RunSettings& settings,
                  const RunOptions& options, RunReport& report) {
   mirrors::Sites sites(world, scenario, settings);
   mirrors::Programs programs(sites);
   mirrors::Operator person(sites, programs);
-  Nemesis& nemesis = sites.nemesis();
-  nemesis.on_trigger = [&](const Fault& fault) { report.struck.push_back(fault.id); };
-  nemesis.on_model_fault = [&](const Fault& fault) {
-    fault.kind == KafkaFault::kMirror ? person.order(fault) : sites.strike(fault);
-  };
-  nemesis.release();
-  sites.spawn("sites/operator", [&](mirrors::Client& c) { (void)person.run(c); });
-  Wait wait(world, "two sites", 10_min, Instant{} + scenario.length);
-  while (sites.has_clients() && mirrors::advance(sites))
-    if (auto stuck = wait.see({"the clients of the two sites did not end"}))
-      sites.judge.blame(*std::move(stuck));
-  for (const mirrors::Site site : {0u, 1u})
-    if (!world.failure()) mirrors::judge_site(sites, site);
+  sites.begin(KafkaFault::kMirror, [&](const Fault& step) { person.order(step); }, report);
+  sites.spawn("sites/operator", [&](SiteClient& c) { (void)person.run(c); });
+  sites.await_clients();
+  for (const Site site : {kEast, kWest}) sites.judge_site(site);
   sites.judge.check_writes();
   report.sent = programs.sent();
-  mirrors::sum_up(sites, options, report);
+  report.acked = sites.judge.acknowledged();
+  report.commits = static_cast<uint64_t>(
+      std::ranges::count_if(sites.judge.commits, &mirrors::Commit::is_acknowledged));
+  report.asides = sites.judge.reached;
+  sites.sum_up(options, report);
 }
 
 }  // namespace taffrail::sim

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/note.h"
 #include "sim/kafka/themes/caching.h"
+#include "sim/kafka/themes/delays.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
@@ -114,21 +114,6 @@ bool add_mirror_turn(themes::Script& play, bool is_first) {
   return true;
 }
 
-void add_faults_at_mirror_notes(themes::Script& play, Instant from) {
-  using enum FaultKind;
-  std::vector<std::string_view> notes;
-  for (const NoteKind* kind : NoteKind::all())
-    if (kind->name().starts_with("mirror.")) notes.push_back(kind->name());
-  for (int64_t left = play.draws.draw_between(0, 4, "how many"); left > 0; --left) {
-    const FaultKind kind = play.one_of({kKill, kPowerCut, kIsolate, kPause, kHold, kHold});
-    Fault& fault = play.add(kind, play.ms(10, play.one_of({200, 1'500})));
-    fault.at = from + play.ms(0, (play.now - from).ms() * 3 / 4);
-    fault.when.emplace().note = notes.at(play.draws.draw(notes.size(), "which step"));
-    if (kind == kIsolate) fault.amount = 1;
-    if (kind != kHold && play.one_in(2)) fault.when->delay = play.ms(1, 20);
-  }
-}
-
 // Both clusters stay within their promises, so whatever is lost was lost by a mirror.
 void add_faults_of_sites(themes::Script& play, Tape& tape, Instant from, bool may_damage) {
   Scenario& s = play.s;
@@ -147,7 +132,7 @@ void add_faults_of_sites(themes::Script& play, Tape& tape, Instant from, bool ma
     const bool is_of_clock = f.kind == FaultKind::kClockJump || f.kind == FaultKind::kClockDrift;
     if (!is_of_clock || !s.stated.contains("mirror.tombstone_ms")) s.faults.push_back(f);
   }
-  add_faults_at_mirror_notes(play, from);
+  add_delays(s, from, {"mirror."});
   for (const FaultKind kind : {KafkaFault::kStop, KafkaFault::kLoseSite}) {
     if (!play.one_in(6)) continue;
     Fault& fault = play.add(kind, play.ms(1, 1'000));
@@ -193,9 +178,8 @@ bool is_gentle_to_mirrors(const Fault& fault) {
 
 }  // namespace
 
-// Seventeen seeds in twenty are small and not fragile.
 bool is_mirrored(uint64_t seed) {
-  return is_small(seed) && !is_fragile(seed) && mix64(seed, 114) % 17 < 2;
+  return is_small(seed) && !is_fragile(seed) && mix64(seed, 114) % 14 < 3;
 }
 
 bool has_mirrors(const Scenario& scenario) {
@@ -264,7 +248,9 @@ std::string why_sites_ignore(const Fault& fault, const Scenario& scenario) {
   const bool needs_two = fault.kind >= KafkaFault::kMirror && fault.kind <= KafkaFault::kLoseSite;
   if (!has_mirrors(scenario))
     return needs_two ? "there is no second cluster without the setting mirror.brokers" : "";
-  if (needs_two || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop) return {};
+  if (needs_two || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop ||
+      fault.kind == KafkaFault::kStutter)
+    return {};
   if (fault.kind == KafkaFault::kBucket && has_mirrors_with_buckets(scenario)) return {};
   return "this fault has no effect in a run with two clusters";
 }

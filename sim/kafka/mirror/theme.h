@@ -57,7 +57,7 @@ enum class MirrorStep : uint8_t {
   kMarker,
 };
 
-inline constexpr uint32_t kSeedsPerMirror = 10;
+inline constexpr uint32_t kSeedsPerMirror = 7;
 
 /// Whether Scenario::from_seed() gives mirror_scenario().
 bool is_mirrored(uint64_t seed);

@@ -96,7 +96,7 @@ Result<> Trial::alter_cluster(Site site, std::string_view config, const std::str
 }
 
 Result<> Trial::pause_cluster(bool is_paused) {
-  judge_.deeds.paused = is_paused ? std::optional(from_) : std::nullopt;
+  sites_.stays_paused = is_paused ? std::optional(from_) : std::nullopt;
   return alter_cluster(from_, kRetentionPausedConfig, is_paused ? "true" : "false");
 }
 
@@ -165,6 +165,7 @@ Result<> Trial::give_up_commit() {
     const size_t position = file->read_durable(0, file->size()).find(kKeyOfCommit);
     if (position != std::string::npos && disk.rot_at(path, position, 1, 1, c_.draws))
       log(from_).has_lost_commit = true;
+    sites_.losses(from_).note_damage(0, /*careful=*/false);
   }
   // The read makes the broker notice the damage.
   return insist("give up a marker", [&]() -> Result<> {

@@ -120,7 +120,7 @@ uint64_t Oracles::committed_records(std::string_view topic) {
 bool Oracles::has_open_transaction() {
   if (!is_checking()) return false;
   for (const auto& [key, log] : audit_->evidence().logs)
-    if (log.stable_at(Ledger::kEnd) < log.end_at(Ledger::kEnd)) return true;
+    if (log.stable_at(Ledger::kEnd).most < log.end_at(Ledger::kEnd)) return true;
   return false;
 }
 

@@ -18,7 +18,7 @@ Result<pipe::Outcome> key_by_partition(Task&, int32_t partition, client::Consume
 }
 
 bool has_open_transaction(const Ledger& log) {
-  return log.stable_at(Ledger::kEnd) < log.end_at(Ledger::kEnd);
+  return log.stable_at(Ledger::kEnd).most < log.end_at(Ledger::kEnd);
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ const Ledger& RegistryClients::ledger_of(std::string_view topic, int32_t partiti
 std::vector<LedgerRecord> RegistryClients::readable(std::string_view topic, int32_t partition,
                                                     bool committed_only) {
   const Ledger& log = ledger_of(topic, partition);
-  const Offset stable = log.stable_at(Ledger::kEnd);
+  const Offset stable = log.stable_at(Ledger::kEnd).most;
   std::vector<LedgerRecord> records;
   std::ranges::copy_if(log.records, std::back_inserter(records), [&](const LedgerRecord& record) {
     const LedgerBatch& batch = log.batches[record.batch];

@@ -15,19 +15,18 @@ Audit& Run::add_audit() {
                        scenario_.leader_return > 0 || settings_.on("group.needs_all_replicas"),
                    .draws_versions = settings_.on("clients.versions")});
   Audit& audit = *owned;
-  activities_.push_back(std::move(owned));
+  losses().listener = &audit;
+  add_in_full(std::move(owned));
   const WorkloadOptions& load = workload_.options();
   DrawnOptions options{load.replication_factor, load.operations, scenario_.length};
   if (settings_.on("clients.pipeline"))
     activities_.push_back(make_pipeline(cluster_, audit, options));
   options.operations *= settings_.get<uint32_t>("clients.pace");
-  if (settings_.on("clients.writes"))
-    activities_.push_back(make_drawn_writes(cluster_, audit, options));
+  if (settings_.on("clients.writes")) add_in_full(make_drawn_writes(cluster_, audit, options));
   if (settings_.on("clients.members"))
-    activities_.push_back(make_drawn_members(cluster_, audit, options, load.topic));
+    add_in_full(make_drawn_members(cluster_, audit, options, load.topic));
 
-  if (settings_.on("clients.reads"))
-    activities_.push_back(make_drawn_reads(cluster_, audit, options));
+  if (settings_.on("clients.reads")) add_in_full(make_drawn_reads(cluster_, audit, options));
   return audit;
 }
 

@@ -21,7 +21,7 @@ void Run::add_caching(Audit* audit) {
   if (has_queues(scenario_)) options.others.emplace_back(kJobsTopic);
   if (settings_.on("queues.dead_letters")) options.others.emplace_back(kDeadJobsTopic);
   activities_.push_back(
-      make_caching(cluster_, ledger(), workload_.history(), audit, std::move(options)));
+      make_caching(cluster_, losses(), workload_.history(), audit, std::move(options)));
 }
 
 }  // namespace taffrail::sim

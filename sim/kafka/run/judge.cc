@@ -5,6 +5,7 @@
 
 #include "base/internal_topics.h"
 #include "consensus/driver/counts.h"
+#include "controller/controller.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/checkers/group_replicas.h"
@@ -26,6 +27,14 @@ bool is_inexcusable(const Violation& violation) {
   constexpr std::string_view kNames[] = {
       "I-S1", "I-S8", "I-D5", "phantom", "early-read", "int-nonmonotonic-poll", "I-A3", "I-A4"};
   return std::ranges::count(kNames, violation.invariant) > 0;
+}
+
+bool has_gaps_in(std::string_view name, const SimCluster& cluster, const LossJudge& losses) {
+  const Controller* newest = cluster.newest_controller();
+  const TopicRecord* topic = newest == nullptr ? nullptr : newest->image().find_topic(name);
+  for (int32_t p = 0; topic != nullptr && p < std::ssize(topic->partitions); ++p)
+    if (losses.has_gaps({topic->id, p})) return true;
+  return false;
 }
 
 void add_to(std::vector<Violation>& all, const std::vector<Violation>& more) {
@@ -52,7 +61,7 @@ std::optional<Violation> Run::look() {
   if (retirements_)
     if (auto found = retirements_->check_now()) return found;
   for (const auto& activity : activities_)
-    if (auto found = activity->look(); found && !is_excused(*found)) return found;
+    if (auto found = activity->look(); found && !is_excused(*found, *activity)) return found;
   return std::nullopt;
 }
 
@@ -62,9 +71,7 @@ std::optional<Violation> Run::check_trims() {
     const std::optional<uint32_t> leader = key ? cluster_.leader_of(*key) : std::nullopt;
     if (!leader) continue;
     const Log& log = cluster_.replica(*leader, *key)->log();
-    // Retention has counted the batches that were lost afterwards.
-    const ByteCount size = log.size_bytes() + ledger().bytes_lost(*key);
-    if (auto wrong = workload_.trims().check(p, log.start_offset(), size))
+    if (auto wrong = workload_.trims().check(p, log.start_offset(), log.size_bytes()))
       return in_partition(*wrong, key->text());
   }
   return std::nullopt;
@@ -92,17 +99,18 @@ bool Run::await(Wait wait, const std::function<std::optional<Missing>()>& goal) 
   return !failed();
 }
 
-bool Run::is_excused(const Violation& violation) {
-  // Lost metadata leaves strays, which the ledger judges.
-  if (violation.invariant == "I-M20" && violation.title == "no strays")
-    return ledger().ends_lost(kMetadataPartition) > 0;
-  // A snapshot holds the queues, and may be lost although no entry is.
-  const bool has_lost =
-      ledger().lost_count() > 0 || (violation.invariant == "I-Q7" && ledger().has_gaps(kJobsTopic));
-  // All clients that run beside the bookkeeper read the ledger.
-  if (!has_lost || settings_.on("clients.books") || is_inexcusable(violation)) return false;
+bool Run::is_excused(const Violation& violation, std::string_view topic) {
+  const bool has_lost = topic.empty() ? losses().count() > 0 : losses().has_lost(topic);
+  if (!has_lost || is_inexcusable(violation)) return false;
   ++excused_;
   return true;
+}
+
+bool Run::is_excused(const Violation& violation, const Activity& by) {
+  // Lost metadata leaves strays, which have to stay.
+  if (violation.invariant == "I-M20" && violation.title == "no strays")
+    return losses().has_lost(kMetadataPartition);
+  return std::ranges::count(judged_in_full_, &by) == 0 && is_excused(violation);
 }
 
 void Run::conclude(std::vector<Violation> found) {
@@ -113,28 +121,31 @@ void Run::conclude(std::vector<Violation> found) {
 
 void Run::judge() {
   if (failed()) return;
-  ledger().survey();
-  std::vector<Violation> found =
-      inside_.check_settled(damaged_, [&](uint32_t i) { return refuses_start(i); });
-  add_to(found, ledger()
-                    .without_losses(workload_.history(), workload_.options().topic)
-                    .check(/*complete=*/!unavailable_));
-  add_to(found, ledger().check_strays());
-  if (!unavailable_) add_to(found, check_trims());
+  losses().survey();
+  std::vector<Violation> found = inside_.check_settled(
+      losses().damaged(), [&](uint32_t i) { return repairer_.refuses_start(i); });
+  repairer_.leave();
+  add_to(found, losses().check_settled(settings_.get("upgrade.from_level") < 0));
+  const auto add_unless = [&](const std::vector<Violation>& more, const auto& about) {
+    for (const Violation& wrong : more)
+      if (!is_excused(wrong, about)) found.push_back(wrong);
+  };
+  std::vector<Violation> of_topic = workload_.history().check(/*complete=*/!unavailable_);
+  if (!unavailable_) add_to(of_topic, check_trims());
+  add_unless(of_topic, workload_.options().topic);
   std::vector<Violation> of_others;
   add_to(of_others, workload_.lost_setting());
   group_.expect_expiry(clock_spread());
   for (Violation& wrong : group_.history().check())
     of_others.push_back(std::move(wrong).about(subject::group(GroupWorkloadOptions().group)));
-  for (const auto& activity : activities_) add_to(of_others, activity->judge());
   add_to(of_others, group_.false_count());
-  std::erase_if(of_others, [this](const Violation& violation) { return is_excused(violation); });
-  add_to(found, of_others);
+  add_unless(of_others, std::string_view());
+  for (const auto& activity : activities_) add_unless(activity->judge(), *activity);
   if (settings_.on("clients.books") || scenario_.members > 0 || scenario_.transactions > 0 ||
       has_drawn_groups(scenario_)) {
     const GroupReplicas replicas =
         check_group_replicas(cluster_, inside_.applied(), drawn_.offsets_retention);
-    if (!ledger().has_gaps(kOffsetsTopic)) add_to(found, replicas.violations);
+    if (!has_gaps_in(kOffsetsTopic, cluster_, losses())) add_to(found, replicas.violations);
     report_.expired = replicas.expired;
   }
   // A connection stays for a while if its close was lost, or if its group was not asked to finish.
@@ -145,7 +156,7 @@ void Run::judge() {
   if (closes_arrive && !no_topic_ && !unavailable_ && (group_finished_ || scenario_.members == 0)) {
     // Brokers that validate records are clients of each other, and stay connected.
     if (!settings_.on("registry.validation")) add_to(found, inside_.check_left_behind());
-    add_to(found, inside_.check_reclaimed(damaged_));
+    add_to(found, inside_.check_reclaimed(losses().damaged()));
   }
   conclude(std::move(found));
 }
@@ -155,7 +166,7 @@ void Run::excuse_verdict() {
   if (!failed() || world_.failure() || is_inexcusable(*report_.violation)) return;
   if (inside_.follows_from_lie(*report_.violation))
     ++report_.lies;
-  else if (!ledger().is_cluster_lost())
+  else if (!losses().is_cluster_lost())
     return;
   report_.all_violations.clear();
   report_.violation.reset();
@@ -192,10 +203,11 @@ void Run::sum_up(const RunOptions& options) {
   for (const FaultSyntax& row : fault_kinds())
     if (const uint64_t n = nemesis_.took_effect(row.kind))
       report_.faults[std::string(row.name)] = n;
+  repairer_.sum_up(report_);
   report_.asides = {{"quotas set", workload_.quotas_set()},
-                    {"operator's word", workload_.gone_without() + unclean_starts_},
-                    {"entries lost", ledger().lost_count()},
-                    {"excused: the cluster is lost", ledger().is_cluster_lost() ? 1 : 0},
+                    {"operator's word", report_.waiting},
+                    {"entries lost", losses().count()},
+                    {"excused: the cluster is lost", losses().is_cluster_lost() ? 1 : 0},
                     {"excused: a disk lied", report_.lies},
                     {"excused: other clients after a loss", excused_},
                     {"excused: too few brokers", no_topic_ ? 1 : 0},

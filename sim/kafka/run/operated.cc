@@ -3,11 +3,9 @@
 #include <algorithm>
 
 #include "admin/health/health.h"
-#include "controller/configs/setting_keys.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"
-#include "sim/kafka/drills/drills.h"
 #include "sim/kafka/operator/operator.h"
 #include "sim/kafka/operator/strays.h"
 #include "sim/kafka/run/run.h"
@@ -40,7 +38,7 @@ std::vector<PartitionKey> groups_to_take_over(SimCluster& cluster, uint32_t brok
 // The operator finishes first, so that the cluster no longer changes under the others.
 void Run::add_operator() {
   if (!settings_.on("states") && !scenario_.has(KafkaFault::kAdminister)) return;
-  auto watch = std::make_unique<StateWatch>(cluster_, inside_.applied(), ledger());
+  auto watch = std::make_unique<StateWatch>(cluster_, inside_.applied(), losses());
   const MetadataStates& states = watch->metadata();
   activities_.push_back(std::move(watch));
   if (!scenario_.has(KafkaFault::kAdminister) || scenario_.brokers > kOperatorBrokersMax) return;
@@ -51,11 +49,6 @@ void Run::add_operator() {
                      may_reshape(scenario_), may_restore(scenario_), has_logins(scenario_),
                      keyring_ && settings_.on("clients.access"),
                      [this](const Fault& step) { strike(step); }}));
-}
-
-void Run::keep_resuming_retention() {
-  resume_retention(cluster_);
-  world_.after(200_ms, [this] { keep_resuming_retention(); });
 }
 
 void Run::operate(const std::function<void(Task&, client::Cluster&)>& work) {
@@ -88,37 +81,11 @@ void Run::rotate_leaders() {
     if (!failed() && settings_.on("audit"))
       operate([&](Task& task, client::Cluster& view) { read_everything_at(task, view, id); });
   }
-  if (failed()) return;
-  last_remedy_ = world_.now();
-  auto why = cluster_.await_settled(30_s, nemesis_.core());
-  // A leader reads what it had only stored, and may so find damage for which it asks for a new
-  // disk.
-  for (uint32_t i = 0; why && i < cluster_.broker_count(); ++i) {
-    if (!needs_new_disk(i)) continue;
-    replace_disk(i);
-    why = cluster_.await_settled(30_s, nemesis_.core());
-  }
-  if (why) require_settled("after the rotation", nemesis_.core());
+  if (!failed()) require_settled("after the rotation", nemesis_.core());
 }
 
-// The table of findings in the manual says what to do. The others have to end by themselves.
-void Run::act_on(const admin::Finding& finding) {
-  for (uint32_t i = 0; i < cluster_.broker_count(); ++i) {
-    // The path of a directory may follow the node's id.
-    if (!(finding.where + " ").contains(fmt::format(" {} ", i + 1))) continue;
-    if (finding.what.ends_with(" away") && needs_new_disk(i)) {
-      replace_disk(i);
-      // Its last stop asks for a new disk until it serves.
-      (void)world_.run_until([&] { return cluster_.serving(i); }, 20_s);
-    }
-    if (const auto directory = cluster_.failed_directory(i);
-        directory && finding.what == "directory failed")
-      replace_disk(i, directory);
-  }
-  if (finding.what == "stray logs") operate(purge_strays);
-}
-
-// The last reader and the oracles come afterwards, and so show whether the advice has done harm.
+// The repairer follows the advice about disks, and all other findings but strays have to end by
+// themselves. The last reader and the oracles then show whether the advice has done harm.
 void Run::follow_health() {
   if (!settings_.on("end.health") || unavailable_ || no_topic_) return;
   for (Wait wait(world_, "health", 60_s); check(); run_checked(500_ms)) {
@@ -130,10 +97,10 @@ void Run::follow_health() {
         health ? health->findings.all
                : std::vector<admin::Finding>{{"check failed", "", health.error().text()}};
     // A raw client still plays a broker of another cluster.
-    // The strays of lost metadata are the only copies, and the ledger requires them to stay.
+    // The strays of lost metadata are the only copies, and have to stay.
     std::erase_if(problems, [&](const admin::Finding& found) {
       return !found.wrong || (found.what == "second cluster" && scenario_.raw_clients) ||
-             (found.what == "stray logs" && ledger().is_beyond_promise(kMetadataPartition));
+             (found.what == "stray logs" && losses().is_beyond_promise(kMetadataPartition));
     });
     if (problems.empty()) return;
     const admin::Finding& first = problems.front();
@@ -141,7 +108,8 @@ void Run::follow_health() {
         "useless-advice", "although its advice was followed, health reports \"{}\" for {}: {}",
         first.what, first.where, first.why);
     if (auto stuck = wait.see({left, problems.size()})) return blame(std::move(stuck));
-    for (const admin::Finding& problem : problems) act_on(problem);
+    if (std::ranges::count(problems, "stray logs", &admin::Finding::what) > 0)
+      operate(purge_strays);
   }
 }
 

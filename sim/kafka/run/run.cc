@@ -72,6 +72,17 @@ Duration time_on_link(const Knobs& knobs, ByteCount size) {
          1_s * static_cast<int64_t>(size) / static_cast<int64_t>(knobs.net.bytes_per_second);
 }
 
+std::vector<Duration> short_timers(const NodeConfig& config) {
+  std::vector<Duration> timers{config.producer_expiration,
+                               config.server.idle_max,
+                               config.transactions.id_expiration,
+                               config.groups.offsets_retention,
+                               config.groups.consumer_session_timeout,
+                               config.groups.share.queue.lock_duration};
+  std::erase_if(timers, [](Duration timer) { return timer > 3_s; });
+  return timers;
+}
+
 std::optional<Violation> unmet_expectation(const Scenario& scenario, const RunReport& report,
                                            const World& world) {
   for (const auto& [name, above] : scenario.expected) {
@@ -124,6 +135,10 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   report.events += drills.events;
   report.reached = report.faults;
   report.reached.merge(drills.reached);
+  for (const Fault& fault : scenario.faults)
+    if (fault.when && fault.when->note.starts_with("fallback.") &&
+        std::ranges::count(report.struck, fault.id) > 0)
+      ++report.reached["faults at " + fault.when->note];
   report.reached.insert(report.asides.begin(), report.asides.end());
   report.reached.insert({{"elections", report.elections},
                          {"truncations", report.truncations},
@@ -147,11 +162,13 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
       gateways_(add_gateway_machines()),
       nemesis_(world, all_machines(), scenario.faults, {.servers = scenario.brokers}),
       inside_(cluster_),
+      repairer_(
+          cluster_, losses(), cluster_.last_client(), [this] { return as_operator(); },
+          drawn_.options.config.raft.election_max),
       watch_(cluster_),
       workload_(cluster_, draw_workload(scenario, settings)),
       strikes_(cluster_, nemesis_, workload_.options().topic),
-      group_(cluster_, draw_group(scenario, settings, drawn_, workload_)),
-      damaged_(scenario.brokers) {
+      group_(cluster_, draw_group(scenario, settings, drawn_, workload_)) {
   for (const Fault& fault : scenario.faults)
     if (!fault.waits()) add_known_fault(fault);
   nemesis_.on_trigger = [this](const Fault& fault) {
@@ -165,7 +182,9 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
     finish_upgrade();
     restart_gateways();
   };
-  strikes_.on_damage = [this](uint32_t broker) { note_damage(broker, strikes_.beyond_promise()); };
+  strikes_.on_damage = [this](uint32_t broker) {
+    losses().note_damage(broker, /*careful=*/!strikes_.beyond_promise());
+  };
   nemesis_.leaves = [](const Stop& stop) { return SimCluster::left(stop); };
   inside_.calm = [this](const PartitionKey& key, Instant now) { return is_calm(key, now); };
   inside_.only_fills_a_disk = scenario.within_promise && scenario.faults.size() == 2 &&
@@ -176,9 +195,15 @@ Run::Run(World& world, const Scenario& scenario, const RunSettings& settings, Ru
   };
   if (scenario.has(KafkaFault::kRetire) && std::ranges::all_of(scenario.faults, is_plain))
     retirements_.emplace(cluster_);
+  if (settings.on("clients.timers")) cluster_.client_timers = short_timers(drawn_.options.config);
   add_activities();
   add_operator();
-  keep_ledger();
+  losses().begin();
+}
+
+void Run::add_in_full(std::unique_ptr<Activity> activity) {
+  judged_in_full_.push_back(activity.get());
+  activities_.push_back(std::move(activity));
 }
 
 void Run::add_activities() {
@@ -189,8 +214,16 @@ void Run::add_activities() {
         make_upgrade(cluster_, nemesis_, inside_.applied(), level, scenario_.length));
   // It comes next, so that no replica moves while the others finish.
   if (settings_.on("balance")) activities_.push_back(make_balancing(cluster_, scenario_));
-  activities_.push_back(make_placement(cluster_, settings_, load.topic, scenario_.length));
-  Audit* audit = settings_.on("audit") ? &add_audit() : nullptr;
+  add_in_full(make_placement(cluster_, settings_, load.topic, scenario_.length));
+  const auto work = settings_.get<ClerkWork>("clients.clerk");
+  // The audit is the only judge of what clients are told after a loss.
+  const auto may_destroy = [this](FaultKind kind) {
+    return (Profile::damages(kind) && !scenario_.within_promise) || kind == KafkaFault::kRuin ||
+           kind == KafkaFault::kAmbush;
+  };
+  const bool may_lose = settings_.on("clients.books") || work != ClerkWork::kNone ||
+                        std::ranges::any_of(scenario_.faults, may_destroy, &Fault::kind);
+  Audit* audit = settings_.on("audit") || may_lose ? &add_audit() : nullptr;
   if (settings_.on("topic.write_caching")) add_caching(audit);
   if (keyring_) add_security();
   if (!gateways_.empty()) add_gateways();
@@ -202,11 +235,10 @@ void Run::add_activities() {
         cluster_, inside_.applied(),
         {load.replication_factor, load.operations, load.spread, scenario_.transactions > 0}));
   if (settings_.on("clients.books"))
-    activities_.push_back(
-        make_bookkeeper(cluster_, ledger(), load.replication_factor, scenario_.length));
-  if (const auto work = settings_.get<ClerkWork>("clients.clerk"); work != ClerkWork::kNone)
-    activities_.push_back(
-        make_clerk(cluster_, ledger(), work, load.replication_factor, scenario_.length));
+    add_in_full(make_bookkeeper(cluster_, losses(), load.replication_factor, scenario_.length));
+  if (work != ClerkWork::kNone)
+    add_in_full(
+        make_clerk(cluster_, losses(), *audit, work, load.replication_factor, scenario_.length));
   if (const auto keepers = settings_.get<uint32_t>("archive.keepers"))
     activities_.push_back(make_archivist(cluster_, keepers));
   if (settings_.on("clients.stuck")) activities_.push_back(make_stuck(cluster_, scenario_));
@@ -239,7 +271,7 @@ void Run::add_activities() {
     activities_.push_back(make_orphan(cluster_, copies));
 
   add_queues();
-  activities_.push_back(make_absence_watch(cluster_, scenario_.faults));
+  add_in_full(make_absence_watch(cluster_, scenario_.faults));
   const auto has_any = [this](std::initializer_list<FaultKind> kinds) {
     return std::ranges::any_of(kinds, [this](FaultKind kind) { return scenario_.has(kind); });
   };
@@ -253,15 +285,16 @@ void Run::add_activities() {
     activities_.push_back(make_inspector(cluster_, scenario_));
   if (std::ranges::any_of(scenario_.faults, changes_inherited, &Fault::kind))
     activities_.push_back(make_inheritor(cluster_, copies, scenario_.length));
-  activities_.push_back(make_trash_watch(cluster_));
-  activities_.push_back(make_dispute_watch(cluster_));
-  activities_.push_back(make_lane_watch(cluster_, scenario_));
+  add_in_full(make_trash_watch(cluster_));
+  add_in_full(make_dispute_watch(cluster_));
+  add_in_full(make_lane_watch(cluster_, scenario_));
 }
 
 void Run::trouble() {
   if (scenario_.directories > 1) watch_directories(settings_.on("operator.replaces_disks_early"));
   nemesis_.release();
-  keep_resuming_retention();
+  keep_restoring_metadata();
+  if (settings_.on("operator.repairs_early")) repairer_.attend();
   if (keyring_) grant_rights();
   workload_.start();
   if (scenario_.members > 0) group_.start();

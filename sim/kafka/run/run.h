@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "admin/health/findings.h"
 #include "sim/faults/nemesis.h"
 #include "sim/kafka/aimed/strikes.h"
 #include "sim/kafka/checkers/white_box.h"
 #include "sim/kafka/run/draw.h"
+#include "sim/kafka/run/repairer.h"
 #include "sim/kafka/wait.h"
 #include "sim/kafka/watches/cluster_watch.h"
 #include "sim/kafka/watches/retirement_watch.h"
@@ -48,6 +48,8 @@ class Run {
  private:
   // run.cc
   void add_activities();
+  /// Adds an activity whose verdicts hold after a loss too.
+  void add_in_full(std::unique_ptr<Activity> activity);
   std::optional<uint32_t> leader_of(int64_t partition) const;
   void redraw_shards(uint32_t broker);
   void change_cluster(const Fault& fault);
@@ -71,6 +73,7 @@ class Run {
   // secured.cc
   std::shared_ptr<Keyring> make_keyring() const;
   ClusterOptions cluster_options() const;
+  client::ClusterOptions as_operator() const;
   void add_security();
   void grant_rights();
 
@@ -83,37 +86,19 @@ class Run {
 
   // operated.cc
   void add_operator();
-  void keep_resuming_retention();
   /// Runs the world until the operator has done `work`.
   void operate(const std::function<void(Task&, client::Cluster&)>& work);
   void rotate_leaders();
-  void act_on(const admin::Finding& finding);
   void follow_health();
 
   // heal.cc
-  void await_writers();
-  void await_cluster();
-  /// The brokers have to settle, in a time that counts from the operator's last remedy.
-  bool require_settled(std::string_view name, const std::vector<NodeId>& who);
-  void replace_disk(uint32_t broker, std::optional<uint32_t> directory = {});
-  bool refuses_start(uint32_t broker) const;
-  bool needs_new_disk(uint32_t broker) const;
-  bool needs_operator() const;
-  /// The numbers of the brokers among `nodes`, ascending.
-  std::vector<uint32_t> brokers_among(const std::vector<NodeId>& nodes) const;
-
-  // losses.cc
-  LossLedger& ledger() { return inside_.ledger(); }
-  void keep_ledger();
-  void note_damage(uint32_t broker, bool beyond_promise);
+  LossJudge& losses() { return inside_.losses(); }
   void foresee_damage(const Fault& fault);
   void strike_ruin(const Fault& fault);
-  client::ClusterOptions as_operator() const;
-  void repair_losses();
-  void watch_holes();
-  void accept_loss(const std::vector<NodeId>& survivors);
-  void start_uncleanly(const std::vector<uint32_t>& brokers);
-  void restore_metadata();
+  void keep_restoring_metadata();
+  bool require_settled(std::string_view name, const std::vector<NodeId>& who);
+  /// The numbers of the brokers among `nodes`, ascending.
+  std::vector<uint32_t> brokers_among(const std::vector<NodeId>& nodes) const;
 
   // settle.cc
   void finish_group();
@@ -131,8 +116,10 @@ class Run {
   /// Runs the cheap checks during the wait, and blames its failure. False if the run has failed.
   bool await(Wait wait, const std::function<std::optional<Missing>()>& goal);
   void conclude(std::vector<Violation> found);
-  /// Whether to drop the verdict of an oracle that does not read the ledger. Counts the excuse.
-  bool is_excused(const Violation& violation);
+  /// Whether to drop the verdict of an oracle that presumes that nothing is lost, or nothing of
+  /// `topic`. Counts the excuse.
+  bool is_excused(const Violation& violation, std::string_view topic = {});
+  bool is_excused(const Violation& violation, const Activity& by);
   void excuse_verdict();
   std::optional<Violation> look();
   std::optional<Violation> check_trims();
@@ -149,26 +136,24 @@ class Run {
   const std::vector<NodeId> gateways_;
   Nemesis nemesis_;
   WhiteBox inside_;
+  Repairer repairer_;
   ClusterWatch watch_;
   std::optional<RetirementWatch> retirements_;  ///< Only where links and disks work.
   Workload workload_;
   Strikes strikes_;
   std::vector<std::unique_ptr<Activity>> activities_;
+  std::vector<const Activity*> judged_in_full_;
   GroupWorkload group_;
 
   /// The faults whose time and nodes are known. One that waits is added when it strikes.
   std::vector<Fault> known_faults_;
-  std::vector<bool> damaged_;  ///< By broker: a fault damages its disk.
   /// The least and the most that a broker's wall clock was ahead of the world, in ms.
   std::optional<std::pair<int64_t, int64_t>> clock_offsets_;
-  bool no_topic_ = false;         ///< Too few brokers were left to create it.
-  bool unavailable_ = false;      ///< Too few brokers were left to found the cluster.
-  size_t losses_paused_for_ = 0;  ///< The metadata's losses when retention was last seen paused.
-  Instant last_remedy_{};         ///< Or the time at which the operator began to look for one.
+  bool no_topic_ = false;     ///< Too few brokers were left to create it.
+  bool unavailable_ = false;  ///< Too few brokers were left to found the cluster.
   uint64_t excused_ = 0;
   bool group_finished_ = false;
   bool rights_granted_ = false;  ///< The clients run as a user with rules, not as the super user.
-  uint64_t unclean_starts_ = 0;
 };
 
 }  // namespace taffrail::sim

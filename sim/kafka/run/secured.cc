@@ -24,6 +24,14 @@ ClusterOptions Run::cluster_options() const {
   return options;
 }
 
+client::ClusterOptions Run::as_operator() const {
+  client::ClusterOptions options = cluster_.bootstrap();
+  // A rule that denies all users would hide topics from the ordinary clients' user.
+  if (keyring_) options.connection.security = keyring_->super_user();
+  options.connection.salted_password = nullptr;
+  return options;
+}
+
 void Run::add_security() {
   auto owned = std::make_unique<SecretWatch>(cluster_, keyring_->options());
   SecretWatch& secrets = *owned;

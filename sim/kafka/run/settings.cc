@@ -380,6 +380,10 @@ constexpr RunSetting kRunSettings[] = {
     // The operator replaces a failed data directory before the cluster has healed.
     switch_setting("operator.replaces_disks_early",
                    [](const Scenario& s) { return s.directories > 1; }),
+    // Some pauses of the clients end at about the same time as a timer of the brokers.
+    switch_setting("clients.timers"),
+    // The operator also takes the other remedies of the manual while faults still strike.
+    switch_setting("operator.repairs_early"),
     // The brokers start with this limit on their level of formats; -1: they have none.
     number_setting("upgrade.from_level", -1, -1, 4, may_be_upgraded),
     // After the heal each replica leads in turn, and the operator follows the advice of health.

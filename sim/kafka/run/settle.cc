@@ -49,9 +49,10 @@ void Run::settle() {
   for (const auto& activity : activities_) {
     if (failed() || no_topic_ || unavailable_) break;
     const bool was_late = world_.lateness.has_value();
-    if (auto found = activity->finish(); check() && found && !is_excused(*found))
+    if (auto found = activity->finish(); check() && found && !is_excused(*found, *activity))
       blame(std::move(found));
-    if (!was_late && world_.lateness && is_excused(*world_.lateness)) world_.lateness.reset();
+    if (!was_late && world_.lateness && is_excused(*world_.lateness, *activity))
+      world_.lateness.reset();
   }
   await_scrub();
   lose_majority();
@@ -79,7 +80,8 @@ void Run::finish_group() {
 void Run::await_scrub() {
   const NodeConfig& config = drawn_.options.config;
   const Duration scrubbed = config.scrub_round * 2 + config.housekeeping_interval * 2 + 2_s;
-  if (failed() || unavailable_ || scrubbed > 20_s || std::ranges::count(damaged_, true) == 0)
+  if (failed() || unavailable_ || scrubbed > 20_s ||
+      std::ranges::count(losses().damaged(), true) == 0)
     return;
   const auto starts = [&](uint32_t i) { return world_.incarnation(cluster_.broker(i)); };
   std::vector<uint64_t> starts_before;
@@ -87,7 +89,7 @@ void Run::await_scrub() {
   run_checked(scrubbed);
   // The operator may restart a broker meanwhile. It then forgets what it had found, and its new
   // scrub has had less than two rounds.
-  std::vector<bool> finished = damaged_;
+  std::vector<bool> finished = losses().damaged();
   for (uint32_t i = 0; i < starts_before.size(); ++i)
     if (starts(i) != starts_before[i]) finished[i] = false;
   blame(inside_.check_scrubbed(finished));
@@ -103,7 +105,7 @@ void Run::lose_majority() {
   const uint32_t away = (victim + settings_.get<uint32_t>("end.lost_majority_away")) % 3;
   const uint32_t third = 3 - victim - away;
   const auto is_fit = [&](uint32_t i) {
-    return cluster_.serving(i) && !cluster_.left(i) && !damaged_[i];
+    return cluster_.serving(i) && !cluster_.left(i) && !losses().damaged()[i];
   };
   const auto are_fit = [&] { return is_fit(victim) && is_fit(away) && is_fit(third); };
   // The operator's word has to be true. Otherwise the absent broker returns with committed entries
@@ -128,15 +130,16 @@ void Run::lose_majority() {
     if (std::ranges::any_of(cluster_.node(i)->partitions(), has_few_voters)) return;
 
   const std::vector<NodeId> survivors{cluster_.broker(victim), cluster_.broker(third)};
-  damaged_[victim] = true;
+  losses().note_damage(victim, /*careful=*/true);
   world_.power_cut(cluster_.broker(away));
   world_.power_cut(survivors[1]);
   cut_power_and_rot_ends(cluster_, world_, victim);
   for (const NodeId node : survivors) world_.restart(node);
-  accept_loss(survivors);
-  ledger().write_off({});
+  repairer_.attend({away});
+  require_settled("accepted loss", survivors);
+  repairer_.attend();
   world_.restart(cluster_.broker(away));
-  if (!failed()) blame(cluster_.settle("return after an accepted loss", nemesis_.core()));
+  if (!failed()) require_settled("return after an accepted loss", nemesis_.core());
 }
 
 // A broker that is gone for good stays in sync for a while, and holds a return up until then.

@@ -142,7 +142,9 @@ void Run::split_history() {
   std::optional<Violation> wrong = split.restart_victim();
   if (!wrong) wrong = split.await_report(**altered);
   // Earlier damage to both copies of the identity shows only at this start.
-  blame(needs_new_disk(split.victim) ? world_.failure() : wrong);
+  const bool needs_disk = losses().damaged()[split.victim] && !cluster_.serving(split.victim) &&
+                          repairer_.refuses_start(split.victim);
+  blame(needs_disk ? world_.failure() : wrong);
 }
 
 }  // namespace taffrail::sim

@@ -16,8 +16,6 @@ void add_audited_clients(Scenario& scenario) {
 }
 
 void add_audited_clients(Scenario& scenario, const char* main) {
-  // Beyond the promise, committed logs may be lost, and the audit would have nothing to go by.
-  if (scenario.run == RunKind::kAny) return;
   Trace unused;
   Tape tape(scenario.seed, unused);
   Stream& draws = tape.stream({.kind = StreamKind::kKnobs, .name = "audited clients"});

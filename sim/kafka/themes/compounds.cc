@@ -5,6 +5,8 @@
 #include "sim/kafka/operator/operator.h"
 #include "sim/kafka/run/settings.h"
 #include "sim/kafka/themes/clients.h"
+#include "sim/kafka/themes/delays.h"
+#include "sim/kafka/themes/fallbacks.h"
 #include "sim/kafka/themes/fault_draws.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
@@ -35,22 +37,11 @@ class CompoundDraws : public FaultDraws {
   }
   Duration within(Duration most) { return 1_us * draws_.draw_between(0, most.ns / 1'000, "when"); }
   Instant some_time() { return Instant{} + 1'500_ms + within(s_.length - 2'000_ms); }
-  Duration near_a_timeout(const RunSettings& set);
   Trigger any_step();
   int64_t any_log();
   bool prepare_restore();
   void add(FaultKind kind, Instant at, Duration length, const Trigger& when, uint32_t spared);
 };
-
-// A fault matters most if it ends just before a timeout, or just after it.
-Duration CompoundDraws::near_a_timeout(const RunSettings& set) {
-  const Duration election = set.time("raft.election_timeout");
-  const Duration commit =
-      set.time("disk.sync") + set.time("disk.sync_jitter") + set.time("net.latency") * 4;
-  const Duration timeout = one_of({commit, election / 3, election, election * 2, election * 2,
-                                   std::min(set.time("broker.replica_lag"), 2_s)});
-  return timeout * 6 / 10 + within(timeout);
-}
 
 Trigger CompoundDraws::any_step() {
   std::vector<const char*> parts{"*", "*", "raft.*", "partition.*", "wal.*", "log.*"};
@@ -96,7 +87,7 @@ void CompoundDraws::add_compounds() {
   if (!one_in(3))
     std::erase_if(s_.faults, [](const Fault& f) {
       return f.at > Instant{} + 1_s && !is_of_model(f.kind) && !Profile::damages(f.kind) &&
-             f.kind != kHeal && f.kind != kHealCore;
+             !f.heals();
     });
   const RunSettings set(s_);
   const FaultKind window =
@@ -114,27 +105,34 @@ void CompoundDraws::add_compounds() {
     const auto spared =
         static_cast<uint32_t>(has_link ? draws_.draw(s_.brokers, "the other end") : s_.brokers);
     if (one_in(2)) step = any_step();
-    const Duration open = near_a_timeout(set);
+    const Duration open = near_a_timeout(set, draws_);
     add(window, at, open, step, spared);
     Trigger later = step;
     const int64_t fraction = one_of({1, 1, 10});
     later.delay = within(open / fraction);
-    const Duration down = near_a_timeout(set);
+    const Duration down = near_a_timeout(set, draws_);
     add(blow, at, down, later, spared);
     if (!one_in(3)) continue;
-    const Duration recovery = near_a_timeout(set);
+    const Duration recovery = near_a_timeout(set, draws_);
     later.delay = later.delay + down + within(recovery);
     add(one_of({kPowerCut, kPowerCutAll, kKill}), at, 10_ms, later, spared);
   }
 }
 
-// A mild fault that comes very often meets a short window sooner than a few hard ones do.
 void CompoundDraws::add_repetitions() {
   using enum FaultKind;
   const Instant from = Instant{} + 1_s;
-  if (one_in(3))
-    s_.faults.push_back(
-        {next_id_++, KafkaFault::kStutter, from, s_.length - 1_s, {}, one_of({10, 50, 150})});
+  // A producer's next batch then arrives between the decision to forget it and the commit of that.
+  for (uint32_t count = 1; count <= 3 && s_.stated.contains("clients.timers") &&
+                           RunSettings(s_).on("limits.producer_ms");
+       ++count)
+    s_.faults.push_back({next_id_++,
+                         kStuckSync,
+                         from,
+                         20_ms + within(300_ms),
+                         {},
+                         0,
+                         Trigger{"partition.propose_expiry", count * count}});
   if (one_in(6)) {
     const int64_t log = any_log();
     for (Instant at = from; at < Instant{} + s_.length; at = at + 50_ms + within(s_.length / 12))
@@ -218,7 +216,8 @@ void CompoundDraws::add_settings() {
     s_.stated["storage.flush_bytes"] = 512;
     set("disk.read_jitter", 2, (5_ms).ns, (30_ms).ns);
   }
-  set("limits.producer_ms", 4, 300, 2'000);
+  set("clients.timers", 2, 1, 1);
+  set("limits.producer_ms", s_.stated.contains("clients.timers") ? 2 : 4, 40, one_of({300, 2'000}));
   s_.stated["group.no_counter"] = one_in(3) ? 0 : 1;
   set("limits.slow_disk_ms", 6, 400, 1'000);
   set("limits.idle_ms", 12, 1'500, 4'000);
@@ -237,6 +236,8 @@ void add_cooperation(Scenario& scenario) {
   plan.add_settings();
   if (plan.one_in(2)) plan.add_compounds();
   plan.add_repetitions();
+  add_delays(scenario, Instant{} + 1_s);
+  add_fallback(scenario, Instant{} + 1'500_ms);
 }
 
 // Beyond the promise, the metadata may lose what the operator was told.

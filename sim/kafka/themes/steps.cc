@@ -48,7 +48,7 @@ bool is_step_of(std::string_view note, StepsOf part, const Scenario& s) {
     return std::ranges::any_of(words,
                                [note](std::string_view word) { return note.contains(word); });
   };
-  if (has_any({"world.", "client.", "test.", "pipe.", "mirror.", "tier."}) ||
+  if (has_any({"world.", "client.", "test.", "fallback.", "pipe.", "mirror.", "tier."}) ||
       is_step_of_registry(note))
     return false;
   if (is_step_of_queues(note) || part == StepsOf::kQueues)
@@ -102,14 +102,6 @@ void add_waiting_faults(Scenario& s, StepsOf part, StepDraws& plan) {
   }
 }
 
-void add_holds(StepDraws& plan) {
-  for (int64_t left = plan.draws().draw_between(0, 4, "how many holds"); left > 0; --left) {
-    Fault& hold = plan.add(FaultKind::kHold);
-    hold.duration = plan.length();
-    hold.nodes = {plan.broker()};
-  }
-}
-
 void add_loans(Scenario& s, StepsOf part, StepDraws& plan) {
   for (int64_t left = plan.draws().draw_between(1, 3, "how many loans"); left > 0; --left) {
     Fault& loan = plan.add(KafkaFault::kLend);
@@ -147,7 +139,6 @@ void add_step_faults(Scenario& scenario, StepsOf part) {
   const bool waits = plan.draws().hits(4, 5, "faults wait for steps");
   if (lends) add_loans(scenario, part, plan);
   if (!waits) return;
-  if (part == StepsOf::kCluster) add_holds(plan);
   // These come last, because their draws change whenever the product gets a new kind of note.
   add_waiting_faults(scenario, part, plan);
 }

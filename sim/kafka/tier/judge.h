@@ -23,11 +23,7 @@ using mirrors::Item;
 using mirrors::kGroup;
 using mirrors::kOrders;  // It is tiered.
 using mirrors::kSchemas;
-using mirrors::kTable;   // It is backed up.
-using mirrors::name_of;  // Each site's bucket has the site's name.
-using mirrors::Site;
-inline constexpr Site kEast = 0;
-inline constexpr Site kWest = 1;
+using mirrors::kTable;                        // It is backed up.
 inline constexpr const char* kJobs = "jobs";  ///< A queue of kOrders.
 
 inline constexpr std::string_view kReadable = "I-O1 stays readable";

@@ -87,7 +87,7 @@ Result<> Operator::damage(Client& c, const Fault& step) {
   const ObjectStore::Object intact = objects.at(path);
   objects[path].bytes[c.draws.draw(intact.bytes.size(), "which byte")] ^= 1;
   if (step.amount == 1) objects.erase(path);
-  if (c.draws.hits(1, 2, "a restart")) TRY(sites_.outside(c, [this] { sites_.restart_east(); }));
+  if (c.draws.hits(1, 2, "a restart")) TRY(sites_.outside(c, [this] { sites_.restart(kEast); }));
   TRY(c.sleep(step.duration));
   (void)programs_.read_all(c, first_of(topic));
   const auto verified = admin::verify_objects(c.task, c.at(kEast), topic, c.in(2_s));
@@ -153,8 +153,10 @@ Result<> Operator::lose_end(Client& c, bool trims) {
   if (trims) (void)trim(c, key, std::max(Offset(0), judge_.log(key).end - 1));
   (void)back_up(c, false);
   TRY(sites_.outside(c, [&] {
-    for (const size_t i : {0u, 1u}) sites_.take_down(FaultKind::kWipe, replicas[i].node, 1_ms);
-    sites_.restart_after_loss();
+    for (const size_t i : {0u, 1u})
+      sites_.take_down(FaultKind::kWipe, kEast, replicas[i].node, 1_ms);
+    sites_.expect_loss();
+    sites_.restart(kEast);
   }));
   TRY(c.sleep(1_s));
   ++judge_.reached["unclean elections beside a bucket"];
@@ -216,7 +218,7 @@ Result<> Operator::lose_log(Client& c, int64_t amount) {
   if (loss.nodes.empty()) return {};
   TRY(sites_.outside(c, [&] {
     judge_.deeds.has_lost = judge_.log(key).is_unsure = true;
-    ruin(sites_.cluster(kEast), sites_.nemesis(), loss, key);
+    ruin(sites_.cluster(kEast), sites_.nemesis(), sites_.losses(kEast), loss, key);
   }));
   TRY(elect(c, key));
   TRY(insist(c, "write", [&] { return programs_.write(c, key, 5); }));

@@ -9,7 +9,6 @@
 #include "controller/controller.h"
 #include "protocol/messages/delete_topics.h"
 #include "sim/faults/fault_notes.h"
-#include "sim/kafka/wait.h"
 
 namespace taffrail::sim::tiers {
 
@@ -18,24 +17,12 @@ Result<> Operator::repeat(Client& c, std::string_view what,
                           const std::function<uint64_t()>& left) {
   // Brokers take a minute to abort a transaction whose marker an unclean election has lost.
   const Duration usual = judge_.deeds.has_lost ? 120_s : 60_s;
-  Wait wait(sites_.world, "bucket's operator", usual,
-            std::max(sites_.world.now(), Instant{} + sites_.scenario.length));
-  const Instant began = sites_.world.now();
-  for (Duration pause = 20_ms;; pause = std::min(pause * 2, 300_ms)) {
-    repeated_for_ = sites_.world.now() - began;
+  return sites_.repeat(c, {what, kCatchesUp, usual, left}, [&](Duration so_far) {
+    repeated_for_ = so_far;
     const Result<> done = attempt();
     repeated_for_ = {};
-    if (done) return {};
-    const std::string why = fmt::format("the operator cannot {}: {}", what, done.error().text());
-    c.runtime.log().debug("workload", "{}", why);
-    Violation failed(kCatchesUp, why);
-    failed.cause = what;
-    if (auto stuck = wait.see({std::move(failed), left ? left() : 0})) {
-      judge_.blame(*std::move(stuck));
-      return done;
-    }
-    TRY(c.sleep(pause));
-  }
+    return done;
+  });
 }
 
 Result<> Operator::run(Client& c) {
@@ -68,7 +55,7 @@ Result<> Operator::set_up(Client& c) {
     client::AccessAdmin access(c.at(kEast));
     client::ConfigAdmin configs(c.at(kEast));
     TRY(access.log_out(c.task, "leaver", c.in(2_s)));
-    TRY(access.change_passwords(c.task, mirrors::kLoneSuperUser, {{.password = "old"}}, c.in(2_s)));
+    TRY(access.change_passwords(c.task, kLoneSuperUser, {{.password = "old"}}, c.in(2_s)));
     TRY(access.add_rules(c.task, {{.name = kOrders, .principal = "User:ann"}}, c.in(2_s)));
     TRY(access.change_passwords(c.task, "ann", {{.password = "ann"}}, c.in(2_s)));
     TRY(configs.alter(c.task, {protocol::ConfigResourceType::kGroup, kJobs},
@@ -158,7 +145,7 @@ Result<> Operator::take(Client& c, const Fault& step) {
       return misdirect(c, step);
     case kCopyDisks:
       TRY(insist(c, "see the marker", [&] { return require(judge_.archives[kEast].is_marked); }));
-      return sites_.outside(c, [this, delay = step.duration] { sites_.copy_disks(delay); });
+      return sites_.outside(c, [this, delay = step.duration] { sites_.copy_east(delay); });
     case kRewind:
       if (!sites_.has_copy() || judge_.deeds.has_lost) return {};
       ++judge_.reached["rewinds beside a bucket"];

@@ -244,7 +244,7 @@ Result<> Operator::check_rest(Client& c, const Backup& backup) {
   }
   if (!has_logins(sites_.scenario) || !backup.manifest->access.is_known) return {};
   const Controller* west = sites_.cluster(kWest).newest_controller();
-  TRY(require(west != nullptr && !west->image().accounts().users.contains(mirrors::kLoneSuperUser),
+  TRY(require(west != nullptr && !west->image().accounts().users.contains(kLoneSuperUser),
               "a super user has the backup's password"));
   TRY(require(!west->image().accounts().logouts.empty(), "a logout is not restored"));
   client::AccessAdmin access(c.at(kWest));

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/note.h"
 #include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/themes/caching.h"
+#include "sim/kafka/themes/delays.h"
+#include "sim/kafka/themes/fallbacks.h"
 #include "sim/kafka/themes/fragile.h"
 #include "sim/kafka/themes/script.h"
 #include "sim/kafka/themes/security.h"
@@ -80,21 +81,6 @@ void add_rewind_during_removal(themes::Script& play) {
   add_tier_step(play, kRewind, is_repeated ? 1 : 0, play.ms(1'000, 3'000));
 }
 
-void add_faults_at_tier_notes(themes::Script& play, Instant from) {
-  using enum FaultKind;
-  std::vector<std::string_view> notes;
-  for (const NoteKind* kind : NoteKind::all())
-    if (kind->name().starts_with("tier.")) notes.push_back(kind->name());
-  for (int64_t left = play.draws.draw_between(0, 4, "how many"); left > 0; --left) {
-    const FaultKind kind = play.one_of({kKill, kPowerCut, kIsolate, kPause, kHold, kHold});
-    Fault& fault = play.add(kind, play.ms(10, play.one_of({400, 1'500})));
-    fault.at = from + play.ms(0, (play.now - from).ms() * 3 / 4);
-    fault.when.emplace().note = notes.at(play.draws.draw(notes.size(), "which step"));
-    if (kind == kIsolate) fault.amount = 1;
-    if (kind != kHold && play.one_in(2)) fault.when->delay = play.ms(1, 20);
-  }
-}
-
 // The general faults stay within the clusters' promises. Only the operator's steps lose records.
 void add_tier_faults(themes::Script& play, Tape& tape, Instant from, bool may_damage) {
   Scenario& s = play.s;
@@ -116,7 +102,8 @@ void add_tier_faults(themes::Script& play, Tape& tape, Instant from, bool may_da
     play.add(f.kind, f.nodes, {}, -f.amount);
     s.faults.back().at = std::max(f.at, some_time());
   }
-  add_faults_at_tier_notes(play, from);
+  add_delays(s, from, {"tier."});
+  add_fallback(s, from);
   for (int64_t left = play.draws.draw_between(0, 3, "troubles"); left > 0; --left) {
     Fault& fault = play.add(KafkaFault::kBucket, play.ms(50, play.one_of({500, 2'500})));
     fault.at = some_time();
@@ -137,9 +124,8 @@ bool is_gentle_to_tiers(const Fault& fault) {
 
 }  // namespace
 
-// Fifteen seeds in twenty are small, and neither fragile nor mirrored.
 bool is_tiered(uint64_t seed) {
-  return is_small(seed) && !is_fragile(seed) && !is_mirrored(seed) && mix64(seed, 171) % 15 < 2;
+  return is_small(seed) && !is_fragile(seed) && !is_mirrored(seed) && mix64(seed, 171) % 11 < 2;
 }
 
 bool has_tiers(const Scenario& scenario) {
@@ -208,7 +194,9 @@ std::string why_tiers_ignore(const Fault& fault, const Scenario& scenario) {
   const bool needs_store = fault.kind == KafkaFault::kTier || fault.kind == KafkaFault::kBucket;
   if (!has_tiers(scenario))
     return needs_store ? "there is no object store without the setting tier.brokers" : "";
-  if (needs_store || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop) return {};
+  if (needs_store || !is_of_model(fault.kind) || fault.kind == KafkaFault::kStop ||
+      fault.kind == KafkaFault::kStutter)
+    return {};
   return "this fault has no effect in a run with an object store";
 }
 

@@ -5,7 +5,7 @@
 
 #include "controller/controller.h"
 #include "sim/kafka/checkers/facts.h"
-#include "sim/kafka/checkers/loss_ledger.h"
+#include "sim/kafka/checkers/loss_judge.h"
 #include "sim/kafka/checkers/on_medium.h"
 #include "storage/store.h"
 
@@ -23,8 +23,8 @@ const Raft& raft_of(const Partition& partition) { return partition.group()->raft
 
 }  // namespace
 
-HeldWatch::HeldWatch(SimCluster& cluster, const LossLedger& ledger)
-    : cluster_(cluster), ledger_(ledger), earlier_(cluster.on_step) {
+HeldWatch::HeldWatch(SimCluster& cluster, const LossJudge& losses)
+    : cluster_(cluster), losses_(losses), earlier_(cluster.on_step) {
   cluster_.on_step = [this](const PartitionKey& key, const RaftSent* sent) {
     if (earlier_) earlier_(key, sent);
     look(key, sent);
@@ -250,7 +250,7 @@ std::optional<std::string> HeldWatch::why_not_lost(Group& group, const Partition
   const BrokerRecord* record = cluster_.newest_controller()->image().find_broker(id.node);
   if (record == nullptr || record->replica_in(directory_of(key, record->directories())) != id)
     return std::nullopt;
-  if (ledger_.is_written_off(broker_number(id))) return std::nullopt;
+  if (losses_.is_written_off(broker_number(id))) return std::nullopt;
   if (group.replicas[id].synced[entry.term] >= entry.index) return "had synced it";
   const bool runs =
       incarnation_of(id) == incarnation && cluster_.replica(broker_number(id), key) != nullptr;

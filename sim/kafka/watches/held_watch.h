@@ -17,12 +17,12 @@
 
 namespace taffrail::sim {
 
-class LossLedger;
+class LossJudge;
 
 class HeldWatch {
  public:
   /// Looks after every step of Raft from now on, after the checker that was there before.
-  HeldWatch(SimCluster& cluster, const LossLedger& ledger);
+  HeldWatch(SimCluster& cluster, const LossJudge& losses);
   ~HeldWatch();
   HeldWatch(const HeldWatch&) = delete;
   HeldWatch& operator=(const HeldWatch&) = delete;
@@ -90,7 +90,7 @@ class HeldWatch {
   void blame(Violation violation, const Partition& partition);
 
   SimCluster& cluster_;
-  const LossLedger& ledger_;
+  const LossJudge& losses_;
   RaftLook earlier_;
   std::map<PartitionKey, Group> groups_;
   std::optional<Violation> found_;

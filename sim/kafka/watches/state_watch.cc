@@ -43,8 +43,8 @@ std::string state_difference(SavedState one, SavedState other) {
 
 }  // namespace
 
-StateWatch::StateWatch(SimCluster& cluster, const AppliedLogs& applied, const LossLedger& ledger)
-    : cluster_(cluster), applied_(applied), ledger_(ledger) {
+StateWatch::StateWatch(SimCluster& cluster, const AppliedLogs& applied, const LossJudge& losses)
+    : cluster_(cluster), applied_(applied), losses_(losses) {
   cluster.on_metadata = [self = self_, other = cluster.on_metadata](uint32_t broker,
                                                                     const Entry* entry) {
     if (other) other(broker, entry);
@@ -64,7 +64,7 @@ StateWatch::StateWatch(SimCluster& cluster, const AppliedLogs& applied, const Lo
 StateWatch::~StateWatch() { *self_ = nullptr; }
 
 void StateWatch::blame(Violation violation, const PartitionKey& key) {
-  if (wrong_ || ledger_.is_beyond_promise(key) || ledger_.is_beyond_promise(kMetadataPartition))
+  if (wrong_ || losses_.is_beyond_promise(key) || losses_.is_beyond_promise(kMetadataPartition))
     return;
   wrong_ = in_partition(std::move(violation), key.text());
   wrong_->place = key.text();
@@ -96,7 +96,7 @@ void StateWatch::check_ended_moves(const ClusterImage& before, const ClusterImag
       const PartitionKey key{id, p++};
       const PartitionRecord* now = old.leaving.empty() ? nullptr : after.find_partition(key);
       if (now == nullptr || now->moving()) continue;
-      const Configuration* members = ledger_.committed()[key].members;
+      const Configuration* members = losses_.committed()[key].members;
       for (const ReplicaId& replica : old.leaving)
         if (members != nullptr && std::ranges::count(members->all_voters(), replica) > 0)
           blame(violated("I-M9 balancing keeps copies",

@@ -2,7 +2,7 @@
 // be undone when they are taken: an acknowledgement (I-D1), and the end of a move (I-M9).
 #pragma once
 
-#include "sim/kafka/checkers/loss_ledger.h"
+#include "sim/kafka/checkers/loss_judge.h"
 #include "sim/kafka/cluster.h"
 #include "sim/kafka/operator/metadata_audit.h"
 #include "sim/kafka/workloads/activity.h"
@@ -12,7 +12,7 @@ namespace taffrail::sim {
 class StateWatch final : public Activity {
  public:
   /// Adds itself to the hooks of `cluster`. All three outlive it.
-  StateWatch(SimCluster& cluster, const AppliedLogs& applied, const LossLedger& ledger);
+  StateWatch(SimCluster& cluster, const AppliedLogs& applied, const LossJudge& losses);
   ~StateWatch() override;
 
   std::optional<Violation> look() override;
@@ -40,7 +40,7 @@ class StateWatch final : public Activity {
 
   SimCluster& cluster_;
   const AppliedLogs& applied_;
-  const LossLedger& ledger_;
+  const LossJudge& losses_;
   MetadataStates metadata_;
   std::map<PartitionKey, State> newest_;
   std::map<std::pair<PartitionKey, uint32_t>, Replica> replicas_;

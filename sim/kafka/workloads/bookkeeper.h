@@ -1,6 +1,5 @@
 // A client that works before and after a loss: it commits and aborts transactions, commits offsets,
-// trims its topic and creates others. Each value is unique, so the ledger says exactly which of its
-// acknowledgements were lost. All others must hold, also after one more restart of all brokers.
+// trims its topic and creates others. The audit judges its requests.
 #pragma once
 
 #include <memory>
@@ -10,12 +9,12 @@
 
 namespace taffrail::sim {
 
-class LossLedger;
+class LossJudge;
 
 inline constexpr const char* kBooksTopic = "books";
 
-/// `ledger` outlives the activity.
-std::unique_ptr<Activity> make_bookkeeper(SimCluster& cluster, const LossLedger& ledger,
+/// `losses` outlives the activity.
+std::unique_ptr<Activity> make_bookkeeper(SimCluster& cluster, const LossJudge& losses,
                                           int16_t replicas, Duration length);
 
 }  // namespace taffrail::sim

@@ -30,12 +30,10 @@ void ClientActivity::spawn(std::string name, std::function<void(Client&)> body) 
 }
 
 std::optional<Violation> ClientActivity::await_clients(Duration usual) {
-  Wait wait(world_, "clients", usual);
-  while (!world_.run_until([this] { return stopped(); }, 1_s))
-    if (auto stuck =
-            wait.see({"the client " + *running_.begin() + " does not end", running_.size()}))
-      return stuck;
-  return std::nullopt;
+  const auto missing = [this] {
+    return Missing("the client " + *running_.begin() + " does not end", running_.size());
+  };
+  return Wait(world_, "clients", usual).until([this] { return stopped(); }, missing);
 }
 
 void ClientActivity::repeat(Client& c, Wait wait, Duration pause,
@@ -45,8 +43,23 @@ void ClientActivity::repeat(Client& c, Wait wait, Duration pause,
       c.task, c.runtime, pause, [&] { return wrong_ ? Result<>() : attempt(); }, otherwise));
 }
 
+// Some timers act at once, and others at the next round of a periodic check.
+Duration ClientActivity::near_timer(Client& c, Duration timer) const {
+  const Knobs& knobs = world_.knobs();
+  const Duration exchange = (knobs.net.latency.base + knobs.net.latency.jitter) * 2 +
+                            knobs.disk.sync.base + knobs.disk.sync.jitter;
+  const Duration late = c.draws.hits(1, 2, "a periodic check") ? timer / 2 : exchange / 2;
+  return std::max(1_us, timer + Duration{c.draws.draw_between(-2 * exchange.ns, late.ns, "pause")});
+}
+
 bool ClientActivity::rest(Client& c, Duration mean) const {
-  const Duration pause{c.draws.draw_between(1, 2 * mean.ns, "pause")};
+  Duration pause{c.draws.draw_between(1, 2 * mean.ns, "pause")};
+  if (const std::vector<Duration>& timers = cluster_.client_timers; !timers.empty()) {
+    const Duration timer = timers[c.draws.draw(timers.size(), "which timer")];
+    // Such pauses take about a third of a client's time.
+    if (c.draws.draw_between(0, 2 * (timer.ns + mean.ns), "a pause near the timer") < mean.ns)
+      pause = near_timer(c, timer);
+  }
   return c.runtime.sleep_for(c.task, pause) && !stopping_ && world_.now() < Instant{} + length_;
 }
 

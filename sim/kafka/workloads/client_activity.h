@@ -44,8 +44,12 @@ class ClientActivity : public Activity {
   /// Repeats `attempt` until it succeeds or there is a violation, such as a failure of the wait.
   void repeat(Client& c, Wait wait, Duration pause, const std::function<Result<>()>& attempt,
               const std::string& otherwise);
-  /// Waits for `mean` on average. False if the client has to end.
+  /// Waits for `mean` on average, or now and then until about the end of one of
+  /// SimCluster::client_timers. False if the client has to end.
   bool rest(Client& c, Duration mean) const;
+  /// A pause after which a request arrives just before, at or just after the end of a timer that
+  /// the client's last request has started.
+  Duration near_timer(Client& c, Duration timer) const;
   /// Tries until the topic exists. False if the client has to end.
   bool create(Client& c, const client::NewTopic& topic) const;
   /// The connection to a broker, numbered from 0.

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
+#include "client/admin/txn_admin.h"
 #include "client/consumer/consumer.h"
-#include "sim/kafka/checkers/loss_ledger.h"
+#include "sim/kafka/checkers/loss_judge.h"
 
 namespace taffrail::sim {
 namespace {
@@ -13,12 +14,6 @@ constexpr Duration kUsualRecovery = 150_s;
 
 }  // namespace
 
-bool LedgerClient::is_lost(std::string_view topic, const std::string& text) const {
-  return std::ranges::any_of(ledger_.lost_entries(topic), [&](const Entry& entry) {
-    return as_text(entry.payload.view()).contains(text);
-  });
-}
-
 Result<> LedgerClient::ensure_topic(Client& c, client::NewTopic topic) {
   // A broker whose clock has jumped back would refuse every record for good.
   topic.configs["message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
@@ -27,21 +22,20 @@ Result<> LedgerClient::ensure_topic(Client& c, client::NewTopic topic) {
   return {};
 }
 
-Result<std::vector<client::ConsumedRecord>> LedgerClient::read_all(
-    Client& c, const client::TopicPartition& at, const client::OffsetRange& range) {
+Result<> LedgerClient::read_all(Client& c, const client::TopicPartition& at) {
+  const client::OffsetRange range = TRY(client::Admin(c.view).offsets(c.task, at, c.in(2_s)));
   client::Consumer consumer(c.view, {.isolation = protocol::IsolationLevel::kReadCommitted});
   consumer.assign(at, client::StartAt::offset(range.begin));
-  std::vector<client::ConsumedRecord> read;
   for (int polls = 0; polls < 40 && consumer.position(at) < range.end; ++polls)
-    for (const auto& part :
-         consumer.poll(c.task, c.in(100_ms)).value_or(std::vector<client::Polled>{}))
-      read.insert(read.end(), part.records.begin(), part.records.end());
+    (void)consumer.poll(c.task, c.in(100_ms));
   const Offset reached = consumer.position(at);
   consumer.close(c.task);
   if (reached < range.end)
     return fail(Errc::kTimedOut, fmt::format("reading {} stops at offset {} of {}", at.text(),
                                              reached.value, range.end.value));
-  return read;
+  const BrokerId leader = TRY(c.view.leader(c.task, at, c.in(1_s))).broker;
+  TRY(client::TxnAdmin(c.view).open_at(c.task, leader, {at}, c.in(2_s)));
+  return {};
 }
 
 std::optional<Violation> LedgerClient::insist(const Step& step) {
@@ -58,7 +52,7 @@ std::optional<Violation> LedgerClient::finish_with(const Step& last_work, const 
   if (auto stuck = await_clients()) return stuck;
   if (auto wrong = insist(last_work)) return wrong;
   if (auto wrong = insist(check)) return wrong;
-  if (!ledger_.has_missed_any()) return std::nullopt;
+  if (losses_.count() == 0) return std::nullopt;
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (cluster_.serving(i)) world_.restart(cluster_.broker(i));
   if (auto wrong = insist(check)) return wrong;

@@ -227,7 +227,7 @@ bool Pipeline::has_drained() {
     const Ledger* output = audit_.evidence().find(kPipelineOutput, {}, p);
     if (!is_fed_ || input == nullptr || output == nullptr ||
         processed_[p] < input->end_at(Ledger::kEnd) ||
-        output->stable_at(Ledger::kEnd) < output->end_at(Ledger::kEnd))
+        output->stable_at(Ledger::kEnd).most < output->end_at(Ledger::kEnd))
       return false;
   }
   return true;

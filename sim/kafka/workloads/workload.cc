@@ -379,24 +379,6 @@ void Workload::retire(uint32_t broker, int64_t how, std::function<void()> done) 
                          });
 }
 
-void Workload::go_without(client::ClusterOptions as_operator) {
-  cluster_.world().spawn(cluster_.last_client(), "workload/go-without",
-                         [this, as_operator](Task& task, Runtime& runtime) {
-                           client::Cluster view(runtime, as_operator);
-                           client::Admin admin(view);
-                           const auto elect = [&](const client::TopicPartition& of) {
-                             if (admin.elect_unclean(task, of, runtime.now() + 5_s))
-                               ++gone_without_;
-                           };
-                           elect({kMetadataTopic, 0});
-                           if (const auto topics = view.list_topics(task, runtime.now() + 5_s))
-                             for (const client::TopicView& topic : *topics)
-                               for (const client::PartitionView& p : topic.partitions)
-                                 elect({topic.name, p.index});
-                           view.close(task);
-                         });
-}
-
 std::optional<Violation> Workload::read_partition(Task& task, client::Cluster& view,
                                                   int32_t partition) {
   Runtime& runtime = view.runtime();

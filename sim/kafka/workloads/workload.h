@@ -73,12 +73,6 @@ class Workload {
   /// Tells a broker (numbered from 1) to stay (0), give up its leaderships (1) or leave (2).
   void retire(uint32_t broker, int64_t how, std::function<void()> done);
 
-  /// Operator action for all leaderless partitions: give up entries that no surviving replica
-  /// holds.
-  /// `as_operator` must be allowed to see every topic.
-  void go_without(client::ClusterOptions as_operator);
-  uint64_t gone_without() const { return gone_without_; }  ///< How often that was done.
-
   /// The numbers of acknowledged quota changes and record deletions.
   uint64_t quotas_set() const { return settings_->size(); }
   uint64_t deletions() const { return deletions_; }
@@ -104,7 +98,6 @@ class Workload {
   std::shared_ptr<std::set<std::string>> settings_ = std::make_shared<std::set<std::string>>();
   std::optional<Violation> lost_setting_;
   uint64_t deletions_ = 0;
-  uint64_t gone_without_ = 0;
 };
 
 }  // namespace taffrail::sim

@@ -4,6 +4,7 @@
 
 #include "client/admin/admin.h"
 #include "controller/controller.h"
+#include "partition/partition.h"
 #include "sim/kafka/aimed/ruin.h"
 #include "sim/kafka/drills/drills.h"
 #include "sim/kafka/run/run.h"
@@ -13,10 +14,23 @@ namespace {
 
 constexpr Duration kUsualWriting = 60_s;  ///< Beyond the scenario's length.
 
+// A cluster settles even while a replica waits for the repair of its older records.
+std::optional<Missing> find_unrepaired(SimCluster& cluster, const LossJudge& losses) {
+  for (uint32_t i = 0; i < cluster.broker_count(); ++i) {
+    if (!cluster.serving(i)) continue;
+    for (const Partition* replica : cluster.node(i)->partitions())
+      if (losses.is_beyond_promise(replica->key()) && replica->group() != nullptr &&
+          !replica->group()->trouble().empty())
+        return Missing(fmt::format("the replica of {} on broker {} is not repaired: {}",
+                                   replica->key().text(), i + 1, replica->group()->trouble()));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 void Run::foresee_damage(const Fault& fault) {
-  world_.at(std::max(fault.at, world_.now()), [this, broker = fault.nodes.front()] {
+  world_.at(std::max(fault.at - Duration{1}, world_.now()), [this, broker = fault.nodes.front()] {
     losses().note_damage(broker, /*careful=*/scenario_.within_promise);
   });
 }
@@ -60,7 +74,7 @@ void Run::heal() {
   for (uint32_t i = 0; i < cluster_.broker_count(); ++i)
     if (std::ranges::count(core, i) == 0 && std::ranges::any_of(scenario_.faults, stays_broken))
       gone.insert(i);
-  repairer_.attend(std::move(gone));
+  repairer_.attend(gone);
 
   const auto fit =
       std::ranges::count_if(core, [&](uint32_t i) { return i >= cluster_.controller_count(); });
@@ -80,6 +94,8 @@ void Run::heal() {
   };
   if (unavailable_ || !await({world_, "writers", kUsualWriting + scenario_.length}, writers))
     return;
+  const auto repairs = [this] { return find_unrepaired(cluster_, losses()); };
+  if (gone.empty() && !await({world_, "repairs", 60_s}, repairs)) return;
   // Whatever has recovered must be on the disks.
   if (settings_.on("end.power_cut")) {
     for (const NodeId broker : nemesis_.core()) world_.power_cut(broker);

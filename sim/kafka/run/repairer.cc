@@ -114,16 +114,22 @@ bool Repairer::has_just_stopped(uint32_t broker) const {
   return losses_.damaged()[broker] && !world_.up(node) && stop != nullptr && stop->at >= since_;
 }
 
-// An internal topic that is older than the third broker has two voters until it has grown. After
-// the loss of one disk, the manual asks for an unclean election, which loses nothing.
+// If exactly half of the voters lose their disks, the manual asks for an unclean election, which
+// loses nothing.
 bool Repairer::may_give_up(const PartitionKey& key, const RaftGroup* replica) const {
   if (losses_.is_beyond_promise(key)) return true;
   if (replica == nullptr) return false;
   const Raft& raft = replica->raft();
   const Configuration& members = raft.configuration();
+  const auto is_half_damaged = [this](const std::vector<ReplicaId>& voters) {
+    const auto damaged = std::ranges::count_if(voters, [this](const ReplicaId& voter) {
+      return losses_.damaged().at(static_cast<size_t>(voter.node.value) - 1);
+    });
+    return damaged > 0 && damaged * 2 >= std::ssize(voters);
+  };
   return losses_.exceeds_guarantee(members) || (raft.in_doubt() && !gone_.empty()) ||
          (raft.majority_is_lost() &&
-          (members.voters.size() == 2 || members.old_voters.size() == 2));
+          (is_half_damaged(members.voters) || is_half_damaged(members.old_voters)));
 }
 
 void Repairer::write_off() {

@@ -143,9 +143,10 @@ std::pair<Site, uint32_t> TwoSites::broker_at(uint32_t machine) const {
 
 void TwoSites::note_damage(const Fault& fault) {
   if (!Profile::damages(fault.kind) || fault.nodes.front() >= scenario.brokers) return;
-  world.at(std::max(fault.at, world.now()), [this, at = broker_at(fault.nodes.front())] {
-    losses(at.first).note_damage(at.second, /*careful=*/false);
-  });
+  world.at(std::max(fault.at - Duration{1}, world.now()),
+           [this, at = broker_at(fault.nodes.front())] {
+             losses(at.first).note_damage(at.second, /*careful=*/false);
+           });
 }
 
 void TwoSites::strike(const Fault& fault) {

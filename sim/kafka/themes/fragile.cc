@@ -84,7 +84,8 @@ void play_losses(themes::Script& play) {
     s.stated["storage.flush_bytes"] = 512;
     s.stated["storage.wal_segment_bytes"] = 1 << 14;
   }
-  play.wait(500_ms);
+  // Faults then strike the last repair too.
+  play.wait(500_ms + (repairs && play.one_in(3) ? play.ms(1'000, 4'000) : Duration{}));
 }
 
 // The last broker joins when the records are written, and a broker that keeps them may be down

@@ -94,13 +94,22 @@ void Run::heal() {
   };
   if (unavailable_ || !await({world_, "writers", kUsualWriting + scenario_.length}, writers))
     return;
-  const auto repairs = [this] { return find_unrepaired(cluster_, losses()); };
-  if (gone.empty() && !await({world_, "repairs", 60_s}, repairs)) return;
-  // Whatever has recovered must be on the disks.
-  if (settings_.on("end.power_cut")) {
+  // Whatever has recovered must be on the disks, and so must the stand-ins of a later election.
+  const auto cut_power = [this] {
+    if (!settings_.on("end.power_cut")) return;
     for (const NodeId broker : nemesis_.core()) world_.power_cut(broker);
     for (const NodeId broker : nemesis_.core()) world_.restart(broker);
-  }
+  };
+  cut_power();
+  const uint64_t losses_before = losses().count();
+  const auto repairs = [&]() -> std::optional<Missing> {
+    if (auto missing = cluster_.unsettled(nemesis_.core())) return missing;
+    return gone.empty() ? find_unrepaired(cluster_, losses()) : std::nullopt;
+  };
+  if (!await({world_, "heal", SimCluster::kUsualSettling}, repairs) ||
+      losses().count() == losses_before)
+    return;
+  cut_power();
   require_settled("heal", nemesis_.core());
 }
 

@@ -23,7 +23,7 @@ class Triggers : public testing::Test {
       world.start(nodes.back(), [this, i](Runtime& rt) -> std::shared_ptr<void> {
         auto scope = std::make_shared<Scope>();
         rt.spawn(*scope, "stepper", [this, i, &rt](Task& task) {
-          while (rt.sleep_for(task, 100_ms * (i + 1))) {
+          while (makes_notes && rt.sleep_for(task, 100_ms * (i + 1))) {
             rt.note(kNoteTestStep, [](Note&) {});
             ++steps[i];
           }
@@ -41,6 +41,7 @@ class Triggers : public testing::Test {
     nemesis->release();
   }
 
+  bool makes_notes = true;
   int steps[3] = {};
   int ticks[3][12] = {};
   World world{1};
@@ -90,6 +91,7 @@ TEST_F(Triggers, AHoldStopsOnlyTheFiberThatMadeTheNote) {
 }
 
 TEST_F(Triggers, AHoldWithoutANoteDrawsOneFiberOfItsNode) {
+  makes_notes = false;
   release("fault 1 hold nodes=2 at=105ms for=1s\n");
   world.run_for(2_s);
   const auto is_late = [](int count) { return count < 110; };
@@ -98,6 +100,7 @@ TEST_F(Triggers, AHoldWithoutANoteDrawsOneFiberOfItsNode) {
 }
 
 TEST_F(Triggers, AHoldWithAnAmountReturnsToTheSameFiber) {
+  makes_notes = false;
   release("fault 1 hold nodes=2 at=105ms for=300ms amount=2\n");
   world.run_for(2_s);
   EXPECT_EQ(struck.size(), 3U);

@@ -1,8 +1,23 @@
 // Adds the audit to a run, and the clients that only the audit judges.
+#include <algorithm>
+
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/workloads/pipeline.h"
 
 namespace taffrail::sim {
+
+// The audit is the only judge of what clients are told after a loss. It cannot see the requests of
+// gateways, or of the clients that test access.
+bool Run::needs_audit() const {
+  const auto may_destroy = [this](FaultKind kind) {
+    return (Profile::damages(kind) && !scenario_.within_promise) || kind == KafkaFault::kRuin ||
+           kind == KafkaFault::kAmbush;
+  };
+  const bool may_lose = settings_.on("clients.books") ||
+                        std::ranges::any_of(scenario_.faults, may_destroy, &Fault::kind);
+  return settings_.on("audit") ||
+         (may_lose && gateways_.empty() && !settings_.on("clients.access"));
+}
 
 Audit& Run::add_audit() {
   auto owned = std::make_unique<Audit>(

@@ -1,13 +1,11 @@
 // The operator's part in a run: errands during the faults, and afterwards the turn of each replica
-// as the leader, and the advice of `cluster health`.
+// as the leader.
 #include <algorithm>
 
-#include "admin/health/health.h"
 #include "node/shard/shard.h"
 #include "sim/kafka/aimed/link_strikes.h"
 #include "sim/kafka/checkers/inspect.h"
 #include "sim/kafka/operator/operator.h"
-#include "sim/kafka/operator/strays.h"
 #include "sim/kafka/run/run.h"
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/wait.h"
@@ -82,35 +80,6 @@ void Run::rotate_leaders() {
       operate([&](Task& task, client::Cluster& view) { read_everything_at(task, view, id); });
   }
   if (!failed()) require_settled("after the rotation", nemesis_.core());
-}
-
-// The repairer follows the advice about disks, and all other findings but strays have to end by
-// themselves. The last reader and the oracles then show whether the advice has done harm.
-void Run::follow_health() {
-  if (!settings_.on("end.health") || unavailable_ || no_topic_) return;
-  for (Wait wait(world_, "health", 60_s); check(); run_checked(500_ms)) {
-    Result<admin::Health> health = fail(Errc::kUnavailable);
-    operate([&](Task& task, client::Cluster& view) {
-      health = admin::check_health(task, view, view.runtime().now() + 15_s);
-    });
-    std::vector<admin::Finding> problems =
-        health ? health->findings.all
-               : std::vector<admin::Finding>{{"check failed", "", health.error().text()}};
-    // A raw client still plays a broker of another cluster.
-    // The strays of lost metadata are the only copies, and have to stay.
-    std::erase_if(problems, [&](const admin::Finding& found) {
-      return !found.wrong || (found.what == "second cluster" && scenario_.raw_clients) ||
-             (found.what == "stray logs" && losses().is_beyond_promise(kMetadataPartition));
-    });
-    if (problems.empty()) return;
-    const admin::Finding& first = problems.front();
-    const Violation left = violated(
-        "useless-advice", "although its advice was followed, health reports \"{}\" for {}: {}",
-        first.what, first.where, first.why);
-    if (auto stuck = wait.see({left, problems.size()})) return blame(std::move(stuck));
-    if (std::ranges::count(problems, "stray logs", &admin::Finding::what) > 0)
-      operate(purge_strays);
-  }
 }
 
 }  // namespace taffrail::sim

@@ -216,17 +216,7 @@ void Run::add_activities() {
   if (settings_.on("balance")) activities_.push_back(make_balancing(cluster_, scenario_));
   add_in_full(make_placement(cluster_, settings_, load.topic, scenario_.length));
   const auto work = settings_.get<ClerkWork>("clients.clerk");
-  // The audit is the only judge of what clients are told after a loss. It cannot see the requests
-  // of gateways, or of the clients that test access.
-  const auto may_destroy = [this](FaultKind kind) {
-    return (Profile::damages(kind) && !scenario_.within_promise) || kind == KafkaFault::kRuin ||
-           kind == KafkaFault::kAmbush;
-  };
-  const bool may_lose = settings_.on("clients.books") ||
-                        std::ranges::any_of(scenario_.faults, may_destroy, &Fault::kind);
-  const bool is_audited =
-      settings_.on("audit") || (may_lose && gateways_.empty() && !settings_.on("clients.access"));
-  Audit* audit = is_audited || work != ClerkWork::kNone ? &add_audit() : nullptr;
+  Audit* audit = needs_audit() || work != ClerkWork::kNone ? &add_audit() : nullptr;
   if (settings_.on("topic.write_caching")) add_caching(audit);
   if (keyring_) add_security();
   if (!gateways_.empty()) add_gateways();

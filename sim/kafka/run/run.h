@@ -62,6 +62,7 @@ class Run {
   void run_checked(Duration time);
 
   // audited.cc
+  bool needs_audit() const;
   Audit& add_audit();
 
   // cached.cc
@@ -89,6 +90,8 @@ class Run {
   /// Runs the world until the operator has done `work`.
   void operate(const std::function<void(Task&, client::Cluster&)>& work);
   void rotate_leaders();
+
+  // advised.cc
   void follow_health();
 
   // heal.cc

@@ -19,8 +19,8 @@ set(taffrail_hot_sources storage/ consensus/ src/base/ src/posix/ src/partition/
 set(taffrail_warm_sources "src/api/guards/(groups|offsets|partitions|transactions)"
   "src/protocol/messages_(admin|cluster|groups|share_groups|transactions)")
 # Seeds spend their time in these parts of the simulator.
-list(APPEND taffrail_warm_sources "sim/kafka/(cluster.cc|wait.cc|checkers/|drawn/|watches/|tier/|workloads/)" "sim/kafka/audit/(audit|ledger).cc"
-  "sim/kafka/aimed/(stage|node_strikes)" "sim/kafka/run/(run|settings|repairer).cc" "sim/kafka/mirror/(judge|logs)"
+list(APPEND taffrail_warm_sources "sim/kafka/(cluster.cc|wait.cc|checkers/|drawn/|watches/|tier/(judge|object|store)|workloads/)" "sim/kafka/audit/(audit|ledger).cc"
+  "sim/kafka/aimed/(stage|node_strikes)" "sim/kafka/run/(run|settings|repairer).cc" sim/kafka/mirror/judge "sim/kafka/sites/(answers|branch|history|two_sites)"
   sim/kafka/queues/queue_watch sim/kafka/themes/steps sim/explore/run_summary)
 # The cold sources run once for a command, or a few times in a simulated run.
 set(taffrail_cold_sources src/admin/ src/api/guards/ src/cli/ src/controller/mirror/ src/controller/tier/ src/settings/

@@ -20,6 +20,7 @@ using LineRole = ExplanationLine::Role;
 constexpr int kFaultLinesMax = 4;
 constexpr size_t kWaitLinesMax = 3;
 constexpr size_t kFactLinesMax = 3;
+constexpr size_t kUnusualLinesMax = 4;
 constexpr size_t kCandidatesMax = 2000;
 // Equal notes of several machines share a line if they are this close together.
 constexpr Duration kFoldedWithin = 100_ms;
@@ -46,6 +47,8 @@ class NoteChooser {
   bool show(size_t index);
   /// Adds up to `count` notes by their rank. Each choice lowers the points of similar notes.
   void choose_ranked(size_t count, bool only_in_window);
+  /// Adds steps that have something to do with the violation, and that no run in `usual` takes.
+  void choose_unusual(const std::set<std::string>& usual);
   const std::vector<ExplanationLine>& lines() const { return lines_; }
 
  private:
@@ -90,6 +93,21 @@ void NoteChooser::choose_ranked(size_t count, bool only_in_window) {
       candidates.emplace_back(ranking_.points(i), i);
   }
   choose_among(std::move(candidates), count);
+}
+
+void NoteChooser::choose_unusual(const std::set<std::string>& usual) {
+  std::map<std::string, std::pair<int, size_t>> best;
+  for (size_t i = 0; i < ranking_.end() && !usual.empty(); ++i) {
+    const RecordedNote& note = recording_.notes[i];
+    if (is_fault_note(note) || repeats_fact(note) ||
+        (ranking_.relevance(note) == 0 && ranking_.has_subjects()))
+      continue;
+    if (const std::string shape = shape_of(note); !usual.contains(shape))
+      best[shape] = std::max(best[shape], {ranking_.points(i), i});
+  }
+  Candidates candidates;
+  for (const auto& [shape, candidate] : best) candidates.push_back(candidate);
+  choose_among(std::move(candidates), std::min(kUnusualLinesMax, space_ - lines_.size()));
 }
 
 int NoteChooser::similarity(const RecordedNote& note) const {
@@ -247,6 +265,7 @@ std::vector<ExplanationLine> explain(const Recording& recording, const Violation
         chooser.show(note.index);
     chooser.choose_ranked(space / 2, /*only_in_window=*/true);
   }
+  chooser.choose_unusual(options.usual);
   Violation asked("about", {});
   for (const Subject& subject : options.about)
     if (subject.kind.empty())
@@ -259,6 +278,9 @@ std::vector<ExplanationLine> explain(const Recording& recording, const Violation
 
   std::vector<ExplanationLine> lines = chooser.lines();
   std::ranges::sort(lines, {}, &ExplanationLine::note);
+  for (ExplanationLine& line : lines)
+    line.is_unusual = line.role == LineRole::kStep && !options.usual.empty() &&
+                      !options.usual.contains(shape_of(recording.notes[*line.note]));
   for (size_t i = 0; i < facts; ++i) {
     const Violation::Fact& fact = violation.facts[i];
     lines.push_back({LineRole::kFact, fact.at.value_or(found), fact.witness, fact.text});
@@ -277,6 +299,7 @@ std::string print_explanation(std::span<const ExplanationLine> lines) {
   for (const ExplanationLine& line : lines) {
     const char mark = line.role == LineRole::kFact    ? '!'
                       : line.role == LineRole::kFault ? '*'
+                      : line.is_unusual               ? '?'
                                                       : ' ';
     const std::string text = printable(line.text);
     if (line.role == LineRole::kViolation)

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,6 +32,7 @@ struct ExplanationLine {
   /// It may hold any bytes of a scenario. printable() makes it safe for a terminal.
   std::string text;
   std::optional<size_t> note = {};  ///< Its index in Recording::notes, if it comes from a note.
+  bool is_unusual = false;          ///< None of the similar runs that pass has such a step.
 };
 /// "violation", "fact", "step", "fault" or "wait".
 std::string_view role_name(ExplanationLine::Role role);
@@ -41,14 +43,20 @@ struct ExplainOptions {
   std::vector<Subject> about = {};
   /// If given, notes between these moments are preferred.
   std::optional<std::pair<Instant, Instant>> window = {};
+  /// The shapes of all notes of similar runs that pass; empty if there are no such runs.
+  std::set<std::string> usual = {};
   size_t lines = 15;
 };
+
+/// What a note says apart from numbers and ids, which differ between any two runs.
+std::string shape_of(const RecordedNote& note);
 
 /// The violation, then its facts, steps and faults in the order of time, then the waits. Call
 /// resolve_aliases() first.
 std::vector<ExplanationLine> explain(const Recording& recording, const Violation& violation,
                                      const ExplainOptions& options = {});
-/// One line of text for each. A fact is marked with "!", and a fault with "*".
+/// One line of text for each. A fact is marked with "!", a fault with "*", and an unusual step with
+/// "?".
 std::string print_explanation(std::span<const ExplanationLine> lines);
 
 /// Replaces the ids that have an alias (Note::names) in all notes, and in `violation` if given.

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/text/strings.h"
+#include "sim/explore/explain_kinds.h"
 
 namespace taffrail::sim {
 namespace {
@@ -52,17 +53,18 @@ bool is_strike(const RecordedNote& note) {
          note.kind != "world.fault_end" && note.kind != "world.check";
 }
 
-// Sentences that differ only in their numbers report the same decision.
+}  // namespace
+
 std::string shape_of(const RecordedNote& note) {
+  constexpr size_t kIdLength = 22;
   std::string shape = note.kind;
   // A long list is rare by chance.
   if (note.note.subjects.size() > kFewSubjects) return shape;
-  for (const char c : note.note.text)
-    if (!is_digit(c)) shape += c;
+  for (const std::string_view word : split_into_words(note.note.text))
+    if (word.size() < kIdLength && std::ranges::none_of(word, is_digit))
+      append_item(shape, word, " ");
   return shape;
 }
-
-}  // namespace
 
 bool contains_word(std::string_view text, std::string_view word) {
   const auto is_in_name = [&](size_t at) {

@@ -35,9 +35,10 @@ std::string note_json(const Recording& recording, const RecordedNote& note) {
 }
 
 std::string line_json(const ExplanationLine& line) {
-  return fmt::format(R"({{"role":"{}","at_ns":{},"who":{},"text":{},"note":{}}})",
+  return fmt::format(R"({{"role":"{}","at_ns":{},"who":{},"text":{},"note":{},"unusual":{}}})",
                      role_name(line.role), line.at.ns, json_string(line.who),
-                     json_string(line.text), line.note ? std::to_string(*line.note) : "null");
+                     json_string(line.text), line.note ? std::to_string(*line.note) : "null",
+                     line.is_unusual);
 }
 
 // A line is a tag and fields, each after a tab. A field escapes tabs, line ends and backslashes.

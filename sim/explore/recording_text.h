@@ -22,7 +22,8 @@ std::string json_string(std::string_view text);
 /// stand in a page.
 ///
 ///   {"machines":["n1"],
-///    "explanation":[{"role":"step","at_ns":5,"who":"n1","text":"...","note":0}],
+///    "explanation":[{"role":"step","at_ns":5,"who":"n1","text":"...","note":0,
+///                    "unusual":false}],
 ///    "notes":[{"at_ns":5,"node":0,"shard":0,"who":"n1","kind":"raft.vote","fiber":"","text":"...",
 ///      "subjects":[{"kind":"entries","name":"orders-0","first":4,"last":7}],"values":{"term":3}}]}
 ///

@@ -91,4 +91,15 @@ Result<> shrink(TrialPtr& trial, const FailsAlike& fails, const ShrinkOptions& o
   return Shrinker(trial, fails, options).run();
 }
 
+std::vector<TrialPtr> neighbours_of(const Trial& trial) {
+  constexpr size_t kOfEachKind = 4;
+  std::vector<TrialPtr> near;
+  for (size_t i = trial.faults().size(); i-- > 0 && near.size() < kOfEachKind;)
+    if (TrialPtr fewer = without_faults(trial, i, i + 1); fewer->print() != trial.print())
+      near.push_back(std::move(fewer));
+  for (size_t salt = 1; salt <= kOfEachKind; ++salt)
+    near.push_back(trial.with_schedule(static_cast<int64_t>(100 + salt)));
+  return near;
+}
+
 }  // namespace taffrail::sim

@@ -26,4 +26,8 @@ struct ShrinkOptions {
 /// Errors: those of `fails`.
 Result<> shrink(TrialPtr& trial, const FailsAlike& fails, const ShrinkOptions& options = {});
 
+/// Scenarios that differ little from a shrunk one, and may pass. Some have other schedules, and
+/// each of the others lacks one of its last faults.
+std::vector<TrialPtr> neighbours_of(const Trial& trial);
+
 }  // namespace taffrail::sim

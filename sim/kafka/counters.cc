@@ -4,12 +4,11 @@
 // Measure without flags, with --large and with --groups, and take the greatest distance.
 #include <algorithm>
 
-#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/model.h"
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/security.h"
-#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -232,6 +231,14 @@ constexpr LeastRate kLeastRates[] = {
     {"undeletes beside a mirror", 120, Among::kMirrors},
     {"cold batches mirrored", 100, Among::kMirrors},
     {"local drops at a copy", 30, Among::kMirrors},
+    {"sites lost for good", 60, Among::kMirrors},
+    {"restores from a lost site", 150, Among::kMirrors},
+    {"retentions lowered", 30, Among::kMirrors},
+    {"procedures at the same time", 10, Among::kMirrors},
+    {"procedures overtaken", 200, Among::kMirrors},
+    {"procedures on restored or promoted topics", 100, Among::kMirrors},
+    {"excused: records that cannot be compared", 0, Among::kMirrors},
+    {"excused: a procedure during a loss", 0, Among::kMirrors},
     {"mirror", 2, Among::kMirrors},
     {"cut_sites", 7, Among::kMirrors},
     {"lose_site", 9, Among::kMirrors},

@@ -31,15 +31,20 @@ constexpr std::string_view kMirrorStepNames[] = {
     "access",   "queue",  "move_group", "misdirect",  "switch",    "cancel",   "promote",
     "force",    "rejoin", "rewind",     "unclean",    "demote",    "move",     "stray",
     "tier",     "untier", "tombstone",  "jobs",       "consumers", "mistakes", "rights",
-    "undelete", "cold",   "expired",    "late_pause", "marker"};
-constexpr FaultWord kMirrorWords[] = {{"what", kMirrorStepNames}};
+    "undelete", "cold",   "expired",    "late_pause", "marker",    "abandon",  "take_name"};
+constexpr std::string_view kOperatorNames[] = {"first", "second"};
+constexpr std::string_view kWhichTopicNames[] = {"usual", "any"};
+constexpr FaultWord kMirrorWords[] = {
+    {"what", kMirrorStepNames}, {"by", kOperatorNames}, {"on", kWhichTopicNames}};
 constexpr std::string_view kCutNames[] = {"reset", "stall"};
 constexpr FaultWord kCutWords[] = {{"how", kCutNames}};
 constexpr std::string_view kTierStepNames[] = {
-    "backup",    "remove",     "restore", "trim",    "grow",     "recreate", "disable",
-    "freeze",    "exclude",    "move",    "crowd",   "inspect",  "mistakes", "damage",
-    "misdirect", "copy_disks", "rewind",  "unclean", "lose_log", "cancel"};
-constexpr FaultWord kTierWords[] = {{"what", kTierStepNames}};
+    "backup",   "remove", "restore",   "trim",       "grow",   "recreate",
+    "disable",  "freeze", "exclude",   "move",       "crowd",  "inspect",
+    "mistakes", "damage", "misdirect", "copy_disks", "rewind", "unclean",
+    "lose_log", "cancel", "retain",    "lose_object"};
+constexpr FaultWord kTierWords[] = {
+    {"what", kTierStepNames}, {"by", kOperatorNames}, {"on", kWhichTopicNames}};
 constexpr std::string_view kBucketNames[] = {"away",         "slow", "throttle", "errors",
                                              "lost_replies", "late", "garble"};
 constexpr FaultWord kBucketWords[] = {{"how", kBucketNames}};

@@ -4,15 +4,14 @@
 #include <utility>
 
 #include "base/text/strings.h"
-#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/simpler.h"
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/compounds.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
 #include "sim/kafka/themes/sizes.h"
-#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {

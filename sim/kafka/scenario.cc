@@ -12,9 +12,9 @@
 #include "base/text/numbers.h"
 #include "crypto/release.h"
 #include "runtime/note.h"
-#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/model.h"
 #include "sim/kafka/run/settings.h"
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/compounds.h"
@@ -25,7 +25,6 @@
 #include "sim/kafka/themes/sizes.h"
 #include "sim/kafka/themes/steps.h"
 #include "sim/kafka/themes/themes.h"
-#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -77,7 +76,7 @@ std::pair<std::string, int64_t> marks_of(const Scenario& s) {
     marks += kQueuesMark;
     add_queues(drawn);
   }
-  if (s.has(KafkaFault::kAdminister)) marks += kOperatorMark;
+  if (s.has(KafkaFault::kAdminister) && !is_fragile(s)) marks += kOperatorMark;
   return {marks, s.length.ns / drawn.length.ns};
 }
 
@@ -501,7 +500,6 @@ std::string misplaced(const Fault& fault, const Scenario& s) {
                          is_gateway ? "gateway" : "client", fault_kind_name(fault.kind), s.brokers);
   }
   if (std::string why = why_sites_ignore(fault, s); !why.empty()) return why;
-  if (std::string why = why_tiers_ignore(fault, s); !why.empty()) return why;
   const bool configures = fault.kind == KafkaFault::kRetain || fault.kind == KafkaFault::kCompact;
   if (configures && s.fleeting == Duration{}) return "there is no such topic without fleeting_ms";
   if ((fault.kind == KafkaFault::kRecreate || fault.kind == KafkaFault::kWiden) && !s.recreation)

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "sim/kafka/mirror/theme.h"
 #include "sim/kafka/run/settings.h"
-#include "sim/kafka/tier/theme.h"
+#include "sim/kafka/sites/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -67,7 +66,7 @@ bool stays_within_promise(const Scenario& fewer) {
 template <uint32_t kBroker>
 void remove_broker(Scenario& s) {
   Scenario fewer = s;
-  if (kBroker >= fewer.brokers-- || kBroker < s.seeds || has_mirrors(s) || has_tiers(s)) return;
+  if (kBroker >= fewer.brokers-- || kBroker < s.seeds || brokers_at_west(s) > 0) return;
   if (remove_from_faults(fewer.faults, kBroker) && stays_within_promise(fewer))
     s = std::move(fewer);
 }

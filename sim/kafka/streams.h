@@ -73,8 +73,7 @@ inline constexpr uint32_t kFirstOperatorStream = 73'000;
 inline constexpr uint32_t kFirstStuckStream = 74'000;
 inline constexpr uint32_t kFirstQueueStream = 59'000;
 inline constexpr uint32_t kFirstStreamsGroupStream = 60'000;
-inline constexpr uint32_t kFirstMirrorStream = 80'000;
+inline constexpr uint32_t kFirstSiteStream = 80'000;
 inline constexpr uint32_t kObjectStoreStream = 89'999;
-inline constexpr uint32_t kFirstTierStream = 90'000;
 
 }  // namespace taffrail::sim

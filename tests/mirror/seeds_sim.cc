@@ -3,7 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "sim/kafka/mirror/theme.h"
+#include "sim/kafka/sites/table.h"
+#include "sim/kafka/sites/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -26,6 +27,45 @@ TEST(MirrorSeeds, ARewoundSourceStopsItsCopy) {
   EXPECT_EQ(verdict_of("fault 2 mirror what=rewind at=4s for=2s amount=1\n"
                        "expect mirrored partitions stopped>0\n"),
             "");
+}
+
+TEST(MirrorSeeds, ASwitchFollowsALossAtTheSource) {
+  EXPECT_EQ(verdict_of("fault 2 mirror what=rewind at=3s for=500ms\n"
+                       "fault 3 mirror what=switch at=4s for=1s\n"
+                       "expect entries lost>0\nexpect sealed promotions>0\n"),
+            "");
+}
+
+TEST(MirrorSeeds, AStepGivesWayWhenTheOtherOperatorDeletesItsTopic) {
+  EXPECT_EQ(verdict_of("fault 2 tier what=retain at=4s for=1500ms\n"
+                       "fault 3 tier what=recreate by=second at=4500ms\n"
+                       "expect procedures at the same time>0\nexpect procedures overtaken>0\n"),
+            "");
+}
+
+TEST(MirrorSeeds, APromotedTopicIsBackedUpAndRestored) {
+  EXPECT_EQ(verdict_of("set mirror.backups 1\nfault 2 mirror what=switch at=3s for=1s\n"
+                       "fault 3 tier what=restore at=5s amount=1\n"
+                       "expect sealed promotions>0\nexpect tables borrowed>0\n"),
+            "");
+}
+
+TEST(MirrorSeeds, TheBackupOfASiteThatIsLostForGoodIsRestored) {
+  EXPECT_EQ(verdict_of("set mirror.backups 1\nfault 2 mirror what=abandon at=5s\n"
+                       "fault 3 heal at=6s\nexpect restores from a lost site>0\n"),
+            "");
+}
+
+TEST(MirrorSeeds, EachStepThatAFileCanNameHasOneProcedure) {
+  size_t names = 0;
+  for (const FaultSyntax& kind : fault_kinds()) {
+    if (!is_step({.kind = kind.kind})) continue;
+    for (const std::string_view what : kind.words.front().values) {
+      EXPECT_EQ(sites::row_of(kind.kind, what).what, what);
+      ++names;
+    }
+  }
+  EXPECT_EQ(names, sites::rows().size());
 }
 
 TEST(MirrorSeeds, AFileGivesTheSameRunAsItsSeed) {

@@ -74,6 +74,28 @@ Violation lost_offset() {
   return lost;
 }
 
+TEST(Explain, AStepThatNoPassingRunTakesIsShownAndMarked) {
+  HandMade run;
+  const std::vector<Subject> log{subject::log("orders-0")};
+  for (int64_t i = 1; i <= 40; ++i) {
+    const std::string kind(static_cast<size_t>(i), 'x');
+    run.add(i, 0, "log." + kind, fmt::format("takes step {}", i), log);
+  }
+  Violation violation("I-X1", "the log is wrong");
+  violation.subjects = log;
+  ASSERT_THAT(run.explained(violation), Not(HasSubstr("takes step 3\n")));
+
+  ExplainOptions options;
+  for (RecordedNote note : run.recording.notes) {
+    if (note.note.text == "takes step 3") continue;
+    note.note.text = "takes step 99";
+    options.usual.insert(shape_of(note));
+  }
+  const std::string text = run.explained(violation, options);
+  EXPECT_THAT(text, HasSubstr("?  0.003s  n1  takes step 3\n"));
+  EXPECT_EQ(std::ranges::count(text, '?'), 1);
+}
+
 TEST(Explain, FollowsARecordToItsEntryAndPlacesFactsAndFaultsInTime) {
   const HandMade run = with_truncation();
   EXPECT_EQ(run.explained(lost_offset(), {.lines = 6}),

@@ -2,7 +2,7 @@
 // runs. Method: written scenarios with expectations, and the first seeds.
 #include <gtest/gtest.h>
 
-#include "sim/kafka/tier/theme.h"
+#include "sim/kafka/sites/theme.h"
 
 namespace taffrail::sim {
 namespace {

@@ -1,214 +1,213 @@
 // The oracles about what rounds copy: topics, offsets, rules and schemas.
 #include <algorithm>
 
-#include "base/internal_topics.h"
-#include "base/text/numbers.h"
-#include "group/records.h"
-#include "partition/topic_config.h"
 #include "sim/kafka/mirror/judge.h"
 
-namespace taffrail::sim::mirrors {
+namespace taffrail::sim::sites {
 
-bool is_of_programs(std::string_view topic) {
-  return !is_internal_topic(topic) && !topic.starts_with(kRescued) && !topic.starts_with(kTrial);
-}
-
-TopicHistory* Judge::find(Site site, std::string_view name) {
-  for (auto& [id, topic] : topics_)
-    if (topic.site == site && topic.name == name && !topic.is_deleted) return &topic;
-  return nullptr;
-}
-
-void Judge::see_metadata(Site site, LogIndex index, const ClusterImage& image) {
-  if (index <= metadata_seen_[site] || deeds.rewound == site) return;
-  metadata_seen_[site] = index;
-  for (auto& [id, topic] : topics_)
-    if (topic.site == site) topic.is_deleted = image.find_topic(id) == nullptr;
-  for (const auto& [id, record] : image.topics()) {
-    TopicHistory& topic = topics_[id];
-    topic.site = site;
-    topic.id = id;
-    topic.name = record.name;
-    topic.partitions = static_cast<int32_t>(record.partitions.size());
-    if (record.mirror != topic.mirror) see_role(topic, record.mirror);
-    // A copy's own config is not trusted.
-    const auto policy = record.configs.find("cleanup.policy");
-    topic.was_compacted |= record.mirror.since > 0 ? topics_[record.mirror.source_id].was_compacted
-                                                   : policy != record.configs.end() &&
-                                                         policy->second.contains("compact");
-    topic.keeps_jobs = record.configs.contains("taffrail.share.retain");
-    const bool is_tiered = is_config_true(record.configs, "remote.storage.enable");
-    if (std::exchange(topic.is_tiered, is_tiered) && !is_tiered)
-      topic.was_untiered |= !topic.follows() || topic.mirror.has_own_retention;
-  }
-  see_rules(site, image);
-}
-
-void Judge::see_role(TopicHistory& topic, const TopicMirror& mirror) {
-  const TopicMirror before = std::exchange(topic.mirror, mirror);
-  if (mirror.since == 0) return;
-  const TopicHistory& source = topics_[mirror.source_id];
+void MirrorJudge::see_topic(Topic& topic, const TopicMirror& before,
+                            const ClusterImage& /*image*/) {
+  const TopicMirror& mirror = topic.mirror;
+  if (mirror.origin() != CopyOrigin::kMirror || mirror == before) return;
+  const Topic& source = history_.topics[mirror.source_id];
   topic.was_outside |= mirror.is_paused;
   topic.took_gap |= mirror.gap_accepted > 0;
   if (mirror.since != before.since) topic.first_round = Instant::never();
-  if (topic.follows()) topic.periods[mirror.since] = mirror;
   if (mirror.is_promoting && !before.is_promoting) {
     topic.owed = last_commit(source);
+    topic.owed_partitions = source.partitions;
     for (int32_t p = 0; p < source.partitions; ++p)
-      logs_[{topic.id, p}].owed = logs_[{source.id, p}].end;
+      history_.log({topic.id, p}).owed = history_.log({source.id, p}).end;
   }
-  if (topic.follows() || before.role != MirrorRole::kFollowing || mirror.was_forced) return;
-  topic.planned[mirror.since] = deeds.seals;
-  if (topic.partitions < source.partitions)
-    blame(violated("I-F3 planned promotion", "{} is promoted with {} of {} partitions", topic.name,
-                   topic.partitions, source.partitions)
-              .about(subject::topic(topic.name)));
-  if (!has_commit(topic, topic.owed))
-    blame(violated("I-F3 planned promotion", "{} is promoted without the committed offset {}",
-                   topic.name, commits[*topic.owed].offset.value)
-              .about(subject::group(kGroup)));
+  if (!topic.follows() && before.role == MirrorRole::kFollowing && !mirror.was_forced)
+    check_promoted(topic);
 }
 
-// The operator changes rules only at the primary, and removes none that is named "kept".
-void Judge::see_rules(Site site, const ClusterImage& image) {
-  const std::vector<security::Rule> rules = image.rules().matching({});
+void MirrorJudge::check_promoted(Topic& topic) {
+  const bool is_sealed = topic.planned[topic.mirror.since] = seals[topic.mirror.mirror];
+  const int32_t owed =
+      is_sealed ? history_.topics[topic.mirror.source_id].partitions : topic.owed_partitions;
+  if (topic.partitions < owed)
+    history_.blame(violated("I-F3 planned promotion", "{} is promoted with {} of {} partitions",
+                            topic.name, topic.partitions, owed)
+                       .about(subject::topic(topic.name)));
+  if (!has_commit(topic, topic.owed))
+    history_.blame(violated("I-F3 planned promotion",
+                            "{} is promoted without the committed offset {}", topic.name,
+                            history_.commits[*topic.owed].offset.value)
+                       .about(subject::group(kGroup)));
+}
+
+// The operators change rules only at the primary, and remove none that is named "kept".
+void MirrorJudge::see_metadata(Site site, const ClusterImage& image) {
+  const Rules rules = image.rules().matching({});
   auto& states = rules_[site];
-  if (states.empty() ? rules.empty() : states.back() == rules) return;
+  if (states.empty() ? rules.empty() : states.back().second == rules) return;
   const MirrorRecord* mirror = image.find_mirror(name_of(other(site)));
   if (mirror != nullptr && mirror->spec.copies_access && !mirror->was_promoted) {
-    ++reached["rules mirrored"];
-    if (std::ranges::count(rules_[other(site)], rules) == 0)
-      blame(violated("I-F6 rules and schemas", "{} has a set of {} rules that {} never had",
-                     name_of(site), rules.size(), name_of(other(site))));
+    ++history_.reached["rules mirrored"];
+    const auto is_same = [&](const auto& state) { return state.second == rules; };
+    if (!rules.empty() && std::ranges::none_of(rules_[other(site)], is_same))
+      history_.blame(violated("I-F6 rules and schemas",
+                              "{} has a set of {} rules that {} never had", name_of(site),
+                              rules.size(), name_of(other(site))));
   }
-  if (!states.empty() && !deeds.rewound)
-    for (const security::Rule& rule : states.back())
-      if (rule.name == "kept" && !image.rules().contains(rule))
-        blame(violated("I-F6 rules and schemas", "{} has lost the rule \"{}\"", name_of(site),
-                       rule.text()));
-  states.push_back(rules);
+  for (const security::Rule& rule : states.empty() ? Rules() : states.back().second)
+    if (rule.name == "kept" && !image.rules().contains(rule) &&
+        std::ranges::count(lost_rules_, rule) == 0)
+      history_.blame(violated("I-F6 rules and schemas", "{} has lost the rule \"{}\"",
+                              name_of(site), rule.text()));
+  states.emplace_back(history_.metadata_seen[site], rules);
 }
 
-void Judge::see_schema(int32_t id, const std::string& text) {
-  if (const std::string& first = schemas_.emplace(id, text).first->second; first != text)
-    blame(violated("I-F6 rules and schemas", "the id {} was given to {} and to {}", id, first, text)
-              .about(subject::topic(kSchemas)));
+void MirrorJudge::see_rewind(Site site) {
+  Rules kept;
+  for (auto& [index, rules] : rules_[site]) {
+    if (index <= history_.metadata_seen[site]) {
+      kept = rules;
+      continue;
+    }
+    index = LogIndex(INT64_MAX);  // No later copy of the disks holds it.
+    for (const security::Rule& rule : rules)
+      if (std::ranges::count(kept, rule) == 0) lost_rules_.push_back(rule);
+  }
 }
 
-void Judge::see_offsets(Site site, const Entry& entry) {
-  for (const auto& [at, item] : items_in(entry)) {
-    if (item.fate == Item::Fate::kMarker || !item.record.key || !item.record.value) continue;
-    const auto decoded = group::decode(as_bytes(*item.record.key), as_bytes(*item.record.value));
-    if (!decoded || !*decoded) continue;
-    const auto* record = std::get_if<group::OffsetRecord>(&**decoded);
-    if (record == nullptr || !record->value || !topics_.contains(record->value->topic_id)) continue;
-    TopicHistory& topic = topics_[record->value->topic_id];
-    if (topic.name.starts_with(kTrial)) continue;
-    const uint64_t index = parse_number<uint64_t>(record->value->metadata).value_or(UINT64_MAX);
-    if (index >= commits.size() || record->value->offset > commits[index].offset)
-      return blame(violated("I-F5 offsets", "{} stores the offset {}, which nobody has committed",
-                            name_of(site), record->value->offset.value));
-    if (commits[index].site != site)
-      check_copied_commit(topic, commits[index]);
-    else if (topic.follows() &&
-             std::ranges::count(topics_[topic.mirror.source_id].stored, index) == 0)
-      topic.moved_in = topic.mirror.since;
-    topic.stored.push_back(index);
-  }
+bool MirrorJudge::has_lost_schema(Site site, const std::string& text) {
+  const auto holds = [quoted = fmt::format("\"{}\"", text)](const Branch& branch) {
+    return std::ranges::any_of(branch.items, [&](const auto& one) {
+      return one.second.record.value.value_or("").contains(quoted);
+    });
+  };
+  return std::ranges::any_of(history_.topics, [&](const auto& one) {
+    if (one.second.site != site || one.second.name != kSchemas) return false;
+    const std::deque<Branch>& branches = history_.branches({one.first, 0});
+    return std::ranges::any_of(branches, holds) && !holds(branches.back());
+  });
+}
+
+void MirrorJudge::see_schema(Site site, int32_t id, const std::string& text) {
+  auto& [first_site, first] = schemas_.try_emplace(id, site, text).first->second;
+  if (first != text && !has_lost_schema(first_site, first) && !has_lost_schema(site, text))
+    history_.blame(
+        violated("I-F6 rules and schemas", "the id {} was given to {} and to {}", id, first, text)
+            .about(subject::topic(kSchemas)));
+  schemas_[id] = {site, text};
+}
+
+void MirrorJudge::see_offset(Topic& topic, size_t commit) {
+  if (topic.name != kOrders || topic.mirror.origin() != CopyOrigin::kMirror) return;
+  if (history_.commits[commit].site != topic.site)
+    return check_copied_commit(topic, history_.commits[commit]);
+  const std::vector<Stored>& at_source = history_.topics[topic.mirror.source_id].stored;
+  if (topic.follows() && std::ranges::count(at_source, commit, &Stored::commit) == 0)
+    topic.moved_in = topic.mirror.since;
 }
 
 // The site may be promoted at any moment, and the pipeline then goes on from this offset.
-void Judge::check_copied_commit(const TopicHistory& topic, const Commit& commit) {
-  ++reached["offsets mirrored"];
-  for (const size_t index : topic.stored)
-    if (const Commit& local = commits[index];
-        local.site == topic.site && local.is_acknowledged && local.since == topic.mirror.since)
-      blame(violated("I-F5 offsets",
-                     "the source's offset {} replaces {}, which was committed at {}",
-                     commit.offset.value, local.offset.value, name_of(topic.site))
-                .about(subject::group(kGroup)));
+void MirrorJudge::check_copied_commit(const Topic& topic, const Commit& commit) {
+  ++history_.reached["offsets mirrored"];
+  for (const size_t index : commits_in(topic))
+    if (const Commit& local = history_.commits[index];
+        local.site == topic.site && local.is_acknowledged() && local.since == topic.mirror.since)
+      history_.blame(violated("I-F5 offsets",
+                              "the source's offset {} replaces {}, which was committed at {}",
+                              commit.offset.value, local.offset.value, name_of(topic.site))
+                         .about(subject::group(kGroup)));
   for (const std::string& value : commit.outputs) {
-    const auto place = written_.find(value);
-    if (place == written_.end()) continue;
-    const auto& [source, offset] = place->second;
-    const TopicHistory* copy = find(topic.site, topics_[source.topic].name);
+    const Place* place = history_.place_of(value);
+    const Item* original = place == nullptr ? nullptr : history_.log(place->key).find(*place);
+    if (original == nullptr) continue;
+    const Topic* copy = history_.find(topic.site, history_.topics[place->key.topic].name);
     // A topic that stays sealed after a rejoin is outside rounds too.
-    if (copy == nullptr || copy->mirror.source_id != source.topic ||
+    if (copy == nullptr || copy->mirror.source_id != place->key.topic ||
         copy->mirror.role == MirrorRole::kSealed)
       continue;
     if (copy != &topic && (copy->was_outside || copy->first_round > commit.at)) continue;
-    const PartitionKey key{copy->id, source.partition};
-    const LogHistory& log = logs_[key];
-    const Item* output = offset < log.start ? nullptr : log.find(offset);
+    const PartitionKey key{copy->id, place->key.partition};
+    const Branch& log = history_.log(key);
+    const Item* output = place->offset < log.start ? nullptr : log.find(place->offset);
     const Item::Fate fate = output == nullptr ? Item::Fate::kCommitted : output->fate;
-    if (offset >= log.end || fate == Item::Fate::kOpen ||
-        (commit.is_atomic && fate == Item::Fate::kAborted))
-      blame(violated("I-F5 offsets",
-                     "the group's offset {} is copied before its output at offset {} is committed",
-                     commit.offset.value, offset.value)
-                .about(subject::group(kGroup)),
-            &key, offset);
+    if (place->offset < log.end && fate != Item::Fate::kOpen &&
+        !(commit.is_atomic && fate == Item::Fate::kAborted))
+      continue;
+    if (original->is_broken && history_.excuse("a broken transaction")) continue;
+    history_.blame(history_.at(
+        violated("I-F5 offsets",
+                 "the group's offset {} is copied before its output at offset {} is committed",
+                 commit.offset.value, place->offset.value)
+            .about(subject::group(kGroup)),
+        key, place->offset));
   }
 }
 
-std::optional<size_t> Judge::last_commit(const TopicHistory& topic) const {
-  for (auto it = topic.stored.rbegin(); it != topic.stored.rend(); ++it)
-    if (commits[*it].site == topic.site && commits[*it].is_acknowledged) return *it;
-  return std::nullopt;
+std::vector<size_t> MirrorJudge::commits_in(const Topic& topic) {
+  std::vector<size_t> held;
+  for (const Stored& one : topic.stored)
+    if (const Item* item = history_.log(one.place.key).find(one.place);
+        item != nullptr && item->fate != Item::Fate::kAborted)
+      held.push_back(one.commit);
+  return held;
+}
+
+std::optional<size_t> MirrorJudge::last_commit(const Topic& topic) {
+  std::optional<size_t> last;
+  for (const Stored& one : topic.stored) {
+    const Commit& commit = history_.commits[one.commit];
+    const Item* item = history_.log(one.place.key).find(one.place);
+    if (item && !item->is_broken && commit.site == topic.site && commit.is_acknowledged())
+      last = one.commit;
+  }
+  return last;
 }
 
 // Whether the copy has that commit of its source or a later one, or need not have it.
-bool Judge::has_commit(const TopicHistory& copy, std::optional<size_t> commit) {
+bool MirrorJudge::has_commit(const Topic& copy, std::optional<size_t> commit) {
   if (!commit || copy.name != kOrders || copy.moved_in == copy.mirror.since) return true;
-  const std::vector<size_t>& stored = topics_[copy.mirror.source_id].stored;
-  return !copy.stored.empty() &&
-         std::any_of(std::ranges::find(stored, *commit), stored.end(), [&](size_t later) {
-           return commits[later].offset == commits[copy.stored.back()].offset;
+  const std::vector<size_t> wanted = commits_in(history_.topics[copy.mirror.source_id]);
+  const std::vector<size_t> held = commits_in(copy);
+  return !held.empty() &&
+         std::any_of(std::ranges::find(wanted, *commit), wanted.end(), [&](size_t later) {
+           return history_.commits[later].offset == history_.commits[held.back()].offset;
          });
 }
 
-std::string Judge::what_lags(const TopicHistory& copy, bool may_stop) {
-  const TopicHistory& source = topics_[copy.mirror.source_id];
-  bool is_stopped = false;
+std::string MirrorJudge::what_lags(const Topic& copy, bool may_stop) {
+  const Topic& source = history_.topics[copy.mirror.source_id];
+  std::set<int32_t> stopped;
   for (int32_t p = 0; p < copy.partitions; ++p) {
-    const MirrorState& state = logs_[{copy.id, p}].state;
-    if (state.stop == MirrorStop::kNone) continue;
+    const MirrorState& state = history_.log({copy.id, p}).state;
+    if (state.stop == MirrorStop::kNone && !may_wait_for_epoch({copy.id, p})) continue;
     if (!may_stop) return "is stopped: " + state.stop_text;
-    is_stopped = true;
+    stopped.insert(p);
   }
-  if (source.is_deleted) return is_stopped ? "" : "follows a deleted topic";
-  for (int32_t p = 0; p < (is_stopped ? copy : source).partitions; ++p) {
-    const LogHistory& log = logs_[{copy.id, p}];
-    const LogHistory& original = logs_[{source.id, p}];
-    if (log.state.stop != MirrorStop::kNone) continue;
-    const LogHistory& present = original.present();
-    const Offset end = present.end;
-    // A restored source that has not reached the copy's epoch again, and has compacted the copy's
-    // last offset, gives no evidence either way. The partition waits, and says why.
-    if (copy.was_compacted && deeds.rewound && !present.items.empty() &&
-        present.items.rbegin()->second.term.value < log.state.source_epoch)
-      continue;
-    if (log.end < end)
-      return fmt::format("has reached offset {} of {} in partition {}", log.end.value, end.value,
-                         p);
-    if (deeds.rewound && log.end > original.end) check_lost_keys({copy.id, p});
+  if (!source.exists) return stopped.empty() ? "follows a deleted topic" : "";
+  if (stopped.empty() && copy.partitions > source.partitions) return "has a lost partition";
+  for (int32_t p = 0; p < (stopped.empty() ? source : copy).partitions; ++p) {
+    const Branch& log = history_.log({copy.id, p});
+    const Branch& original = history_.log({source.id, p});
+    if (stopped.contains(p)) continue;
+    if (log.end != original.end)
+      return fmt::format("has reached offset {} of {} in partition {}", log.end.value,
+                         original.end.value, p);
+    check_lost_keys({copy.id, p});
     // A stopped topic is outside rounds.
-    if (is_stopped || deeds.rewound) continue;
+    if (!stopped.empty()) continue;
     if (log.state.is_incomplete || log.state.round_end == kNoOffset) return "completes no round";
     if (!copy.mirror.has_own_retention && !copy.keeps_jobs && log.start < original.start)
       return "keeps records that the source has deleted";
-    check_keys({copy.id, p});
+    check_keys({copy.id, p}, copy.mirror);
   }
-  if (is_stopped || deeds.rewound || has_commit(copy, last_commit(source))) return {};
+  if (!stopped.empty() || has_commit(copy, last_commit(source))) return {};
   return "lacks the last committed offset";
 }
 
-std::string Judge::what_lags(Site site, bool may_stop) {
-  for (const auto& [id, topic] : topics_) {
-    if (topic.partitions == 0 || topic.is_deleted || !is_of_programs(topic.name)) continue;
+std::string MirrorJudge::what_lags(Site site, bool may_stop) {
+  for (const auto& [id, topic] : history_.topics) {
+    if (!topic.exists || !is_of_programs(topic.name)) continue;
     std::string why;
     if (topic.site == site && topic.follows()) why = what_lags(topic, may_stop);
-    if (const TopicHistory* copy = find(site, topic.name);
+    if (const Topic* copy = history_.find(site, topic.name);
         topic.site != site && (copy == nullptr || !copy->follows()))
       why = "does not follow";
     if (!why.empty()) return fmt::format("{} at {} {}", topic.name, name_of(site), why);
@@ -216,4 +215,4 @@ std::string Judge::what_lags(Site site, bool may_stop) {
   return {};
 }
 
-}  // namespace taffrail::sim::mirrors
+}  // namespace taffrail::sim::sites

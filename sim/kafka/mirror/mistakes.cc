@@ -8,10 +8,8 @@
 #include "client/admin/group_admin.h"
 #include "sim/kafka/mirror/trials.h"
 
-namespace taffrail::sim::mirrors {
+namespace taffrail::sim::sites {
 namespace {
-
-constexpr std::string_view kMistakesRefused = "I-F7 catches up";
 
 MirrorRequest mirror_order(MirrorChange::Kind kind, MirrorRecord mirror,
                            std::vector<MirrorTopic> topics = {}) {
@@ -21,20 +19,27 @@ MirrorRequest mirror_order(MirrorChange::Kind kind, MirrorRecord mirror,
 
 }  // namespace
 
+Result<> Trial::make_mistakes() {
+  vary_mirror(/*may_disguise=*/true);
+  TRY(create_source());
+  if (is_variant_) return take_names();
+  TRY(give_bad_options());
+  return give_bad_orders();
+}
+
 Result<> Trial::see_refused(std::string_view what, client::Cluster& by,
                             const MirrorRequest& request) {
-  ++judge_.reached["mistakes with mirrors"];
+  ++history_.reached["mistakes with mirrors"];
   return insist("see a mistake refused", [&]() -> Result<> {
     const auto reply = admin::ask_about_mirrors(c_.task, by, request, soon());
-    if (reply) judge_.blame(violated(kMistakesRefused, "the cluster accepts {}", what));
+    if (reply) object(violated(history_.names.stuck, "the cluster accepts {}", what));
     return require(reply || !admin::is_temporary(reply.error()));
   });
 }
 
 Result<> Trial::see_obstacle(const MirrorSpec& spec, MirrorRemark::Kind kind) {
   return insist("see an obstacle listed", [&]() -> Result<> {
-    const MirrorReply check =
-        TRY(admin::check_mirror(c_.task, c_.at(to_), spec, c_.in(person_.timeout())));
+    const MirrorReply check = TRY(admin::check_mirror(c_.task, c_.at(to_), spec, c_.in(timeout())));
     return require(std::ranges::count(check.remarks, kind, &MirrorRemark::kind) > 0);
   });
 }
@@ -71,9 +76,9 @@ Result<> Trial::give_bad_options() {
 Result<> Trial::give_bad_orders() {
   using enum MirrorChange::Kind;
   using Action = MirrorRequest::Action;
-  TRY(add());
+  TRY(add_own());
   TRY(see_obstacle({name_, name_of(to_)}, MirrorRemark::Kind::kSourceFailed));
-  const TopicHistory& copy = *judge_.find(to_, at(to_).topic);
+  const Topic& copy = *history_.find(to_, at(to_).topic);
   const MirrorTopic topic{copy.name, copy.id, 1, copy.mirror};
   const MirrorRequest append{.action = Action::kAppend, .partitions = {{.key = {copy.id, 0}}}};
   const std::pair<const char*, MirrorRequest> mistakes[] = {
@@ -91,8 +96,8 @@ Result<> Trial::give_bad_orders() {
       {"a round of a client", {Action::kComplete}}};
   for (const auto& [what, request] : mistakes) TRY(see_refused(what, c_.at(to_), request));
   spec_.rate_bytes = 50'000;
-  TRY(write("d"));
-  return add();
+  TRY(write_keys("d"));
+  return add_own();
 }
 
 // Both sites use the same names for other things, and a forgotten program creates a topic.
@@ -100,32 +105,32 @@ Result<> Trial::take_names() {
   using enum MirrorRemark::Kind;
   const std::string queue = name_ + "-queue";
   const std::string mixed = name_ + "-mixed";
-  TRY(add());
+  TRY(add_own());
   TRY(see_obstacle({"second", spec_.source, name_, "", "", spec_.prefix}, kNameTaken));
   for (const std::string& group : {queue, mixed}) TRY(open_queue(to_, group, Offset(0)));
   TRY(insist("use the names at the source", [&]() -> Result<> {
-    TRY(client::ConfigAdmin(c_.at(from_))
+    TRY(client::ConfigAdmin(c_.at(at_))
             .alter(c_.task, {protocol::ConfigResourceType::kGroup, queue},
                    {{"taffrail.share.filter", "key=a"}}, soon()));
-    return client::GroupAdmin(c_.at(from_))
-        .set_offsets(c_.task, mixed, {{at(from_), Offset(1)}}, soon());
+    return client::GroupAdmin(c_.at(at_))
+        .set_offsets(c_.task, mixed, {{at(at_), Offset(1)}}, soon());
   }));
-  TRY(open_queue(from_, queue, Offset(2)));
+  TRY(open_queue(at_, queue, Offset(2)));
   TRY(see_remark(kMovedGroup, queue));
   TRY(see_remark(kNotCopied, mixed));
   std::set<Offset> jobs = offsets_at(to_);
   TRY(work(to_, queue, jobs, 0));
   spec_.groups.clear();
   // Each step is repeated alone. Adding the mirror after its promotion would open it again.
-  TRY(add());
+  TRY(add_own());
   TRY(insist("promote without the groups", [&]() -> Result<> {
-    const Instant deadline = c_.in(person_.timeout());
-    judge_.deeds.seals = false;
+    const Instant deadline = c_.in(timeout());
+    judge_.seals[name_] = false;
     TRY(admin::promote_mirror(c_.task, c_.at(to_), {.which = {name_}, .standstill = {}}, deadline));
     return {};
   }));
   TRY(see_obstacle(spec_, spec_.prefix.empty() ? kOutsideRounds : kNameTaken));
-  TRY(person_.create(c_, name_ + "-late"));
+  TRY(create(name_ + "-late"));
   return see_remark(kSourceWritten, name_ + "-late");
 }
 
@@ -134,6 +139,8 @@ Result<> Trial::grant_rights() {
   using enum security::Operation;
   using Of = security::ResourceType;
   if (!has_logins(sites_.scenario)) return {};
+  vary_mirror(/*may_disguise=*/true);
+  TRY(create_source());
   client::Cluster plain_user(c_.runtime, sites_.login(to_, kFileUser));
   const Result<> refused =
       see_refused("an undelete without rights", plain_user, {MirrorRequest::Action::kAppend});
@@ -142,7 +149,7 @@ Result<> Trial::grant_rights() {
   spec_.source += kAsApp;
   MirrorSpec with_rules = spec_;
   with_rules.copies_access = true;
-  TRY(open_queue(from_, name_ + "-queue", Offset(1)));
+  TRY(open_queue(at_, name_ + "-queue", Offset(1)));
   const security::Right rights[] = {{kDescribe, Of::kTopic, name_},
                                     {kDescribe, Of::kTopic, kOffsetsTopic},
                                     {kDescribe, Of::kCluster, "kafka-cluster"},
@@ -157,13 +164,12 @@ Result<> Trial::grant_rights() {
                               .name = std::string(name),
                               .principal = fmt::format("User:{}", kAppUser),
                               .operation = operation};
-    TRY(insist("grant a right", [&] {
-      return client::AccessAdmin(c_.at(from_)).add_rules(c_.task, {rule}, soon());
-    }));
+    TRY(insist("grant a right",
+               [&] { return client::AccessAdmin(c_.at(at_)).add_rules(c_.task, {rule}, soon()); }));
   }
-  TRY(add());
-  ++judge_.reached["mirrors with the least rights"];
+  TRY(add_own());
+  ++history_.reached["mirrors with the least rights"];
   return end();
 }
 
-}  // namespace taffrail::sim::mirrors
+}  // namespace taffrail::sim::sites

@@ -1,9 +1,10 @@
-// The steps in which the operator changes the primary, and brings the old one back.
+// The procedures that change the primary, and bring the old one back.
 #include <algorithm>
 
-#include "sim/kafka/mirror/operator.h"
+#include "sim/kafka/mirror/mirroring.h"
+#include "sim/kafka/wait.h"
 
-namespace taffrail::sim::mirrors {
+namespace taffrail::sim::sites {
 namespace {
 
 constexpr Duration kStandstill = 200_ms;
@@ -11,11 +12,11 @@ constexpr Duration kStandstill = 200_ms;
 }  // namespace
 
 // After a forced promotion each site may have rules that the other lacks.
-MirrorSpec Operator::spec() const {
+MirrorSpec Mirroring::spec() const {
   const RunSettings& set = sites_.settings;
-  const bool is_first = !judge_.deeds.has_forced;
-  return {.name = name_of(primary_),
-          .source = name_of(primary_),
+  const bool is_first = !desk_.has_forced;
+  return {.name = name_of(at_),
+          .source = name_of(at_),
           .topics = ".*",
           .exclude = fmt::format("({}|{}).*", kRescued, kTrial),
           .groups = ".*",
@@ -25,187 +26,230 @@ MirrorSpec Operator::spec() const {
           .rate_bytes = set.get("mirror.rate_bytes")};
 }
 
-Result<> Operator::mend(Client& c, Site site, const std::string& mirror, bool ends_stops) {
+Result<> Mirroring::mend(Site site, const std::string& mirror, bool ends_stops) {
   using enum MirrorStop;
-  const MirrorReply seen = TRY(admin::describe_mirrors(c.task, c.at(site), mirror, c.in(3_s)));
+  const MirrorReply seen = TRY(admin::describe_mirrors(c_.task, c_.at(site), mirror, c_.in(3_s)));
   if (seen.mirrors.at(0).record.is_paused ||
       std::ranges::any_of(seen.topics, [](const MirrorTopic& t) { return t.mirror.is_paused; }))
-    TRY(admin::resume_mirror(c.task, c.at(site), {mirror}, false, c.in(2_s)));
+    TRY(admin::resume_mirror(c_.task, c_.at(site), {mirror}, false, soon()));
   for (const MirrorPartition& partition : seen.partitions) {
-    const TopicHistory& topic = judge_.topics().at(partition.key.topic);
+    Topic& topic = history_.topics.at(partition.key.topic);
     const MirrorStop stop = partition.state.stop;
-    if (!ends_stops || !topic.follows() || stop == kNone || stop == kOtherCluster) continue;
-    if (partition.state.serial < topic.mirror.serial) continue;
-    if ((stop == kMissedTombstones || stop == kMissedRecords) && partition.open.empty())
-      TRY(admin::resume_mirror(c.task, c.at(site), {mirror, topic.name}, true, c.in(2_s)));
+    if (!ends_stops || !topic.follows() || stop == kOtherCluster) continue;
+    if (stop == kNone ? !judge_.may_wait_for_epoch(partition.key)
+                      : partition.state.serial < topic.mirror.serial)
+      continue;
+    // No gap may be accepted after a loss at the source.
+    if ((stop == kMissedTombstones || stop == kMissedRecords) && partition.open.empty() &&
+        history_.log({topic.mirror.source_id, partition.key.partition}).number == 0)
+      TRY(admin::resume_mirror(c_.task, c_.at(site), {mirror, topic.name}, true, soon()));
     else
-      TRY(remove(c, topic));
+      TRY(remove(topic));
   }
-  for (const auto& [id, topic] : judge_.topics())
-    if (topic.site == primary_ && topic.mirror.role == MirrorRole::kSealed && !topic.is_deleted &&
-        judge_.topics().at(topic.mirror.sealed_for).is_deleted)
-      TRY(admin::unseal_topics(c.task, c.at(primary_), topic.name, c.in(timeout())));
+  for (const auto& [id, topic] : history_.topics)
+    if (topic.site != site && topic.mirror.role == MirrorRole::kSealed && topic.exists &&
+        !history_.topics[topic.mirror.sealed_for].exists && ends_stops)
+      TRY(admin::unseal_topics(c_.task, c_.at(topic.site), topic.name, c_.in(timeout())));
   return {};
 }
 
-Result<> Operator::move_to(Client& c, Site site, Link link) {
-  primary_ = site;
-  link_ = link;
-  has_queue_ = false;
-  TRY(create(c, kOrders));
-  if (link == Link::kNone) TRY(create(c, kTable));
+// The configs of backups and of tiered storage are not copied.
+Result<> Mirroring::move_to(Site site, Link link) {
+  desk_.primary = at_ = site;
+  desk_.link = link;
+  desk_.owed.queue = false;
+  sites_.copied.reset();
+  TRY(create(kOrders));
+  if (link == Link::kNone) TRY(create(kTable));
   programs_.start(site);
-  const client::Record record = programs_.draw_record(c, site, kOrders);
-  TRY(insist(c, "write", [&] { return programs_.write_as_twin(c, site, record); }));
+  for (const char* name : {kOrders, kTable})
+    if (const Configs wanted = uploading(name); !wanted.empty() && history_.find(site, name))
+      TRY(insist("turn uploads on", [&] {
+        Changes changes(wanted.begin(), wanted.end());
+        changes["remote.log.copy.disable"] = "false";
+        return alter(site, name, changes);
+      }));
+  const PartitionKey key{history_.find(site, kOrders)->id, 0};
+  const client::Record record = programs_.draw_record(c_, site, kOrders);
+  TRY(insist("write", [&] { return programs_.write_as_twin(c_, key, record); }));
   if (!sites_.settings.on("mirror.schemas")) return {};
-  return insist(c, "register a schema", [&] { return programs_.register_schema(c, site); });
+  return insist("register a schema", [&] { return programs_.register_schema(c_, site); });
 }
 
-Result<> Operator::promote(Client& c, Site site, const admin::PromotionOptions& options,
-                           Duration first) {
-  judge_.deeds.seals = options.source != nullptr;
-  return insist(c, "promote", [&] {
-    const Instant deadline = c.in(std::exchange(first, timeout()));
-    const auto done = admin::promote_mirror(c.task, c.at(site), options, deadline);
-    if (!done) (void)mend(c, site, options.which.mirror, /*ends_stops=*/true);
+Result<> Mirroring::promote(Site site, const admin::PromotionOptions& options, Duration first) {
+  judge_.seals[options.which.mirror] = options.source != nullptr;
+  return insist("promote", [&] {
+    const Instant deadline = c_.in(first > Duration{} ? std::exchange(first, {}) : timeout());
+    auto done = admin::promote_mirror(c_.task, c_.at(site), options, deadline);
+    if (!done) (void)mend(site, options.which.mirror, /*ends_stops=*/true);
     return done;
   });
 }
 
 // A mirror from the end cannot be reversed, because its source would lose the older records.
-admin::PromotionOptions Operator::sealing(Client& c) const {
+admin::PromotionOptions Mirroring::sealing() const {
   return {.which = whole(),
-          .source = &c.at(primary_),
+          .source = &c_.at(at_),
           .reverse = sites_.settings.on("mirror.from_end") ? "" : name_of(standby())};
 }
 
-// The programs go on writing to the old primary until the promotion is over.
-Result<> Operator::switch_over(Client& c, Duration first) {
-  const admin::PromotionOptions options = sealing(c);
-  TRY(promote(c, standby(), options, first));
-  ++judge_.reached["sealed promotions"];
-  for (const auto& [id, topic] : judge_.topics()) {
-    if (topic.site != primary_ || topic.is_deleted || topic.partitions == 0) continue;
-    if (!is_of_programs(topic.name)) continue;
-    if (const TopicHistory* copy = judge_.find(standby(), topic.name); !copy || copy->follows())
-      judge_.blame(violated("I-F3 planned promotion", "the promotion has left out {}", topic.name)
-                       .about(subject::topic(topic.name)));
-  }
-  return move_to(c, standby(), options.reverse.empty() ? Link::kEnded : Link::kFollows);
+std::vector<const Topic*> Mirroring::topics_to_promote() {
+  std::vector<const Topic*> topics;
+  for (const auto& [id, topic] : history_.topics)
+    if (topic.site == at_ && topic.is_writable() && is_of_programs(topic.name))
+      topics.push_back(&topic);
+  return topics;
 }
 
-// A program writes to the source as soon as the cancellation has succeeded.
-Result<> Operator::cancel(Client& c, const Fault& step) {
-  const auto withdraw = [this](Client& by) -> Result<> {
-    TRY(admin::cancel_promotion(by.task, by.at(standby()), whole(), &by.at(primary_), by.in(3_s)));
-    return programs_.write(by, primary_, {kOrders, 0});
+// The programs go on writing to the old primary until the promotion is over.
+Result<> Mirroring::complete_switch(const std::vector<const Topic*>& owed) {
+  const admin::PromotionOptions options = sealing();
+  TRY(promote(standby(), options, step_.duration));
+  ++history_.reached["sealed promotions"];
+  for (const Topic* topic : owed)
+    if (const Topic* copy = history_.find(standby(), topic->name);
+        !copy || copy->follows() || copy->mirror.source_id != topic->id)
+      object(violated("I-F3 planned promotion", "the promotion has left out {}", topic->name)
+                 .about(subject::topic(topic->name)));
+  return move_to(standby(), options.reverse.empty() ? Link::kEnded : Link::kFollows);
+}
+
+// A colleague cancels. A program writes to the source as soon as that has succeeded.
+Result<> Mirroring::cancel() {
+  const PartitionKey key{history_.find(at_, kOrders)->id, 0};
+  const std::vector<const Topic*> owed = topics_to_promote();
+  const auto withdraw = [&](Client& by) -> Result<> {
+    TRY(admin::cancel_promotion(by.task, by.at(standby()), whole(), &by.at(at_), by.in(3_s)));
+    return programs_.write(by, key);
   };
-  judge_.deeds.seals = true;
-  TRY(apart(
-      c,
-      [&](Client& colleague) {
-        if (colleague.sleep(step.duration)) (void)withdraw(colleague);
-      },
-      [&] { (void)admin::promote_mirror(c.task, c.at(standby()), sealing(c), c.in(2_s)); }));
+  sites_.copied.reset();
+  judge_.seals[whole().mirror] = true;
+  bool is_withdrawn = false;
+  sites_.spawn("sites/colleague", [&](Client& colleague) {
+    if (colleague.sleep(step_.duration)) (void)withdraw(colleague);
+    is_withdrawn = true;
+  });
+  (void)admin::promote_mirror(c_.task, c_.at(standby()), sealing(), soon());
+  while (!is_withdrawn) TRY(c_.sleep(20_ms));
   const auto is_promoted = [this] {
-    const TopicHistory* copy = judge_.find(standby(), kOrders);
+    const Topic* copy = history_.find(standby(), kOrders);
     return copy != nullptr && !copy->follows();
   };
-  TRY(insist(c, "cancel", [&] { return is_promoted() ? Result<>() : withdraw(c); }));
-  if (is_promoted()) return switch_over(c, timeout());
-  ++judge_.reached["promotions cancelled"];
+  TRY(insist("cancel", [&] { return is_promoted() ? Result<>() : withdraw(c_); }));
+  if (is_promoted()) return complete_switch(owed);
+  ++history_.reached["promotions cancelled"];
   return {};
 }
 
 // This is the way from Kafka, which cannot be sealed.
-Result<> Operator::migrate(Client& c, const Fault& step) {
+Result<> Mirroring::migrate() {
   const std::string mirror = whole().mirror;
+  const PartitionKey old{history_.find(at_, kOrders)->id, 0};
   programs_.stop();
   // A write that takes longer than the standstill stays at the source. That is a mistake of the
   // operator, and a schema's id would be given out again.
-  if (sites_.settings.on("mirror.schemas")) TRY(programs_.drain(c));
-  TRY(promote(c, standby(), {.which = whole(), .standstill = kStandstill}, step.duration));
-  ++judge_.reached["unsealed promotions"];
-  TRY(move_to(c, standby(), Link::kEnded));
-  client::Cluster& target = c.at(primary_);
-  if (step.amount == 1) {
-    TRY(insist(c, "write", [&] { return programs_.write(c, standby(), {kOrders, 0}); }));
-    TRY(insist(c, "see the forgotten producer", [&]() -> Result<> {
-      const MirrorReply seen = TRY(admin::describe_mirrors(c.task, target, mirror, c.in(3_s)));
-      for (const MirrorRemark& remark : seen.mirrors.at(0).remarks)
-        if (remark.kind == MirrorRemark::Kind::kSourceWritten) return {};
-      return fail(Errc::kTimedOut, "nothing says that the source was written");
+  if (sites_.settings.on("mirror.schemas")) TRY(programs_.drain(c_));
+  TRY(promote(standby(), {.which = whole(), .standstill = kStandstill}, step_.duration));
+  ++history_.reached["unsealed promotions"];
+  TRY(move_to(standby(), Link::kEnded));
+  if (step_.amount == 1) {
+    TRY(write(old));
+    TRY(insist("see the forgotten producer", [&]() -> Result<> {
+      const MirrorReply seen =
+          TRY(admin::describe_mirrors(c_.task, c_.at(at_), mirror, c_.in(3_s)));
+      return require(
+          std::ranges::count(seen.mirrors.at(0).remarks, MirrorRemark::Kind::kSourceWritten,
+                             &MirrorRemark::kind) > 0,
+          "nothing says that the source was written");
     }));
   }
-  return insist(c, "remove a mirror", [&] {
-    const Result<> removed = admin::remove_mirror(c.task, target, mirror, c.in(2_s));
+  return insist("remove a mirror", [&] {
+    const Result<> removed = admin::remove_mirror(c_.task, c_.at(at_), mirror, soon());
     return !removed && removed.error().code == Errc::kNotFound ? Result<>() : removed;
   });
 }
 
-Result<> Operator::force(Client& c, const Fault& step) {
-  // A site without a copy of the schemas would count their ids from the start.
-  TRY(insist(c, "see the copies", [this]() -> Result<> {
+// A site without a copy of the schemas would count their ids from the start.
+Result<> Mirroring::await_copies() {
+  return insist("see the copies", [this]() -> Result<> {
     for (const char* name : {kOrders, kSchemas})
-      if (judge_.find(primary_, name) != nullptr && judge_.find(standby(), name) == nullptr)
+      if (history_.find(at_, name) != nullptr && history_.find(standby(), name) == nullptr)
         return fail(Errc::kNotFound, name);
     return {};
-  }));
-  if (step.amount != 0) {
-    const FaultKind kind = step.amount == 1 ? KafkaFault::kCutSites : KafkaFault::kLoseSite;
-    sites_.world.after({}, [this, outage = Fault{step.id, kind, {}, step.duration, {}, primary_}] {
-      sites_.strike(outage);
-    });
-    TRY(c.sleep(step.duration / 2));
-  }
-  judge_.deeds.has_forced = true;
+  });
+}
+
+Result<> Mirroring::take_over() {
+  desk_.has_forced = true;
+  history_.deletions.keeps_policies = false;
   admin::PromotionOptions options{.which = whole(), .is_forced = true};
-  TRY(insist(c, "force a promotion", [&]() -> Result<> {
-    const auto done = admin::promote_mirror(c.task, c.at(standby()), options, c.in(timeout()));
+  TRY(insist("force a promotion", [&]() -> Result<> {
+    const auto done = admin::promote_mirror(c_.task, c_.at(standby()), options, c_.in(timeout()));
     options.accepts_gap |= !done && done.error().code == Errc::kRefused;
     if (!done) return std::unexpected(done.error());
     // The command warns of a topic whose copy began meanwhile, and asks to be repeated.
-    for (const auto& [id, topic] : judge_.topics())
+    for (const auto& [id, topic] : history_.topics)
       if (topic.mirror.mirror == whole().mirror && topic.follows() && !done->warnings.empty())
         return fail(Errc::kBusy, done->warnings.front());
     return {};
   }));
-  ++judge_.reached["forced promotions"];
-  return move_to(c, standby(), Link::kForked);
+  ++history_.reached["forced promotions"];
+  return move_to(standby(), sites_.gone ? Link::kEnded : Link::kForked);
 }
 
-Result<> Operator::rejoin(Client& c) {
+Result<> Mirroring::force() {
+  TRY(await_copies());
+  if (step_.amount != 0) {
+    const FaultKind kind = step_.amount == 1 ? KafkaFault::kCutSites : KafkaFault::kLoseSite;
+    TRY(sites_.outside(c_, [&] { sites_.strike({step_.id, kind, {}, step_.duration, {}, at_}); }));
+    TRY(c_.sleep(step_.duration / 2));
+  }
+  return take_over();
+}
+
+// The heal, or a pending start, would bring the primary back.
+Result<> Mirroring::abandon() {
+  while (!sites_.nemesis().healed()) TRY(c_.sleep(100_ms));
+  TRY(await_copies());
+  TRY(insist("see the primary settle", [&] { return require(!sites_.cluster(at_).unsettled()); }));
+  ++history_.reached["sites lost for good"];
+  return lose([this] { sites_.destroy(at_, /*with_bucket=*/false); },
+              [](Procedure& again) { return Mirroring(again).take_over(); });
+}
+
+Result<> Mirroring::rejoin() {
+  if (desk_.link != Link::kForked) return {};
+  sites_.copied.reset();
   std::vector<admin::RejoinedTopic> topics;
-  TRY(insist(c, "rejoin", [&]() -> Result<> {
-    topics = TRY(admin::rejoin_mirror(c.task, c.at(standby()), spec(), c.in(timeout())));
+  TRY(insist("rejoin", [&]() -> Result<> {
+    topics = TRY(admin::rejoin_mirror(c_.task, c_.at(standby()), spec(), c_.in(timeout())));
     return {};
   }));
   for (const admin::RejoinedTopic& topic : topics) {
-    ++judge_.reached[topic.follows ? "topics rejoined" : "topics rescued"];
+    ++history_.reached[topic.follows ? "topics rejoined" : "topics rescued"];
     if (topic.follows) continue;
     // No mirror with a prefix copies the schemas.
-    if (topic.name != kSchemas) TRY(rescue(c, topic));
-    TRY(remove(c, *judge_.find(standby(), topic.name)));
+    if (topic.name != kSchemas) TRY(rescue(topic));
+    TRY(remove(*history_.find(standby(), topic.name)));
   }
-  link_ = Link::kFollows;
+  desk_.link = Link::kFollows;
   return {};
 }
 
-Result<> Operator::rescue(Client& c, const admin::RejoinedTopic& topic) {
+Result<> Mirroring::rescue(const admin::RejoinedTopic& topic) {
   const MirrorSpec wanted{.name = "rescue-" + topic.name,
                           .source = name_of(standby()),
                           .topics = topic.name,
                           .prefix = kRescued,
                           .from = topic.rescue_from,
                           .has_own_retention = true};
-  if (const TopicHistory* earlier = judge_.find(primary_, kRescued + topic.name))
-    TRY(remove(c, *earlier));
-  TRY(insist(c, "add a rescue",
-             [&] { return admin::add_mirror(c.task, c.at(primary_), wanted, c.in(timeout())); }));
-  TRY(promote(c, primary_, {.which = {wanted.name}, .standstill = {}}, timeout()));
-  judge_.check_rescued(*judge_.find(standby(), topic.name));
-  (void)admin::remove_mirror(c.task, c.at(primary_), wanted.name, c.in(2_s));
+  if (Topic* earlier = history_.find(at_, kRescued + topic.name)) TRY(remove(*earlier));
+  TRY(insist("add a rescue",
+             [&] { return admin::add_mirror(c_.task, c_.at(at_), wanted, c_.in(timeout())); }));
+  TRY(promote(at_, {.which = {wanted.name}, .standstill = {}}, {}));
+  judge_.check_rescued(*history_.find(standby(), topic.name));
+  (void)admin::remove_mirror(c_.task, c_.at(at_), wanted.name, soon());
   return {};
 }
 
-}  // namespace taffrail::sim::mirrors
+}  // namespace taffrail::sim::sites

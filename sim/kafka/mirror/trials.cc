@@ -10,7 +10,7 @@
 #include "controller/image/rewinds.h"
 #include "sim/kafka/drills/loss_drills.h"
 
-namespace taffrail::sim::mirrors {
+namespace taffrail::sim::sites {
 namespace {
 
 client::GroupMemberOptions brisk_member(const std::string& group, const std::string& topic) {
@@ -19,69 +19,48 @@ client::GroupMemberOptions brisk_member(const std::string& group, const std::str
 
 }  // namespace
 
-Trial::Trial(Operator& person, Sites& sites, Programs& programs, Client& c)
-    : person_(person),
-      sites_(sites),
-      judge_(sites.judge),
-      programs_(programs),
-      c_(c),
-      from_(person.primary()),
-      to_(other(from_)),
-      name_(fmt::format("{}{}", kTrial, judge_.topics().size())),
-      spec_{name_, name_of(from_), name_ + "(-.*)?", "", name_ + "-.*"} {}
+Trial::Trial(const Procedure& procedure)
+    : Mirroring(procedure),
+      to_(standby()),
+      is_variant_((step_.amount & 1) != 0),
+      name_(fmt::format("{}{}", kTrial, ++desk_.names)),
+      spec_{name_, name_of(at_), name_ + "(-.*)?", "", name_ + "-.*"} {}
 
-Result<> Trial::run(MirrorStep what, int64_t amount) {
-  using enum MirrorStep;
-  if (what == kUndelete) return undelete();
-  const bool is_variant = (amount & 1) != 0;
-  // Among several brokers, the confirmation of a loss may be on its way, and end the pause.
-  const bool may_pause_cluster = sites_.replicas(from_) == 1;
-  if (what == kLatePause)
-    return pause_before_following(is_variant, (amount & 2) != 0,
-                                  (amount & 4) != 0 && may_pause_cluster);
-  if ((amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
-  if (what == kExpired) {
-    spec_.has_own_retention = (amount & 4) != 0;
-    return keep_expired(is_variant && may_pause_cluster);
-  }
-  if (what == kMarker)
-    return miss_marker(is_variant, (amount & 4) != 0 && sites_.replicas(from_) == 1);
-  // Among several brokers, a deposed leader of Kafka may report old ends and offsets.
-  if ((amount & 4) != 0 && sites_.replicas(from_) == 1) spec_.source += kAsKafka;
-  if (what == kTombstone) return miss_tombstone(is_variant);
-  if (what == kCold) return cross_cold_gaps();
-  if (what == kJobs) return keep_jobs(is_variant);
-  TRY(create());
-  if (what == kConsumers) return is_variant ? delete_groups() : move_consumers();
-  if (what == kRights) return grant_rights();
-  if (is_variant) return take_names();
-  TRY(give_bad_options());
-  return give_bad_orders();
+// Among several brokers, a deposed leader of Kafka may report old ends and offsets.
+void Trial::vary_mirror(bool may_disguise) {
+  if ((step_.amount & 2) != 0) spec_.prefix = std::string(kTrial) + "copy.";
+  if (may_disguise && has_third_switch()) spec_.source += kAsKafka;
 }
 
-Result<> Trial::create(const Configs& configs) {
-  TRY(person_.create(c_, name_, configs));
-  return write("abc");
+Result<> Trial::use_groups() {
+  vary_mirror(/*may_disguise=*/true);
+  TRY(create_source());
+  return is_variant_ ? delete_groups() : move_consumers();
 }
 
-Result<> Trial::write(std::string_view keys, bool are_deleted) {
+Result<> Trial::create_source(const Configs& configs) {
+  TRY(create(name_, configs));
+  return write_keys("abc");
+}
+
+Result<> Trial::write_keys(std::string_view keys, bool are_deleted) {
   Offset last;
   for (const char key : keys)
     TRY(insist("write", [&]() -> Result<> {
-      last = TRY(programs_.write_key(c_, from_, name_, {key}, are_deleted));
+      last = TRY(programs_.write_key(c_, source(), {key}, are_deleted));
       return {};
     }));
-  return insist("see a write applied", [&] { return require(log(from_).end > last); });
+  return insist("see a write applied", [&] { return require(log(at_).end > last); });
 }
 
-Result<> Trial::trim(Offset start) {
-  judge_.deeds.trims[{from_, at(from_)}] = start;
+Result<> Trial::trim_source(Offset start) {
+  history_.deletions.trims[{at_, at(at_)}] = start;
   return insist("delete records", [&] {
-    return client::ClusterAdmin(c_.at(from_)).trim(c_.task, at(from_), start, soon());
+    return client::ClusterAdmin(c_.at(at_)).trim(c_.task, at(at_), start, soon());
   });
 }
 
-Result<> Trial::alter(Site site, std::string_view config, const std::string& value) {
+Result<> Trial::set_config(Site site, std::string_view config, const std::string& value) {
   return insist("alter a topic", [&] {
     return client::Admin(c_.at(site))
         .alter_topic(c_.task, at(site).topic, {{std::string(config), value}}, soon());
@@ -89,142 +68,145 @@ Result<> Trial::alter(Site site, std::string_view config, const std::string& val
 }
 
 Result<> Trial::alter_cluster(Site site, std::string_view config, const std::string& value) {
-  const std::map<std::string, std::optional<std::string>> change{{std::string(config), value}};
+  const Changes change{{std::string(config), value}};
   return insist("alter a cluster", [&] {
     return client::ClusterAdmin(c_.at(site)).alter_configs(c_.task, {}, change, soon());
   });
 }
 
+// Among several brokers, the confirmation of a loss may be on its way, and end the pause.
 Result<> Trial::pause_cluster(bool is_paused) {
-  sites_.stays_paused = is_paused ? std::optional(from_) : std::nullopt;
-  return alter_cluster(from_, kRetentionPausedConfig, is_paused ? "true" : "false");
+  sites_.stays_paused = is_paused ? std::optional(at_) : std::nullopt;
+  return alter_cluster(at_, kRetentionPausedConfig, is_paused ? "true" : "false");
 }
 
-Result<> Trial::add() {
-  TRY(insist("add", [&] {
-    return admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout()));
-  }));
-  return catch_up();
+Result<> Trial::add_own() {
+  TRY(insist("add",
+             [&] { return admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(timeout())); }));
+  return catch_up_own();
 }
 
-Result<> Trial::pause() {
+Result<> Trial::pause_own() {
   return insist("pause", [&] { return admin::pause_mirror(c_.task, c_.at(to_), {name_}, soon()); });
 }
 
-Result<> Trial::catch_up(bool may_stop) {
+Result<> Trial::catch_up_own(bool may_stop) {
   return insist("see a second mirror catch up", [&]() -> Result<> {
-    const TopicHistory* copy = judge_.find(to_, at(to_).topic);
+    const Topic* copy = history_.find(to_, at(to_).topic);
     const std::string why = copy ? judge_.what_lags(*copy, may_stop) : "does not exist";
-    if (copy && copy->was_outside) TRY(person_.mend(c_, to_, name_, !may_stop));
+    if (copy && (copy->was_outside || why.contains("is stopped"))) TRY(mend(to_, name_, !may_stop));
     return why.empty() ? Result<>() : fail(Errc::kTimedOut, name_ + " " + why);
   });
 }
 
-Result<> Trial::promote(const std::string& topics) {
-  return person_.promote(c_, to_, {.which = {name_, topics}, .standstill = {}}, person_.timeout());
+Result<> Trial::promote_own(const std::string& topics) {
+  return promote(to_, {.which = {name_, topics}, .standstill = {}}, {});
 }
 
 Result<> Trial::end() {
-  TRY(promote());
+  TRY(promote_own());
   (void)admin::remove_mirror(c_.task, c_.at(to_), name_, soon());
   return {};
 }
 
 Result<> Trial::expire_tombstone_of(std::string_view key) {
-  TRY(write(key, /*are_deleted=*/true));
-  const Offset after = log(from_).end;
+  TRY(write_keys(key, /*are_deleted=*/true));
+  const Offset after = log(at_).end;
   // The tombstone goes in the compaction after the one that allows it.
   for (int turn = 0, since = 0; turn < 20 && since < 2; ++turn) {
-    if (log(from_).forget_below >= after) ++since;
-    TRY(write("b"));
+    if (log(at_).forget_below >= after) ++since;
+    TRY(write_keys("b"));
     TRY(c_.sleep(300_ms));
   }
-  return alter(from_, "delete.retention.ms", "86400000");
+  return set_config(at_, "delete.retention.ms", "86400000");
 }
 
 // Judge::check_keys() fails a copy that goes on with the deleted key.
-Result<> Trial::miss_tombstone(bool lowers) {
-  judge_.deeds.tombstones_expire = true;
-  TRY(create({{"cleanup.policy", "compact"},
-              {"max.compaction.lag.ms", "1"},
-              {"delete.retention.ms", lowers ? "86400000" : "100"}}));
-  TRY(add());
-  TRY(pause());
-  if (lowers) TRY(alter(from_, "delete.retention.ms", "100"));
+Result<> Trial::miss_tombstone() {
+  const bool lowers = is_variant_;
+  vary_mirror(/*may_disguise=*/true);
+  judge_.tombstones_expire = true;
+  TRY(create_source({{"cleanup.policy", "compact"},
+                     {"max.compaction.lag.ms", "1"},
+                     {"delete.retention.ms", lowers ? "86400000" : "100"}}));
+  TRY(add_own());
+  TRY(pause_own());
+  if (lowers) TRY(set_config(at_, "delete.retention.ms", "100"));
   TRY(expire_tombstone_of("a"));
-  TRY(catch_up(/*may_stop=*/true));
-  if (log(to_).state.stop != MirrorStop::kNone) ++judge_.reached["stops for missed tombstones"];
+  TRY(catch_up_own(/*may_stop=*/true));
+  if (log(to_).state.stop != MirrorStop::kNone) ++history_.reached["stops for missed tombstones"];
   return end();
 }
 
 Result<> Trial::give_up_commit() {
-  const PartitionKey key{judge_.find(from_, name_)->id, 0};
-  SimDisk& disk = sites_.world.disk(sites_.cluster(from_).broker(0));
+  const PartitionKey key = source();
+  SimDisk& disk = sites_.world.disk(sites_.cluster(at_).broker(0));
   for (const auto& [path, file] : disk.image().files()) {
     if (!path.contains(key.topic.text()) || !path.ends_with(".compacted")) continue;
     const size_t position = file->read_durable(0, file->size()).find(kKeyOfCommit);
-    if (position != std::string::npos && disk.rot_at(path, position, 1, 1, c_.draws))
-      log(from_).has_lost_commit = true;
-    sites_.losses(from_).note_damage(0, /*careful=*/false);
+    if (position != std::string::npos) disk.rot_at(path, position, 1, 1, c_.draws);
+    sites_.losses(at_).note_damage(0, /*careful=*/false);
   }
   // The read makes the broker notice the damage.
   return insist("give up a marker", [&]() -> Result<> {
     if (programs_.read_all(c_, key, /*committed=*/true)) return {};
-    TRY(client::Admin(c_.at(from_)).elect_unclean(c_.task, at(from_), soon()));
-    ++judge_.reached["commit markers given up at a source"];
+    TRY(client::Admin(c_.at(at_)).elect_unclean(c_.task, at(at_), soon()));
+    ++history_.reached["commit markers given up at a source"];
     return programs_.read_all(c_, key, /*committed=*/true);
   });
 }
 
 // The rate holds the first copy between a record and its old marker, until the source drops that.
-Result<> Trial::miss_marker(bool aborts_next, bool by_damage) {
+Result<> Trial::miss_marker() {
+  const bool by_damage = has_third_switch();
+  vary_mirror(/*may_disguise=*/false);
+  sites_.copied.reset();
   const auto transact = [&](const std::string& key, bool commits) {
     return insist("end a transaction",
-                  [&] { return programs_.transact_key(c_, from_, name_, key, commits); });
+                  [&] { return programs_.transact_key(c_, at_, name_, key, commits); });
   };
-  TRY(person_.create(c_, name_,
-                     {{"cleanup.policy", "compact"},
-                      {"max.compaction.lag.ms", "1"},
-                      {"delete.retention.ms", "100"}}));
+  TRY(create(name_, {{"cleanup.policy", "compact"},
+                     {"max.compaction.lag.ms", "1"},
+                     {"delete.retention.ms", "100"}}));
   TRY(transact("a", /*commits=*/true));
-  TRY(write("c"));
+  TRY(write_keys("c"));
   TRY(expire_tombstone_of("c"));
   spec_.rate_bytes = 1;
   TRY(insist("begin a slow copy", [&]() -> Result<> {
-    TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(person_.timeout())));
-    return require(judge_.find(to_, at(to_).topic) != nullptr);
+    TRY(admin::add_mirror(c_.task, c_.at(to_), spec_, c_.in(timeout())));
+    return require(history_.find(to_, at(to_).topic) != nullptr);
   }));
   TRY(c_.sleep(500_ms));
-  TRY(by_damage ? give_up_commit() : write("a"));
-  if (aborts_next) TRY(transact("d", /*commits=*/false));
+  TRY(by_damage ? give_up_commit() : write_keys("a"));
+  if (is_variant_) TRY(transact("d", /*commits=*/false));
   TRY(c_.sleep(1_s));
   spec_.rate_bytes = 0;
-  TRY(add());
+  TRY(add_own());
   TRY(end());
   // The checker of compaction knows nothing of this damage.
-  return by_damage ? person_.remove(c_, *judge_.find(from_, name_)) : Result<>();
+  return by_damage ? remove(*history_.find(at_, name_)) : Result<>();
 }
 
 // The copy is compared with cold records, and then moves its own fillers to its bucket.
 Result<> Trial::cross_cold_gaps() {
-  if (!sites_.settings.on("mirror.buckets")) return {};
-  TRY(create({{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}));
-  TRY(add());
-  TRY(pause());
-  TRY(write("abab"));
+  vary_mirror(/*may_disguise=*/true);
+  TRY(create_source({{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}));
+  TRY(add_own());
+  TRY(pause_own());
+  TRY(write_keys("abab"));
   TRY(c_.sleep(600_ms));
-  TRY(alter(from_, "cleanup.policy", "delete"));
-  for (const Site site : {from_, to_}) {
+  TRY(set_config(at_, "cleanup.policy", "delete"));
+  for (const Site site : {at_, to_}) {
     TRY(insist("tier a topic", [&]() -> Result<> {
-      if (site == to_) TRY(catch_up());
-      return Operator::set_tiered(c_, site, at(site).topic, true);
+      if (site == to_) TRY(catch_up_own());
+      return set_tiered(site, at(site).topic, true);
     }));
-    TRY(write("d"));
+    TRY(write_keys("d"));
     TRY(c_.sleep(600_ms));
   }
   // The promotion needs the source's retention, although that is below the copy's local one.
-  TRY(alter(to_, "local.retention.bytes", "2000000000"));
-  TRY(alter(from_, "retention.bytes", "1000000000"));
+  TRY(set_config(to_, "local.retention.bytes", "2000000000"));
+  TRY(set_config(at_, "retention.bytes", "1000000000"));
   return end();
 }
 
@@ -249,7 +231,7 @@ std::set<Offset> Trial::offsets_at(Site site) {
 Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs, size_t left) {
   client::ShareConsumer worker(
       c_.at(site), {.group = group, .topics = {at(site).topic}, .request_timeout = 2_s});
-  const PartitionKey key{judge_.find(site, at(site).topic)->id, 0};
+  const PartitionKey key = key_at(site);
   const Result<> done = insist("get every unfinished job", [&]() -> Result<> {
     const auto polled = TRY(worker.poll(c_.task, left == 0 ? 10 : 1, c_.in(500_ms)));
     for (const client::SharedRecords& some : polled) {
@@ -257,9 +239,10 @@ Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs
       (void)worker.acknowledge(some, client::AcknowledgeType::kAccept);
     }
     std::erase_if(jobs, [&](Offset job) {
-      return judge_.topics().at(key.topic).was_compacted && log(site).is_obsolete(job, false);
+      return log(site).find(job) && history_.topics[key.topic].was_compacted &&
+             log(site).is_obsolete(job, false);
     });
-    log(site).unfinished = jobs.empty() || site == from_ ? kNoOffset : *jobs.begin();
+    log(site).unfinished = jobs.empty() || site == at_ ? kNoOffset : *jobs.begin();
     return require(jobs.size() <= left);
   });
   (void)worker.leave(c_.task, soon());
@@ -268,33 +251,33 @@ Result<> Trial::work(Site site, const std::string& group, std::set<Offset>& jobs
 }
 
 // One queue of the copy has finished all records, and a second one opens just before a gap.
-Result<> Trial::keep_jobs(bool is_compacted) {
-  TRY(create({{"cleanup.policy", is_compacted ? "compact,delete" : "delete"},
-              {"taffrail.share.retain", "true"}}));
-  TRY(add());
+Result<> Trial::keep_jobs() {
+  vary_mirror(/*may_disguise=*/true);
+  TRY(create_source({{"cleanup.policy", is_variant_ ? "compact,delete" : "delete"},
+                     {"taffrail.share.retain", "true"}}));
+  TRY(add_own());
   TRY(open_queue(to_, name_ + "-done", log(to_).end));
-  TRY(pause());
-  TRY(write("de"));
-  TRY(trim(log(from_).end - 1));
+  TRY(pause_own());
+  TRY(write_keys("de"));
+  TRY(trim_source(log(at_).end - 1));
   TRY(open_queue(to_, name_ + "-late", Offset(0)));
   // A leader that heard late of the pause may have followed the source before the queue existed.
-  if (log(to_).start > Offset(0) || log(to_).end == log(from_).end) return end();
+  if (log(to_).start > Offset(0) || log(to_).end == log(at_).end) return end();
   log(to_).unfinished = Offset(0);
   std::set<Offset> jobs = offsets_at(to_);
-  TRY(catch_up(/*may_stop=*/true));
+  TRY(catch_up_own(/*may_stop=*/true));
   TRY(work(to_, name_ + "-late", jobs, 0));
-  ++judge_.reached["jobs kept across a gap"];
+  ++history_.reached["jobs kept across a gap"];
   return end();
 }
 
 Result<> Trial::read_at_source(const std::string& group, Offset until) {
-  client::GroupMember member(c_.at(from_), brisk_member(group, name_));
+  client::GroupMember member(c_.at(at_), brisk_member(group, name_));
   const Result<> done = insist("see that a member holds a promotion up", [&]() -> Result<> {
     TRY(member.stay_joined(c_.task));
-    TRY(member.commit(c_.task, {{at(from_), until}}, soon()));
-    const MirrorReply round = TRY(
-        admin::ask_about_mirrors(c_.task, c_.at(to_), {MirrorRequest::Action::kFinalRound, name_},
-                                 c_.in(person_.timeout())));
+    TRY(member.commit(c_.task, {{at(at_), until}}, soon()));
+    const MirrorReply round = TRY(admin::ask_about_mirrors(
+        c_.task, c_.at(to_), {MirrorRequest::Action::kFinalRound, name_}, c_.in(timeout())));
     return require(std::ranges::count(round.remarks, MirrorRemark::Kind::kActiveGroup,
                                       &MirrorRemark::kind) > 0);
   });
@@ -309,10 +292,9 @@ Result<> Trial::read_at_copy(const std::string& group, Offset from) {
     const auto polled = TRY(member.poll(c_.task, c_.in(500_ms)));
     TRY(require(!polled.empty() && !polled[0].records.empty()));
     if (const Offset first = polled[0].records[0].offset; first != from)
-      judge_.blame(violated("I-F5 offsets",
-                            "a member goes on at offset {} of a copy, and not at {}", first.value,
-                            from.value)
-                       .about(subject::group(group)));
+      object(violated("I-F5 offsets", "a member goes on at offset {} of a copy, and not at {}",
+                      first.value, from.value)
+                 .about(subject::group(group)));
     return {};
   });
   member.close(c_.task);
@@ -323,19 +305,19 @@ Result<> Trial::read_at_copy(const std::string& group, Offset from) {
 Result<> Trial::move_consumers() {
   const std::string rest = name_ + "-rest";
   const std::string queue = name_ + "-workers";
-  std::set<Offset> jobs = offsets_at(from_);
-  TRY(person_.create(c_, rest));
-  TRY(open_queue(from_, queue, Offset(0)));
-  TRY(add());
-  TRY(work(from_, queue, jobs, 2));
+  std::set<Offset> jobs = offsets_at(at_);
+  TRY(create(rest));
+  TRY(open_queue(at_, queue, Offset(0)));
+  TRY(add_own());
+  TRY(work(at_, queue, jobs, 2));
   TRY(read_at_source(name_ + "-members", Offset(2)));
-  TRY(promote(at(to_).topic));
-  TRY(insist("write", [&] { return programs_.write(c_, from_, {rest, 0}); }));
-  if (const TopicHistory* copy = judge_.find(to_, spec_.prefix + rest); copy && !copy->follows())
-    judge_.blame(violated("I-F3 planned promotion", "{} is promoted, but was not selected", rest));
+  TRY(promote_own(at(to_).topic));
+  TRY(write({history_.find(at_, rest)->id, 0}));
+  if (const Topic* copy = history_.find(to_, spec_.prefix + rest); copy && !copy->follows())
+    object(violated("I-F3 planned promotion", "{} is promoted, but was not selected", rest));
   TRY(read_at_copy(name_ + "-members", Offset(2)));
   TRY(work(to_, queue, jobs, 0));
-  ++judge_.reached["consumers moved with their topic"];
+  ++history_.reached["consumers moved with their topic"];
   return end();
 }
 
@@ -344,115 +326,121 @@ Result<> Trial::delete_groups() {
   const std::string kept = name_ + "-kept";
   const std::string gone = name_ + "-gone";
   const std::string queue = name_ + "-queue";
-  client::GroupAdmin groups(c_.at(from_));
+  client::GroupAdmin groups(c_.at(at_));
   const auto count_at = [&](Site site) -> Result<size_t> {
     const auto offsets = TRY(client::GroupAdmin(c_.at(site)).committed(c_.task, gone, soon()));
     const auto queues = TRY(client::QueueAdmin(c_.at(site)).states(c_.task, queue, soon()));
     return offsets.size() + queues.size();
   };
   for (const std::string& group : {kept, gone})
-    TRY(insist("set an offset", [&] {
-      return groups.set_offsets(c_.task, group, {{at(from_), Offset(2)}}, soon());
-    }));
-  TRY(open_queue(from_, queue, Offset(2)));
-  TRY(add());
+    TRY(insist("set an offset",
+               [&] { return groups.set_offsets(c_.task, group, {{at(at_), Offset(2)}}, soon()); }));
+  TRY(open_queue(at_, queue, Offset(2)));
+  TRY(add_own());
   TRY(insist("see the groups copied", [&] { return require(count_at(to_).value_or(0) == 2U); }));
   TRY(insist("delete the groups", [&] {
     for (const std::string& group : {gone, queue}) (void)groups.remove(c_.task, group, soon());
-    return require(count_at(from_).value_or(1) == 0U);
+    return require(count_at(at_).value_or(1) == 0U);
   }));
   TRY(end());
   // A delayed request may have created one again at the source.
   TRY(insist("see the groups deleted", [&]() -> Result<> {
     const size_t copied = TRY(count_at(to_));
-    return require(copied <= TRY(count_at(from_)));
+    return require(copied <= TRY(count_at(at_)));
   }));
-  ++judge_.reached["deletions of groups mirrored"];
+  ++history_.reached["deletions of groups mirrored"];
   return read_at_copy(kept, Offset(2));
 }
 
 // The judge fails a site that deletes or compacts a record. The copy's team may set no pause.
-Result<> Trial::keep_expired(bool by_cluster) {
+Result<> Trial::keep_expired() {
+  const bool by_cluster = is_variant_ && sites_.replicas(at_) == 1;
+  vary_mirror(/*may_disguise=*/false);
+  spec_.has_own_retention = (step_.amount & 4) != 0;
+  sites_.copied.reset();
   const std::string paused(kRetentionPausedConfig);
   TRY(alter_cluster(to_, "taffrail.topic.limits." + at(to_).topic, paused + "=false"));
   if (by_cluster) TRY(pause_cluster(true));
-  TRY(create({{"cleanup.policy", spec_.prefix.empty() ? "compact,delete" : "compact"},
-              {"max.compaction.lag.ms", "1"},
-              {"retention.ms", "100"},
-              {paused, by_cluster ? "false" : "true"}}));
-  judge_.find(from_, name_)->keeps_all = true;
-  TRY(write("ab"));
-  TRY(add());
+  TRY(create_source({{"cleanup.policy", spec_.prefix.empty() ? "compact,delete" : "compact"},
+                     {"max.compaction.lag.ms", "1"},
+                     {"retention.ms", "100"},
+                     {paused, by_cluster ? "false" : "true"}}));
+  history_.find(at_, name_)->keeps_all = true;
+  TRY(write_keys("ab"));
+  TRY(add_own());
   TRY(end());
   if (!by_cluster) return {};
-  judge_.deeds.trims[{from_, at(from_)}] = Offset(INT64_MAX);
+  history_.deletions.trims[{at_, at(at_)}] = Offset(INT64_MAX);
   TRY(c_.sleep(500_ms));
+  for (auto& [offset, item] : log(at_).items) item.replaces = true;
   return pause_cluster(false);
 }
 
 // The new primary may delete the records at any time, or has done so before its own pause.
-Result<> Trial::pause_before_following(bool at_both, bool reverses, bool by_cluster) {
+Result<> Trial::pause_late() {
+  const bool reverses = (step_.amount & 2) != 0;
+  const bool by_cluster = has_third_switch();
+  sites_.copied.reset();
   admin::PromotionOptions options{.which = {name_}, .is_forced = !reverses};
-  if (reverses) options.source = &c_.at(from_);
-  TRY(create());
-  TRY(add());
-  TRY(person_.promote(c_, to_, options, person_.timeout()));
-  TRY(by_cluster ? pause_cluster(true) : alter(from_, kRetentionPausedConfig, "true"));
-  if (at_both) {
-    judge_.deeds.trims[{to_, at(to_)}] = Offset(1);
+  if (reverses) options.source = &c_.at(at_);
+  TRY(create_source());
+  TRY(add_own());
+  TRY(promote(to_, options, {}));
+  TRY(by_cluster ? pause_cluster(true) : set_config(at_, kRetentionPausedConfig, "true"));
+  if (is_variant_) {
+    history_.deletions.trims[{to_, at(to_)}] = Offset(1);
     TRY(insist("delete records", [&] {
       return client::ClusterAdmin(c_.at(to_)).trim(c_.task, at(to_), Offset(1), soon());
     }));
-    TRY(alter(to_, kRetentionPausedConfig, "true"));
+    TRY(set_config(to_, kRetentionPausedConfig, "true"));
   }
   if (reverses) {
     options.reverse = fmt::format("{}-{}", name_of(to_), name_);
-    (void)admin::promote_mirror(c_.task, c_.at(to_), options, c_.in(person_.timeout()));
+    (void)admin::promote_mirror(c_.task, c_.at(to_), options, c_.in(timeout()));
   } else {
     spec_.source = name_of(to_);
-    TRY(insist("rejoin", [&] {
-      return admin::rejoin_mirror(c_.task, c_.at(from_), spec_, c_.in(person_.timeout()));
-    }));
+    TRY(insist("rejoin",
+               [&] { return admin::rejoin_mirror(c_.task, c_.at(at_), spec_, c_.in(timeout())); }));
   }
   // Among several brokers, a loss of metadata may have paused the new primary too.
-  if (judge_.find(from_, name_)->follows() && sites_.scenario.brokers == 2)
-    judge_.blame(violated("I-F2 nothing missing",
-                          "{} has its retention paused, and follows a source that deletes", name_));
-  for (const Site site : {from_, to_})
+  if (history_.find(at_, name_)->follows() && sites_.scenario.brokers == 2)
+    object(violated("I-F2 nothing missing",
+                    "{} has its retention paused, and follows a source that deletes", name_));
+  for (const Site site : {at_, to_})
     (void)admin::remove_mirror(c_.task, c_.at(site), name_, soon());
   return by_cluster ? pause_cluster(false) : Result<>();
 }
 
 // Faults may destroy the trash, so only an undelete that reports a whole copy is judged.
 Result<> Trial::undelete() {
-  TRY(create());
-  TRY(trim(Offset(1)));
-  TRY(insist("write", [&] { return programs_.write(c_, from_, at(from_), 40); }));
-  const TopicHistory& old = *judge_.find(from_, name_);
-  TRY(person_.remove(c_, old));
-  const std::map<std::string, std::optional<std::string>> limit{
-      {fmt::format("taffrail.topic.limits.{}-back", name_), "retention.ms=..30d"}};
-  (void)client::ClusterAdmin(c_.at(from_)).alter_configs(c_.task, {}, limit, soon());
+  TRY(create_source());
+  TRY(trim_source(Offset(1)));
+  TRY(write(source(), 40));
+  Topic& old = *history_.find(at_, name_);
+  TRY(remove(old));
+  const Changes limit{{fmt::format("taffrail.topic.limits.{}-back", name_), "retention.ms=..30d"}};
+  (void)client::ClusterAdmin(c_.at(at_)).alter_configs(c_.task, {}, limit, soon());
   for (int attempt = 0; attempt < 4; ++attempt) {
     const std::string as = fmt::format("{}-back{}", name_, attempt);
-    judge_.deeds.trims[{from_, {as, 0}}] = Offset(1);
+    history_.deletions.trims[{at_, {as, 0}}] = Offset(1);
     TRY(c_.sleep(400_ms));
     const auto done =
-        admin::undelete(c_.task, c_.at(from_), {.name = name_, .as = as, .timeout = 1_s});
+        admin::undelete(c_.task, c_.at(at_), {.name = name_, .as = as, .timeout = 1_s});
     if (!done && client::kafka_code(done.error()) == protocol::ErrorCode::kPolicyViolation &&
-        judge_.find(from_, as) == nullptr)
-      judge_.blame(violated("I-M21 undelete", "it is refused: {}", done.error().text()));
+        history_.find(at_, as) == nullptr)
+      object(violated("I-M21 undelete", "it is refused: {}", done.error().text()));
     if (!done) continue;
-    const PartitionKey key{judge_.find(from_, as)->id, 0};
-    const LogHistory& back = judge_.log(key);
+    const PartitionKey key{history_.find(at_, as)->id, 0};
+    const Branch& back = history_.log(key);
     TRY(insist("see an undelete end", [&] { return require(back.state.fork != kNoOffset); }));
-    for (const auto& [offset, item] : judge_.log({old.id, 0}).items)
+    for (const auto& [offset, item] : history_.log({old.id, 0}).items)
       if (offset >= Offset(1) && (!back.find(offset) || !back.find(offset)->is_same(item)))
-        judge_.blame(violated("I-M21 undelete", "offset {} has not come back", offset.value), &key);
-    ++judge_.reached["undeletes beside a mirror"];
+        object(history_.at(violated("I-M21 undelete", "offset {} has not come back", offset.value),
+                           key));
+    ++history_.reached["undeletes beside a mirror"];
     break;
   }
   return {};
 }
 
-}  // namespace taffrail::sim::mirrors
+}  // namespace taffrail::sim::sites

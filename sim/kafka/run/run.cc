@@ -15,9 +15,8 @@
 #include "sim/kafka/drills/recreation.h"
 #include "sim/kafka/drills/stuck.h"
 #include "sim/kafka/drills/upgrade.h"
-#include "sim/kafka/mirror/theme.h"
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/registry.h"
-#include "sim/kafka/tier/theme.h"
 #include "sim/kafka/watches/absence_watch.h"
 #include "sim/kafka/watches/dispute_watch.h"
 #include "sim/kafka/watches/lane_watch.h"
@@ -117,10 +116,8 @@ RunReport run_scenario(const Scenario& written, const RunOptions& options) {
   observe(*world, options);
   world->rehearse_notes();
   if (settings.on("clients.habits")) world->tape().form_habits();
-  if (has_mirrors(scenario)) {
-    run_mirrors(*world, scenario, settings, options, report);
-  } else if (has_tiers(scenario)) {
-    run_tiers(*world, scenario, settings, options, report);
+  if (brokers_at_west(scenario) > 0) {
+    run_sites(*world, scenario, settings, options, report);
   } else {
     Run run(*world, scenario, settings, report);
     run.trouble();

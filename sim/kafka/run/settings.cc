@@ -9,7 +9,7 @@
 #include "base/text/numbers.h"
 #include "base/text/strings.h"
 #include "sim/kafka/drills/stuck.h"
-#include "sim/kafka/mirror/theme.h"
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/balancing.h"
 #include "sim/kafka/themes/caching.h"
 #include "sim/kafka/themes/clients.h"
@@ -18,7 +18,6 @@
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/themes/registry.h"
 #include "sim/kafka/themes/security.h"
-#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {
@@ -342,6 +341,7 @@ constexpr RunSetting kRunSettings[] = {
     switch_setting("mirror.from_end", has_mirrors),
     switch_setting("mirror.schemas", has_mirrors),
     switch_setting("mirror.buckets", has_mirrors),
+    switch_setting("mirror.backups", has_mirrors),
     // For these limits, 0 leaves the default.
     number_setting("mirror.rate_bytes", 0, 0, 1 << 30, has_mirrors),
     number_setting("mirror.memory_bytes", 0, 0, 1 << 30, has_mirrors),
@@ -349,23 +349,23 @@ constexpr RunSetting kRunSettings[] = {
 
     // So many of the last brokers restore the backups of the others (sim/kafka/tier).
     number_setting("tier.brokers", 0, 0, kSmallClusterMax, has_tiers),
-    time_setting("tier.interval", 400_ms, 100_ms, 5_s, has_tiers),
-    number_setting("tier.object_bytes", 1'000, 1, 1 << 24, has_tiers),
-    number_setting("tier.block_bytes", 500, 1, 1 << 20, has_tiers),
-    number_setting("tier.page_keys", 1'000, 1, 1'000, has_tiers),
-    word_setting("tier.credentials", kKeySourceWords, has_tiers),
-    switch_setting("tier.md5", has_tiers),
+    time_setting("tier.interval", 400_ms, 100_ms, 5_s, has_backups),
+    number_setting("tier.object_bytes", 1'000, 1, 1 << 24, has_store),
+    number_setting("tier.block_bytes", 500, 1, 1 << 20, has_store),
+    number_setting("tier.page_keys", 1'000, 1, 1'000, has_store),
+    word_setting("tier.credentials", kKeySourceWords, has_store),
+    switch_setting("tier.md5", has_store),
     switch_setting("tier.queue", has_tiers),
     switch_setting("tier.schemas", has_tiers),
     switch_setting("tier.bare_west", has_tiers),
     switch_setting("tier.quota", has_tiers),
     switch_setting("tier.racks", has_tiers),
     // 0 leaves these limits unset.
-    number_setting("tier.local_bytes", 0, 0, 1 << 30, has_tiers),
-    number_setting("tier.retention_bytes", 0, 0, 1 << 30, has_tiers),
-    number_setting("tier.retention_ms", 0, 0, 60'000, has_tiers),
-    number_setting("tier.rate_bytes", 0, 0, 1 << 30, has_tiers),
-    number_setting("tier.memory_bytes", 0, 0, 1 << 30, has_tiers),
+    number_setting("tier.local_bytes", 0, 0, 1 << 30, has_backups),
+    number_setting("tier.retention_bytes", 0, 0, 1 << 30, has_backups),
+    number_setting("tier.retention_ms", 0, 0, 60'000, has_backups),
+    number_setting("tier.rate_bytes", 0, 0, 1 << 30, has_backups),
+    number_setting("tier.memory_bytes", 0, 0, 1 << 30, has_store),
 
     // The balancer runs (sim/kafka/drills/balancing.h).
     number_setting("controllers", 0, 0, 5, may_have_controllers),

@@ -2,70 +2,41 @@
 
 #include <algorithm>
 
+#include "controller/controller.h"
 #include "sim/explore/story.h"
-#include "sim/faults/fault_notes.h"
-#include "sim/kafka/aimed/node_strikes.h"
 #include "sim/kafka/checkers/facts.h"
 #include "sim/kafka/drills/drills.h"
-#include "sim/kafka/mirror/theme.h"
+#include "sim/kafka/mirror/judge.h"
 #include "sim/kafka/run/draw.h"
+#include "sim/kafka/sites/theme.h"
+#include "sim/kafka/tier/judge.h"
 #include "sim/kafka/topic_names.h"
 #include "sim/kafka/wait.h"
 
-namespace taffrail::sim {
+namespace taffrail::sim::sites {
+namespace {
 
-TwoSites::TwoSites(World& in, const Scenario& written, const RunSettings& set,
-                   uint32_t west_brokers, uint32_t first_stream)
+constexpr History::Names kOfMirrors{"I-F1 same records", "I-F2 nothing missing",
+                                    "I-F2 nothing missing", "I-F4 writes stored",
+                                    "I-F7 catches up"};
+constexpr History::Names kOfBuckets{kSameAnswers, kSameAnswers, kReadable, kSameAnswers,
+                                    "I-O5 catches up"};
+
+}  // namespace
+
+TwoSites::TwoSites(World& in, const Scenario& written, const RunSettings& set)
     : world(in),
       scenario(written),
       settings(set),
-      sizes_{written.brokers - west_brokers, west_brokers},
-      next_stream_(first_stream) {
+      history(in, has_mirrors(written) ? kOfMirrors : kOfBuckets),
+      sizes_{written.brokers - brokers_at_west(written), brokers_at_west(written)} {
   const SecurityOptions security = draw_security(scenario, settings);
   if (security.tls || security.secret || security.has_logins())
     keyring_.emplace(world, security, scenario.brokers, scenario.clients);
-}
-
-ClusterOptions TwoSites::options_of(Site site) {
-  ClusterOptions shape = draw_cluster(scenario, settings).options;
-  shape.brokers = sizes_[site];
-  shape.seeds = shape.controllers = 0;
-  shape.clients = site == kEast ? 0 : scenario.clients;
-  shape.starts.clear();
-  std::ranges::rotate(shape.shards,
-                      shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
-  shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
-    const uint32_t lone = site == kWest && has_late_founder(scenario) ? 1 : 0;
-    if (i == lone && !config.security.super_users.empty())
-      config.security.super_users.push_back(std::string("User:") + kLoneSuperUser);
-    // A lone seed would first listen for its cluster for some seconds.
-    config.is_new_cluster |= sizes_[site] == 1;
-    config.tier = equipped_[site].config.tier;
-  };
-  NodeConfig& config = shape.config;
-  config.groups.offsets_partitions = config.transactions.partitions = 1;
-  config.groups.offsets_replicas = config.transactions.replicas = replicas(site);
-  config.groups.share.assignment_interval = {};
-  config.groups.share.session_timeout = 1'500_ms;
-  config.groups.share.queue.lock_duration = 1_s;
-  config.groups.share.queue.delivery_limit = 25;
-  // East's topics inherit this, and west would delete their old records by its own default.
-  if (site == kEast) config.static_configs["log.retention.ms"] = "-1";
-  // A broker whose clock has jumped back would refuse every record for good.
-  config.static_configs["log.message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
-  return shape;
-}
-
-void TwoSites::build(bool has_store, const std::function<void(Site, ClusterOptions&)>& adapt) {
   std::vector<NodeId> machines;
   Duration election_timeout;
   for (const Site site : {kEast, kWest}) {
     ClusterOptions shape = options_of(site);
-    if (has_store) {
-      shape.starts.assign(shape.brokers, Duration{});
-      shape.prepare = [this, site](uint32_t i, Node& node) { equipped_[site].prepare(i, node); };
-    }
-    adapt(site, shape);
     if (keyring_) keyring_->equip(shape);
     election_timeout = shape.config.raft.election_max;
     insides_[site].emplace(clusters_[site].emplace(world, std::move(shape)));
@@ -76,53 +47,144 @@ void TwoSites::build(bool has_store, const std::function<void(Site, ClusterOptio
         cluster(site), losses(site), cluster(kWest).client(0),
         [this, site] { return cluster(site).bootstrap(); }, election_timeout);
   nemesis_.emplace(world, machines, scenario.faults, Nemesis::Options{.servers = scenario.brokers});
-  if (!has_store) return;
   // The store's machine comes last, so that the brokers have the numbers that faults use.
-  store_.emplace(world);
-  nemesis_->on_heal = [this] { store_->heal(); };
+  if (has_store(scenario)) add_store();
+  if (has_mirrors(scenario)) {
+    mirrors = std::make_unique<MirrorJudge>(world, history);
+    mirrors->tombstones_expire =
+        settings.on("mirror.tombstone_ms") || settings.on("broker.tombstone_retention_ms");
+    history.readers.push_back(mirrors.get());
+  }
+  for (const Site site : {kEast, kWest}) watch(site);
+  if (!scenario.has(FaultKind::kClockJump) && !scenario.has(FaultKind::kClockDrift))
+    history.clock_error_ms =
+        world.knobs().clock.wall_offset_max.ms() + world.knobs().clock.drift_ppm_max / 2 + 1;
 }
 
-void TwoSites::spawn(std::string name, std::function<void(SiteClient&)> body) {
-  Stream& draws = world.stream(StreamKind::kWorkload, next_stream_++);
+TwoSites::~TwoSites() = default;
+
+ClusterOptions TwoSites::options_of(Site site) {
+  ClusterOptions shape = draw_cluster(scenario, settings).options;
+  shape.brokers = sizes_[site];
+  shape.seeds = shape.controllers = 0;
+  shape.clients = site == kEast ? 0 : scenario.clients;
+  shape.starts.assign(has_store(scenario) ? shape.brokers : 0, Duration{});
+  if (has_store(scenario))
+    shape.prepare = [this, site](uint32_t i, Node& node) { equipped_[site].prepare(i, node); };
+  std::ranges::rotate(shape.shards,
+                      shape.shards.begin() + first_broker(site) % std::ssize(shape.shards));
+  shape.adjust = [this, site](uint32_t i, NodeConfig& config) {
+    const uint32_t lone = site == kWest && has_late_founder(scenario) ? 1 : 0;
+    if (i == lone && !config.security.super_users.empty())
+      config.security.super_users.push_back(std::string("User:") + kLoneSuperUser);
+    // A lone seed would first listen for its cluster for some seconds.
+    config.is_new_cluster |= sizes_[site] == 1;
+    config.tier = equipped_[site].config.tier;
+    config.mirror.sources_dir = equipped_[site].config.mirror.sources_dir;
+    if (has_other_url == site) config.tier.url += "/other";
+    if (!settings.on("tier.racks")) return;
+    config.rack = std::to_string(i);
+    // The rolling restart that sets it has not reached the first broker.
+    if (i > 0)
+      config.static_configs["replica.selector.class"] =
+          "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+  };
+  NodeConfig& config = shape.config;
+  group::Options& groups = config.groups;
+  groups.offsets_partitions = config.transactions.partitions = 1;
+  groups.offsets_replicas = config.transactions.replicas = replicas(site);
+  groups.offsets_retention = 315'360'000_s;
+  groups.initial_rebalance_delay = groups.share.assignment_interval = {};
+  groups.session_timeout_min = groups.share.session_timeout = 1'500_ms;
+  groups.share.heartbeat_interval = 200_ms;
+  groups.share.queue.lock_duration = 1_s;
+  groups.share.queue.delivery_limit = 25;
+  if (has_tiers(scenario)) {
+    groups.share.queue.read_committed = true;
+    groups.share.queue.reset = queue::Config::Reset::kEarliest;
+  }
+  if (settings.on("mirror.memory_bytes"))
+    config.mirror.memory = settings.get<uint64_t>("mirror.memory_bytes");
+  // East's topics inherit this, and west would delete their old records by its own default.
+  if (site == kEast) config.static_configs["log.retention.ms"] = "-1";
+  // A broker whose clock has jumped back would refuse every record for good.
+  config.static_configs["log.message.timestamp.after.max.ms"] = std::to_string(INT64_MAX);
+  return shape;
+}
+
+void TwoSites::add_store() {
+  store_.emplace(world);
+  nemesis_->on_heal = [this] { store_->heal(); };
+  bucket = std::make_unique<BucketJudge>(history, settings.time("tier.interval") * 4);
+  history.readers.push_back(bucket.get());
+  store_->page_keys = settings.get<size_t>("tier.page_keys");
+  if (settings.on("tier.md5")) store_->checks = ObjectStore::Checks::kMd5;
+  store_->on_put = std::bind_front(&BucketJudge::see_put, bucket.get());
+  store_->on_delete = std::bind_front(&BucketJudge::see_delete, bucket.get());
+  for (const Site site : {kEast, kWest}) {
+    TierConfig& tier = equipped_[site].config.tier;
+    tier.credentials = settings.word("tier.credentials");
+    tier.object_bytes = settings.get<uint64_t>("tier.object_bytes");
+    tier.block_bytes = settings.get<uint64_t>("tier.block_bytes");
+    tier.fold_rows = 2;
+    tier.removal_interval = settings.time("tier.interval") * 2;
+    if (settings.on("tier.memory_bytes")) tier.memory = settings.get<uint64_t>("tier.memory_bytes");
+    store_->equip(equipped_[site],
+                  site == kWest && settings.on("tier.bare_west") ? "" : name_of(site));
+  }
+}
+
+void TwoSites::watch(Site site) {
+  SimCluster& it = cluster(site);
+  if (mirrors)
+    it.mirror_sources = [this, site](uint32_t, const std::string& name) {
+      return read_source(site, name);
+    };
+  it.on_metadata = [this, site, &it](uint32_t broker, const Entry*) {
+    const Controller& controller = *it.node(broker)->controller();
+    history.see_metadata(site, controller.applied(), controller.image());
+  };
+  insides_[site]->on_entry = std::bind_front(&History::see_entry, &history);
+  losses(site).listener = &history;
+  if (!bucket) return;
+  it.on_step = [this, &it, check = it.on_step](const PartitionKey& key, const RaftSent* sent) {
+    check(key, sent);
+    for (uint32_t i = 0; i < it.broker_count() && sent == nullptr; ++i) {
+      const Partition* replica = it.node(i) == nullptr ? nullptr : it.node(i)->find_partition(key);
+      if (replica != nullptr && replica->group() != nullptr) bucket->see_replica(*replica);
+    }
+  };
+}
+
+Result<> TwoSites::with_new_clients(const Client& c, const std::function<Result<>(Client&)>& body) {
+  client::Cluster east(c.runtime, cluster(kEast).bootstrap());
+  client::Cluster west(c.runtime, cluster(kWest).bootstrap());
+  Client fresh{c.task, c.runtime, c.draws, {&east, &west}};
+  Result<> done = body(fresh);
+  east.close(c.task);
+  west.close(c.task);
+  return done;
+}
+
+void TwoSites::spawn(std::string name, std::function<void(Client&)> body) {
+  Stream& draws = world.stream(StreamKind::kWorkload, kFirstSiteStream + spawned_++);
   ++running_;
   world.spawn(cluster(kWest).client(0), std::move(name),
               [this, &draws, body = std::move(body)](Task& task, Runtime& runtime) {
-                client::Cluster east(runtime, cluster(kEast).bootstrap());
-                client::Cluster west(runtime, cluster(kWest).bootstrap());
-                SiteClient c{task, runtime, draws, {&east, &west}};
-                body(c);
-                east.close(task);
-                west.close(task);
+                (void)with_new_clients({task, runtime, draws, {}}, [&](Client& c) -> Result<> {
+                  body(c);
+                  return {};
+                });
                 --running_;
               });
 }
 
-Result<> TwoSites::outside(SiteClient& c, std::function<void()> action) {
+Result<> TwoSites::outside(const Client& c, std::function<void()> action) {
   world.after({}, std::move(action));
   return c.sleep(1_ms);
 }
 
-Result<> TwoSites::repeat(SiteClient& c, const Step& step,
-                          const std::function<Result<>(Duration)>& attempt) {
-  const Instant began = world.now();
-  Wait wait(world, "operator", step.usual, std::max(began, Instant{} + scenario.length));
-  for (Duration pause = 20_ms;; pause = std::min(pause * 2, 250_ms)) {
-    const Result<> done = attempt(world.now() - began);
-    if (done) return {};
-    const std::string why =
-        fmt::format("the operator cannot {}: {}", step.what, done.error().text());
-    c.runtime.log().debug("workload", "{}", why);
-    Violation failed(step.oracle, why);
-    failed.cause = step.what;
-    if (auto stuck = wait.see({std::move(failed), step.left ? step.left() : 0})) {
-      world.fail_run(*std::move(stuck));
-      return done;
-    }
-    TRY(c.sleep(pause));
-  }
-}
-
-void TwoSites::begin(FaultKind steps, std::function<void(const Fault&)> order, RunReport& report) {
+void TwoSites::begin(std::function<void(const Fault&)> order, RunReport& report) {
   for (const Site site : {kEast, kWest}) losses(site).begin();
   for (const Fault& fault : scenario.faults)
     if (!fault.waits()) note_damage(fault);
@@ -130,84 +192,10 @@ void TwoSites::begin(FaultKind steps, std::function<void(const Fault&)> order, R
     report.struck.push_back(fault.id);
     note_damage(fault);
   };
-  nemesis_->on_model_fault = [this, steps, order = std::move(order)](const Fault& fault) {
-    fault.kind == steps ? order(fault) : strike(fault);
+  nemesis_->on_model_fault = [this, order = std::move(order)](const Fault& fault) {
+    is_step(fault) ? order(fault) : strike(fault);
   };
   nemesis_->release();
-}
-
-std::pair<Site, uint32_t> TwoSites::broker_at(uint32_t machine) const {
-  const Site site = machine < sizes_[kEast] ? kEast : kWest;
-  return {site, machine - first_broker(site)};
-}
-
-void TwoSites::note_damage(const Fault& fault) {
-  if (!Profile::damages(fault.kind) || fault.nodes.front() >= scenario.brokers) return;
-  world.at(std::max(fault.at - Duration{1}, world.now()),
-           [this, at = broker_at(fault.nodes.front())] {
-             losses(at.first).note_damage(at.second, /*careful=*/false);
-           });
-}
-
-void TwoSites::strike(const Fault& fault) {
-  const Duration time = std::max(fault.duration, 1_ms);
-  if (fault.kind == KafkaFault::kCutSites && has_mirrors(scenario)) {
-    // The clients' machine still reaches both sites.
-    Fault bridge{fault.id, FaultKind::kBridge, world.now(), time, {scenario.brokers}};
-    for (uint32_t i = 0; i < sizes_[kEast]; ++i) bridge.nodes.push_back(i);
-    nemesis_->begin(bridge);
-  } else if (fault.kind == KafkaFault::kLoseSite && has_mirrors(scenario)) {
-    const Site site = fault.amount == 0 ? kEast : kWest;
-    for (uint32_t i = 0; i < sizes_[site]; ++i)
-      nemesis_->begin(
-          {fault.id, FaultKind::kPowerCut, world.now(), time, {first_broker(site) + i}});
-  } else if (fault.kind == KafkaFault::kBucket && store_) {
-    note_fault(world, store_->machine(), fault, "suffers " + fault.text());
-    store_->suffer(ObjectStore::Trouble{fault.words[0]}, time);
-  } else if (fault.kind == KafkaFault::kStop && fault.nodes[0] < scenario.brokers) {
-    const auto [site, broker] = broker_at(fault.nodes[0]);
-    if (!cluster(site).serving(broker)) return;
-    cluster(site).stop(broker, [this, fault, time] {
-      nemesis_->begin({fault.id, FaultKind::kKill, world.now(), time, fault.nodes});
-    });
-  } else if (fault.kind == KafkaFault::kStutter) {
-    stutter(world, *nemesis_, fault, cluster(kWest).broker(sizes_[kWest] - 1));
-  } else {
-    return;
-  }
-  nemesis_->took(fault.kind);
-}
-
-void TwoSites::take_down(FaultKind how, Site site, BrokerId broker, Duration time) {
-  const uint32_t number = static_cast<uint32_t>(broker.value) - 1;
-  if (Profile::damages(how)) losses(site).note_damage(number, /*careful=*/false);
-  nemesis_->begin({0, how, world.now(), time, {first_broker(site) + number}});
-}
-
-void TwoSites::restart(Site site) {
-  for (uint32_t i = 0; i < sizes_[site]; ++i)
-    take_down(FaultKind::kKill, site, id_of_broker(i), 1_ms);
-}
-
-void TwoSites::copy_disks(Site site) {
-  copies_.clear();
-  copied_commits_ = insides_[site]->commits();
-  for (uint32_t i = 0; i < sizes_[site]; ++i)
-    for (uint32_t d = 0; d < scenario.directories; ++d)
-      copies_.push_back(
-          copy_of(world.disk(cluster(site).broker(i), d), knob(world, Knob::kMirrors)));
-}
-
-void TwoSites::put_disks_back(Site site) {
-  restart(site);
-  auto image = copies_.begin();
-  for (uint32_t i = 0; i < sizes_[site]; ++i)
-    for (uint32_t d = 0; d < scenario.directories; ++d) {
-      SimDisk& disk = world.disk(cluster(site).broker(i), d);
-      disk.image() = std::move(*image);
-      *image++ = copy_of(disk, knob(world, Knob::kTiers));
-    }
-  insides_[site]->rewind(copied_commits_);
 }
 
 // Each cluster numbers its brokers from 1.
@@ -215,8 +203,7 @@ void TwoSites::blame(Site site, std::optional<Violation> violation) {
   if (!violation) return;
   Violation found = completed(*std::move(violation));
   found.text.insert(0, fmt::format("at {}, ", name_of(site)));
-  if (!found.at) found.at = world.now();
-  world.fail_run(std::move(found));
+  history.blame(std::move(found));
 }
 
 bool TwoSites::advance() {
@@ -224,7 +211,7 @@ bool TwoSites::advance() {
   const bool was_healed = std::exchange(is_healed_, nemesis_->healed());
   for (const Site site : {kEast, kWest}) {
     blame(site, insides_[site]->check_now());
-    if (is_healed_ && !was_healed) repairers_[site]->attend();
+    if (is_healed_ && !was_healed && gone != site) repairers_[site]->attend();
     // A damaged broker may report a loss of metadata, which an operator has to confirm.
     if (is_healed_ && stays_paused != site) resume_retention(cluster(site));
   }
@@ -239,7 +226,7 @@ void TwoSites::await_clients() {
 }
 
 void TwoSites::judge_site(Site site) {
-  if (world.failure()) return;
+  if (world.failure() || gone == site) return;
   Wait wait(world, "site", 60_s);
   while (std::optional<Missing> missing = cluster(site).unsettled()) {
     blame(site, wait.see(*std::move(missing)));
@@ -250,13 +237,18 @@ void TwoSites::judge_site(Site site) {
     blame(site, found);
   repairers_[site]->leave();
   // Brokers cannot always tell that their disks were put back.
-  if (!has_copy()) blame(site, losses(site).check_settled(/*can_pause=*/true));
+  if (copies_.empty()) blame(site, losses(site).check_settled(/*can_pause=*/true));
 }
 
 void TwoSites::sum_up(const RunOptions& options, RunReport& report) {
   world.on_turn = nullptr;
   report.violation = world.failure() ? world.failure() : world.lateness;
   if (report.violation && !report.violation->at) report.violation->at = world.now();
+  report.acked = history.acknowledged();
+  report.commits =
+      static_cast<uint64_t>(std::ranges::count_if(history.commits, &Commit::is_acknowledged));
+  report.asides = history.reached;
+  report.asides["entries lost"] = history.losses - (gone ? 1 : 0);
   for (const Site site : {kEast, kWest}) {
     report.elections += insides_[site]->elections();
     report.truncations += insides_[site]->truncations();
@@ -281,4 +273,4 @@ void TwoSites::sum_up(const RunOptions& options, RunReport& report) {
   west.replace_ids(*report.violation);
 }
 
-}  // namespace taffrail::sim
+}  // namespace taffrail::sim::sites

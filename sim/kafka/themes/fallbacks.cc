@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
+#include "sim/kafka/sites/theme.h"
 #include "sim/kafka/themes/clients.h"
 #include "sim/kafka/themes/fault_draws.h"
 #include "sim/kafka/themes/queues.h"
 #include "sim/kafka/tier/object_store.h"
-#include "sim/kafka/tier/theme.h"
 
 namespace taffrail::sim {
 namespace {

@@ -48,6 +48,16 @@ void add_ruin_beside_laggard(themes::Script& play) {
   ruin({laggard}, play.draws.draw_between(0, 4, "how often"));
 }
 
+// An operator's errand begins just before a loss, or during its repair.
+void add_errand(themes::Script& play) {
+  using enum Errand;
+  const Errand errand = play.one_of({kConfigs, kTopics, kTopics, kMoves, kSurvey});
+  Fault& fault = play.add(KafkaFault::kAdminister, errand == kSurvey ? Duration{} : 1'500_ms);
+  fault.at = fault.at - 200_ms + play.ms(0, 600);
+  if (errand != kSurvey) fault.amount = play.draws.draw_between(2, 8, "requests");
+  fault.words[0] = std::to_underlying(errand);
+}
+
 void play_losses(themes::Script& play) {
   Scenario& s = play.s;
   s.brokers = play.one_of({1u, 1u, 1u, 2u, 2u, 2u, 3u});
@@ -70,6 +80,7 @@ void play_losses(themes::Script& play) {
   s.stated["operator.repairs_early"] = repairs ? 1 : 0;
   for (int round = 0; round < rounds; ++round) {
     play.wait(play.ms(300, 1'000) + (repairs && round > 0 ? play.ms(0, 2'500) : Duration{}));
+    if (play.one_in(6)) add_errand(play);
     if (round > 0 && play.one_in(4))
       play.restart_all();
     else if (s.replicas == 3 && play.one_in(2))

@@ -11,6 +11,7 @@
 #include "cli/sim/page.h"
 #include "cli/sim/single_run.h"
 #include "sim/explore/blame.h"
+#include "sim/explore/shrink.h"
 
 namespace taffrail::cli {
 namespace {
@@ -56,6 +57,14 @@ Result<> shrink_within_budget(Task& task, Session& session, Reruns& reruns,
                                             scenario->faults().size(), given->faults().size()));
 }
 
+Result<std::set<std::string>> steps_of_passing_runs(Reruns& reruns, const sim::Trial& scenario) {
+  std::set<std::string> shapes;
+  for (const sim::TrialPtr& other : sim::neighbours_of(scenario))
+    if (const sim::RecordedRun run = TRY(reruns.record(*other)); !run.violation)
+      for (const sim::RecordedNote& note : run.recording.notes) shapes.insert(sim::shape_of(note));
+  return shapes;
+}
+
 Result<> check_explain_outputs(Task& task, Session& session, const sim::Model& model,
                                const ExplainArguments& arguments) {
   const OutputFile save{"--save", arguments.save};
@@ -78,8 +87,8 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   sim::ExplainOptions options;
   if (!arguments.window.empty()) options.window = TRY(parse_window(arguments.window));
   // A window is a time of the given run, which a smaller run does not share.
-  if (!arguments.no_shrink && !options.window)
-    TRY(shrink_within_budget(task, session, reruns, scenario));
+  const bool shrinks = !arguments.no_shrink && !options.window;
+  if (shrinks) TRY(shrink_within_budget(task, session, reruns, scenario));
   sim::RecordedRun run = TRY(reruns.record(*scenario));
   if (!run.violation && arguments.about.empty())
     return fail(Errc::kInvalid,
@@ -95,6 +104,8 @@ Result<ExitCode> explain_scenario(Task& task, Session& session, const sim::Model
   }
   if (!arguments.save.empty())
     TRY(session.host.write_file_atomically(task, arguments.save, scenario->print()));
+  if (shrinks && run.violation && options.about.empty())
+    options.usual = TRY(steps_of_passing_runs(reruns, *scenario));
   options.waits = std::move(run.waits);
   const Violation clean("none", "the run ends without a violation");
   std::vector<sim::ExplanationLine> lines =

@@ -166,13 +166,15 @@ void SourceFollower::hear(Sought& sought, const protocol::MetadataResponse::Topi
   if (code == ErrorCode::kNone && topic->topic_id != copy.at.id)
     return suspect(sought, MirrorStop::kTopicRecreated,
                    "the source has deleted the topic and created it again");
+  // Only a source that has lost metadata has fewer partitions than it had.
+  const auto index = static_cast<size_t>(copy.at.key.partition);
+  if (code == ErrorCode::kNone && index >= topic->partitions.size())
+    return suspect(sought, MirrorStop::kTopicDeleted, "the source has lost the partition");
   sought.is_settled = true;
   if (!has(sought.copy)) return;
   if (code == ErrorCode::kNone && copy.stop != MirrorStop::kNone)
     return copy.set_stop(broker_, MirrorStop::kNone, "");
-  const auto index = static_cast<size_t>(copy.at.key.partition);
-  if (code != ErrorCode::kNone || index >= topic->partitions.size() ||
-      !brokers_.contains(topic->partitions[index].leader_id)) {
+  if (code != ErrorCode::kNone || !brokers_.contains(topic->partitions[index].leader_id)) {
     if (copy.fetcher != nullptr) return;
     copy.trouble = code == ErrorCode::kNone ? "the source's partition has no leader"
                                             : client::kafka_error(code, "Metadata").message;

@@ -382,8 +382,13 @@ bool Round::is_in_first_copy(const Copy& copy) {
   if (is_fresh) first.awaited_until = runtime_.now() + round_interval(image());
   if (first.ends.empty() && copy.ends) first.ends = *copy.ends;
   bool has_reached = !first.ends.empty();
-  for (int32_t index = 0; has_reached && index < std::ssize(first.ends); ++index)
-    has_reached = why_behind(latest_[{topic.id, index}], period.second, first.ends[index]).empty();
+  for (int32_t index = 0; has_reached && index < std::ssize(first.ends); ++index) {
+    // The source may have lost its end since.
+    const bool is_read = copy.ends && index < std::ssize(*copy.ends);
+    const Offset end =
+        std::min(first.ends[index], is_read ? (*copy.ends)[index] : first.ends[index]);
+    has_reached = why_behind(latest_[{topic.id, index}], period.second, end).empty();
+  }
   first.is_over = first.is_over || has_reached;
   return !first.is_over && runtime_.now() >= first.awaited_until;
 }

@@ -3,9 +3,9 @@
 #include "node/shard/shard.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/share_fetch.h"
-#include "sim/kafka/tier/programs.h"
+#include "sim/kafka/sites/programs.h"
 
-namespace taffrail::sim::tiers {
+namespace taffrail::sim::sites {
 namespace {
 
 constexpr const char* kLimitedClient = "limited";
@@ -32,7 +32,7 @@ Result<typename Request::Response> Programs::ask_as_limited(Client& c, uint32_t 
 // Any batch uses up this quota for ten seconds.
 Result<> Programs::exceed_quota(Client& c) {
   SimCluster& east = sites_.cluster(kEast);
-  const Topic* topic = judge_.find(kEast, kOrders);
+  const Topic* topic = history_.find(kEast, kOrders);
   if (topic == nullptr) return fail(Errc::kNotFound);
   const PartitionKey key{topic->id, 0};
   const std::optional<uint32_t> leader = east.leader_of(key);
@@ -47,7 +47,7 @@ Result<> Programs::exceed_quota(Client& c) {
   const Instant began = sites_.world.now();
   protocol::FetchRequest fetch{.max_bytes = 1};
   fetch.topics.emplace_back().topic_id = key.topic;
-  fetch.topics[0].partitions.push_back({.fetch_offset = judge_.log(key).owed_from()});
+  fetch.topics[0].partitions.push_back({.fetch_offset = history_.log(key).owed_from()});
   const auto first = TRY(ask_as_limited(c, *leader, fetch));
   if (!has_records_beyond_quota(first)) return fail(Errc::kUnavailable);
   const auto is_served = [&](const auto& request) {
@@ -58,21 +58,22 @@ Result<> Programs::exceed_quota(Client& c) {
   protocol::ShareFetchRequest take{
       .group_id = kJobs, .member_id = kLimitedClient, .max_wait_ms = 500, .max_records = 1};
   take.topics.push_back({key.topic, {protocol::SharePartition{}}});
-  ++judge_.reached["fetches beyond a quota"];
+  ++history_.reached["fetches beyond a quota"];
   if (sites_.settings.on("tier.queue") ? is_served(take) : is_served(fetch))
-    judge_.blame(violated("quota", "{} gives records to a client that has used up its quota",
-                          sites_.world.name(east.broker(*leader))),
-                 &key);
+    history_.blame(
+        history_.at(violated("quota", "{} gives records to a client that has used up its quota",
+                             sites_.world.name(east.broker(*leader))),
+                    key));
   return {};
 }
 
-void Programs::run_limited(Client& c) {
+void Programs::run_limited(Client& c, Life life) {
   const client::ConfigAdmin::QuotaChange quota{{{"client-id", kLimitedClient}},
                                                {{"consumer_byte_rate", 1}}};
   while (!client::ConfigAdmin(c.at(kEast)).alter_quotas(c.task, quota, c.in(2_s)))
-    if (!rest(c, 3)) return;
-  while (rest(c, 3))
+    if (!rest(c, life, 3)) return;
+  while (rest(c, life, 3))
     if (exceed_quota(c)) return;
 }
 
-}  // namespace taffrail::sim::tiers
+}  // namespace taffrail::sim::sites

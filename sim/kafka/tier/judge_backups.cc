@@ -1,0 +1,226 @@
+// The oracles about backups and restores.
+#include <algorithm>
+#include <ranges>
+
+#include "sim/kafka/tier/judge.h"
+
+namespace taffrail::sim::sites {
+
+const TierPartition* Backup::find(const PartitionKey& key) const {
+  const auto found = std::ranges::find(manifest->partitions, key, &TierPartition::key);
+  return found == manifest->partitions.end() ? nullptr : &*found;
+}
+
+void BucketJudge::see_topic(Topic& topic, const TopicMirror& /*before*/,
+                            const ClusterImage& image) {
+  const auto item = image.archive_items().find(topic.mirror.source_cluster);
+  if (topic.origin != nullptr || item == image.archive_items().end()) return;
+  const RestoreRecord restore = decode_tier<RestoreRecord>(as_bytes(item->second)).value();
+  topic.origin = &backups.at(restore.backup);
+  for (const TierTopic& old : topic.origin->manifest->topics)
+    if (restore.prefix + old.name == topic.name) topic.original = old.id;
+  for (const TierPartition& entry : topic.origin->manifest->partitions)
+    if (entry.key.topic == topic.original)
+      history_.deletions.trims[{topic.site, {topic.name, entry.key.partition}}] = entry.start;
+}
+
+void BucketJudge::see_metadata(Site site, const ClusterImage& image) {
+  archives[site] = archive_of(image).value_or(ArchiveRecord{});
+  for (const auto& [name, value] : image.archive_items()) {
+    if (!name.starts_with("backup/")) continue;
+    const BackupRecord record = decode_tier<BackupRecord>(as_bytes(value)).value();
+    Backup& backup = backups[record.id];
+    if (record.is_expired && !std::exchange(backup.has_expired, true)) check_expiry(backup);
+    backup.site = site;
+    backup.record = record;
+    if (std::exchange(backup.is_unlisted, false) || backup.listed == LogIndex{})
+      backup.listed = history_.metadata_seen[site];
+  }
+}
+
+void BucketJudge::see_rewind(Site site) {
+  for (auto& [id, backup] : backups) {
+    if (backup.site != site) continue;
+    backup.is_unlisted |= backup.listed > history_.metadata_seen[site];
+    if (backup.promised > history_.metadata_seen[site]) backup.promised.reset();
+  }
+}
+
+bool BucketJudge::is_lost(const TierPartition& entry) {
+  const Topic& topic = history_.topics[entry.key.topic];
+  return entry.newest.random != 0 && !topic.is_doomed && !is_purged(entry.key, entry.line) &&
+         (!topic.exists || entry.key.partition >= topic.partitions ||
+          history_.log(entry.key).table.line != entry.line);
+}
+
+std::set<uint64_t> BucketJudge::lost_lines(Site site) {
+  std::set<uint64_t> lines;
+  for (const auto& [id, backup] : backups)
+    if (backup.counts() && backup.site == site)
+      for (const TierPartition& entry : backup.manifest->partitions)
+        if (is_lost(entry)) lines.insert(tier::line_id(entry.key, entry.line));
+  return lines;
+}
+
+void BucketJudge::check_expiry(const Backup& backup) {
+  if (!backup.record.is_written || !backup.manifest) return;
+  ++history_.reached["backups expired"];
+  const auto another = [&](const auto& fits) {
+    return std::ranges::any_of(backups, [&](const auto& each) {
+      return each.second.site == backup.site && each.second.counts() && fits(each.second);
+    });
+  };
+  const auto object = [&](std::string_view why) {
+    history_.blame(violated(kReadable, "the backup {} expires, but {}", backup.record.id, why));
+  };
+  for (const TierPartition& entry : backup.manifest->partitions) {
+    const auto lists_it = [&](const Backup& other) {
+      return other.find(entry.key) != nullptr && other.find(entry.key)->line == entry.line;
+    };
+    if (is_lost(entry) && !another(lists_it)) object("it is the last that lists a lost line");
+  }
+  if (backup.record.is_whole && !another([](const Backup& b) { return b.record.is_whole; }))
+    object("it is the last whole one");
+  if (backup.is_unwanted) return;
+  if (backup.record.is_kept || backup.promised) object("it is kept");
+  if (!history_.may_be_older(backup.record.time.ms, retention_.ms())) object("it is too young");
+}
+
+void BucketJudge::find_branch(Backup& backup, const TierPartition& entry) {
+  const bool is_whole = backup.manifest->backup.is_whole;
+  const Topic& topic = history_.topics[entry.key.topic];
+  const std::deque<Branch>& branches = history_.branches(entry.key);
+  // Old disks may bring a deleted topic back, but not its objects.
+  if (topic.was_gone && topic.exists && history_.excuse("a lost deletion")) return;
+  std::string why;
+  bool lacks_object = false;
+  for (const Branch& truth : branches | std::views::reverse) {
+    const Result<> same = compare(entry, truth, is_whole ? entry.start : truth.revived);
+    if (same) {
+      backup.branches.emplace(entry.key, &truth);
+      return;
+    }
+    lacks_object |= same.error().code == Errc::kNotFound;
+    if (why.empty()) why = same.error().message;
+  }
+  // A late PUT may bring a manifest whose item was lost. No client was told of that backup, and
+  // nothing kept its objects.
+  backup.has_expired |= lacks_object && backup.is_unlisted;
+  if (backup.has_expired || (!is_whole && entry.is_borrowing)) return;
+  // Old disks may bring back a table whose objects have been removed since.
+  if (!is_whole && lacks_object && branches.size() > 1 && history_.excuse("a lost deletion"))
+    return;
+  history_.blame(
+      history_.at(violated(kWholeBackup, "the backup {} names the offsets from {} to {}, but {}",
+                           backup.manifest->backup.id, entry.start.value, entry.end.value, why),
+                  entry.key));
+}
+
+void BucketJudge::see_manifest(Site site, tier::Manifest manifest) {
+  const std::string id = manifest.backup.id;
+  Backup& backup = backups[id];
+  if (backup.manifest) return;
+  backup.site = site;
+  backup.manifest = std::move(manifest);
+  if (backup.has_expired) return;
+  ++history_.reached[backup.manifest->backup.is_whole ? "whole backups" : "partial backups"];
+  if (backup.manifest->backup.trouble.starts_with("table-0: remote.log.copy.disable"))
+    history_.blame(
+        violated(kWholeBackup, "the backup {} does not wait for a topic that is not tiered", id));
+  for (const TierPartition& entry : backup.manifest->partitions) find_branch(backup, entry);
+  for (const TierQueueStart& queue : backup.manifest->queues) {
+    if (queue.group != kJobs || history_.topics[queue.key.topic].origin != nullptr) continue;
+    history_.fit(queue.key, 0, {}, [=, this](const Branch& log) -> std::optional<Violation> {
+      const Offset job = log.first_job({});
+      if (job >= std::min(queue.start, log.end)) return std::nullopt;
+      return history_.at(
+          violated(kWholeBackup, "the queue of the backup {} has passed the job {}", id, job.value),
+          queue.key);
+    });
+  }
+}
+
+bool BucketJudge::is_restorable(const Backup& backup) {
+  return backup.counts() && !backup.is_unwanted &&
+         std::ranges::all_of(backup.manifest->partitions, [&](const TierPartition& entry) {
+           return backup.branches.contains(entry.key) &&
+                  compare(entry, *backup.branches.at(entry.key), entry.start);
+         });
+}
+
+std::optional<bool> BucketJudge::includes(const Backup& backup, const Place* place) {
+  if (place == nullptr || !backup.branches.contains(place->key)) return std::nullopt;
+  for (const TierTopic& topic : backup.manifest->topics)
+    if (topic.id == place->key.topic && !topic.is_uploaded) return std::nullopt;
+  const Branch& truth = *backup.branches.at(place->key);
+  const Item* item = truth.find(*place);
+  const auto marker = truth.markers.find(place->offset);
+  return item != nullptr && item->fate == Item::Fate::kCommitted &&
+         (marker == truth.markers.end() ? place->offset : marker->second) <
+             backup.find(place->key)->end;
+}
+
+bool BucketJudge::is_broken(const Backup& backup, const Place* place) {
+  if (place == nullptr || !backup.branches.contains(place->key)) return false;
+  const Branch& truth = *backup.branches.at(place->key);
+  if (const Item* item = truth.find(*place)) return item->is_broken || item->is_lost;
+  return std::ranges::any_of(history_.branches(place->key), [&](const Branch& earlier) {
+    return earlier.number < truth.number && earlier.find(*place) != nullptr;
+  });
+}
+
+void BucketJudge::check_commits(const Backup& backup, Instant asked) {
+  if (!backup.manifest || !backup.manifest->backup.is_whole) return;
+  for (size_t i = 0; i < history_.commits.size(); ++i) {
+    const Commit& commit = history_.commits[i];
+    if (commit.site != backup.site) continue;
+    const Place* own = commit.place ? &*commit.place : nullptr;
+    const bool has_offset = includes(backup, own).value_or(false);
+    std::string wrong;
+    if (commit.acknowledged < asked && !has_offset) wrong = "which was acknowledged earlier";
+    bool may_differ = is_broken(backup, own);
+    for (const std::string& output : commit.outputs) {
+      const Place* place = history_.place_of(output);
+      may_differ |= is_broken(backup, place);
+      if (includes(backup, place) == !has_offset && (has_offset || commit.is_atomic))
+        wrong =
+            fmt::format("but {} its output \"{}\"", has_offset ? "lacks" : "has", place->beginning);
+    }
+    if (!wrong.empty() && !(may_differ && history_.excuse("a broken transaction")))
+      history_.blame(violated(kWholeBackup, "the backup {} {} the commit {}, {}",
+                              backup.manifest->backup.id, has_offset ? "has" : "lacks", i, wrong)
+                         .about(subject::group(kGroup)));
+  }
+}
+
+Offset BucketJudge::offset_in(const Backup& backup, const TopicId& input) {
+  Offset last = kNoOffset;
+  for (const Stored& one : history_.topics[input].stored)
+    if (includes(backup, &one.place) == true) last = one.offset;
+  return last;
+}
+
+void BucketJudge::check_restored(const PartitionKey& key) {
+  const Topic& topic = history_.topics[key.topic];
+  const TierPartition* entry = topic.origin->find({topic.original, key.partition});
+  if (entry == nullptr || entry->start >= entry->end) return;
+  const Branch& copy = history_.log(key);
+  const Branch truth = topic.origin->branches.at(entry->key)->as_of(entry->end);
+  Result<> same = compare(entry->key, copy.items, truth, entry->start, entry->end);
+  // Another operator may have trimmed the copy already, which History has judged.
+  if (copy.start < entry->start || copy.state.fork != entry->end)
+    same = fail(Errc::kCorrupt,
+                fmt::format("it has those from {} to {}", copy.start.value, copy.state.fork.value));
+  for (const auto& [at, item] : truth.items)
+    if (const Item* held = copy.find(at);
+        at >= entry->start && held != nullptr &&
+        held->fate != (item.fate == Item::Fate::kOpen ? Item::Fate::kAborted : item.fate))
+      same = fail(Errc::kCorrupt, fmt::format("the transaction at {} ends otherwise", at.value));
+  if (!same)
+    history_.blame(
+        history_.at(violated(kWholeBackup, "a restore owes the offsets from {} to {}, but {}",
+                             entry->start.value, entry->end.value, same.error().message),
+                    key));
+}
+
+}  // namespace taffrail::sim::sites
